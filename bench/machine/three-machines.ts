@@ -71,9 +71,9 @@ export class ThreeMachines {
     if (status !== 'done') throw new Error(`${jobType} ended ${status}: ${error?.message ?? ''}`);
   }
 
-  /** Moves the leader, the metadata primary and the primary of the shard to this machine. */
-  async gather({ hostaddr }: VanishingMachine): Promise<void> {
-    const { managers, metadata, clusters } = await answered(wholeMs, () => this.client.status());
+  /** Moves the metadata primary and the primary of the shard to this machine. */
+  async gatherPrimaries({ hostaddr }: VanishingMachine): Promise<void> {
+    const { metadata, clusters } = await answered(wholeMs, () => this.client.status());
     const isThere = (node: { readonly hostaddr: string }): boolean => node.hostaddr === hostaddr;
     const shard = clusters[0]?.shards[0];
     for (const [ids, nodes] of [
@@ -87,6 +87,11 @@ export class ThreeMachines {
       const paras = { master_hostaddr: underscored(source), assign_hostaddr: underscored(target) };
       await this.run('manual_switch', { ...ids, ...paras });
     }
+  }
+
+  /** Lets the manager of this machine lead. */
+  async lead({ hostaddr }: VanishingMachine): Promise<void> {
+    const { managers } = await answered(wholeMs, () => this.client.status());
     if (managers.find(({ role }) => role === 'source')?.hostaddr === hostaddr) return;
     const leader = `${hostaddr}:${String(apiPort)}`;
     await this.run('raft_mission', { task_type: 'transfer_leader', target_leader: leader });

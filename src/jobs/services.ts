@@ -155,7 +155,7 @@ export interface MetadataHost {
 /** Which machines are online, according to the event streams of their agents. */
 export interface Liveness {
   isOnline(hostaddr: string): boolean;
-  /** Whether the machine has been offline for some time. False while this is unknown. */
+  /** Whether the agent of the machine has missed its heartbeats. False while this is unknown. */
   isSilent(hostaddr: string): boolean;
   /** Last report of the agent about an instance; null if the machine is offline or has no such instance. */
   instance(node: Pick<StorageNode, 'hostaddr' | 'instanceId'>): InstanceView | null;

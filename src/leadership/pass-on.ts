@@ -11,7 +11,7 @@ import { NeverSent, type Channel } from './channel.ts';
 const patienceMs = 5000;
 const lookMs = 50;
 /** In ms, between checks whether the leader that has a request still leads. */
-const watchMs = 200;
+const watchMs = 100;
 
 /** The part of `Group` that is needed here. */
 export interface Led {

@@ -4,7 +4,7 @@ import type { SourceContacts } from './contact.ts';
 import { observeNode } from './observe-node.ts';
 import { observeRoutes } from './routes.ts';
 import type { AgentReport, FailoverPolicy, NodeObservation, ShardObservation } from './shard-observation.ts';
-import { diskTrouble } from './disk-report.ts';
+import { diskTrouble, freshReportMs } from './disk-report.ts';
 import type { Since } from './since.ts';
 import type { Silences } from './silences.ts';
 import { answered, isIsolated, isSpoilt, isStarved } from './evidence.ts';
@@ -64,16 +64,20 @@ export async function observeShard(
   const routing = observeRoutes({ shard, comps, access }, signal);
   // Not waited for in each case.
   routing.catch(() => undefined);
+  const unheardSince = (node: StorageNode): number | undefined => {
+    const silentMs = witnesses.report(node)?.silentMs ?? 0;
+    return silentMs > freshReportMs ? performance.now() - silentMs : undefined;
+  };
   const answers = await Promise.all(
     serving.map(async (node) => {
-      const connectMs = silences.isSuspected(node) ? suspectedMs : undefined;
+      const connectMs = silences.isSuspected(node, unheardSince(node)) ? suspectedMs : undefined;
       return contacts.note(await observeNode(access, node, { ...cluster, connectMs }, signal));
     }),
   );
   const asked = answered(answers).find(({ node }) => node.memberState === 'source');
   const observed = answers.map((observation): NodeObservation => ({
     ...observation,
-    ...silences.note(observation.node, observation.answer !== null, lookedAt),
+    ...silences.note(observation.node, observation.answer !== null, lookedAt, unheardSince(observation.node)),
     brokenMs: breaks.note(observation.node, !isSpoilt(observation, asked), lookedAt).silentMs,
     agent: witnesses.report(observation.node),
   }));

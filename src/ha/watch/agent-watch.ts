@@ -7,11 +7,14 @@ import { colonAddress, type AgentPlace, type StorageNode } from '../../core/mode
 import { pause } from '../../core/timing.ts';
 import { removePending } from './pending-removals.ts';
 import type { AgentReport } from '../observe/shard-observation.ts';
+import { silentSince, type LostMachine } from '../observe/silences.ts';
 
 export interface AgentWatchOptions {
   readonly catalog: Catalog;
   readonly agents: AgentClients;
   readonly logger: Logger;
+  /** Its silence began before this watch. */
+  readonly lostMachine?: LostMachine | undefined;
   /** An instance has, may have, or just had a problem: check it once, soon. */
   onSuspicion(instance: InstanceView): void;
   /** A working instance was reported: a check can wait. */
@@ -35,8 +38,8 @@ interface WatchedAgent {
   readonly at: AgentPlace;
   readonly abort: AbortController;
   online: boolean;
-  /** On the monotonic clock. */
-  readonly watchedSince: number;
+  /** Since when a message is expected, on the monotonic clock. */
+  readonly expectedSince: number;
   /** Time of its last message on the monotonic clock; null before the first one. */
   lastContactAt: number | null;
   /** Its heartbeat is late, and this was reported. */
@@ -86,11 +89,14 @@ export class AgentWatch {
     return this.#byHost.get(hostaddr)?.online === true;
   }
 
-  /** Whether it is known that no agent answers at this address. A new leader does not know it at once. */
+  /**
+   * Whether the agent at this address has missed its heartbeats. Its connection may still be open, because a lost machine
+   * closes none. A new leader knows this at once only of the machine of the former leader.
+   */
   isSilent(hostaddr: string): boolean {
     const agent = this.#byHost.get(hostaddr);
-    if (agent === undefined || agent.online) return false;
-    return performance.now() - (agent.lastContactAt ?? agent.watchedSince) > lateMs;
+    if (agent === undefined) return false;
+    return performance.now() - (agent.lastContactAt ?? agent.expectedSince) > lateMs;
   }
 
   /** The agent's last report about an instance; null if there was never contact with the agent. */
@@ -171,11 +177,12 @@ export class AgentWatch {
 
   #watch(at: AgentPlace): WatchedAgent {
     const abort = new AbortController();
+    const now = performance.now();
     const agent: WatchedAgent = {
       at,
       abort,
       online: false,
-      watchedSince: performance.now(),
+      expectedSince: silentSince(this.#options.lostMachine, at.hostaddr, now) ?? now,
       lastContactAt: null,
       late: false,
       instances: new Map(),

@@ -29,4 +29,30 @@ describe('Silences', () => {
     const late = new Silences({ ...lost, silentSince: now() - 60_000 });
     expect(late.note(on('10.0.0.1'), false, now()).misses).toBe(1);
   });
+
+  it('checks the nodes of a silent agent quickly, and still needs two failed checks', () => {
+    const silences = new Silences();
+    const node = on('10.0.0.1');
+    silences.note(node, true, now() - 5000);
+    const unheardSince = now() - 1700;
+    expect(silences.isSuspected(node)).toBe(false);
+    expect(silences.isSuspected(node, unheardSince)).toBe(true);
+    const first = silences.note(node, false, now(), unheardSince);
+    expect(first.misses).toBe(1);
+    expect(first.silentMs).toBeGreaterThanOrEqual(1700);
+    silences.note(node, false, now(), unheardSince);
+    expect(silences.isSuspected(node, unheardSince)).toBe(true);
+    silences.note(node, false, now(), unheardSince);
+    expect(silences.isSuspected(node, unheardSince)).toBe(false);
+  });
+
+  it('gives the usual time to a node that has answered without its agent', () => {
+    const silences = new Silences();
+    const node = on('10.0.0.1');
+    const unheardSince = now() - 1700;
+    silences.note(node, true, unheardSince + 100);
+    expect(silences.isSuspected(node, unheardSince)).toBe(false);
+    expect(silences.note(node, false, now(), unheardSince).silentMs).toBeLessThan(1000);
+    expect(new Silences().isSuspected(node, now() - 60_000)).toBe(false);
+  });
 });
