@@ -28,6 +28,7 @@
 #include "utils/lsyscache.h"
 #include "utils/plancache.h"
 
+#include "table/dump_check.h"
 #include "table/foreign_key.h"
 #include "table/shown_index.h"
 #include "table/shown_kind.h"
@@ -171,6 +172,7 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
 
+	kluster_check_dump(text);
 	if (query->commandType == CMD_SELECT && !creating_extension && reads_catalog((Node *) query, NULL))
 	{
 		Replacement replacement = {.triggers_function = find_function("shown_triggers", BOOLOID)};

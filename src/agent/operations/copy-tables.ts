@@ -8,6 +8,7 @@ import { parseBody } from '../bodies.ts';
 import {
   ComputeDatabase,
   connectionOptions,
+  dumpEnvironment,
   Selection,
   selectionOptions,
   type SelectedTable,
@@ -99,7 +100,7 @@ async function pipe(
   const from = [...connectionOptions(request.from), ...dump, ...selectionOptions(request)];
   const into = [...connectionOptions(to), '--no-psqlrc', ...read];
   const programs = {
-    from: { command: installation.command('pg_dump', from), env: { PGPASSWORD: password } },
+    from: { command: installation.command('pg_dump', from), env: dumpEnvironment(password) },
     to: { command: installation.command('psql', into), env: { PGPASSWORD: to.password } },
     user,
   };

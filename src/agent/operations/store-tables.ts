@@ -18,6 +18,7 @@ import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
 import {
   ComputeDatabase,
   connectionOptions,
+  dumpEnvironment,
   Selection,
   selectionOptions,
 } from '../table-rows/dump-program.ts';
@@ -106,7 +107,7 @@ async function definitions(
     '--exclude-schema=kluster',
     ...selectionOptions(request),
   ]);
-  const env = { PGPASSWORD: password };
+  const env = dumpEnvironment(password);
   const run = { file, args, env, user, cwd: '/', signal, deadlineMs: definitionsMs };
   return ordinaryTables(await runProgram('pg_dump', run));
 }

@@ -46,3 +46,9 @@ export function selectionOptions({
   // Each partition is listed too, because pg_dump exports a table without its partitions.
   return tables.map((one) => `--table=${quoted(one.schema)}.${quoted(one.table)}`);
 }
+
+/** The environment of pg_dump. Compute nodes refuse dumps without the rows if the program has its usual name. */
+export const dumpEnvironment = (password: string) => ({
+  PGPASSWORD: password,
+  PGAPPNAME: 'pg_dump of kluster',
+});

@@ -86,6 +86,10 @@ async function run(
     .stdout;
 }
 
+test('a dump that would lack the rows of the shards is refused', async () => {
+  await expect(run('pg_dump', [])).rejects.toThrow('--include-foreign-data=kluster');
+});
+
 test('a dump makes the same tables with the same rows in another database', async () => {
   await pair.run(`INSERT INTO item (code, price) VALUES ('a', 1), ('b', 2); INSERT INTO part VALUES (1, 1, '2026-01-31');
     INSERT INTO note VALUES (1, 1, 'a', NULL), (2, 2, 'b', 1)`);
