@@ -44,7 +44,7 @@ export async function computeNodeSettings(
 ): Promise<PostgresServerSettings> {
   return {
     installation: await postgresWithExtension(),
-    parameters: ['shared_preload_libraries=kluster', ...parameters],
+    parameters: ['shared_preload_libraries=kluster', 'enable_partitionwise_aggregate=on', ...parameters],
     environment: sanitizerEnvironment(process.env),
   };
 }

@@ -12,6 +12,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "read/aggregate_result.h"
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/shippable.h"
@@ -213,11 +214,10 @@ deparse_aggregate(KlusterDeparse *deparse, Aggref *aggregate)
 		appendStringInfoString(sql, "COUNT(*)");
 		return;
 	}
-	appendStringInfo(sql, "%s(%s", kluster_is_average(aggregate) ? "SUM" : kluster_aggregate_name(aggregate),
-					 distinct);
+	appendStringInfo(sql, "%s(%s", kluster_aggregate_name(aggregate), distinct);
 	kluster_deparse_expression(deparse, linitial_node(TargetEntry, aggregate->args)->expr);
 	appendStringInfoChar(sql, ')');
-	if (!kluster_is_average(aggregate))
+	if (kluster_result_kind((Expr *) aggregate) == KLUSTER_ONE_FIELD)
 		return;
 	appendStringInfo(sql, ", COUNT(%s", distinct);
 	kluster_deparse_expression(deparse, linitial_node(TargetEntry, aggregate->args)->expr);

@@ -10,6 +10,7 @@
 #include "optimizer/tlist.h"
 
 #include "base/compat.h"
+#include "read/aggregate_result.h"
 #include "read/relation.h"
 #include "read/shippable.h"
 
@@ -22,7 +23,7 @@ sorts_groups_by(KlusterRel *info, Expr *expression, Oid collation)
 	if (tlist_member(expression, info->targets) == NULL)
 		return false;
 	if (IsA(expression, Aggref))
-		return !kluster_is_average((Aggref *) expression) &&
+		return kluster_result_kind(expression) == KLUSTER_ONE_FIELD &&
 			   (type == INT8OID || type == INT4OID || type == NUMERICOID);
 	return kluster_ships_ordering(info->own, expression, collation);
 }

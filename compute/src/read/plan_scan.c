@@ -17,10 +17,10 @@
 #include "parser/parsetree.h"
 #include "utils/rel.h"
 
+#include "read/aggregate_result.h"
 #include "read/deparse.h"
 #include "read/relation.h"
 #include "read/row_lock.h"
-#include "read/shippable.h"
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
@@ -161,14 +161,14 @@ attributes_of(List *expressions, bool of_table)
 }
 
 static List *
-averages_of(List *expressions)
+kinds_of(List *expressions)
 {
-	List *averages = NIL;
+	List *kinds = NIL;
 	ListCell *cell;
 
 	foreach(cell, expressions)
-		averages = lappend_int(averages, IsA(lfirst(cell), Aggref) && kluster_is_average(lfirst(cell)));
-	return averages;
+		kinds = lappend_int(kinds, kluster_result_kind(lfirst(cell)));
+	return kinds;
 }
 
 /* The statement for prepared.h, as an item of the plan. */
@@ -235,7 +235,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	kluster_text_init(&text);
 	kluster_deparse_select(&deparse, &select);
 	private = list_make5(kluster_text_node(&text), attributes_of(select.targets, of_table),
-						 averages_of(select.targets), makeInteger((int) info->shard),
+						 kinds_of(select.targets), makeInteger((int) info->shard),
 						 makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
 	private = lappend(private, is_lookup ? plan_lookup(&text) : NULL);

@@ -29,6 +29,9 @@
 /* Cost of a row that the shard reads. */
 #define REMOTE_ROW_COST 0.005
 
+/* How much more a shard needs for rows that it also sorts. */
+#define SORT_FACTOR 1.2
+
 /*
  * Cost of locking all rows that a scan reads if a join determines which rows are needed. Other transactions
  * would wait for these locks, so a few lookups by key are better.
@@ -272,27 +275,30 @@ add_lookup_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 	}
 }
 
-void
-kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
+static void
+add_scan_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 {
 	KlusterRel *info = kluster_rel(rel);
 	double delivered = rel->tuples * clauselist_selectivity(root, info->remote, rel->relid, JOIN_INNER, NULL);
 	double locks = kluster_is_locked(root, rel->relids) ? LOCKS_COST + delivered * LOCKED_ROW_COST : 0;
-	ForeignPath *path = kluster_scan_path(root, rel, NIL, rel->lateral_relids);
+	ForeignPath *path = kluster_scan_path(root, rel, pathkeys, rel->lateral_relids);
 
+	path->fdw_private = kluster_partition_limit(root, rel, pathkeys);
+	if (path->fdw_private != NIL)
+		delivered = Min(delivered, root->limit_tuples);
 	delivered = clamp_row_est(info->scanned == 1 ? 1 : delivered);
-	kluster_cost(&path->path, info->scanned, delivered);
+	kluster_cost(&path->path, info->scanned * (pathkeys == NIL ? 1 : SORT_FACTOR), delivered);
 	path->path.total_cost += locks;
 	path->path.rows = rel->rows;
 	add_path(rel, (Path *) path);
+}
+
+void
+kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
+{
+	add_scan_path(root, rel, NIL);
 	if (kluster_ships_pathkeys(root, rel, root->query_pathkeys))
-	{
-		path = kluster_scan_path(root, rel, root->query_pathkeys, rel->lateral_relids);
-		kluster_cost(&path->path, info->scanned * 1.2, delivered);
-		path->path.total_cost += locks;
-		path->path.rows = rel->rows;
-		add_path(rel, (Path *) path);
-	}
+		add_scan_path(root, rel, root->query_pathkeys);
 	if (bms_is_empty(rel->lateral_relids))
 		add_lookup_paths(root, rel, relation);
 }

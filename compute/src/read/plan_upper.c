@@ -1,5 +1,5 @@
 /*
- * plan_upper.c: groups, aggregates, and limits of sorted results.
+ * plan_upper.c: groups, aggregates, DISTINCT, and limits of sorted results.
  */
 #include "postgres.h"
 
@@ -15,6 +15,12 @@
 #include "base/compat.h"
 #include "read/relation.h"
 #include "read/shippable.h"
+
+/*
+ * A shard removes duplicates more slowly than PostgreSQL. So without aggregates it groups rows only if this many rows
+ * become one.
+ */
+#define ROWS_OF_GROUP 10
 
 static bool
 add_target(KlusterRel *info, Expr *expression)
@@ -62,35 +68,43 @@ takes_parts(KlusterRel *info, Node *expression)
 	return true;
 }
 
+/* What the query asks of groups. For a partition, all expressions have the columns of this partition. */
+typedef struct Grouping
+{
+	List *keys;
+	PathTarget *target;
+	List *having;
+} Grouping;
+
 static bool
-takes_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, List *having)
+takes_groups(KlusterRel *info, const Grouping *grouping)
 {
 	ListCell *cell;
 
-	foreach(cell, root->parse->groupClause)
-		if (!groups_by(info, (Expr *) get_sortgroupclause_expr(lfirst(cell), root->processed_tlist)))
+	foreach(cell, grouping->keys)
+		if (!groups_by(info, lfirst(cell)))
 			return false;
-	foreach(cell, output->reltarget->exprs)
+	foreach(cell, grouping->target->exprs)
 		if (!takes_parts(info, lfirst(cell)))
 			return false;
-	foreach(cell, having)
+	foreach(cell, grouping->having)
 		if (!takes_parts(info, lfirst(cell)))
 			return false;
-	info->local = having;
+	info->local = grouping->having;
 	return true;
 }
 
 static void
-add_group_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, GroupPathExtraData *extra)
+add_group_path(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, const Grouping *grouping)
 {
 	KlusterRel *below = input->fdw_private;
 	KlusterRel *info;
 	ForeignPath *path;
 	double groups = 1;
 
-	if (below == NULL || below->local != NIL || root->parse->groupingSets != NIL || !root->parse->hasAggs ||
+	if (below == NULL || below->local != NIL || root->parse->groupingSets != NIL ||
 		root->parse->hasTargetSRFs || kluster_is_locked(root, below->own) || below->is_grouped ||
-		extra->patype != PARTITIONWISE_AGGREGATE_NONE || output->fdw_private != NULL)
+		output->fdw_private != NULL)
 		return;
 	info = palloc0(sizeof(KlusterRel));
 	info->shard = below->shard;
@@ -98,14 +112,60 @@ add_group_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, GroupP
 	info->below = input;
 	info->is_grouped = true;
 	info->scanned = below->scanned;
-	if (!takes_groups(root, info, output, (List *) extra->havingQual))
+	if (!takes_groups(info, grouping) || info->targets == NIL)
 		return;
 	if (info->groups != NIL)
 		groups = estimate_num_groups(root, info->groups, input->rows, NULL, NULL);
+	if (!root->parse->hasAggs && groups * ROWS_OF_GROUP > input->rows)
+		return;
 	output->fdw_private = info;
-	path = kluster_upper_path(root, output, output->reltarget, groups, NIL, NIL);
+	path = kluster_upper_path(root, output, grouping->target, groups, NIL, NIL);
 	kluster_cost(&path->path, info->scanned, groups);
 	add_path(output, (Path *) path);
+}
+
+/* PostgreSQL cannot leave out partitions during the execution if each has its own groups. So this plan must lose. */
+static void
+avoid_paths(RelOptInfo *output)
+{
+	ListCell *cell;
+
+	foreach(cell, output->pathlist)
+	{
+		Path *path = lfirst(cell);
+
+		path->startup_cost += disable_cost;
+		path->total_cost += disable_cost;
+	}
+}
+
+/* `is_partial`: the groups of one partition, which PostgreSQL combines with those of the others before it checks HAVING. */
+static void
+add_aggregate_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, GroupPathExtraData *extra,
+					bool is_partial)
+{
+	Grouping grouping = {
+		.keys = get_sortgrouplist_exprs(root->parse->groupClause, extra->targetList),
+		.target = output->reltarget,
+		.having = is_partial ? NIL : (List *) extra->havingQual,
+	};
+
+	if (kluster_is_pruned_later(root, input))
+		avoid_paths(output);
+	else if (!is_partial || extra->patype == PARTITIONWISE_AGGREGATE_PARTIAL)
+		add_group_path(root, input, output, &grouping);
+}
+
+static void
+add_distinct_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output)
+{
+	Grouping grouping = {
+		.keys = get_sortgrouplist_exprs(root->parse->distinctClause, root->processed_tlist),
+		.target = root->upper_targets[UPPERREL_DISTINCT],
+	};
+
+	if (!root->parse->hasDistinctOn)
+		add_group_path(root, input, output, &grouping);
 }
 
 /* Adds no path yet, but records the order for a limit above. */
@@ -198,8 +258,10 @@ void
 kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, RelOptInfo *output,
 						void *extra)
 {
-	if (stage == UPPERREL_GROUP_AGG)
-		add_group_paths(root, input, output, extra);
+	if (stage == UPPERREL_GROUP_AGG || stage == UPPERREL_PARTIAL_GROUP_AGG)
+		add_aggregate_paths(root, input, output, extra, stage == UPPERREL_PARTIAL_GROUP_AGG);
+	else if (stage == UPPERREL_DISTINCT)
+		add_distinct_paths(root, input, output);
 	else if (stage == UPPERREL_ORDERED)
 		note_order(root, input, output);
 	else if (stage == UPPERREL_FINAL)

@@ -72,6 +72,16 @@ extern bool kluster_ships_pathkeys(PlannerInfo *root, RelOptInfo *rel, List *pat
 /* The member of the pathkey's equivalence class that the shard can sort by; NULL if there is none. */
 extern Expr *kluster_sort_expression(RelOptInfo *rel, PathKey *pathkey);
 
+/* plan_partition.c */
+/*
+ * The fdw_private for a path of a partition with these pathkeys: a limit, if the query needs only the first rows of
+ * each partition. Otherwise NIL.
+ */
+extern List *kluster_partition_limit(PlannerInfo *root, RelOptInfo *rel, List *pathkeys);
+
+/* May PostgreSQL leave out this partition when it executes the plan, because of a parameter or a function like now()? */
+extern bool kluster_is_pruned_later(PlannerInfo *root, RelOptInfo *rel);
+
 /* plan_upper.c */
 extern void kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
 									RelOptInfo *output, void *extra);
@@ -101,7 +111,7 @@ typedef enum KlusterScanItem
 {
 	KLUSTER_SCAN_TEXT,		 /* query_text */
 	KLUSTER_SCAN_ATTRIBUTES, /* integers: where each field goes in the scan tuple */
-	KLUSTER_SCAN_AVERAGES,	 /* integers: 1 when the attribute is an average of two fields */
+	KLUSTER_SCAN_KINDS,		 /* integers: the KlusterResultKind of each attribute */
 	KLUSTER_SCAN_SHARD,		 /* integer */
 	KLUSTER_SCAN_LOCKS,		 /* integer: 1 when it locks rows */
 	KLUSTER_SCAN_CANDIDATES, /* rows that are locked later (row_lock.h); NIL: none are */

@@ -12,7 +12,6 @@
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
-#include "utils/numeric.h"
 
 #include "read/cursor.h"
 #include "read/relation.h"
@@ -68,16 +67,16 @@ prepare_field(KlusterScan *scan, int field, TupleDesc description)
 }
 
 static void
-prepare_fields(KlusterScan *scan, List *attributes, List *averages, TupleDesc description)
+prepare_fields(KlusterScan *scan, List *attributes, List *kinds, TupleDesc description)
 {
 	scan->fields = list_length(attributes);
 	scan->attributes = palloc(sizeof(AttrNumber) * (scan->fields + 1));
-	scan->averages = palloc(sizeof(bool) * (scan->fields + 1));
+	scan->kinds = palloc(sizeof(KlusterResultKind) * (scan->fields + 1));
 	scan->codecs = palloc0(sizeof(KlusterCodec *) * (scan->fields + 1));
 	for (int i = 0; i < scan->fields; i++)
 	{
 		scan->attributes[i] = (AttrNumber) list_nth_int(attributes, i);
-		scan->averages[i] = list_nth_int(averages, i) != 0;
+		scan->kinds[i] = (KlusterResultKind) list_nth_int(kinds, i);
 		prepare_field(scan, i, description);
 	}
 }
@@ -157,19 +156,8 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 												list_nth(plan->fdw_private, KLUSTER_SCAN_CANDIDATES));
 	note_scan(scan, node);
 	prepare_fields(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_ATTRIBUTES),
-				   list_nth(plan->fdw_private, KLUSTER_SCAN_AVERAGES),
+				   list_nth(plan->fdw_private, KLUSTER_SCAN_KINDS),
 				   node->ss.ss_ScanTupleSlot->tts_tupleDescriptor);
-}
-
-static Datum
-average_of(char **values, unsigned long *lengths)
-{
-	Datum sum = DirectFunctionCall3(numeric_in, CStringGetDatum(values[0]), ObjectIdGetDatum(InvalidOid),
-									Int32GetDatum(-1));
-	Datum count = DirectFunctionCall3(numeric_in, CStringGetDatum(values[1]), ObjectIdGetDatum(InvalidOid),
-									  Int32GetDatum(-1));
-
-	return DirectFunctionCall2(numeric_div, sum, count);
 }
 
 void
@@ -190,11 +178,12 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 		else if (values[at] != NULL)
 		{
 			slot->tts_isnull[column] = false;
-			slot->tts_values[column] = scan->averages[i]
-										   ? average_of(values + at, lengths + at)
-										   : kluster_read_value(scan->codecs[i], values[at], lengths[at]);
+			slot->tts_values[column] =
+				scan->kinds[i] == KLUSTER_ONE_FIELD
+					? kluster_read_value(scan->codecs[i], values[at], lengths[at])
+					: kluster_aggregate_result(scan->kinds[i], values[at], values[at + 1]);
 		}
-		at += scan->averages[i] ? 2 : 1;
+		at += scan->kinds[i] == KLUSTER_ONE_FIELD ? 1 : 2;
 	}
 	ExecStoreVirtualTuple(slot);
 	slot->tts_tid = row;

@@ -12,6 +12,7 @@
 
 #include "base/compat.h"
 #include "remote/connection.h"
+#include "read/aggregate_result.h"
 #include "read/query_text.h"
 #include "read/row_lock.h"
 
@@ -23,12 +24,12 @@ typedef struct KlusterScan
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;
-	bool *averages;		   /* the attribute is made of two fields of the row */
-	KlusterCodec **codecs; /* NULL for the row's number, which becomes its ctid */
-	KlusterResult *result; /* NULL: not started */
-	MemoryContext context; /* of the result */
-	int level;			   /* of the subtransaction that its statement belongs to */
-	ResourceOwner owner;   /* of its statement */
+	KlusterResultKind *kinds; /* how the attribute is made of fields of the row */
+	KlusterCodec **codecs;	  /* NULL for the row's number, which becomes its ctid */
+	KlusterResult *result;	  /* NULL: not started */
+	MemoryContext context;	  /* of the result */
+	int level;				  /* of the subtransaction that its statement belongs to */
+	ResourceOwner owner;	  /* of its statement */
 	bool done;
 	bool depends;				   /* on values of other rows */
 	bool repeats;				   /* may run again, with other values or the same */

@@ -39,9 +39,6 @@ extern bool kluster_ships_ordering(Relids own, Expr *expression, Oid collation);
 /* Can the shard compute the aggregate? */
 extern bool kluster_ships_aggregate(Relids own, Aggref *aggregate);
 
-/* Is it avg()? It is fetched as sum and count, and divided on the compute node. */
-extern bool kluster_is_average(const Aggref *aggregate);
-
 /* The name of an aggregate in MySQL. */
 extern const char *kluster_aggregate_name(const Aggref *aggregate);
 

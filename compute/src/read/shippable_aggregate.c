@@ -37,11 +37,11 @@ static const Aggregate aggregates[] = {
 	{F_SUM_INT4, "SUM", OPERAND_NUMBER},
 	{F_SUM_INT8, "SUM", OPERAND_NUMBER},
 	{F_SUM_NUMERIC, "SUM", OPERAND_NUMBER},
-	/* Fetched as sum and count, and divided on the compute node. */
-	{F_AVG_INT2, "AVG", OPERAND_NUMBER},
-	{F_AVG_INT4, "AVG", OPERAND_NUMBER},
-	{F_AVG_INT8, "AVG", OPERAND_NUMBER},
-	{F_AVG_NUMERIC, "AVG", OPERAND_NUMBER},
+	/* Fetched as sum and count, and divided on the compute node (aggregate_result.h). */
+	{F_AVG_INT2, "SUM", OPERAND_NUMBER},
+	{F_AVG_INT4, "SUM", OPERAND_NUMBER},
+	{F_AVG_INT8, "SUM", OPERAND_NUMBER},
+	{F_AVG_NUMERIC, "SUM", OPERAND_NUMBER},
 	{F_MIN_INT2, "MIN", OPERAND_ORDERED},
 	{F_MIN_INT4, "MIN", OPERAND_ORDERED},
 	{F_MIN_INT8, "MIN", OPERAND_ORDERED},
@@ -76,14 +76,6 @@ find_aggregate(Oid function)
 		if (aggregates[i].function == function)
 			return &aggregates[i];
 	return NULL;
-}
-
-bool
-kluster_is_average(const Aggref *aggregate)
-{
-	const Aggregate *found = find_aggregate(aggregate->aggfnoid);
-
-	return found != NULL && strcmp(found->remote, "AVG") == 0;
 }
 
 const char *
@@ -136,7 +128,7 @@ kluster_ships_aggregate(Relids own, Aggref *aggregate)
 {
 	const Aggregate *found = find_aggregate(aggregate->aggfnoid);
 
-	if (found == NULL || aggregate->aggsplit != AGGSPLIT_SIMPLE || aggregate->aggfilter != NULL ||
+	if (found == NULL || DO_AGGSPLIT_COMBINE(aggregate->aggsplit) || aggregate->aggfilter != NULL ||
 		aggregate->aggorder != NIL || aggregate->agglevelsup > 0)
 		return false;
 	if (aggregate->args == NIL)

@@ -52,6 +52,8 @@ export function postgresSettings(
     work_mem: profile.workMem,
     max_wal_size: profile.maxWal,
     min_wal_size: '32MB',
+    // Each shard then computes the aggregates of its partitions, instead of sending all rows.
+    enable_partitionwise_aggregate: 'on',
     fsync: 'on',
     synchronous_commit: 'on',
     full_page_writes: 'on',

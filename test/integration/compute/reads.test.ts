@@ -57,6 +57,39 @@ test('a row is returned when its function has read the answer of another partiti
   expect(await next()).toEqual([]);
 }, 20_000);
 
+describe('reports over partitions', () => {
+  beforeAll(async () => {
+    const session = await node.session();
+    await session.query(`CREATE TABLE sale (day int, shop int, amount numeric(8, 2)) PARTITION BY RANGE (day);
+      CREATE TABLE sale_1 PARTITION OF sale FOR VALUES FROM (0) TO (100) WITH (shard = 1);
+      CREATE TABLE sale_2 PARTITION OF sale FOR VALUES FROM (100) TO (200) WITH (shard = 2);
+      INSERT INTO sale SELECT i % 200, i % 3, 1.5 FROM generate_series(1, 6000) i`);
+    await session.query('ANALYZE sale');
+  });
+
+  /** The lines of the plan that contain the text. */
+  async function planLines(query: string, text: string): Promise<readonly string[]> {
+    const session = await node.session();
+    const { rows } = await session.query<[string]>({ text: `EXPLAIN ${query}`, rowMode: 'array' });
+    return rows.flat().filter((line) => line.includes(text));
+  }
+
+  test.for([
+    ['SELECT shop, avg(amount) FROM sale GROUP BY shop', 'GROUP BY r', 2],
+    ['SELECT day, sum(amount) FROM sale GROUP BY day', 'GROUP BY r', 2],
+    ['SELECT count(*) FROM sale', 'COUNT(*)', 2],
+    ['SELECT * FROM sale ORDER BY amount LIMIT 5 OFFSET 2', 'LIMIT 7', 2],
+    ['SELECT DISTINCT shop FROM sale_1', 'GROUP BY r', 1],
+  ] as const)('are computed by the shards: %s', async ([query, sent, times]) => {
+    expect(await planLines(query, sent)).toHaveLength(times);
+  });
+
+  test('still leave out partitions because of a value that is known only at the start', async () => {
+    const query = "SELECT sum(amount) FROM sale WHERE day < length(current_setting('TimeZone'))";
+    expect(await planLines(query, 'Remote SQL')).toEqual([expect.stringContaining('sale_1')]);
+  });
+});
+
 describe('reads by key, which the shard keeps prepared', () => {
   const first = { id: 1, note: 'ä'.repeat(400), price: '1.50', large: '-9007199254740993' };
 

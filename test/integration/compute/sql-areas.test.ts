@@ -12,6 +12,7 @@ import { expressionIndexAreas } from '../../support/expression-index-areas.ts';
 import { foreignKeyAreas } from '../../support/foreign-key-statements.ts';
 import { inheritanceAreas } from '../../support/inheritance-areas.ts';
 import { newColumnAreas } from '../../support/new-column-areas.ts';
+import { partitionQueryAreas } from '../../support/partition-query-areas.ts';
 import { partitionedKeyAreas } from '../../support/partitioned-key-areas.ts';
 import { queryAreas } from '../../support/query-areas.ts';
 import { rowSecurityAreas } from '../../support/row-security-areas.ts';
@@ -35,6 +36,7 @@ beforeAll(async () => {
 const areas = {
   ...sqlAreas,
   ...queryAreas,
+  ...partitionQueryAreas,
   ...foreignKeyAreas,
   ...partitionedKeyAreas,
   ...deferrableKeyAreas,
