@@ -16,6 +16,7 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
   if (text.startsWith('XA RECOVER'))
     return { columns: ['formatID', 'gtrid_length', 'bqual_length', 'data'], rows: [] };
   if (text === 'SELECT @@GLOBAL.gtid_executed AS value') return one({ value: gtids });
+  if (text.includes('mysql.tables_priv')) return one({ granted: '3' });
   if (!text.includes('replication_connection_configuration')) return undefined;
   const { isSource } = place;
   const source = layout.sourceOf(place.node);

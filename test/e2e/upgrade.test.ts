@@ -65,6 +65,17 @@ test('an installation of the first version still works: rows, sequences and DDL,
       "SELECT extversion <> '1.0' FROM pg_extension WHERE extname = 'kluster'",
     ),
   ).toBe('t\nINSERT 0 1\nINSERT 0 1\nCREATE TABLE\nINSERT 0 1\nt\n');
+  // Compute nodes need this to find deadlocks over several shards.
+  await expect
+    .poll(
+      () =>
+        query(
+          'postgres',
+          "SELECT * FROM kluster.query_on_shard(1, 'SELECT COUNT(*) FROM performance_schema.data_lock_waits')",
+        ),
+      { timeout: 60_000 },
+    )
+    .toContain('0');
   await kluster('set-poolers', '--cluster-id', '1', '--install-pooler', 'on', '--watch');
   expect(await kluster('connect', '--cluster', 'kept', '--pooler', '--', '-Atc', 'SELECT current_user')).toBe(
     'abc\n',

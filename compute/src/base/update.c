@@ -31,8 +31,6 @@
 #include "base/worker.h"
 
 #define EXTENSION "kluster"
-#define HOME_DATABASE "postgres"
-
 extern PGDLLEXPORT void kluster_updater_main(Datum argument);
 
 /* Set by an updater to inform the launcher. */
@@ -134,7 +132,7 @@ other_databases(MemoryContext context)
 		Form_pg_database database = (Form_pg_database) GETSTRUCT(tuple);
 		MemoryContext caller = MemoryContextSwitchTo(context);
 
-		if (database->datallowconn && strcmp(NameStr(database->datname), HOME_DATABASE) != 0)
+		if (database->datallowconn && strcmp(NameStr(database->datname), KLUSTER_HOME_DATABASE) != 0)
 			names = lappend(names, pstrdup(NameStr(database->datname)));
 		MemoryContextSwitchTo(caller);
 	}

@@ -10,8 +10,9 @@
 #include "base/compat.h"
 #include "base/worker.h"
 
-bool
-kluster_run_worker(const KlusterErrand *errand)
+/* Returns NULL if no worker is free. `notified`: the process that learns of its end; 0: none. */
+static BackgroundWorkerHandle *
+register_worker(const KlusterErrand *errand, int notified)
 {
 	BackgroundWorker worker;
 	BackgroundWorkerHandle *handle;
@@ -25,16 +26,32 @@ kluster_run_worker(const KlusterErrand *errand)
 	strlcpy(worker.bgw_function_name, errand->function, BGW_MAXLEN);
 	snprintf(worker.bgw_name, BGW_MAXLEN, "kluster %s in %s", errand->what, errand->database);
 	snprintf(worker.bgw_type, BGW_MAXLEN, "kluster %s", errand->what);
-	memcpy(worker.bgw_extra, errand->order, errand->length);
-	worker.bgw_notify_pid = MyProcPid;
+	if (errand->length > 0)
+		memcpy(worker.bgw_extra, errand->order, errand->length);
+	worker.bgw_notify_pid = notified;
 	if (!RegisterDynamicBackgroundWorker(&worker, &handle))
 	{
 		ereport(LOG, (errmsg("there is no free background worker for the %s", worker.bgw_name),
 					  errhint("Raise max_worker_processes.")));
-		return false;
+		return NULL;
 	}
-	(void) WaitForBackgroundWorkerShutdown(handle);
-	return true;
+	return handle;
+}
+
+bool
+kluster_start_worker(const KlusterErrand *errand)
+{
+	return register_worker(errand, 0) != NULL;
+}
+
+bool
+kluster_run_worker(const KlusterErrand *errand)
+{
+	BackgroundWorkerHandle *handle = register_worker(errand, MyProcPid);
+
+	if (handle != NULL)
+		(void) WaitForBackgroundWorkerShutdown(handle);
+	return handle != NULL;
 }
 
 void

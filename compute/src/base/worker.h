@@ -6,6 +6,9 @@
 
 #include "postgres.h"
 
+/* The database for what concerns the whole server, such as the topology. */
+#define KLUSTER_HOME_DATABASE "postgres"
+
 typedef struct KlusterErrand
 {
 	const char *function; /* of this library, by its name */
@@ -20,6 +23,9 @@ typedef struct KlusterErrand
  * has a message then.
  */
 extern bool kluster_run_worker(const KlusterErrand *errand);
+
+/* The same without waiting. */
+extern bool kluster_start_worker(const KlusterErrand *errand);
 
 /*
  * Connects a background process to a database as a superuser. Ignores the session settings that the

@@ -40,8 +40,6 @@
 #include "base/update.h"
 #include "base/worker.h"
 
-#define HOME_DATABASE "postgres"
-
 /* Maximum number of entries per read. */
 #define BATCH 500
 
@@ -294,7 +292,7 @@ kluster_ddl_launcher_main(Datum argument)
 	pqsignal(SIGTERM, die);
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(HOME_DATABASE);
+	kluster_connect_worker(KLUSTER_HOME_DATABASE);
 	kluster_ddl_register_launcher();
 	context = AllocSetContextCreate(TopMemoryContext, "kluster launcher", ALLOCSET_DEFAULT_SIZES);
 	MemoryContextSwitchTo(context);

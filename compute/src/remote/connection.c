@@ -15,6 +15,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "remote/deadlock.h"
 #include "remote/remote.h"
 #include "remote/tls.h"
 #include "base/settings.h"
@@ -488,6 +489,9 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		prepare_wait_set(connection, events);
 		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, PG_WAIT_EXTENSION) == 0)
 		{
+			/* Waits with a deadline belong to cleanups, which must not fail. */
+			if (timeout > 0 && until == 0)
+				kluster_check_deadlock(connection);
 			if (timeout > 0)
 				continue;
 			connection->given_up = moved;

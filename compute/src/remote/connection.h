@@ -149,6 +149,7 @@ extern KlusterFetch kluster_try_fetch(KlusterResult *result, char ***values, uns
 /*
  * Call it before each wait for the socket. Closes the connection if its server was replaced, because the old
  * server may never answer. The next fetch then repeats the statement on the new server, or raises an error.
+ * Also raises the error about a deadlock over several shards.
  */
 extern void kluster_check_source(KlusterResult *result);
 

@@ -55,3 +55,23 @@ kluster_transaction_number(const KlusterGlobalTransaction *transaction)
 {
 	return ((uint64) transaction->seconds << 32) | transaction->local;
 }
+
+/* 0 for names that no compute node has made. */
+static uint64
+number_in(const char *name)
+{
+	KlusterGlobalTransaction transaction;
+
+	if (sscanf(name, "%u-%u-%u", &transaction.comp_id, &transaction.seconds, &transaction.local) != 3)
+		return 0;
+	return kluster_transaction_number(&transaction);
+}
+
+bool
+kluster_is_younger(const char *name, const char *other)
+{
+	uint64 number = number_in(name);
+	uint64 other_number = number_in(other);
+
+	return number != other_number ? number > other_number : strcmp(name, other) > 0;
+}

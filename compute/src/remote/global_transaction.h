@@ -20,6 +20,9 @@ extern void kluster_name_transaction(KlusterGlobalTransaction *transaction);
 /* The transaction's number in the commit log. */
 extern uint64 kluster_transaction_number(const KlusterGlobalTransaction *transaction);
 
+/* Did the first transaction begin after the other one? Gives any two names an order, the same on each compute node. */
+extern bool kluster_is_younger(const char *name, const char *other);
+
 /* Requests shared memory; called once when the module is loaded. */
 extern void kluster_global_transaction_init(void);
 

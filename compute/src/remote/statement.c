@@ -17,6 +17,7 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
+#include "remote/deadlock.h"
 #include "remote/journal.h"
 #include "remote/remote.h"
 #include "remote/transaction.h"
@@ -694,8 +695,12 @@ kluster_result_socket(KlusterResult *result)
 void
 kluster_check_source(KlusterResult *result)
 {
-	if (kluster_result_socket(result) != PGINVALID_SOCKET && kluster_has_moved(result->connection))
+	if (kluster_result_socket(result) == PGINVALID_SOCKET)
+		return;
+	if (kluster_has_moved(result->connection))
 		kluster_give_up(result->connection);
+	else
+		kluster_check_deadlock(result->connection);
 }
 
 void

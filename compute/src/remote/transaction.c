@@ -26,6 +26,7 @@
 #include "access/xact.h"
 #include "utils/timestamp.h"
 
+#include "remote/deadlock.h"
 #include "remote/global_transaction.h"
 #include "remote/journal.h"
 #include "remote/remote.h"
@@ -336,6 +337,7 @@ void
 kluster_transaction_init(void)
 {
 	kluster_global_transaction_init();
+	kluster_deadlock_init();
 	RegisterXactCallback(at_transaction_event, NULL);
 	RegisterSubXactCallback(at_subtransaction_event, NULL);
 }

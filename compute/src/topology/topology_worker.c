@@ -20,9 +20,6 @@
 #include "topology/topology_shared.h"
 #include "base/worker.h"
 
-/* The database that holds the topology. */
-#define HOME_DATABASE "postgres"
-
 extern PGDLLEXPORT void kluster_topology_worker_main(Datum argument);
 
 void
@@ -70,7 +67,7 @@ kluster_topology_worker_main(Datum argument)
 {
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(HOME_DATABASE);
+	kluster_connect_worker(KLUSTER_HOME_DATABASE);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	publish_stored_topology();

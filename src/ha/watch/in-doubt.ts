@@ -2,8 +2,9 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
-import type { ShardId } from '../../core/ids.ts';
+import type { ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../core/model.ts';
+import { allowLockWaits } from '../../engines/mysql/lock-waits.ts';
 import { isSuperReadOnly } from '../../engines/mysql/read-only.ts';
 import { preparedBranches } from '../../engines/mysql/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -47,6 +48,8 @@ interface Watched {
   isFailing: boolean;
   /** The primary at the last check. */
   primary: StorageNode | null;
+  /** The last primary on which compute nodes were known to see the waits for locks. */
+  showsLockWaits: StorageNodeId | null;
   /** The name of its cluster, and since when its oldest prepared branch has been seen; null without one. */
   oldest: { readonly cluster: string; readonly since: number } | null;
 }
@@ -110,6 +113,7 @@ export class InDoubtWatch {
           reported: new Set(),
           isFailing: false,
           primary: null,
+          showsLockWaits: null,
           oldest: null,
         });
       }
@@ -181,8 +185,19 @@ export class InDoubtWatch {
         if (isKnown) left += 1;
       }
       watched.oldest = oldestMs === null ? null : { cluster: place.clusterName, since: now - oldestMs };
+      await this.#showLockWaits(watched, place, session);
       return left;
     });
+  }
+
+  /** Nodes of earlier versions do not let compute nodes find deadlocks. Only a primary accepts the change. */
+  async #showLockWaits(
+    watched: Watched,
+    { primary, access }: BranchPlace,
+    session: SqlSession,
+  ): Promise<void> {
+    if (watched.showsLockWaits === primary.id) return;
+    if (await allowLockWaits(session, access.account('compute').user)) watched.showsLockWaits = primary.id;
   }
 
   async #end(branch: Branch, signal: AbortSignal): Promise<void> {
