@@ -19,6 +19,8 @@ const benches: Readonly<Record<string, (options: BenchOptions) => Promise<void>>
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
   move: async (options) => (await import('./move.ts')).benchMove(options),
   oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
+  orders: async (options) => (await import('./orders.ts')).benchOrders(options),
+  sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
 };
 

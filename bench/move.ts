@@ -1,12 +1,10 @@
-import { loadavg } from 'node:os';
 import { MoveCluster } from './move/cluster.ts';
 import { measureCopies } from './move/copies.ts';
 import { measurePauses } from './move/pauses.ts';
 import { moveTargets } from './move/targets.ts';
 import type { BenchOptions } from './options.ts';
 import { BenchInstallation } from './support/installation.ts';
-import { rounded } from './support/statistics.ts';
-import { judge } from './support/targets.ts';
+import { report } from './support/targets.ts';
 import { withWorkspace } from './support/workspace.ts';
 
 /**
@@ -38,12 +36,6 @@ export async function benchMove(options: BenchOptions): Promise<void> {
     const copies = await measureCopies(cluster, { doublings, isQuick: options.quick, directory });
     console.table(copies);
     const pauses = await measurePauses(cluster, { rounds: options.rounds ?? rounds, lastMs });
-    const figures = Object.fromEntries(
-      Object.entries({ ...copies, ...pauses }).map(([name, value]) => [name, rounded(value, 2)]),
-    );
-    const targets = judge(moveTargets, figures);
-    console.table(figures);
-    console.table(targets);
-    console.log(JSON.stringify({ bench: 'move', figures, targets, load: rounded(loadavg()[0] ?? 0, 1) }));
+    report('move', { ...copies, ...pauses }, moveTargets);
   });
 }

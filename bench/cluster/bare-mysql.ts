@@ -95,6 +95,11 @@ export class BareMysql implements BareServer {
     return { hostaddr: this.#spec.hostaddr, port: this.#spec.port };
   }
 
+  /** Undefined before the start. */
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
   get groupAt(): HostPort {
     return { hostaddr: this.#spec.hostaddr, port: this.#spec.groupReplicationPort };
   }

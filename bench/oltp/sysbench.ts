@@ -8,7 +8,7 @@ const program = 'sysbench';
 export const workloads = ['oltp_point_select', 'oltp_read_write', 'oltp_write_only'] as const;
 export type Workload = (typeof workloads)[number];
 
-interface Tables {
+export interface Tables {
   readonly tables: number;
   readonly rows: number;
 }
@@ -58,7 +58,9 @@ export class Sysbench {
     deadlineSeconds: number,
   ): Promise<string> {
     const args = [`--config-file=${this.#file}`, ...this.#tables, ...options, workload, command];
-    const { stdout } = await run(program, args, { timeout: deadlineSeconds * 1000 });
+    // sysbench does not encrypt connections to MySQL, but libpq would encrypt those to PostgreSQL.
+    const env = { ...process.env, PGSSLMODE: 'disable' };
+    const { stdout } = await run(program, args, { env, timeout: deadlineSeconds * 1000 });
     return stdout;
   }
 }

@@ -6,7 +6,7 @@ import type { JobJson } from '../../src/core/rest-types.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
 import { managerUrl, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
 import { installationSecret } from '../../src/manager/secrets.ts';
-import { startKluster } from './kluster-program.ts';
+import { kluster, startKluster } from './kluster-program.ts';
 import { shareTemplates } from './shared-templates.ts';
 import { machineParas } from '../../test/support/installation.ts';
 
@@ -93,6 +93,11 @@ export class BenchInstallation {
       const ports = `${String(first)}-${String(first + portsOfMachine - 1)}`;
       await this.run('create_machine', machineParas({ hostaddr, dataDirectory: data }, machineType, ports));
     }
+  }
+
+  /** The URL of a server of the only cluster, with its password. `which`: options of `kluster url`. */
+  async urlOf(...which: readonly string[]): Promise<URL> {
+    return new URL((await kluster('--home', this.home.directory, 'url', ...which)).trim());
   }
 
   /** Submits a job and waits for its end; throws if it fails. */

@@ -20,3 +20,13 @@ export function secondsWithRange(milliseconds: readonly number[]): string {
   const [low, high] = [Math.min(...milliseconds), Math.max(...milliseconds)];
   return `${shown(median(milliseconds))} (${shown(low)}–${shown(high)})`;
 }
+
+/** The median of each figure over the rounds that have it. */
+export function medians(
+  rounds: readonly Readonly<Record<string, number>>[],
+): Readonly<Record<string, number>> {
+  const names = new Set(rounds.flatMap((round) => Object.keys(round)));
+  return Object.fromEntries(
+    [...names].map((name) => [name, median(rounds.flatMap((round) => round[name] ?? []))]),
+  );
+}

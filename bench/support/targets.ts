@@ -1,3 +1,4 @@
+import { loadavg } from 'node:os';
 import { rounded } from './statistics.ts';
 
 /** By name. */
@@ -25,4 +26,15 @@ export function judge(targets: Targets, figures: Figures): readonly Judged[] {
     if (figure === undefined) return { target, reached: null, verdict: 'not measured' };
     return { target, reached: rounded(figure, 2), verdict: isMet(figure) ? 'met' : 'not met' };
   });
+}
+
+/** Prints the figures and whether they meet their targets; the last line has the same as JSON. */
+export function report(bench: string, measured: Figures, wanted: Targets): void {
+  const figures = Object.fromEntries(
+    Object.entries(measured).map(([name, value]) => [name, rounded(value, 2)]),
+  );
+  const targets = judge(wanted, figures);
+  console.table(figures);
+  console.table(targets);
+  console.log(JSON.stringify({ bench, figures, targets, load: rounded(loadavg()[0] ?? 0, 1) }));
 }

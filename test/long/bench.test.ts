@@ -85,8 +85,19 @@ describe('npm run bench', () => {
     expect(await benchFigures('oltp')).toMatchObject({
       bench: 'oltp',
       figures: {
-        'oltp_write_only, 2 threads': { compute: positive, shard: positive, replicaShare: positive },
+        'oltp_point_select, 2 threads: compute ÷ shard': positive,
+        'oltp_write_only, 2 threads: shard ÷ by hand': positive,
       },
+    });
+  });
+
+  it('orders: compares one shard with two', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('orders')).toMatchObject({ figures: { 'two shards ÷ one': positive } });
+  });
+
+  it('sessions: opens many, and kills their compute node', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('sessions')).toMatchObject({
+      figures: { 'after a kill of the compute node: all clients have read, ms': positive },
     });
   });
 });
