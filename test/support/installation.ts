@@ -28,6 +28,7 @@ export interface InstallationLayout {
   /** Parallel installations of one process need different numbers. Default: that of the test worker. */
   readonly portBlock?: number;
   readonly access?: Pick<HomeConfig, 'tokens' | 'localUsers'>;
+  readonly failover?: HomeConfig['failover'];
 }
 
 export interface TestMachine {
@@ -124,6 +125,7 @@ export class TestInstallation {
       hostaddr: `${layout.network}.${layout.metadataOnMachine === true ? '11' : '1'}`,
       tokens: [],
       ...layout.access,
+      ...(layout.failover && { failover: layout.failover }),
     });
     await symlink(await templateCache(), join(home.agentDirectory, 'templates'));
     const installation = new TestInstallation(home, layout);
