@@ -60,9 +60,19 @@ const passingMysqlErrors: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213]
 /** PostgreSQL: serialization_failure, deadlock_detected, too_many_connections. */
 const passingSqlStates: ReadonlySet<string> = new Set(['40001', '40P01', '53300']);
 
+/**
+ * ER_OPTION_PREVENTS_STATEMENT, ER_RUN_HOOK_ERROR and ER_TRANSACTION_ROLLBACK_DURING_COMMIT: the server is not the
+ * primary any more, or not yet again after its restart.
+ */
+const demotedErrors: ReadonlySet<number | undefined> = new Set([1290, 3100, 3101]);
+
+/** Whether the statement needs another server, or the same one later. */
+const isServerAway = (error: EngineSqlError): boolean =>
+  error.connectionLost || demotedErrors.has(error.errno);
+
 function isPassingSql(error: EngineSqlError): boolean {
   return (
-    error.connectionLost ||
+    isServerAway(error) ||
     (error.errno !== undefined && passingMysqlErrors.has(error.errno)) ||
     (error.sqlState !== undefined && passingSqlStates.has(error.sqlState))
   );
@@ -73,8 +83,8 @@ const maximumCauses = 10;
 
 /**
  * Whether the same call may succeed later. Such faults are: an agent or the metadata database does not
- * answer, a step reached its deadline, a database server lost the connection, has too many connections, or
- * rolled back a transaction because of a conflict. Errors that wrap such a fault count too.
+ * answer, a step reached its deadline, a database server lost the connection, is not the primary, has too many
+ * connections, or rolled back a transaction because of a conflict. Errors that wrap such a fault count too.
  */
 export function isPassingFault(error: unknown): boolean {
   return causesOf(error).some(
@@ -84,11 +94,11 @@ export function isPassingFault(error: unknown): boolean {
   );
 }
 
-/** Whether the server is unreachable. This is known within seconds, unlike a missed deadline. */
+/** Whether the server is unreachable or read-only. This is known within seconds, unlike a missed deadline. */
 function isAbsence(error: unknown): boolean {
   return causesOf(error).some(
     (cause) =>
-      (cause instanceof EngineSqlError && cause.connectionLost) ||
+      (cause instanceof EngineSqlError && isServerAway(cause)) ||
       (cause instanceof KlusterError && absenceKinds.has(cause.kind)),
   );
 }

@@ -166,15 +166,9 @@ function errorOf({ kind, message }: { readonly kind: string; readonly message: s
 export const isFinalFailure = (error: unknown): boolean =>
   error instanceof KlusterError && finalKinds.has(error.kind);
 
-/**
- * ER_OPTION_PREVENTS_STATEMENT, ER_RUN_HOOK_ERROR and ER_TRANSACTION_ROLLBACK_DURING_COMMIT: the server is not
- * the primary any more.
- */
-const demoted: ReadonlySet<number | undefined> = new Set([1290, 3100, 3101]);
-
 /** Whether the same work may succeed later, for example after a failover. */
 export function mayPass(error: unknown): boolean {
-  if (error instanceof EngineSqlError) return isPassingFault(error) || demoted.has(error.errno);
+  if (error instanceof EngineSqlError) return isPassingFault(error);
   return error instanceof KlusterError && !isFinalFailure(error);
 }
 

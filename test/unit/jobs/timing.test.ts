@@ -146,6 +146,11 @@ describe('undoRetry', () => {
     expect(policy.isPassing?.(away, defaultRetry.attempts + 5)).toBe(true);
   });
 
+  it('waits as long for a primary that is read-only after its restart', () => {
+    const closed = new EngineSqlError('x', { code: undefined, errno: 1290, sqlState: 'HY000', lost: false });
+    expect(policy.isPassing?.(closed, defaultRetry.attempts + 5)).toBe(true);
+  });
+
   it('repeats other temporary faults as often as the step allows', () => {
     const slow = new KlusterError('step_deadline', 'x');
     expect(policy.isPassing?.(slow, defaultRetry.attempts - 1)).toBe(true);
@@ -168,6 +173,7 @@ describe('isPassingFault', () => {
     ['a deadline', new KlusterError('step_deadline', 'x'), true],
     ['a lost connection', sql({ lost: true }), true],
     ['a deadlock of MySQL', sql({ errno: 1213, sqlState: '40001' }), true],
+    ['a primary that has become read-only', sql({ errno: 1290, sqlState: 'HY000' }), true],
     ['a full PostgreSQL', sql({ sqlState: '53300' }), true],
     [
       'a passing fault inside another error',
