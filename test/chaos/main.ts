@@ -1,8 +1,7 @@
 import { randomInt } from 'node:crypto';
-import { chmod, chown, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { chown } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
+import { withWorkspace } from '../../bench/support/workspace.ts';
 import { engineUser } from '../../src/engines/installation.ts';
 import { chaos } from './support/chaos-run.ts';
 import { missionCases } from './support/mission-cases.ts';
@@ -161,17 +160,13 @@ async function faultsFor(directory: string, order: Order): Promise<void> {
   if (result.broken.length > 0) process.exitCode = 1;
 }
 
-/** Runs `work` with a directory that engines can use. */
+/** Runs `work` with a directory that engines can use. An interruption ends all their processes. */
 async function inDirectory(work: (directory: string) => Promise<void>): Promise<void> {
   const { uid, gid } = await engineUser();
-  const directory = await mkdtemp(join(tmpdir(), 'kluster-chaos-'));
-  await chmod(directory, 0o755);
-  await chown(directory, uid, gid);
-  try {
+  await withWorkspace([], async (directory) => {
+    await chown(directory, uid, gid);
     await work(directory);
-  } finally {
-    await rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
-  }
+  });
 }
 
 try {

@@ -50,10 +50,10 @@ export class ServerProcess {
 }
 
 /**
- * The compiled file. Node.js alone cannot run the sources, and compiling at each start would take too long.
+ * The compiled and joined file. Node.js alone cannot run the sources, and compiling at each start would take too long.
  */
 export function compiled(name: string): string {
-  const program = join(packageRoot(), 'dist', 'test', 'support', `${name}.js`);
+  const program = join(packageRoot(), 'dist', 'test-program', `${name}.js`);
   if (!existsSync(program)) throw new Error(`${program} is missing: compile first (npm test does)`);
   return program;
 }

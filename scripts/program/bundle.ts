@@ -1,0 +1,32 @@
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { rolldown } from 'rolldown';
+import { licencesOf } from './licences.ts';
+
+/** Optional parts of packages, which they do without when these are missing. */
+const isExternal = (id: string): boolean =>
+  id.endsWith('.node') || ['cpu-features', 'pg-native'].includes(id);
+
+/**
+ * Joins compiled modules and all packages that they need into a few files, which replace the directory `output`.
+ * @param input the compiled files to start from, by the name that they get
+ */
+export async function joinModules(input: Record<string, string>, output: string): Promise<void> {
+  const bundle = await rolldown({
+    input,
+    platform: 'node',
+    external: isExternal,
+    onLog(level, log) {
+      if (level === 'warn') throw new Error(log.message);
+    },
+  });
+  const next = `${output}.new`;
+  await rm(next, { recursive: true, force: true });
+  // Names of classes appear in logs.
+  const { output: files } = await bundle.write({ dir: next, format: 'esm', keepNames: true });
+  await bundle.close();
+  const modules = files.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  await writeFile(join(next, 'licences.txt'), await licencesOf(modules));
+  await rm(output, { recursive: true, force: true });
+  await rename(next, output);
+}
