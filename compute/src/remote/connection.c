@@ -473,13 +473,16 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		events |= WL_SOCKET_READABLE;
 	if (wishes & MYSQL_WAIT_WRITE)
 		events |= WL_SOCKET_WRITEABLE;
-	for (;;)
+	for (bool has_waited = false;; has_waited = true)
 	{
 		WaitEvent happened;
 		bool moved;
 		long timeout = KLUSTER_LOOK_MILLISECONDS;
 
 		CHECK_FOR_INTERRUPTS();
+		/* Waits with a deadline belong to cleanups, which must not fail. */
+		if (has_waited && until == 0)
+			kluster_check_deadlock(connection);
 		if (until != 0)
 			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
 		/* Data that has already arrived is still used. */
@@ -489,9 +492,6 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		prepare_wait_set(connection, events);
 		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, PG_WAIT_EXTENSION) == 0)
 		{
-			/* Waits with a deadline belong to cleanups, which must not fail. */
-			if (timeout > 0 && until == 0)
-				kluster_check_deadlock(connection);
 			if (timeout > 0)
 				continue;
 			connection->given_up = moved;

@@ -38,6 +38,9 @@
 /* The pause is at least this many times as long as the search, so that searches leave the shards time for their work. */
 #define PAUSE_FACTOR 4
 
+/* In ms; a search also takes long when a shard does not answer, which must not delay the others much. */
+#define LONGEST_PAUSE_MILLISECONDS 2000
+
 /* In ms; the worker ends when nobody has waited for this time. */
 #define IDLE_MILLISECONDS 5000
 
@@ -164,6 +167,7 @@ search(void)
 {
 	TimestampTz begun = GetCurrentTimestamp();
 	List *victims = find_victims();
+	long pause;
 	ListCell *cell;
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
@@ -172,8 +176,8 @@ search(void)
 	foreach(cell, victims)
 		strlcpy(shared->victims[foreach_current_index(cell)], strVal(lfirst(cell)), KLUSTER_XID_ROOM);
 	LWLockRelease(shared->lock);
-	return Max(PAUSE_MILLISECONDS,
-			   PAUSE_FACTOR * TimestampDifferenceMilliseconds(begun, GetCurrentTimestamp()));
+	pause = PAUSE_FACTOR * TimestampDifferenceMilliseconds(begun, GetCurrentTimestamp());
+	return Min(Max(pause, PAUSE_MILLISECONDS), LONGEST_PAUSE_MILLISECONDS);
 }
 
 static bool

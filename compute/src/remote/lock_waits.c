@@ -17,16 +17,20 @@
 /* In ms, for one question to one shard. */
 #define ANSWER_MILLISECONDS 2000
 
-#define WAITS                                                                               \
-	"SELECT DISTINCT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID FROM" \
-	" performance_schema.data_lock_waits"
+/* The shard must give up too, because it does not notice that the connection is closed. */
+#define SELECT_IN_TIME "SELECT /*+ MAX_EXECUTION_TIME(" CppAsString2(ANSWER_MILLISECONDS) ") */ DISTINCT "
+
+#define WAITS      \
+	SELECT_IN_TIME \
+	"REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID FROM performance_schema.data_lock_waits"
 
 /*
  * The names of InnoDB's transactions. The thread of a row lock is the one that has created the lock, which may belong to
  * another transaction. But every transaction takes its table locks itself.
  */
 #define NAMES                                                                                      \
-	"SELECT DISTINCT l.ENGINE_TRANSACTION_ID, t.XID_GTRID FROM performance_schema.data_locks l"    \
+	SELECT_IN_TIME                                                                                 \
+	"l.ENGINE_TRANSACTION_ID, t.XID_GTRID FROM performance_schema.data_locks l"                    \
 	" STRAIGHT_JOIN performance_schema.events_transactions_current t ON t.THREAD_ID = l.THREAD_ID" \
 	" WHERE l.LOCK_TYPE = 'TABLE' AND t.STATE = 'ACTIVE' AND t.XID_GTRID IS NOT NULL"
 
@@ -65,6 +69,19 @@ read_pairs(uint32 shard, const char *sql, MemoryContext lasting)
 	return pairs;
 }
 
+/* The search is repeated several times a second, so the same error is logged only once. */
+static void
+log_failure(uint32 shard)
+{
+	static char last[256] = "";
+	ErrorData *failure = CopyErrorData();
+
+	FlushErrorState();
+	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
+		ereport(LOG, (errmsg("deadlocks with shard %u cannot be found: %s", shard, failure->message)));
+	strlcpy(last, failure->message, sizeof(last));
+}
+
 /* NIL after an error. The transaction releases what the error has left. */
 static List *
 ask(uint32 shard, const char *sql)
@@ -83,9 +100,7 @@ ask(uint32 shard, const char *sql)
 	{
 		disable_timeout(STATEMENT_TIMEOUT, false);
 		MemoryContextSwitchTo(caller);
-		ereport(LOG,
-				(errmsg("deadlocks with shard %u cannot be found: %s", shard, CopyErrorData()->message)));
-		FlushErrorState();
+		log_failure(shard);
 	}
 	PG_END_TRY();
 	QueryCancelPending = false;

@@ -45,7 +45,10 @@ kluster_check_dump(const char *query)
 	else if (!has_listed_tables && strstr(query, "pg_foreign_server") != NULL)
 		includes_rows = true;
 	else if (!includes_rows && strstr(query, "pg_largeobject_metadata") != NULL && has_sharded_tables())
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("this dump would not contain the rows of tables on shards"),
-						errhint("Add the option --include-foreign-data=kluster, or --schema-only.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("this dump would not contain the rows of tables on shards"),
+			 errhint(
+				 "Use pg_dump with --include-foreign-data=kluster and without --jobs, or add --schema-only.")));
 }

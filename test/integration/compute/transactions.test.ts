@@ -242,10 +242,13 @@ describe('a deadlock over two shards', () => {
   const update = (table: string, id: number): string =>
     `UPDATE ${table} SET note = 'b' WHERE id = ${String(id)}`;
 
+  /** They must not keep a session from looking for deadlocks. */
+  const frequentWakeUps = "SET LOCAL client_connection_check_interval = '100ms'";
+
   /** Begins a transaction with the first statement. The returned function runs the second one, and tells how it has ended. */
   async function begun(first: string, second: string): Promise<() => Promise<string>> {
     const client = await node.session();
-    await client.query(`BEGIN; SET LOCAL statement_timeout = '30s'; ${first}`);
+    await client.query(`BEGIN; SET LOCAL statement_timeout = '30s'; ${frequentWakeUps}; ${first}`);
     return async () => {
       const outcome = await client.query(second).then(
         () => 'committed',
