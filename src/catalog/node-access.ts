@@ -6,7 +6,10 @@ import type { SqlAddress, SqlSession } from '../engines/sql.ts';
 import type { Credential } from './credentials.ts';
 
 /** Options for work that does not fit the defaults. */
-export type SqlLimits = Pick<SqlAddress, 'connectTimeoutMs' | 'statementTimeoutMs' | 'tlsOf' | 'database'>;
+export type SqlLimits = Pick<
+  SqlAddress,
+  'connectTimeoutMs' | 'reachTimeoutMs' | 'statementTimeoutMs' | 'tlsOf' | 'database'
+>;
 
 /** The accounts of one cluster. The manager opens all sessions with the cluster's servers here. */
 export class NodeAccess {

@@ -51,6 +51,8 @@ export interface SqlAddress {
   readonly tlsOf?: TlsOf;
   /** In ms, for TCP, TLS and login together; default 2000. */
   readonly connectTimeoutMs?: number;
+  /** In ms, for TCP alone, which even a busy machine answers at once. Only for MySQL; default: no limit of its own. */
+  readonly reachTimeoutMs?: number | undefined;
   /** In ms, for one statement; default 10000. */
   readonly statementTimeoutMs?: number;
   /** Whether `query` of MySQL may send several statements at once; default: no. */

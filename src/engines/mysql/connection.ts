@@ -1,4 +1,4 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type { Connection, QueryResult, RowDataPacket } from 'mysql2/promise';
 import { serverName as certifiedName } from '../../core/server-certificates.ts';
 import { bounded } from '../bounded.ts';
@@ -121,6 +121,15 @@ export const valueOptions = {
 /** One object for all connections, because the driver creates a TLS context for each new object. */
 const anyServer = { rejectUnauthorized: false };
 
+/** Ends the socket with an error unless it is connected in time. */
+function limitConnecting(socket: Socket, milliseconds: number): void {
+  const giveUp = (): void => {
+    if (socket.connecting) socket.destroy(new Error(`no answer within ${String(milliseconds)} ms`));
+  };
+  // After a stall of this process, timers run before it learns what has arrived meanwhile.
+  setTimeout(() => setImmediate(giveUp), milliseconds).unref();
+}
+
 /**
  * Always with TLS, so caching_sha2_password needs no RSA key exchange. A server without a certificate of the
  * installation has created one itself. This protects against eavesdropping, but not against a false server.
@@ -132,6 +141,7 @@ export async function openMysql(address: SqlAddress, signal: AbortSignal): Promi
   // An own socket, because the driver's destroy() only closes its half of the connection. With a hung server
   // it would stay open forever.
   const socket = connect({ host: hostaddr, port, noDelay: true });
+  if (address.reachTimeoutMs !== undefined) limitConnecting(socket, address.reachTimeoutMs);
   const cut = (): void => {
     socket.destroy();
   };

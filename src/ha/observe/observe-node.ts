@@ -22,18 +22,18 @@ export type NodeCheck = Pick<NodeObservation, 'node' | 'answer' | 'failure' | 'b
 
 interface Asking {
   readonly haMode: HaMode;
-  /** In ms; time to connect. */
-  readonly connectMs?: number | undefined;
+  /** In ms; time for its machine to accept the connection. */
+  readonly reachTimeoutMs?: number | undefined;
 }
 
 /** Reads the state of one node. A node that does not answer in time is a result, not an error. */
 export async function observeNode(
   access: NodeAccess,
   node: StorageNode,
-  { haMode, connectMs = connectTimeoutMs }: Asking,
+  { haMode, reachTimeoutMs }: Asking,
   signal: AbortSignal,
 ): Promise<NodeCheck> {
-  const limits = { connectTimeoutMs: connectMs, statementTimeoutMs };
+  const limits = { connectTimeoutMs, reachTimeoutMs, statementTimeoutMs };
   try {
     const answer = await withDeadline(checkTimeoutMs, signal, (bounded) =>
       access.mysql(node, bounded, (session) => ask(session, haMode), limits),

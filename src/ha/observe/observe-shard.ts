@@ -47,7 +47,7 @@ export interface ShardMemory {
   readonly primaryDisk: Since;
 }
 
-/** In ms; time to connect to a node whose machine is probably lost. */
+/** In ms; time for a machine that is probably lost to accept a connection. */
 const suspectedMs = 150;
 
 /**
@@ -70,8 +70,8 @@ export async function observeShard(
   };
   const answers = await Promise.all(
     serving.map(async (node) => {
-      const connectMs = silences.isSuspected(node, unheardSince(node)) ? suspectedMs : undefined;
-      return contacts.note(await observeNode(access, node, { ...cluster, connectMs }, signal));
+      const reachTimeoutMs = silences.isSuspected(node, unheardSince(node)) ? suspectedMs : undefined;
+      return contacts.note(await observeNode(access, node, { ...cluster, reachTimeoutMs }, signal));
     }),
   );
   const asked = answered(answers).find(({ node }) => node.memberState === 'source');
