@@ -1,5 +1,6 @@
 import { MoveCluster } from './move/cluster.ts';
 import { measureCopies } from './move/copies.ts';
+import { measureFollowing } from './move/following.ts';
 import { measurePauses } from './move/pauses.ts';
 import { moveTargets } from './move/targets.ts';
 import type { BenchOptions } from './options.ts';
@@ -17,9 +18,9 @@ const addresses = {
   machines: [11, 12, 13].map((host) => `${network}.${String(host)}`),
 };
 /** The table `big` without any doubling. */
-const firstMebibytes = 0.2;
+const firstMebibytes = 0.27;
 const sizes = {
-  full: { doublings: 11, rounds: 20, lastMs: Infinity },
+  full: { doublings: 12, rounds: 20, lastMs: Infinity },
   quick: { doublings: 8, rounds: 20, lastMs: 200_000 },
 } as const;
 
@@ -33,9 +34,10 @@ export async function benchMove(options: BenchOptions): Promise<void> {
   const { doublings, rounds, lastMs } = sizeOf(options);
   await withWorkspace(addresses.machines, async (directory) => {
     const cluster = await MoveCluster.create(await BenchInstallation.start(directory, addresses));
-    const copies = await measureCopies(cluster, { doublings, isQuick: options.quick, directory });
+    const copies = await measureCopies(cluster, { doublings, directory });
     console.table(copies);
     const pauses = await measurePauses(cluster, { rounds: options.rounds ?? rounds, lastMs });
-    report('move', { ...copies, ...pauses }, moveTargets);
+    const following = await measureFollowing(cluster, { directory, seconds: options.quick ? 2 : 10 });
+    report('move', { ...copies, ...pauses, ...following }, moveTargets);
   });
 }

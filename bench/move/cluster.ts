@@ -1,6 +1,7 @@
 import { Client } from 'pg';
 import type { Credential } from '../../src/catalog/credentials.ts';
 import type { ClusterJson, JobJson, StorageNodeJson } from '../../src/core/rest-types.ts';
+import { until } from '../../src/core/timing.ts';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
 import { executedGtids, waitForGtids } from '../../src/engines/mysql/gtid.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
@@ -38,7 +39,6 @@ export class MoveCluster {
       shards: '2',
       nodes: '3',
       comps: '2',
-      dbcfg: '1',
       computer_user: login.user,
       computer_password: login.password,
     });
@@ -89,18 +89,41 @@ export class MoveCluster {
       await this.on(node, (session) => waitForGtids(session, gtids, patienceMs / 1000));
   }
 
-  /** Moves a table between the two shards. */
-  async move(table: string, from: number, reverseWindow = 0): Promise<JobJson> {
+  async #parasOfMove(table: string, from: number, reverseWindow: number) {
     const [source, target] = [await this.shard(from), await this.shard(1 - from)];
-    const { job } = await this.installation.run('expand_cluster', {
+    return {
       cluster_id: this.#id,
       src_shard_id: String(source.id),
       dst_shard_id: String(target.id),
       table_list: `postgres.public.${table}`,
       drop_old_table: '1',
       reverse_window: String(reverseWindow),
-    });
-    return told(job);
+    };
+  }
+
+  /** Moves a table between the two shards. */
+  async move(table: string, from: number, reverseWindow = 0): Promise<JobJson> {
+    const paras = await this.#parasOfMove(table, from, reverseWindow);
+    return told((await this.installation.run('expand_cluster', paras)).job);
+  }
+
+  /** Copies a table of the first shard, and its changes until `endMove`. @returns the id of the job */
+  async beginMove(table: string): Promise<number> {
+    const { client } = this.installation;
+    const paras = { ...(await this.#parasOfMove(table, 0, 0)), cutover: 'manual' };
+    const reply = await client.submit({ job_type: 'expand_cluster', paras });
+    if (!('job_id' in reply)) throw new Error('expand_cluster is not a job');
+    await until(AbortSignal.timeout(patienceMs), patienceMs, 'the move to wait for its switch', async () =>
+      (await client.job(reply.job_id)).notes.join().includes('set_cutover') ? true : 'it still copies',
+    );
+    return reply.job_id;
+  }
+
+  async endMove(job: number): Promise<void> {
+    const { client } = this.installation;
+    const paras = { cluster_id: this.#id, move_id: String(job), cutover: 'automatic' };
+    await client.submit({ job_type: 'set_cutover', paras });
+    for await (const event of client.watch(job)) if (event.type === 'end') break;
   }
 
   async moveBack(move: number): Promise<JobJson> {

@@ -1,13 +1,21 @@
+import { execFile } from 'node:child_process';
+import { rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { JobJson } from '../../src/core/rest-types.ts';
+import { filesOfTables } from '../../src/engines/mysql/table-copies.ts';
+import { textOf } from '../../src/engines/sql.ts';
 import type { Figures } from '../support/targets.ts';
 import type { MoveCluster } from './cluster.ts';
 import { copyByDump } from './dumped.ts';
 import { copyByMydumper, isMydumperThere } from './mydumper.ts';
 
 const database = 'postgres_$$_public';
-const columns = '(id int PRIMARY KEY, k int, v text)';
+const columns = '(id int PRIMARY KEY, k int, code bigint, v text)';
 const firstRows = 500;
-/** Only a part is copied with INSERT … SELECT, because this takes so long. */
+const rowsOfTransaction = 32_000;
+const run = promisify(execFile);
+/** Only a part is copied with INSERT … SELECT and with mysqldump, because this takes so long. It favours them. */
 const selectedPart = 16;
 
 /** When the files of the table were copied and imported, in ms since 1970. */
@@ -20,34 +28,62 @@ export function periodOfCopy({ steps }: JobJson): { readonly from: number; reado
 interface CopyOptions {
   /** The table has 500 rows that are doubled this many times. */
   readonly doublings: number;
-  readonly isQuick: boolean;
   readonly directory: string;
 }
 
-/**
- * Creates the table `big` with a secondary index on the first shard, and copies it to the other one in every way,
- * without writes. Each time ends when all nodes there have the table.
- */
-export async function measureCopies(
-  cluster: MoveCluster,
-  { doublings, isQuick, directory }: CopyOptions,
-): Promise<Figures> {
-  const [source, target] = [await cluster.shard(0), await cluster.shard(1)];
+const definition = (table: string, shard: number): readonly string[] => [
+  `CREATE TABLE ${table} ${columns} WITH (shard = ${String(shard)})`,
+  `CREATE INDEX ON ${table} (k)`,
+  `CREATE INDEX ON ${table} (code)`,
+];
+
+/** Creates the table `big` with two secondary indexes on the first shard. */
+async function fill(cluster: MoveCluster, doublings: number): Promise<void> {
+  const source = await cluster.shard(0);
   await cluster.query(
-    `CREATE TABLE big ${columns} WITH (shard = ${String(source.id)})`,
-    'CREATE INDEX ON big (k)',
-    `INSERT INTO big SELECT i, i * 7 % 1000, repeat(md5(i::text), 10) FROM generate_series(1, ${String(firstRows)}) i`,
-    `CREATE TABLE selected ${columns} WITH (shard = ${String(target.id)})`,
-    'CREATE INDEX ON selected (k)',
+    ...definition('big', source.id),
+    `INSERT INTO big SELECT i, i * 7 % 1000, i, repeat(md5(i::text), 13) FROM generate_series(1, ${String(firstRows)}) i`,
   );
   const table = `\`${database}\`.big`;
   await cluster.on(source.primary, async (session) => {
-    for (let time = 0; time < doublings; time += 1)
-      await session.query(
-        `INSERT INTO ${table} SELECT id + ${String(firstRows * 2 ** time)}, k, v FROM ${table}`,
-      );
+    for (let rows = firstRows; rows < firstRows * 2 ** doublings; rows *= 2)
+      for (let from = 0; from < rows; from += rowsOfTransaction)
+        await session.query(
+          `INSERT INTO ${table} SELECT id + ${String(rows)}, k, CRC32(id + ${String(rows)}), v FROM ${table}
+            WHERE id BETWEEN ${String(from + 1)} AND ${String(Math.min(rows, from + rowsOfTransaction))}`,
+        );
   });
   await cluster.untilApplied(0);
+}
+
+/** Copies the file of the table once for each node of a shard. @returns its size in bytes */
+async function copyByCp(cluster: MoveCluster, directory: string): Promise<number> {
+  const { primary } = await cluster.shard(0);
+  const [name = ''] = await cluster.on(primary, (session) =>
+    filesOfTables(session, [{ database, table: 'big' }]),
+  );
+  const [place] = await cluster.on(primary, (session) => session.rows('SELECT @@datadir AS directory'));
+  const file = join(place === undefined ? '' : textOf(place, 'directory'), name);
+  await Promise.all(
+    [1, 2, 3].map(async (node) => {
+      const copy = join(directory, `cp${String(node)}`);
+      await run('cp', ['--reflink=never', file, copy]);
+      await run('sync', [copy]);
+      await rm(copy);
+    }),
+  );
+  return (await stat(file)).size;
+}
+
+/** Copies a large table to the other shard in every way, without writes. Each time ends when all nodes there have it. */
+export async function measureCopies(
+  cluster: MoveCluster,
+  { doublings, directory }: CopyOptions,
+): Promise<Figures> {
+  const [source, target] = [await cluster.shard(0), await cluster.shard(1)];
+  await fill(cluster, doublings);
+  await cluster.query(...definition('selected', target.id));
+  await cluster.on(target.primary, (session) => session.query('CREATE DATABASE dumped'));
   const seconds = async (copy: () => Promise<unknown>): Promise<number> => {
     const begun = performance.now();
     await copy();
@@ -61,22 +97,26 @@ export async function measureCopies(
     database,
     table: 'big',
   };
-  const others: Record<string, number> = {};
-  if (!isQuick) {
-    await cluster.on(target.primary, (session) => session.query('CREATE DATABASE dumped'));
-    others['mysqldump | mysql'] = await seconds(() => copyByDump(order));
-  }
-  if (await isMydumperThere())
-    others['mydumper and myloader'] = await seconds(() => copyByMydumper(order, directory));
-  const part = (firstRows * 2 ** doublings) / selectedPart;
-  const select = `INSERT INTO selected SELECT * FROM big WHERE id <= ${String(part)}`;
-  others['INSERT … SELECT'] = selectedPart * (await seconds(() => cluster.query(select)));
+  const part = `id <= ${String(Math.round((firstRows * 2 ** doublings) / selectedPart))}`;
+  let bytes = 0;
+  const others = {
+    cp: await seconds(async () => (bytes = await copyByCp(cluster, directory))),
+    'mysqldump | mysql': selectedPart * (await seconds(() => copyByDump(order, part))),
+    'INSERT … SELECT':
+      selectedPart *
+      (await seconds(() => cluster.query(`INSERT INTO selected SELECT * FROM big WHERE ${part}`))),
+    ...((await isMydumperThere()) && {
+      'mydumper and myloader': await seconds(() => copyByMydumper(order, directory)),
+    }),
+  };
   const { from, to } = periodOfCopy(await cluster.move('big', 0));
   const files = (to - from) / 1000;
+  const gibibytes = bytes / 2 ** 30;
   return Object.fromEntries([
-    ['copy of files, s', files],
+    ['size, GiB', gibibytes],
+    ['copy of files, s per GiB', files / gibibytes],
     ...Object.entries(others).flatMap(([name, time]) => [
-      [`${name}, s`, time],
+      [`${name}, s per GiB`, time / gibibytes],
       [`speed of the copy ÷ ${name}`, time / files],
     ]),
   ]);

@@ -13,8 +13,11 @@ export interface CopyOrder {
   readonly table: string;
 }
 
-/** Copies the same table between two servers with `mysqldump | mysql`. */
-export async function copyByDump({ from, to, login, database, table }: CopyOrder): Promise<void> {
+/** Copies the rows that match the condition between two servers with `mysqldump | mysql`. */
+export async function copyByDump(
+  { from, to, login, database, table }: CopyOrder,
+  condition: string,
+): Promise<void> {
   const mysql = await findMysql();
   const at = ({ hostaddr, port }: HostPort) => [
     '--no-defaults',
@@ -27,6 +30,7 @@ export async function copyByDump({ from, to, login, database, table }: CopyOrder
     '--single-transaction',
     '--set-gtid-purged=OFF',
     '--no-tablespaces',
+    `--where=${condition}`,
     database,
     table,
   ]);
