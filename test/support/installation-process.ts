@@ -117,7 +117,8 @@ export class ProcessInstallation {
   }
 
   #loadManager(): Promise<ServerProcess> {
-    const command = [process.execPath, compiled('manager-main')];
+    // The argument only shows to which directory the process belongs, for the cleanup after an interruption.
+    const command = [process.execPath, compiled('manager-main'), this.home.directory];
     return this.#clockFile('manager').then((clock) => startServer(command, this.home.managerLog, clock));
   }
 
