@@ -17,7 +17,7 @@ const defaultRounds = 5;
 const clients = 16;
 /** In ms; for the replicas, which would slow the next measurement. */
 const settleMs = 1000;
-const sizes = { full: { items: 20_000, seconds: 4 }, quick: { items: 200, seconds: 1 } } as const;
+const sizes = { full: { items: 20_000, seconds: 4 }, quick: { items: 200, seconds: 3 } } as const;
 
 /** The second form of each report has the same result, but `OFFSET 0` makes the compute node read all rows. */
 const reports = {

@@ -66,12 +66,15 @@ const smallGroup: Readonly<Record<string, string>> = {
   group_replication_message_cache_size: '134217728',
 };
 
+/**
+ * The coordinator uses processor time while all workers are busy. With 32 writing clients, 32 workers need half of the
+ * processor time of 4 workers, and commits are acknowledged sooner (`npm run bench -- oltp`). Each worker needs about 9 MiB.
+ */
+export const normalApplierWorkers = 32;
+
 const normal: Readonly<Record<string, string>> = {
   innodb_redo_log_capacity: '1G',
-  // The coordinator uses processor time while all workers are busy. With 32 writing clients, 32 workers need
-  // half of the processor time of 4 workers, and commits are acknowledged sooner (`npm run bench -- oltp`).
-  // Each worker needs about 9 MiB.
-  replica_parallel_workers: '32',
+  replica_parallel_workers: String(normalApplierWorkers),
 };
 
 /** Settings that determine the memory of a storage node. */

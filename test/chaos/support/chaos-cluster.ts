@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { unseal } from '../../../src/core/seal.ts';
 import type { ClusterJson, StorageNodeJson } from '../../../src/core/rest-types.ts';
+import { readChannel, startApplier, stopApplier } from '../../../src/engines/mysql/channel.ts';
+import { normalApplierWorkers } from '../../../src/engines/mysql/profile.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { numberOf, textOf, type SqlAddress, type SqlRow } from '../../../src/engines/sql.ts';
@@ -106,6 +108,7 @@ export class ChaosCluster {
     const [comp] = cluster.comps;
     if (comp === undefined) throw new Error('no compute node');
     this.comp = { hostaddr: comp.hostaddr, port: comp.port, user: 'abc', password };
+    await Promise.all(nodes.map(applyInParallel));
     for (const statement of schema) await this.onPrimary(statement);
     await this.#defineOnCompute(cluster);
   }
@@ -258,4 +261,14 @@ export function storageNodes(cluster: ClusterJson): readonly StorageNodeJson[] {
 async function release(net: ChaosNetwork, disks: readonly Disk[]): Promise<void> {
   await net.close();
   for (const disk of disks) await disk.release();
+}
+
+/** The disks are too small for the normal profile. But its many workers must not lose a transaction either. */
+function applyInParallel(node: SqlAddress): Promise<void> {
+  return withMysql(node, AbortSignal.timeout(60_000), async (session) => {
+    await session.query(`SET PERSIST replica_parallel_workers = ${String(normalApplierWorkers)}`);
+    if ((await readChannel(session)) === null) return;
+    await stopApplier(session);
+    await startApplier(session);
+  });
 }
