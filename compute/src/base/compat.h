@@ -117,6 +117,13 @@ kluster_json_lexer(char *json, size_t length, int encoding)
 #endif
 }
 
+/* An element of HEAP_RELOPT_NAMESPACES. */
+#if PG_VERSION_NUM >= 180000
+typedef const char *const KlusterOptionNamespace;
+#else
+typedef char *KlusterOptionNamespace;
+#endif
+
 /* Does this collation compare bytes? */
 static inline bool
 kluster_is_c_collation(Oid collation)

@@ -82,7 +82,7 @@ check_statement(const CreateStmt *statement)
 static void
 check_parameters(List *parameters)
 {
-	static char *namespaces[] = HEAP_RELOPT_NAMESPACES;
+	static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
 
 	(void) heap_reloptions(RELKIND_RELATION,
 						   transformRelOptions((Datum) 0, parameters, NULL, namespaces, true, false), true);

@@ -273,7 +273,6 @@ append_column(KlusterModify *modify, int number, TupleTableSlot *slot)
 static void
 add_search(KlusterModify *modify, TupleTableSlot *slot)
 {
-	MemoryContext kept = GetMemoryChunkContext(modify->conflicts);
 	StringInfoData sql;
 	ListCell *cell;
 
@@ -288,7 +287,7 @@ add_search(KlusterModify *modify, TupleTableSlot *slot)
 			appendStringInfo(&sql, "%s(SELECT 1 FROM %s%s FOR SHARE)", sql.len == 0 ? "" : " UNION ALL ",
 							 arbiter->table, arbiter->key.data);
 	}
-	MemoryContextSwitchTo(kept);
+	MemoryContextSwitchTo(GetMemoryChunkContext(modify->conflicts));
 	/* Empty if no row can conflict in these arbiters, for example because of a NULL. */
 	modify->conflicts->searches = lappend(modify->conflicts->searches, pstrdup(sql.data));
 	MemoryContextSwitchTo(modify->scratch);
