@@ -87,10 +87,12 @@ async function submitMove(list: string) {
 async function whileWriting(comps: readonly number[], work: () => Promise<void>): Promise<readonly string[]> {
   const going = { on: true };
   const writing = comps.map((index) => session(index, (own) => writeMoving(own, (writers += 1), going)));
-  await work().finally(() => {
+  try {
+    await work();
+  } finally {
     going.on = false;
-    return Promise.allSettled(writing);
-  });
+    await Promise.allSettled(writing);
+  }
   const written = await Promise.all(writing);
   await expectHealthy(installation.client, patienceMs, isIdle);
   const stored = new Set(await numbers('SELECT id AS n FROM audit'));
