@@ -13,6 +13,7 @@ import { bootId } from '../boot-id.ts';
 import { copyTree, filesBelow, makeOwnDirectory, makeTree, removeTree } from '../file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../installation.ts';
 import { readPlainFile } from '../plain-file.ts';
+import { until } from '../../core/timing.ts';
 import { replaceFile } from '../replace-file.ts';
 import { numberOf, type SqlSession } from '../sql.ts';
 import {
@@ -58,6 +59,7 @@ const Facts = Type.Object({
 type Conduct = Pick<PrivateServer, 'lifetime' | 'endsInOrder' | 'isPatient'>;
 
 const progressMs = 500;
+const endCloneMs = 60_000;
 /** Time limit of the copy statement, for data of any size. */
 const copyMs = 48 * 3_600_000;
 
@@ -271,14 +273,20 @@ async function dataBytes(session: SqlSession): Promise<number> {
   return row === undefined ? 0 : numberOf(row, 'bytes');
 }
 
-/** Stops a copy that is no longer needed. */
+/**
+ * Stops a copy that is no longer needed, but not before it has copied something. If it is killed while its second thread
+ * starts, this thread waits for the first one, and the server refuses further copies meanwhile (MySQL 9.7).
+ * @throws KlusterError step_deadline
+ */
 async function endClone(session: SqlSession): Promise<void> {
-  for (;;) {
+  await until(new AbortController().signal, endCloneMs, 'an earlier copy of the data to end', async () => {
     const status = await readCloneStatus(session);
-    if (status?.state !== 'In Progress') return;
+    if (status?.state !== 'In Progress') return true;
+    if ((await readCloneProgress(session)).transferred === 0) return 'it has not copied anything yet';
+    // The session may have ended meanwhile.
     await stopClone(session, status).catch(() => undefined);
-    await sleep(progressMs);
-  }
+    return `session ${String(status.session)} still runs; if this lasts, restart the node`;
+  });
 }
 
 /**

@@ -115,6 +115,20 @@ test('a restarted agent continues. A copy that could not be stored is removed wi
   expect(existsSync(copy)).toBe(false);
 });
 
+test('copies that are ended in their first moment do not keep the server from making the next one', async () => {
+  const request = await refusedOrder();
+  for (let ms = 10; ms <= 60; ms += 5) {
+    await client.beginOperation('early', { kind: 'store-image', request });
+    await pause(ms);
+    await client.removeOperation('early');
+  }
+  const session = await management(22_510);
+  const [running] = await session.query(
+    "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'In Progress'",
+  );
+  expect(running).toBeUndefined();
+});
+
 test('a test restore names the file that has a damaged page', async () => {
   const file = await open(join(await copied('damaged'), 'data', 'shop', 't.ibd'), 'r+');
   await file.write('damaged', 20 * 16_384 + 1000);
