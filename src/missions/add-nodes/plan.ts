@@ -11,6 +11,7 @@ import { fillStep, followStep, serveStep, setNodeStatus, type JoiningNode } from
 import { readShard } from '../nodes/shard-now.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import type { Growing } from './growing.ts';
+import { awaitAcknowledgements } from './await-acknowledgements.ts';
 import { metadataSizing } from './metadata-sizing.ts';
 import { stepPaths, type AddNodesPrepared, type GrowingShard } from './prepared.ts';
 import { recordNodes } from './record-nodes.ts';
@@ -50,6 +51,7 @@ export function addNodesPlan(prepared: AddNodesPrepared): Group<Services> {
     pointOfNoReturn,
     complete(prepared, growing),
     updateComputeNodes(prepared.comps),
+    ...(isMetadata(prepared) ? [awaitAcknowledgements()] : []),
   ]);
 }
 

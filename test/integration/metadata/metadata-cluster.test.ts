@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { serverAccess } from '../../../src/cli/server-access.ts';
 import type { StatusJson } from '../../../src/core/rest-types.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
@@ -55,6 +55,8 @@ class Work {
 
   constructor(work: (turn: number) => Promise<unknown>) {
     this.#running = this.#run(work);
+    // After a failed test, its errors would come without a pause, and keep the process busy for ever.
+    onTestFinished(() => this.stop());
   }
 
   async stop(): Promise<void> {
