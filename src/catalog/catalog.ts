@@ -14,6 +14,7 @@ import { ComputeAccess } from './compute-access.ts';
 import { ComputeNodes } from './compute-nodes.ts';
 import { clusterScope, Credentials } from './credentials.ts';
 import { cutovers } from './cutovers.ts';
+import { pausedMoves } from './paused-moves.ts';
 import type { MetadataDatabase } from './database.ts';
 import { Failovers } from './failovers.ts';
 import { formerTables } from './former-tables.ts';
@@ -83,6 +84,7 @@ export class Catalog {
   readonly formerTables = formerTables;
   readonly waysBack = waysBack;
   readonly cutovers = cutovers;
+  readonly pausedMoves = pausedMoves;
   readonly backupRetentions = backupRetentions;
   readonly backupKeys: BackupKeys;
   readonly credentials: Credentials;

@@ -25,6 +25,7 @@ import { deleteComp } from '../missions/delete-comp/mission.ts';
 import { deleteMachine } from '../missions/delete-machine.ts';
 import { deleteShard } from '../missions/delete-shard/mission.ts';
 import { expandCluster } from '../missions/expand-cluster/mission.ts';
+import { pauseMove, resumeMove } from '../missions/expand-cluster/pause-move.ts';
 import { setCutover } from '../missions/expand-cluster/set-cutover.ts';
 import { failoverDrill } from '../missions/failover-drill/mission.ts';
 import { manualSwitch } from '../missions/manual-switch/mission.ts';
@@ -109,6 +110,8 @@ export const immediateJobs: readonly ImmediateJob<Services>[] = [
   setNoswitch,
   delNoswitch,
   setCutover,
+  pauseMove,
+  resumeMove,
   takeBackupKey,
   updateBackupRetention,
   findBackupsJob,

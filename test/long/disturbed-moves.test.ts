@@ -10,7 +10,7 @@ import { TestInstallation } from '../support/installation.ts';
 import { accounts, money, writeMoving, writtenTables } from '../support/moving-writer.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
-/** Moves while applications write, and something else happens: failovers, a lost compute node, another move. */
+/** Moves while applications write, and something else happens: failovers, a pause, a stopped compute node, another move. */
 
 const patienceMs = 150_000;
 const timeout = 3 * patienceMs;
@@ -70,12 +70,12 @@ function withCluster(haMode: HaMode): void {
 }
 
 /** Starts to move the tables to the shard on which they are not. */
-async function submitMove(list: string) {
+async function submitMove(list: string, cutover = 'automatic') {
   const { shards } = await cluster();
   const from = await shardOf(list.split('.').at(-1) ?? '');
   const to = shards.find(({ shard_id: shard }) => shard !== from)?.shard_id;
   const paras = { cluster_id: String(id), src_shard_id: String(from), dst_shard_id: String(to) };
-  const options = { table_list: list, with_linked: '1', drop_old_table: '1', reverse_window: '0' };
+  const options = { table_list: list, with_linked: '1', drop_old_table: '1', reverse_window: '0', cutover };
   return { job: await installation.submit('expand_cluster', { ...paras, ...options }), from, to };
 }
 
@@ -140,6 +140,29 @@ describe('a move in a cluster with rbr', { timeout }, () => {
   it.for(steps)('survives a failover of the new shard in the step %s', (step) =>
     moveThroughFailover('to', step),
   );
+
+  it.for(['copy', 'follow', 'compare'])('can be paused in the step %s', async (step) => {
+    const failures = await whileWriting([0, 1], async () => {
+      const { job, from, to } = await submitMove(both, 'manual');
+      const ask = (jobType: string, more = {}) =>
+        installation.client.submit({
+          job_type: jobType,
+          paras: { cluster_id: String(id), move_id: String(job), ...more },
+        });
+      await untilBegun(job, step);
+      await ask('pause_move');
+      await ask('set_cutover', { cutover: 'automatic' });
+      await sleep(4000);
+      expect([await shardOf('audit'), (await installation.client.job(job)).notes.at(-1)]).toEqual([
+        from,
+        expect.stringContaining('paused'),
+      ]);
+      await ask('resume_move');
+      expect(await installation.ended(job, patienceMs)).toMatchObject({ status: 'done' });
+      expect(await shardOf('audit')).toBe(to);
+    });
+    expect(failures).toEqual([]);
+  });
 
   it('and another one that is submitted at the same time both end well', async () => {
     const failures = await whileWriting([0, 1], async () => {

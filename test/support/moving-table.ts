@@ -51,3 +51,20 @@ export function unusualTables(shard: number): readonly string[] {
     'INSERT INTO people VALUES (1, NULL), (2, 1); INSERT INTO pets VALUES (1, 1), (2, 2)',
   ];
 }
+
+/** Waits until a move copies files, pauses it, and resumes it. Returns when it copies again. */
+export async function pauseCopyOfFiles(
+  installation: TestInstallation,
+  paras: { readonly cluster_id: string; readonly move_id: string },
+): Promise<void> {
+  const patience = { timeout: 120_000 };
+  const copies = async () =>
+    (await storedOperations(installation)).join().includes(`move-${paras.move_id}-take-tables`);
+  const notes = async () => (await installation.client.job(Number(paras.move_id))).notes.join();
+  await expect.poll(copies, patience).toBe(true);
+  await installation.client.submit({ job_type: 'pause_move', paras });
+  await expect.poll(notes, patience).toContain('paused until resume_move');
+  expect(await copies()).toBe(false);
+  await installation.client.submit({ job_type: 'resume_move', paras });
+  await expect.poll(copies, patience).toBe(true);
+}

@@ -52,6 +52,8 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   set_variable: '设置节点的变量',
   update_shard_degrade_conf: '设置分片何时可以不再等待确认',
   set_cutover: '设置正在移动的表何时切换到另一个分片',
+  pause_move: '暂停正在进行的表移动',
+  resume_move: '继续已暂停的表移动',
   set_noswitch: '暂时禁止分片自动故障切换',
   del_noswitch: '重新允许分片自动故障切换',
   rebalance: '移动表以平衡各分片，或清空一个分片',

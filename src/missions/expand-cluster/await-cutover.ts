@@ -4,6 +4,7 @@ import { isDue } from './cutover.ts';
 import { awaitSmallLag } from './follow-changes.ts';
 import { calmMs, unfollow } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
+import { endPause, isPaused, pausedNote } from './unless-paused.ts';
 
 /** In ms; how soon a changed cutover is noticed. */
 const pollMs = 1000;
@@ -12,12 +13,11 @@ const pollMs = 1000;
 export async function awaitCutover(context: Context, move: Move): Promise<void> {
   let noted: string | null = null;
   for (;;) {
-    const rule = await cutoverOf(context, move);
-    if (isDue(rule, new Date())) break;
+    const reason = await whyNotNow(context, move);
+    if (reason === null) break;
     if (noted === null) await unfollow(context, await followingOf(context, move));
-    if (noted !== rule)
-      await context.note(`the copies are complete; applications are switched ${when(rule)}`);
-    noted = rule;
+    if (noted !== reason) await context.note(reason);
+    noted = reason;
     // After a failover, this continues with the new primary.
     await awaitSmallLag(context, move, calmMs);
     await sleep(pollMs, context.signal);
@@ -26,10 +26,18 @@ export async function awaitCutover(context: Context, move: Move): Promise<void> 
   if (noted !== null) await unfollow(context, await followingOf(context, move));
 }
 
-/** Ends a wait that somebody has asked for with `set_cutover`. */
-export async function endCutover({ services, signal }: Context, { job }: Move, why: string): Promise<void> {
-  const { database, cutovers } = services.catalog;
-  await database.write((sql) => cutovers.setStatus(sql, job, 'done', why), signal);
+/** Null if applications may be switched. */
+async function whyNotNow(context: Context, move: Move): Promise<string | null> {
+  if (await isPaused(context)) return pausedNote;
+  const rule = await cutoverOf(context, move);
+  return isDue(rule, new Date()) ? null : `the copies are complete; applications are switched ${when(rule)}`;
+}
+
+/** Ends a wait that somebody has asked for with `set_cutover` or `pause_move`. */
+export async function endCutover(context: Context, { job }: Move, why: string): Promise<void> {
+  const { database, cutovers } = context.services.catalog;
+  await database.write((sql) => cutovers.setStatus(sql, job, 'done', why), context.signal);
+  await endPause(context, why);
 }
 
 async function cutoverOf({ services, signal }: Context, { job, prepared }: Move): Promise<string> {

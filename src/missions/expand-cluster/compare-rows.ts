@@ -15,6 +15,7 @@ import { followRequest, moveRetry, unfollow } from './follower.ts';
 import { followingOf, moveOf, type Move } from './move.ts';
 import type { ExpandPrepared } from './prepared.ts';
 import { tableText } from '../../queries/tables-to-move.ts';
+import { endPause, unlessPaused } from './unless-paused.ts';
 
 const deadlineMs = 24 * 3_600_000;
 const followSeconds = 60;
@@ -36,33 +37,39 @@ export function compareRows(prepared: ExpandPrepared): Step<Services> {
     retry: moveRetry,
     async run(context) {
       const move = moveOf(context, prepared);
-      const following = await followingOf(context, move);
-      const { from, to } = following;
-      await unfollow(context, following);
-      const wish = { except: [], allowPrimary: true, maximumDelay };
-      const replica = await chooseSource(from, wish, context.signal);
-      const reached = await to.access.mysql(to.primary, context.signal, (session) =>
-        readPosition(session, move.forward.position),
-      );
-      return from.access.mysql(replica, context.signal, async (old) =>
-        to.access.mysql(to.primary, context.signal, async (fresh) => {
-          await requireGtids(old, replica, reached.toString(), followSeconds);
-          const moment = await from.access.mysql(replica, context.signal, (locking) =>
-            withReadLocks(locking, move.tables, async () => {
-              const gtids = await executedGtids(locking);
-              await freezeReads(old);
-              return gtids;
-            }),
-          );
-          await followUntil(context, move, moment);
-          await freezeReads(fresh);
-          await awaitSmallLag(context, move);
-          await compare(move, old, fresh);
-          return null;
+      const stop = async (): Promise<void> => unfollow(context, await followingOf(context, move));
+      await unlessPaused(context, (own) => compareAtOneMoment(own, move), stop);
+      return null;
+    },
+    undo: (context) => endPause(context, 'the move has ended'),
+  };
+}
+
+async function compareAtOneMoment(context: Context, move: Move): Promise<void> {
+  const following = await followingOf(context, move);
+  const { from, to } = following;
+  await unfollow(context, following);
+  const wish = { except: [], allowPrimary: true, maximumDelay };
+  const replica = await chooseSource(from, wish, context.signal);
+  const reached = await to.access.mysql(to.primary, context.signal, (session) =>
+    readPosition(session, move.forward.position),
+  );
+  await from.access.mysql(replica, context.signal, async (old) =>
+    to.access.mysql(to.primary, context.signal, async (fresh) => {
+      await requireGtids(old, replica, reached.toString(), followSeconds);
+      const moment = await from.access.mysql(replica, context.signal, (locking) =>
+        withReadLocks(locking, move.tables, async () => {
+          const gtids = await executedGtids(locking);
+          await freezeReads(old);
+          return gtids;
         }),
       );
-    },
-  };
+      await followUntil(context, move, moment);
+      await freezeReads(fresh);
+      await awaitSmallLag(context, move);
+      await compare(move, old, fresh);
+    }),
+  );
 }
 
 /** Brings the copies exactly to the state after these transactions. */

@@ -11,6 +11,7 @@ import { copyRows, endCopyOfRows } from './copy-rows.ts';
 import { dropCopies, makeCopies } from './define-copies.ts';
 import { moveOf, shardsOf, type Move } from './move.ts';
 import { isPhysical, type Copied, type ExpandPrepared } from './prepared.ts';
+import { endPause, unlessPaused } from './unless-paused.ts';
 
 const deadlineMs = 24 * 3_600_000;
 /** An agent may have been restarted meanwhile. */
@@ -29,17 +30,25 @@ export function copyTables(prepared: ExpandPrepared): Step<Services> {
     retry: moveRetry,
     async run(context) {
       const move = moveOf(context, prepared);
-      const copied = await (isPhysical(prepared) ? filesOrRows(context, move) : copyRows(context, move));
+      const copied = await unlessPaused(
+        context,
+        (own) => (isPhysical(prepared) ? filesOrRows(own, move) : copyRows(own, move)),
+        () => endCopy(context, move),
+      );
       const { database } = context.services.catalog;
       await database.write((sql) => setMoveStage(sql, move.job, 'transmitted'), context.signal);
       return { ...copied };
     },
     async undo(context) {
-      const move = moveOf(context, prepared);
-      if (isPhysical(prepared)) await endCopyOfFiles(context, move);
-      await endCopyOfRows(context, move);
+      await endCopy(context, moveOf(context, prepared));
+      await endPause(context, 'the move has ended');
     },
   };
+}
+
+async function endCopy(context: Context, move: Move): Promise<void> {
+  if (isPhysical(move.prepared)) await endCopyOfFiles(context, move);
+  await endCopyOfRows(context, move);
 }
 
 async function filesOrRows(context: Context, move: Move): Promise<Copied> {

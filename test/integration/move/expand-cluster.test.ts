@@ -11,7 +11,12 @@ import { numberOf, textOf, type SqlSession } from '../../../src/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { accounts, money, writeMoving, writtenTables, type Written } from '../../support/moving-writer.ts';
-import { expectOwnDefinition, storedOperations, unusualTables } from '../../support/moving-table.ts';
+import {
+  expectOwnDefinition,
+  pauseCopyOfFiles,
+  storedOperations,
+  unusualTables,
+} from '../../support/moving-table.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const network = '127.0.61';
@@ -276,17 +281,13 @@ describe('a move that is cancelled', () => {
     table_list: 'postgres.public.held',
   });
 
-  it('while files are copied, ends the copy too', async () => {
+  it('while files are copied, ends the copy too, as a pause does', async () => {
     await session(0, async (own) => {
       await own.query(`CREATE TABLE held (id int PRIMARY KEY, text text) WITH (shard = ${String(first)})`);
       await own.query("INSERT INTO held SELECT -i, repeat('x', 2000) FROM generate_series(1, 5000) i");
     });
     const submitted = await installation.submit('expand_cluster', { ...paras(), pv_limit: '1' });
-    await eventually(async () => {
-      expect((await storedOperations(installation)).join()).toContain(
-        `move-${String(submitted)}-take-tables`,
-      );
-    }, patienceMs);
+    await pauseCopyOfFiles(installation, { cluster_id: String(id), move_id: String(submitted) });
     await installation.client.cancel(submitted);
     expect(await installation.ended(submitted, patienceMs)).toMatchObject({ status: 'failed' });
     expect((await storedOperations(installation)).join()).not.toContain(`move-${String(submitted)}-`);
