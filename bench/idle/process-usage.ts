@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { hasCode } from '../../src/core/errors/has-code.ts';
 import { processTree, type ProcessIdentity } from '../../src/engines/process-identity.ts';
 
 /** Clock ticks per second in /proc/<pid>/stat. Linux always reports 100 to programs (USER_HZ). */
@@ -23,15 +24,25 @@ export async function usageOf(root: ProcessIdentity, others: readonly ProcessIde
   const excluded = new Set(foreign.map(({ pid }) => pid));
   const members = below.filter(({ pid }) => !excluded.has(pid));
   if (members.length === 0) throw new Error(`process ${String(root.pid)} has ended while it was measured`);
-  const usages = await Promise.all(members.map(({ pid }) => usageOfOne(pid)));
+  const usages = (await Promise.all(members.map(({ pid }) => usageUnlessEnded(pid)))).flat();
   const sum = (value: (usage: Usage) => number): number =>
     usages.reduce((total, usage) => total + value(usage), 0);
   return {
-    processes: members.length,
+    processes: usages.length,
     cpuSeconds: sum(({ cpuSeconds }) => cpuSeconds),
     residentKib: sum(({ residentKib }) => residentKib),
     proportionalKib: sum(({ proportionalKib }) => proportionalKib),
   };
+}
+
+/** A child, such as a session of PostgreSQL, can end after it was listed. */
+async function usageUnlessEnded(pid: number): Promise<Usage[]> {
+  try {
+    return [await usageOfOne(pid)];
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ESRCH')) return [];
+    throw error;
+  }
 }
 
 async function usageOfOne(pid: number): Promise<Usage> {
