@@ -122,11 +122,8 @@ test('copies that are ended in their first moment do not keep the server from ma
     await pause(ms);
     await client.removeOperation('early');
   }
-  const session = await management(22_510);
-  const [running] = await session.query(
-    "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'In Progress'",
-  );
-  expect(running).toBeUndefined();
+  expect(existsSync(await copied('next'))).toBe(true);
+  await client.removeOperation('next');
 });
 
 test('a test restore names the file that has a damaged page', async () => {
