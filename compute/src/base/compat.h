@@ -26,6 +26,7 @@
 #include "optimizer/paths.h"
 #include "parser/parse_node.h"
 #include "parser/parse_relation.h"
+#include "storage/lock.h"
 #include "utils/acl.h"
 #include "utils/rel.h"
 
@@ -315,6 +316,37 @@ kluster_unsupported_demand(const Constraint *constraint)
 		return "NOT ENFORCED is not supported in a column, write CHECK (...) NOT ENFORCED as a constraint of the table";
 #endif
 	return NULL;
+}
+
+/* Does this transaction hold a lock of exactly this mode on a table of the current database? */
+static inline bool
+kluster_holds_lock(Oid relid, LOCKMODE mode)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
+#if PG_VERSION_NUM >= 170000
+	return LockHeldByMe(&tag, mode, false);
+#else
+	return LockHeldByMe(&tag, mode);
+#endif
+}
+
+/* The name and the new timing in an ALTER CONSTRAINT; NULL if it changes something else. */
+static inline const Constraint *
+kluster_altered_timing(const AlterTableCmd *command)
+{
+#if PG_VERSION_NUM >= 180000
+	const ATAlterConstraint *change = castNode(ATAlterConstraint, command->def);
+	Constraint *timing = makeNode(Constraint);
+
+	timing->conname = change->conname;
+	timing->deferrable = change->deferrable;
+	timing->initdeferred = change->initdeferred;
+	return change->alterEnforceability || change->alterInheritability ? NULL : timing;
+#else
+	return castNode(Constraint, command->def);
+#endif
 }
 
 /* Describes an index, e.g. a btree; `keys`: its columns without those of INCLUDE. */

@@ -41,7 +41,9 @@
 #include "definitions/ddl_exclusion.h"
 #include "definitions/ddl_fill.h"
 #include "definitions/ddl_foreign_key.h"
+#include "definitions/ddl_foreign_key_aside.h"
 #include "definitions/ddl_foreign_key_partition.h"
+#include "definitions/ddl_foreign_key_place.h"
 #include "definitions/ddl_index.h"
 #include "definitions/ddl_kept.h"
 #include "definitions/ddl_move.h"
@@ -49,7 +51,6 @@
 #include "definitions/ddl_retype.h"
 #include "definitions/ddl_rows.h"
 #include "definitions/ddl_track.h"
-#include "table/foreign_key.h"
 #include "table/table_shape.h"
 
 /* A key or index to define after PostgreSQL's part of the statement. */
@@ -69,6 +70,7 @@ typedef struct Alteration
 	RangeVar *name;		/* says whether partitions and other tables that inherit are meant as well */
 	List *keys;			/* of Key */
 	List *foreign_keys; /* of Constraint, to define after these */
+	List *aside;		/* foreign keys of columns that get another type */
 	Oid attached;		/* a table that becomes a partition */
 	List *hidden;		/* indexes, ... */
 	List *hidden_keys;	/* ... and foreign keys */
@@ -266,40 +268,10 @@ check_cast(Oid relid, const AlterTableCmd *command)
 	definition->raw_default = NULL;
 }
 
-/*
- * Refuses columns of foreign keys: PostgreSQL would create the foreign keys again, and MySQL requires that
- * both tables change together.
- */
-static void
-check_unlinked_column(Oid relid, const char *column)
-{
-	AttrNumber number = get_attnum(relid, column);
-
-	if (number > 0 && kluster_foreign_keys_of(relid, number) != NIL)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg(
-				 "cannot alter sharded table \"%s\": the type of column \"%s\" cannot be changed, because it belongs to a foreign key",
-				 get_rel_name(relid), column),
-			 errhint("Drop the foreign key, change the columns of both tables, and add it again.")));
-}
-
 static bool
 has_expressions(Relation index)
 {
 	return RelationGetIndexExpressions(index) != NIL || RelationGetIndexPredicate(index) != NIL;
-}
-
-/* The index of an exclusion constraint, from the statement that adds the constraint. */
-static IndexStmt *
-exclusion_of(Oid constraint)
-{
-	List *parsed = pg_parse_query(pg_get_constraintdef_command(constraint));
-	AlterTableStmt *statement = castNode(AlterTableStmt, linitial_node(RawStmt, parsed)->stmt);
-
-	return kluster_index_for_exclusion(
-		castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def));
 }
 
 /* The statement that creates the index again, and the constraint to which it belongs. */
@@ -313,7 +285,7 @@ definition_of(Relation relation, Relation index, Oid *constraint)
 	if (has_expressions(index) && index->rd_index->indisexclusion)
 	{
 		*constraint = get_index_constraint(RelationGetRelid(index));
-		return exclusion_of(*constraint);
+		return kluster_index_for_exclusion(kluster_constraint_definition(*constraint));
 	}
 	if (has_expressions(index))
 		return castNode(
@@ -414,7 +386,8 @@ prepare_type_change(Alteration *alteration, const AlterTableCmd *command)
 	castNode(ColumnDef, command->def)->raw_default = NULL;
 	foreach(cell, tables)
 	{
-		check_unlinked_column(lfirst_oid(cell), command->name);
+		alteration->aside =
+			list_concat(alteration->aside, kluster_set_foreign_keys_aside(lfirst_oid(cell), command->name));
 		set_keys_aside(alteration, lfirst_oid(cell), command->name);
 	}
 }
@@ -511,7 +484,6 @@ attach(Alteration *alteration, const AlterTableCmd *command)
 
 	alteration->attached =
 		RangeVarGetRelidExtended(partition->name, AccessExclusiveLock, 0, RangeVarCallbackOwnsRelation, NULL);
-	kluster_check_unreferenced(alteration->attached);
 	kluster_track_change_of_all(alteration->attached);
 	alteration->hidden = kluster_hide_indexes(alteration->relid);
 	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);
@@ -561,6 +533,8 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 			}
 			return true;
 		}
+		case AT_AlterConstraint:
+			return !kluster_alter_foreign_key(alteration->relid, command);
 		case AT_AlterColumnType:
 			prepare_type_change(alteration, command);
 			return true;
@@ -617,12 +591,24 @@ check_exclusions(const List *keys)
 }
 
 static void
-finish(const Alteration *alteration)
+review_keys(Oid relid)
 {
 	ListCell *cell;
 
-	bool adds_keys = alteration->keys != NIL || alteration->foreign_keys != NIL;
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		kluster_review_keys(lfirst_oid(cell));
+}
 
+static void
+finish(const Alteration *alteration)
+{
+	bool adds_keys = alteration->keys != NIL || alteration->foreign_keys != NIL || alteration->aside != NIL;
+	List *references = NIL;
+	ListCell *cell;
+
+	/* Before the shard is changed for new values: it would refuse NOT NULL for a column that its own key sets to NULL. */
+	if (!OidIsValid(alteration->attached))
+		review_keys(alteration->relid);
 	kluster_fill_new_columns(alteration->known, adds_keys);
 	kluster_compute_replaced(adds_keys);
 	if (OidIsValid(alteration->attached))
@@ -630,7 +616,7 @@ finish(const Alteration *alteration)
 		kluster_show_indexes(alteration->hidden);
 		kluster_show_foreign_keys(alteration->hidden_keys);
 		kluster_inherit_indexes(alteration->relid, alteration->attached);
-		kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
+		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
 	}
 	foreach(cell, alteration->keys)
 	{
@@ -646,8 +632,12 @@ finish(const Alteration *alteration)
 		if (key->constraint_comment != NULL)
 			CreateComments(get_index_constraint(index), ConstraintRelationId, 0, key->constraint_comment);
 	}
+	references = list_concat(references, kluster_restore_foreign_keys(alteration->aside));
 	foreach(cell, alteration->foreign_keys)
-		kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell), alteration->name->inh);
+		references = list_concat(references,
+								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
+															alteration->name->inh));
+	review_keys(alteration->relid);
 	/*
 	 * New columns must exist on the shards before rows are checked. Later they could not be added in some
 	 * isolation levels, because the table was read.
@@ -657,6 +647,7 @@ finish(const Alteration *alteration)
 		kluster_check_attached_partition(alteration->relid, alteration->attached);
 	kluster_check_rows(alteration->known);
 	check_exclusions(alteration->keys);
+	kluster_check_references(references);
 }
 
 void

@@ -232,7 +232,7 @@ create_relation(Creation *creation, CreateStmt *statement)
 	if (!OidIsValid(creation->parent))
 		return;
 	kluster_inherit_indexes(creation->parent, creation->relid);
-	kluster_inherit_foreign_keys(creation->parent, creation->relid);
+	(void) kluster_inherit_foreign_keys(creation->parent, creation->relid);
 }
 
 static void
@@ -241,7 +241,8 @@ create_foreign_keys(Oid relid, const AlterTableStmt *statement)
 	ListCell *cell;
 
 	foreach(cell, statement->cmds)
-		kluster_define_foreign_key(relid, castNode(Constraint, lfirst_node(AlterTableCmd, cell)->def), true);
+		(void) kluster_define_foreign_key(relid, castNode(Constraint, lfirst_node(AlterTableCmd, cell)->def),
+										  true);
 }
 
 static void

@@ -2,8 +2,8 @@
  * ddl_foreign_key.c: FOREIGN KEY and REFERENCES of sharded tables.
  *
  * PostgreSQL creates foreign keys only for ordinary tables. Here they are only entries in the catalogs
- * (foreign_key.h). The checks and SQLSTATEs are the same as in PostgreSQL, with additional checks for the
- * limits of InnoDB.
+ * (foreign_key.h). The checks and SQLSTATEs are the same as in PostgreSQL. Keys beyond the limits of InnoDB become compute
+ * keys (compute_key.h).
  */
 #include "postgres.h"
 
@@ -27,10 +27,10 @@
 
 #include "base/compat.h"
 #include "definitions/ddl_foreign_key.h"
-#include "definitions/ddl_foreign_key_entry.h"
+#include "table/foreign_key_entry.h"
 #include "definitions/ddl_foreign_key_partition.h"
 #include "definitions/ddl_foreign_key_place.h"
-#include "definitions/ddl_track.h"
+#include "table/foreign_key.h"
 #include "table/table_shape.h"
 #include "types/type_map.h"
 
@@ -57,19 +57,12 @@ has_action(const Constraint *constraint, char action)
 	return constraint->fk_del_action == action || constraint->fk_upd_action == action;
 }
 
-/* Refuses features that MySQL does not have. */
-static void
-check_form(const Making *making)
+static bool
+has_form_of_mysql(const Constraint *constraint)
 {
-	const Constraint *constraint = making->constraint;
-
 	/* With one column, MATCH FULL means the same as MATCH SIMPLE. */
-	if (constraint->fk_matchtype == FKCONSTR_MATCH_FULL && list_length(constraint->fk_attrs) > 1)
-		refuse(making, "MATCH FULL with several columns");
-	if (has_action(constraint, FKCONSTR_ACTION_SETDEFAULT))
-		refuse(making, "SET DEFAULT");
-	if (constraint->fk_del_set_cols != NIL)
-		refuse(making, "SET NULL with a list of columns");
+	return (constraint->fk_matchtype != FKCONSTR_MATCH_FULL || list_length(constraint->fk_attrs) == 1) &&
+		   !has_action(constraint, FKCONSTR_ACTION_SETDEFAULT) && constraint->fk_del_set_cols == NIL;
 }
 
 /* The same errors as in PostgreSQL. */
@@ -133,18 +126,44 @@ find_columns(Relation relation, List *names, AttrNumber *columns)
 }
 
 static void
+find_set_columns(Making *making)
+{
+	KlusterForeignKeyEntry *entry = &making->entry;
+	AttrNumber named[INDEX_MAX_KEYS];
+	int count = find_columns(making->relation, making->constraint->fk_del_set_cols, named);
+	Bitmapset *own = NULL;
+	Bitmapset *seen = NULL;
+
+	for (int i = 0; i < entry->count; i++)
+		own = bms_add_member(own, entry->columns[i]);
+	for (int i = 0; i < count; i++)
+	{
+		if (!bms_is_member(named[i], own))
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_COLUMN_REFERENCE),
+					 errmsg("column \"%s\" referenced in ON DELETE SET action must be part of foreign key",
+							strVal(list_nth(making->constraint->fk_del_set_cols, i)))));
+		if (!bms_is_member(named[i], seen))
+			entry->set_columns[entry->set_count++] = named[i];
+		seen = bms_add_member(seen, named[i]);
+	}
+}
+
+static void
 check_generated(const Making *making)
 {
 	for (int i = 0; i < making->entry.count; i++)
 	{
 		const Constraint *constraint = making->constraint;
 		bool on_update = constraint->fk_upd_action == FKCONSTR_ACTION_SETNULL ||
+						 constraint->fk_upd_action == FKCONSTR_ACTION_SETDEFAULT ||
 						 constraint->fk_upd_action == FKCONSTR_ACTION_CASCADE;
 
 		if (TupleDescAttr(RelationGetDescr(making->relation), making->entry.columns[i] - 1)->attgenerated ==
 			'\0')
 			continue;
-		if (on_update || constraint->fk_del_action == FKCONSTR_ACTION_SETNULL)
+		if (on_update || constraint->fk_del_action == FKCONSTR_ACTION_SETNULL ||
+			constraint->fk_del_action == FKCONSTR_ACTION_SETDEFAULT)
 			ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR),
 							errmsg("invalid %s action for foreign key constraint containing generated column",
 								   on_update ? "ON UPDATE" : "ON DELETE")));
@@ -306,8 +325,12 @@ compares_bytes(Form_pg_attribute column)
 	return !OidIsValid(column->attcollation) || get_collation_isdeterministic(column->attcollation);
 }
 
-/* InnoDB compares only values of the same type; only the lengths of text and bytes may differ. */
-static void
+/*
+ * Checks that a shard can find rows by these columns, which the compute node needs too: it could not lock a row that another
+ * transaction has not committed. Returns whether InnoDB accepts the types in a foreign key, where only the lengths of text and
+ * bytes may differ.
+ */
+static bool
 check_types(const Making *making, int i)
 {
 	Form_pg_attribute own = own_column(making, i);
@@ -318,7 +341,7 @@ check_types(const Making *making, int i)
 	char *other_type = remote_type(other, &other_form);
 	bool has_length = own_form == KLUSTER_TEXT || own_form == KLUSTER_BYTES || own_form == KLUSTER_PADDED;
 
-	if (own_form != other_form || (!has_length && strcmp(own_type, other_type) != 0))
+	if (own_form != other_form)
 		refuse(making, psprintf("columns \"%s\" and \"%s\" have different types in a shard: %s and %s",
 								NameStr(own->attname), NameStr(other->attname), own_type, other_type));
 	if (own_form == KLUSTER_OPAQUE || own_form == KLUSTER_ARRAY || own_form == KLUSTER_FLOAT)
@@ -327,24 +350,19 @@ check_types(const Making *making, int i)
 	if (!compares_bytes(own) || !compares_bytes(other))
 		refuse(making,
 			   psprintf("column \"%s\" has a collation that is not deterministic", NameStr(own->attname)));
+	return has_length || strcmp(own_type, other_type) == 0;
 }
 
-/*
- * Refuses references to the same table that MySQL does not have: columns that refer to themselves, and actions that it
- * would treat like RESTRICT.
- */
-static void
-check_self_reference(const Making *making)
+/* Within one table MySQL has no columns that refer to themselves, and treats actions ON UPDATE like RESTRICT. */
+static bool
+is_special_self_reference(const Making *making)
 {
 	char action = making->constraint->fk_upd_action;
 
-	if (RelationGetRelid(making->relation) != RelationGetRelid(making->referenced))
-		return;
-	if (action == FKCONSTR_ACTION_CASCADE || action == FKCONSTR_ACTION_SETNULL)
-		refuse(making, "ON UPDATE CASCADE or SET NULL within one table");
-	if (memcmp(making->entry.columns, making->entry.referenced_columns,
-			   sizeof(AttrNumber) * making->entry.count) == 0)
-		refuse(making, "the columns refer to themselves");
+	return RelationGetRelid(making->relation) == RelationGetRelid(making->referenced) &&
+		   (action == FKCONSTR_ACTION_CASCADE || action == FKCONSTR_ACTION_SETNULL ||
+			memcmp(making->entry.columns, making->entry.referenced_columns,
+				   sizeof(AttrNumber) * making->entry.count) == 0);
 }
 
 static void
@@ -376,29 +394,29 @@ check_name(const Making *making)
 							   RelationGetRelationName(making->relation))));
 }
 
-static void
+static List *
 make(Making *making)
 {
+	bool suits_shard = has_form_of_mysql(making->constraint);
+
 	check_partitioned(making);
-	check_form(making);
 	check_referenced(making);
 	making->entry.count = find_columns(making->relation, making->constraint->fk_attrs, making->entry.columns);
+	find_set_columns(making);
 	check_generated(making);
 	find_key(making);
 	check_allowed(making);
 	for (int i = 0; i < making->entry.count; i++)
 	{
 		find_operators(making, i);
-		check_types(making, i);
+		suits_shard = check_types(making, i) && suits_shard;
 	}
-	kluster_check_same_shard(making->entry.name, making->relation, making->referenced);
-	check_self_reference(making);
 	check_name(making);
-	kluster_pass_foreign_key_on(kluster_create_foreign_key_entry(making->relation, &making->entry),
-								making->relation);
+	return kluster_add_foreign_key(making->relation, &making->entry,
+								   suits_shard && !is_special_self_reference(making));
 }
 
-void
+List *
 kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitions)
 {
 	Making making = {.constraint = constraint,
@@ -408,16 +426,38 @@ kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitio
 							   .on_delete = constraint->fk_del_action,
 							   .deferrable = constraint->deferrable,
 							   .deferred = constraint->initdeferred}};
+	List *created;
 
-	kluster_track_change(relid);
 	making.referenced = table_openrv(constraint->pktable, ShareRowExclusiveLock);
 	making.relation = table_open(relid, ShareRowExclusiveLock);
 	making.entry.referenced = RelationGetRelid(making.referenced);
 	making.entry.name = constraint->conname != NULL
 							? pstrdup(constraint->conname)
 							: kluster_choose_foreign_key_name(making.relation, constraint->fk_attrs);
-	make(&making);
+	created = make(&making);
 	table_close(making.relation, NoLock);
 	table_close(making.referenced, NoLock);
 	CommandCounterIncrement();
+	return created;
+}
+
+bool
+kluster_alter_foreign_key(Oid relid, const AlterTableCmd *command)
+{
+	const Constraint *timing = kluster_altered_timing(command);
+	Oid constraint = timing == NULL ? InvalidOid : get_relation_constraint_oid(relid, timing->conname, false);
+
+	if (timing == NULL)
+		return false;
+	if (!list_member_oid(kluster_foreign_keys_of(relid, 0), constraint))
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("constraint \"%s\" of relation \"%s\" is not a foreign key constraint",
+							   timing->conname, get_rel_name(relid))));
+	if (OidIsValid(kluster_read_foreign_key_entry(constraint)->parent))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("cannot alter constraint \"%s\" on relation \"%s\"", timing->conname,
+							   get_rel_name(relid)),
+						errhint("You may alter the constraint it derives from instead.")));
+	kluster_set_foreign_key_timing(constraint, timing->deferrable, timing->initdeferred);
+	return true;
 }

@@ -9,10 +9,16 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Adds the foreign key of a table and its partitions to the catalogs. Raises an error for features that a shard
- * cannot enforce. `with_partitions`: false if the statement says ONLY, which partitioned tables refuse.
+ * Adds the foreign key of a table and its partitions to the catalogs. `with_partitions`: false if the statement says ONLY,
+ * which partitioned tables refuse. Returns the entries for kluster_check_references().
  */
-extern void kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitions);
+extern List *kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitions);
+
+/* ALTER CONSTRAINT; false if it does not change when a foreign key is checked. */
+extern bool kluster_alter_foreign_key(Oid relid, const AlterTableCmd *command);
+
+/* An existing constraint of any kind, as ALTER TABLE would add it. */
+extern Constraint *kluster_constraint_definition(Oid constraint);
 
 /* Converts the constraint of a column to a constraint of the table. */
 extern Constraint *kluster_column_foreign_key(Constraint *constraint, const char *column);

@@ -6,34 +6,38 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/indexing.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "nodes/value.h"
+#include "partitioning/partdesc.h"
 #include "utils/inval.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
-#include "definitions/ddl_foreign_key_entry.h"
+#include "table/foreign_key_entry.h"
 #include "definitions/ddl_foreign_key_partition.h"
 #include "definitions/ddl_foreign_key_place.h"
 #include "definitions/ddl_track.h"
+#include "table/compute_key.h"
 #include "table/foreign_key.h"
-#include "table/shape_cascade.h"
 
 /* The type of a hidden constraint, which no other constraint has. */
 #define HIDDEN_CONSTRAINT '-'
 
 /* Columns have other numbers in a partition; their names are the same. */
 static void
-map_columns(KlusterForeignKeyEntry *entry, Relation parent, Relation partition)
+map_columns(AttrNumber *columns, int count, Relation parent, Relation partition)
 {
 	AttrMap *map = kluster_map_columns(RelationGetDescr(partition), RelationGetDescr(parent));
 
-	for (int i = 0; i < entry->count; i++)
-		entry->columns[i] = map->attnums[entry->columns[i] - 1];
+	for (int i = 0; i < count; i++)
+		columns[i] = map->attnums[columns[i] - 1];
 	free_attrmap(map);
 }
 
@@ -42,6 +46,8 @@ is_same(const KlusterForeignKeyEntry *one, const KlusterForeignKeyEntry *other)
 {
 	return one->referenced == other->referenced && one->count == other->count && one->match == other->match &&
 		   one->on_update == other->on_update && one->on_delete == other->on_delete &&
+		   one->set_count == other->set_count &&
+		   memcmp(one->set_columns, other->set_columns, sizeof(AttrNumber) * one->set_count) == 0 &&
 		   one->deferrable == other->deferrable && one->deferred == other->deferred &&
 		   memcmp(one->columns, other->columns, sizeof(AttrNumber) * one->count) == 0 &&
 		   memcmp(one->referenced_columns, other->referenced_columns, sizeof(AttrNumber) * one->count) == 0;
@@ -80,63 +86,151 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 	return kluster_choose_foreign_key_name(partition, columns);
 }
 
-static void
-create_inherited(KlusterForeignKeyEntry *entry, Relation partition)
-{
-	Relation referenced = table_open(entry->referenced, ShareRowExclusiveLock);
+static void refer_to_partitions(Oid constraint);
 
-	entry->name = choose_name(entry, partition);
-	kluster_check_linkable(entry->name, partition, referenced);
-	kluster_check_same_shard(entry->name, partition, referenced);
-	kluster_track_change(RelationGetRelid(partition));
-	kluster_pass_foreign_key_on(kluster_create_foreign_key_entry(partition, entry), partition);
+/* Adds the entry for a partition of the referenced table. */
+static void
+refer_to(Oid constraint, Oid partition)
+{
+	KlusterForeignKeyEntry *entry = kluster_read_foreign_key_entry(constraint);
+	Relation relation = table_open(entry->relid, ShareRowExclusiveLock);
+	Relation parent = table_open(entry->referenced, AccessShareLock);
+	Relation referenced = table_open(partition, ShareRowExclusiveLock);
+	Oid created;
+
+	kluster_check_linkable(entry->name, relation, referenced);
+	map_columns(entry->referenced_columns, entry->count, parent, referenced);
+	entry->name = choose_name(entry, relation);
+	entry->parent = constraint;
+	entry->referenced = partition;
+	entry->index = index_get_partition(referenced, entry->index);
+	if (!OidIsValid(entry->index))
+		elog(ERROR, "partition \"%s\" lacks the key of its table", RelationGetRelationName(referenced));
+	created = kluster_create_foreign_key_entry(relation, entry);
 	table_close(referenced, NoLock);
+	table_close(parent, NoLock);
+	table_close(relation, NoLock);
+	kluster_mark_compute_key(created);
+	kluster_review_keys(partition);
+	refer_to_partitions(created);
+}
+
+/* In the order of their bounds, in which PostgreSQL numbers the names of the entries. */
+static List *
+partitions_of(Oid relid)
+{
+	Relation relation = table_open(relid, ShareRowExclusiveLock);
+	PartitionDesc partitions = relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE
+								   ? RelationGetPartitionDesc(relation, true)
+								   : NULL;
+	List *relids = NIL;
+
+	for (int i = 0; partitions != NULL && i < partitions->nparts; i++)
+		relids = lappend_oid(relids, partitions->oids[i]);
+	table_close(relation, NoLock);
+	return relids;
 }
 
 static void
+refer_to_partitions(Oid constraint)
+{
+	ListCell *cell;
+
+	foreach(cell, partitions_of(kluster_read_foreign_key_entry(constraint)->referenced))
+		refer_to(constraint, lfirst_oid(cell));
+}
+
+/* Makes a partition's own foreign key the inherited one, which has the entries for referenced partitions already. */
+static void
+adopt(Oid existing, Oid constraint, Oid partition)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_entries_below(existing))
+	{
+		ObjectAddress below;
+
+		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(lfirst_oid(cell))))
+			continue;
+		ObjectAddressSet(below, ConstraintRelationId, lfirst_oid(cell));
+		(void) deleteDependencyRecordsForClass(ConstraintRelationId, below.objectId, ConstraintRelationId,
+											   DEPENDENCY_INTERNAL);
+		CommandCounterIncrement();
+		performDeletion(&below, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	}
+	ConstraintSetParentConstraint(existing, constraint, partition);
+	CommandCounterIncrement();
+	if (kluster_is_compute_key(constraint))
+		kluster_take_over_key(existing);
+}
+
+static List *
 inherit(Oid constraint, Relation parent, Oid partition)
 {
 	Relation relation = table_open(partition, ShareRowExclusiveLock);
 	KlusterForeignKeyEntry *entry = kluster_read_foreign_key_entry(constraint);
+	List *created = NIL;
 	Oid existing;
 
-	map_columns(entry, parent, relation);
+	map_columns(entry->columns, entry->count, parent, relation);
+	map_columns(entry->set_columns, entry->set_count, parent, relation);
 	existing = matching_key(partition, entry);
 	if (OidIsValid(existing))
-	{
-		ConstraintSetParentConstraint(existing, constraint, partition);
-		CommandCounterIncrement();
-	}
+		adopt(existing, constraint, partition);
 	else
 	{
 		entry->parent = constraint;
-		create_inherited(entry, relation);
+		entry->name = choose_name(entry, relation);
+		created = kluster_add_foreign_key(relation, entry, !kluster_is_compute_key(constraint));
 	}
 	table_close(relation, NoLock);
+	return created;
 }
 
-void
-kluster_pass_foreign_key_on(Oid constraint, Relation relation)
+List *
+kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard)
 {
+	Relation referenced = table_open(entry->referenced, ShareRowExclusiveLock);
+	List *created;
+	Oid constraint;
 	ListCell *cell;
 
-	if (relation->rd_rel->relkind != RELKIND_PARTITIONED_TABLE)
-		return;
-	/* Otherwise only checked when a partition is changed on its shard, and there may be none yet. */
-	kluster_check_cascades(kluster_foreign_key(constraint));
-	foreach(cell, find_inheritance_children(RelationGetRelid(relation), ShareRowExclusiveLock))
-		inherit(constraint, relation, lfirst_oid(cell));
+	kluster_check_linkable(entry->name, relation, relation);
+	kluster_track_change(RelationGetRelid(relation));
+	constraint = kluster_create_foreign_key_entry(relation, entry);
+	if (suits_shard && kluster_are_on_one_shard(relation, referenced))
+		kluster_review_keys(RelationGetRelid(relation));
+	else
+		kluster_take_over_key(constraint);
+	table_close(referenced, NoLock);
+	if (!OidIsValid(entry->parent))
+		refer_to_partitions(constraint);
+	created = list_make1_oid(constraint);
+	foreach(cell, partitions_of(RelationGetRelid(relation)))
+		created = list_concat(created, inherit(constraint, relation, lfirst_oid(cell)));
+	return created;
 }
 
-void
+List *
 kluster_inherit_foreign_keys(Oid parent, Oid partition)
 {
 	Relation relation = table_open(parent, AccessShareLock);
+	List *created = NIL;
 	ListCell *cell;
 
+	foreach(cell, kluster_compute_keys_to(parent))
+		refer_to(((const KlusterForeignKeyEntry *) lfirst(cell))->constraint, partition);
 	foreach(cell, kluster_own_foreign_keys(parent))
-		inherit(((const KlusterForeignKey *) lfirst(cell))->constraint, relation, partition);
+	{
+		Oid constraint = ((const KlusterForeignKey *) lfirst(cell))->constraint;
+
+		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(constraint)))
+			created = list_concat(created, inherit(constraint, relation, partition));
+	}
 	table_close(relation, NoLock);
+	foreach(cell, find_all_inheritors(partition, NoLock, NULL))
+		kluster_review_keys(lfirst_oid(cell));
+	return created;
 }
 
 void
@@ -146,12 +240,14 @@ kluster_keep_foreign_keys(Oid partition)
 
 	foreach(cell, kluster_own_foreign_keys(partition))
 	{
-		const KlusterForeignKey *key = lfirst(cell);
+		Oid constraint = ((const KlusterForeignKey *) lfirst(cell))->constraint;
 
-		if (OidIsValid(key->parent))
-			ConstraintSetParentConstraint(key->constraint, InvalidOid, InvalidOid);
+		if (!kluster_is_inherited_entry(kluster_read_foreign_key_entry(constraint)))
+			continue;
+		ConstraintSetParentConstraint(constraint, InvalidOid, InvalidOid);
+		CommandCounterIncrement();
+		refer_to_partitions(constraint);
 	}
-	CommandCounterIncrement();
 }
 
 static void
@@ -179,11 +275,8 @@ set_type(const List *constraints, char type)
 List *
 kluster_hide_foreign_keys(Oid parent)
 {
-	List *constraints = NIL;
-	ListCell *cell;
+	List *constraints = kluster_foreign_keys_of(parent, 0);
 
-	foreach(cell, kluster_own_foreign_keys(parent))
-		constraints = lappend_oid(constraints, ((const KlusterForeignKey *) lfirst(cell))->constraint);
 	set_type(constraints, HIDDEN_CONSTRAINT);
 	return constraints;
 }

@@ -1,8 +1,8 @@
 /*
  * ddl_foreign_key_partition.h: foreign keys of partitioned tables.
  *
- * The rows are in the partitions, so each partition has the same foreign key on its shard. As in PostgreSQL, the
- * catalogs have one entry for the partitioned table and one for each partition, and only the first can be dropped.
+ * As in PostgreSQL, the catalogs have one entry for the foreign key itself, and one for each partition of either table. Only
+ * the first can be dropped.
  */
 #ifndef KLUSTER_DDL_FOREIGN_KEY_PARTITION_H
 #define KLUSTER_DDL_FOREIGN_KEY_PARTITION_H
@@ -12,17 +12,26 @@
 #include "nodes/pg_list.h"
 #include "utils/relcache.h"
 
-/* Gives all partitions of a table its new foreign key. Has no effect if the table is not partitioned. */
-extern void kluster_pass_foreign_key_on(Oid constraint, Relation relation);
+#include "table/foreign_key_entry.h"
 
-/* Gives a new partition the foreign keys of its partitioned table. */
-extern void kluster_inherit_foreign_keys(Oid parent, Oid partition);
+/*
+ * Creates the entry of a foreign key, and those for all partitions of both tables. `suits_shard`: false if the compute nodes
+ * must enforce it, wherever the tables are. Returns the new entries for `relation` and its partitions.
+ */
+extern List *
+kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard);
+
+/*
+ * Gives a new partition the foreign keys of its partitioned table, and extends those that refer to this table. Returns the
+ * new entries that its rows must satisfy.
+ */
+extern List *kluster_inherit_foreign_keys(Oid parent, Oid partition);
 
 /* Makes inherited foreign keys its own. Call it before PostgreSQL detaches the partition. */
 extern void kluster_keep_foreign_keys(Oid partition);
 
 /*
- * Hides the foreign keys of a partitioned table within this transaction, until kluster_show_foreign_keys(). Otherwise
+ * Hides the foreign keys from and to a partitioned table within this transaction, until kluster_show_foreign_keys(). Otherwise
  * PostgreSQL would refuse a foreign table as a partition. Call kluster_inherit_foreign_keys() afterwards.
  */
 extern List *kluster_hide_foreign_keys(Oid parent);

@@ -1,5 +1,8 @@
 /*
- * ddl_foreign_key_place.h: between which tables a shard can enforce a foreign key.
+ * ddl_foreign_key_place.h: decides whether a shard or the compute nodes enforce a foreign key.
+ *
+ * The shard is preferred: it needs no further statements and no commit in two phases. A key that the compute nodes have
+ * taken over stays with them.
  */
 #ifndef KLUSTER_DDL_FOREIGN_KEY_PLACE_H
 #define KLUSTER_DDL_FOREIGN_KEY_PLACE_H
@@ -8,16 +11,25 @@
 
 #include "utils/relcache.h"
 
-/* Raises the error for a foreign key that shards cannot enforce. */
+/* Raises the error for a foreign key that nobody can enforce. */
 extern void kluster_refuse_foreign_key(const char *name, Relation relation, const char *reason);
 
-/*
- * Checks the kinds of both tables. A partitioned table can refer to others, but others cannot refer to it: a foreign
- * key of MySQL leads to one table.
- */
-extern void kluster_check_linkable(const char *name, Relation relation, Relation referenced);
+/* Checks that `table`, which is at one end of the key of `relation`, is partitioned or a managed table. */
+extern void kluster_check_linkable(const char *name, Relation relation, Relation table);
 
-/* Not for a partitioned table: each partition is checked itself. */
-extern void kluster_check_same_shard(const char *name, Relation relation, Relation referenced);
+/*
+ * Could a shard enforce a key between the places of these tables? Each partition of `relation` is asked for itself later.
+ * Ask only for new keys: while linked tables move, they get their new shard one after the other.
+ */
+extern bool kluster_are_on_one_shard(Relation relation, Relation referenced);
+
+/* Lets the compute nodes enforce a key from now on, also for all partitions, and reviews both tables. */
+extern void kluster_take_over_key(Oid constraint);
+
+/* After the table was changed: takes over its keys, and those that refer to it, if the shard is no longer enough. */
+extern void kluster_review_keys(Oid relid);
+
+/* Checks the existing rows against new entries, as far as the compute nodes enforce them. Shards check the others. */
+extern void kluster_check_references(const List *constraints);
 
 #endif

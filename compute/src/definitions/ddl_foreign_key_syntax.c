@@ -6,10 +6,13 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "tcop/tcopprot.h"
 #include "utils/lsyscache.h"
+#include "utils/ruleutils.h"
 
 #include "definitions/ddl_foreign_key.h"
 #include "definitions/ddl_index.h"
+#include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/table_shape.h"
 
@@ -19,6 +22,15 @@ kluster_is_timing(const Constraint *constraint)
 	return constraint->contype == CONSTR_ATTR_DEFERRABLE ||
 		   constraint->contype == CONSTR_ATTR_NOT_DEFERRABLE || constraint->contype == CONSTR_ATTR_DEFERRED ||
 		   constraint->contype == CONSTR_ATTR_IMMEDIATE;
+}
+
+Constraint *
+kluster_constraint_definition(Oid constraint)
+{
+	List *parsed = pg_parse_query(pg_get_constraintdef_command(constraint));
+	AlterTableStmt *statement = castNode(AlterTableStmt, linitial_node(RawStmt, parsed)->stmt);
+
+	return castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def);
 }
 
 Constraint *
@@ -83,15 +95,21 @@ shard_of(const Constraint *constraint)
 	return OidIsValid(relid) && kluster_is_sharded(relid) ? kluster_read_place(relid)->shard : 0;
 }
 
-/* The shard to which the foreign keys of its partitioned table bind a new partition; 0 if there are none. */
+/* The shard that can enforce the foreign keys of a new partition; 0 if there is none. */
 static uint32
 inherited_shard(const CreateStmt *statement)
 {
 	Oid parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), NoLock, true);
-	const List *keys = OidIsValid(parent) ? kluster_own_foreign_keys(parent) : NIL;
+	ListCell *cell;
 
-	return keys == NIL ? 0
-					   : kluster_read_place(((const KlusterForeignKey *) linitial(keys))->referenced)->shard;
+	foreach(cell, OidIsValid(parent) ? kluster_own_foreign_keys(parent) : NIL)
+	{
+		const KlusterForeignKey *key = lfirst(cell);
+
+		if (!kluster_is_compute_key(key->constraint))
+			return kluster_read_place(key->referenced)->shard;
+	}
+	return 0;
 }
 
 uint32

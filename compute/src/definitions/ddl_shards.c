@@ -4,12 +4,14 @@
 #include "postgres.h"
 
 #include "access/relation.h"
+#include "access/xact.h"
 #include "catalog/pg_attribute.h"
 #include "lib/stringinfo.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "remote/connection.h"
 #include "definitions/ddl_autocommit.h"
 #include "definitions/ddl_moving.h"
@@ -28,6 +30,9 @@
 #include "table/shape_type.h"
 #include "topology/topology.h"
 #include "remote/transaction.h"
+
+/* The last transaction that has dropped a table after it had read or changed its rows. */
+static TransactionId dropped_used_table = InvalidTransactionId;
 
 typedef struct Search
 {
@@ -132,7 +137,12 @@ create_at_shard(const KlusterTableShape *shape, uint32 shard)
 	create.sql =
 		psprintf("%s%s", ensure_database(shard, shape->database), kluster_create_table_text(shape, mark));
 	if (kluster_work_drops(shard, shape->database, shape->table))
+	{
+		/* MySQL would wait for this transaction itself before it renames the dropped table. */
+		if (dropped_used_table == GetTopTransactionId() && is_in_use(shard))
+			kluster_commit_before_ddl(shape->label);
 		kluster_work_set_aside(shard, shape->database, shape->table);
+	}
 	kluster_work_do(&create);
 }
 
@@ -160,6 +170,9 @@ kluster_drop_at_shards(const KlusterTableShape *place)
 	ListCell *cell;
 
 	kluster_refuse_if_moving(place, NULL);
+	for (LOCKMODE mode = AccessShareLock; mode <= RowExclusiveLock; mode++)
+		if (kluster_holds_lock(place->relid, mode))
+			dropped_used_table = GetTopTransactionId();
 	foreach(cell, kluster_shards_of(place))
 	{
 		KlusterWork drop = {.shard = (uint32) lfirst_int(cell),

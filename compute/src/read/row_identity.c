@@ -16,6 +16,7 @@
 
 #include "base/quote.h"
 #include "read/row_identity.h"
+#include "table/compute_key.h"
 
 static const char *const row_number_name = "kluster_row_number";
 static const char *const whole_row_name = "wholerow";
@@ -76,7 +77,8 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 							 table, row_number_name);
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
 		(root->parse->commandType == CMD_DELETE &&
-		 (root->parse->returningList != NIL || kluster_has_transition_tables(root))))
+		 (root->parse->returningList != NIL || kluster_has_transition_tables(root) ||
+		  kluster_compute_keys_to(id) != NIL)))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
 }

@@ -14,7 +14,6 @@
 #include "catalog/pg_index.h"
 #include "nodes/parsenodes.h"
 #include "utils/fmgroids.h"
-#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "table/foreign_key.h"
@@ -160,24 +159,4 @@ kluster_sets_columns(const KlusterForeignKey *key)
 {
 	return key->on_delete == FKCONSTR_ACTION_SETNULL || key->on_update == FKCONSTR_ACTION_SETNULL ||
 		   key->on_update == FKCONSTR_ACTION_CASCADE;
-}
-
-void
-kluster_check_unreferenced(Oid relid)
-{
-	ListCell *cell;
-
-	foreach(cell, kluster_foreign_keys_of(relid, 0))
-	{
-		const KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
-
-		if (key->referenced == relid)
-			ereport(
-				ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("table \"%s\" cannot become a partition, because foreign key \"%s\" of table \"%s\" "
-						"refers to it",
-						get_rel_name(relid), key->name, get_rel_name(key->relid)),
-				 errhint("Drop the foreign key first.")));
-	}
 }

@@ -1,9 +1,9 @@
 /*
  * foreign_key.h: foreign keys between sharded tables in the catalogs.
  *
- * Here a foreign key is only an entry of pg_constraint, without PostgreSQL's triggers, because the shard with
- * both tables enforces it. So it is visible in psql's \d, information_schema and object mappers, and works
- * with DROP ... CASCADE. Its name in MySQL is different and has no meaning: there it is identified by its
+ * Here a foreign key is only an entry of pg_constraint, without PostgreSQL's triggers. So it is visible in psql's \d,
+ * information_schema and object mappers, and works with DROP ... CASCADE. The shard with both tables enforces it if it can;
+ * for the other keys see compute_key.h. The name in MySQL is different and has no meaning: there a key is identified by its
  * columns and the referenced columns (shape_foreign_key.h).
  */
 #ifndef KLUSTER_FOREIGN_KEY_H
@@ -55,8 +55,5 @@ extern const KlusterForeignKey *kluster_defined_foreign_key(const KlusterForeign
 
 /* Can a change of a referenced row change rows of this table? */
 extern bool kluster_sets_columns(const KlusterForeignKey *key);
-
-/* Refuses a table to which foreign keys refer as a partition. */
-extern void kluster_check_unreferenced(Oid relid);
 
 #endif

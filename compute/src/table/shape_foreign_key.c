@@ -9,10 +9,10 @@
 #include "utils/syscache.h"
 
 #include "remote/connection.h"
+#include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/options.h"
 #include "base/quote.h"
-#include "table/shape_cascade.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -58,6 +58,49 @@ read_foreign_key(KlusterTableShape *shape, const KlusterForeignKey *key)
 	to->on_update = action_text(key->on_update);
 }
 
+static bool
+begins_with(const KlusterKeyShape *index, const KlusterForeignKeyEntry *key)
+{
+	Bitmapset *first = NULL;
+
+	for (int i = 0; i < Min(index->column_count, key->count); i++)
+		first = bms_add_member(first, index->columns[i]);
+	for (int i = 0; i < key->count; i++)
+		if (!bms_is_member(key->columns[i], first))
+			return false;
+	return index->condition == NULL;
+}
+
+/*
+ * Gives a compute key an index, as MySQL does for its own keys. A search without an index would wait for every row that
+ * another transaction has changed.
+ */
+static void
+add_index(KlusterTableShape *shape, const KlusterForeignKeyEntry *key)
+{
+	KlusterKeyShape index = {.index = key->constraint, .name = psprintf("$%s", key->name)};
+
+	for (int i = 0; i < shape->key_count; i++)
+		if (begins_with(&shape->keys[i], key))
+			return;
+	index.columns = palloc(sizeof(AttrNumber) * key->count);
+	index.expressions = palloc0(sizeof(char *) * key->count);
+	index.descending = palloc0(sizeof(bool) * key->count);
+	for (int i = 0; i < key->count; i++)
+	{
+		bool is_new = true;
+
+		for (int k = 0; k < i; k++)
+			is_new = is_new && key->columns[k] != key->columns[i];
+		if (is_new)
+			index.columns[index.column_count++] = key->columns[i];
+	}
+	index.sources = index.columns;
+	index.source_count = index.column_count;
+	shape->keys = repalloc(shape->keys, sizeof(KlusterKeyShape) * (shape->key_count + 1));
+	shape->keys[shape->key_count++] = index;
+}
+
 void
 kluster_read_foreign_keys(KlusterTableShape *shape)
 {
@@ -69,11 +112,11 @@ kluster_read_foreign_keys(KlusterTableShape *shape)
 	{
 		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
 
-		if (key->relid != shape->relid)
-			continue;
-		kluster_check_cascades(key);
-		read_foreign_key(shape, key);
+		if (key->relid == shape->relid && !kluster_is_compute_key(key->constraint))
+			read_foreign_key(shape, key);
 	}
+	foreach(cell, kluster_compute_keys_from(shape->relid))
+		add_index(shape, lfirst(cell));
 }
 
 char *

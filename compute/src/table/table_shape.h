@@ -51,7 +51,7 @@ typedef struct KlusterColumnShape
 
 typedef struct KlusterKeyShape
 {
-	Oid index;
+	Oid index; /* or the foreign key for which it exists */
 	char *name;
 	bool primary; /* in MySQL */
 	bool unique;

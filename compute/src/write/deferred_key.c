@@ -34,9 +34,8 @@ typedef struct Pending
 static List *timings = NIL;
 static List *pending = NIL;
 
-/* Is a deferrable constraint deferred now? */
-static bool
-is_deferred_now(Oid constraint, bool initially)
+bool
+kluster_is_deferred_now(Oid constraint, bool initially)
 {
 	for (int i = list_length(timings) - 1; i >= 0; i--)
 	{
@@ -51,7 +50,7 @@ is_deferred_now(Oid constraint, bool initially)
 static bool
 is_deferred(const KlusterForeignKey *key)
 {
-	return key->deferrable && is_deferred_now(key->constraint, key->deferred);
+	return key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
 }
 
 bool
@@ -60,9 +59,8 @@ kluster_can_hold_later(const KlusterForeignKey *key)
 	return key->relid == key->referenced || is_deferred(key);
 }
 
-/* Leaves a check for the commit. It must be in the memory of the transaction, which is current. */
-static void
-put_off(KlusterKeyCheck *check)
+void
+kluster_put_off(KlusterKeyCheck *check)
 {
 	Pending *entry = palloc0(sizeof(Pending));
 
@@ -86,7 +84,7 @@ kluster_check_values(const KlusterKeyValues *values)
 		return;
 	}
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	put_off(kluster_make_key_check(values));
+	kluster_put_off(kluster_make_key_check(values));
 	MemoryContextSwitchTo(caller);
 }
 
@@ -96,7 +94,7 @@ kluster_check_written_key(const KlusterWrittenKey *written)
 	KlusterKeyCheck *check = kluster_make_written_check(written);
 	MemoryContext caller;
 
-	if (!is_deferred_now(written->key->constraint, written->key->deferred))
+	if (!kluster_is_deferred_now(written->key->constraint, written->key->deferred))
 	{
 		check->run(check);
 		return;
@@ -104,7 +102,7 @@ kluster_check_written_key(const KlusterWrittenKey *written)
 	if (!check->finds(check))
 		return;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	put_off(kluster_make_written_check(written));
+	kluster_put_off(kluster_make_written_check(written));
 	MemoryContextSwitchTo(caller);
 }
 

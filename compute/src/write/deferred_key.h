@@ -24,6 +24,12 @@
  */
 extern bool kluster_can_hold_later(const KlusterForeignKey *key);
 
+/* Is a deferrable constraint deferred now? `initially`: unless SET CONSTRAINTS has said otherwise. */
+extern bool kluster_is_deferred_now(Oid constraint, bool initially);
+
+/* Leaves a check for the commit. It must be in the memory of the transaction, which is current. */
+extern void kluster_put_off(KlusterKeyCheck *check);
+
 /* Checks the values, at once or at the commit, depending on the foreign key. */
 extern void kluster_check_values(const KlusterKeyValues *values);
 

@@ -27,6 +27,7 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/shippable.h"
+#include "table/compute_key.h"
 #include "table/deferrable_key.h"
 #include "write/targets.h"
 
@@ -188,9 +189,10 @@ all_assignable(Relation relation, Index table, Relids own, List *targets, List *
 		assigned = bms_add_member(assigned, number - FirstLowInvalidHeapAttributeNumber);
 		columns = bms_add_member(columns, number);
 	}
-	/* The compute node must know the values that it checks in a deferrable key. */
+	/* The compute node must know the values that it checks in a deferrable key or a foreign key. */
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
-		   !kluster_has_deferrable_key_on(relation, columns);
+		   !kluster_has_deferrable_key_on(relation, columns) &&
+		   !kluster_has_compute_key_on(RelationGetRelid(relation), columns);
 }
 
 static void
@@ -260,6 +262,8 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	if (plan->operation == CMD_UPDATE)
 		ships = find_assignments(root, relation, table, &targets, &attributes);
+	else
+		ships = kluster_compute_keys_to(RelationGetRelid(relation)) == NIL;
 	if (ships)
 	{
 		remote = kluster_table(RelationGetRelid(relation));

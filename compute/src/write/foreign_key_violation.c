@@ -17,6 +17,7 @@
 #include "utils/relcache.h"
 
 #include "base/compat.h"
+#include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "write/foreign_key_violation.h"
 #include "table/options.h"
@@ -75,7 +76,8 @@ kluster_violated_key(Oid relid, const char *message)
 		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
 
 		/* Temporary tables have PostgreSQL's own foreign keys, and partitioned ones none on a shard. */
-		if (kluster_is_sharded(key->relid) && is_meant(key, relid, message))
+		if (kluster_is_sharded(key->relid) && !kluster_is_compute_key(key->constraint) &&
+			is_meant(key, relid, message))
 			return key;
 	}
 	return NULL;

@@ -20,6 +20,7 @@
 #include "write/modify_state.h"
 #include "base/quote.h"
 #include "base/settings.h"
+#include "write/reference_log.h"
 #include "write/transition.h"
 #include "write/arbiter.h"
 #include "write/upsert.h"
@@ -319,6 +320,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	add_search(modify, slot);
 	kluster_add_keys(modify->key_values, slot, out->data, modify->spans);
 	kluster_add_written_keys(modify->written_keys, slot);
+	kluster_log_change(modify->references, NULL, slot);
 	modify->rows++;
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "table/compute_key.h"
 #include "write/deferred_key.h"
 #include "write/inserted_keys.h"
 #include "write/key_text.h"
@@ -10,11 +11,14 @@
 List *
 kluster_begin_keys(Oid relid)
 {
-	List *keys = kluster_own_foreign_keys(relid);
+	List *keys = NIL;
 	List *collected = NIL;
 	bool can_wait = false;
 	ListCell *cell;
 
+	foreach(cell, kluster_own_foreign_keys(relid))
+		if (!kluster_is_compute_key(((const KlusterForeignKey *) lfirst(cell))->constraint))
+			keys = lappend(keys, lfirst(cell));
 	foreach(cell, keys)
 		can_wait = can_wait || kluster_can_hold_later(lfirst(cell));
 	if (!can_wait)

@@ -26,6 +26,7 @@
 #include "base/quote.h"
 #include "read/row_digest.h"
 #include "read/row_identity.h"
+#include "write/reference_log.h"
 #include "write/row_movement.h"
 #include "read/scan.h"
 #include "base/settings.h"
@@ -122,6 +123,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	initStringInfo(&modify->statement);
 	take_columns(modify, columns);
 	modify->written_keys = kluster_begin_written_keys(modify->relation, modify->attributes, modify->count);
+	modify->references = kluster_begin_references(estate, modify->relation);
 	kluster_begin_changing(estate);
 	return modify;
 }
@@ -265,6 +267,22 @@ delete_row(KlusterModify *modify, TupleTableSlot *plan_slot)
 	return is_new && send_change(modify, NULL) > 0;
 }
 
+/* `after`: NULL for a DELETE. `root`: the table within which the row moves to another partition; otherwise InvalidOid. */
+static void
+log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
+			   Oid root)
+{
+	HeapTupleData before;
+
+	if (modify->references == NIL || (after == NULL && !kluster_is_referenced(modify->references)))
+		return;
+	before = kluster_former_row(modify, target, plan_slot);
+	if (OidIsValid(root))
+		kluster_log_move(modify->references, &before, after, root);
+	else
+		kluster_log_change(modify->references, &before, after);
+}
+
 /*
  * Moves a row that now belongs to another partition. For triggers this is a DELETE and an INSERT, and no UPDATE except for
  * those that run before it.
@@ -285,6 +303,8 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	if (!delete_row(modify, plan_slot))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
+	log_references(modify, target, plan_slot, slot,
+				   RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	if (triggers != NULL)
 		ExecARDeleteTriggers(modify->estate, target, NULL, &before, NULL, false);
 	kluster_store_moved(modify, target, slot);
@@ -321,6 +341,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	if (modify->count > 0 && (!is_new || send_change(modify, slot) == 0))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
+	log_references(modify, target, plan_slot, slot, InvalidOid);
 	return slot;
 }
 
@@ -346,6 +367,7 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	if (!delete_row(modify, plan_slot))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, NULL);
+	log_references(modify, target, plan_slot, NULL, InvalidOid);
 	store_deleted_row(modify, slot, plan_slot);
 	return slot;
 }

@@ -10,6 +10,7 @@
 #include "write/deferral.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
+#include "write/reference_log.h"
 
 static ExecutorFinish_hook_type previous_finish = NULL;
 
@@ -106,6 +107,7 @@ kluster_finish_changes(EState *estate)
 		if (modify->estate == estate)
 			kluster_check_written_keys(modify->written_keys);
 	}
+	kluster_enforce_references(estate);
 }
 
 /*

@@ -40,6 +40,7 @@ typedef struct KlusterModify
 	List *key_values;	/* INSERT: see KlusterChange */
 	KlusterSpan *spans; /* of the values of the last row in `statement`, if there are key_values */
 	List *written_keys; /* constraints of which the compute node checks the rows (written_keys.h) */
+	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
 	KlusterIdentity *identity;
 	EState *estate;
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */
@@ -114,7 +115,7 @@ extern void kluster_send_waiting(EState *estate, KlusterModify *last);
 
 /*
  * Sends everything that was deferred to the end of the statement, if there is anything, and waits for the
- * answers. Then checks the deferrable keys.
+ * answers. Then checks the deferrable keys, and enforces foreign keys.
  */
 extern void kluster_finish_changes(EState *estate);
 

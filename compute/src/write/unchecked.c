@@ -9,6 +9,7 @@
 
 #include "base/quote.h"
 #include "remote/remote.h"
+#include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/options.h"
 #include "table/table_shape.h"
@@ -39,7 +40,8 @@ plain_references(Oid relid)
 		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
 
 		/* That of a partitioned table has no rows of its own. */
-		if (key->referenced != relid || !kluster_is_sharded(key->relid))
+		if (key->referenced != relid || !kluster_is_sharded(key->relid) ||
+			kluster_is_compute_key(key->constraint))
 			continue;
 		if (key->on_delete != FKCONSTR_ACTION_NOACTION)
 			return NIL;

@@ -27,6 +27,7 @@
 #include "read/row_digest.h"
 #include "table/mirrors.h"
 #include "write/arbiter.h"
+#include "write/reference_log.h"
 #include "write/transition.h"
 #include "write/upsert.h"
 
@@ -195,6 +196,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	change.sql = update_text(modify, modify->upsert, set->oc_Existing, after);
 	if (change.sql != NULL)
 		(void) kluster_change(&change);
+	kluster_log_change(modify->references, before, after);
 	kluster_capture_upsert(modify, target, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL, NULL, false);
 	return after;

@@ -16,11 +16,16 @@ export interface ShardedTable {
   readonly shard: number | 'all';
   /** True if the cluster has created it; false if it existed in MySQL and was only declared. */
   readonly managed: boolean;
-  /** Tables connected to it by foreign keys in either direction, including itself for self-references. */
+  /** Tables connected to it by foreign keys of its shard in either direction, including itself for self-references. */
   readonly linked: readonly number[];
   /** The partitioned tables above it, as `schema.name`. */
   readonly partitionOf: readonly string[];
 }
+
+/** For a row `key` of pg_constraint. Keys that the compute nodes enforce depend on the server (compute_key.h). */
+const isEnforcedByShard = `NOT EXISTS (
+  SELECT FROM pg_depend
+   WHERE classid = 'pg_constraint'::regclass AND objid = key.oid AND refclassid = 'pg_foreign_server'::regclass)`;
 
 const selectTables = `
   SELECT relation.oid::bigint AS relation, schema.nspname::text AS schema, relation.relname::text AS name,
@@ -29,7 +34,7 @@ const selectTables = `
          array_to_string(ARRAY(
            SELECT DISTINCT CASE key.conrelid WHEN relation.oid THEN key.confrelid ELSE key.conrelid END::bigint
              FROM pg_constraint AS key
-            WHERE key.contype = 'f' AND relation.oid IN (key.conrelid, key.confrelid)), ',') AS linked,
+            WHERE key.contype = 'f' AND relation.oid IN (key.conrelid, key.confrelid) AND ${isEnforcedByShard}), ',') AS linked,
          to_json(ARRAY(
            SELECT above.nspname || '.' || parent.relname FROM pg_partition_ancestors(relation.oid) AS ancestor
              JOIN pg_class AS parent ON parent.oid = ancestor.relid AND parent.oid <> relation.oid

@@ -212,49 +212,21 @@ test('unsupported objects are refused with their name, before anything is change
 });
 
 test('unsupported foreign keys are refused with their name, before anything is changed', async () => {
-  await sql.query(`CREATE TABLE target (id int PRIMARY KEY, b bigint, t text UNIQUE, f real UNIQUE) WITH (shard = 1);
-    CREATE TABLE mirrored (id int PRIMARY KEY) WITH (shard = all); CREATE TABLE elsewhere (id int PRIMARY KEY) WITH (shard = 2);
-    CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE linked (id int PRIMARY KEY, t int REFERENCES target);
-    CREATE TABLE parted_linked (id int REFERENCES target) PARTITION BY LIST (id)`);
+  await sql.query(`CREATE TABLE target (id int PRIMARY KEY, n numeric(9) UNIQUE, f real UNIQUE) WITH (shard = 1);
+    CREATE TABLE linked (id int PRIMARY KEY, t int REFERENCES target)`);
   const logged = await loggedSources(node);
   const tables = await tablesAtShards(node);
   const refused = [
-    ['CREATE TABLE bad (id int REFERENCES target) WITH (shard = 2)', 'on different shards'],
-    ['ALTER TABLE elsewhere ADD FOREIGN KEY (id) REFERENCES target', 'on different shards'],
-    ['CREATE TABLE bad (id int REFERENCES mirrored)', 'is mirrored'],
-    ['ALTER TABLE mirrored ADD FOREIGN KEY (id) REFERENCES target', 'is mirrored'],
-    ['CREATE TABLE bad (id int REFERENCES parted)', 'is partitioned'],
-    ['CREATE TABLE bad PARTITION OF parted_linked FOR VALUES IN (1) WITH (shard = 2)', 'on different shards'],
-    ['ALTER TABLE parted_linked ATTACH PARTITION elsewhere FOR VALUES IN (1)', 'on different shards'],
-    ['ALTER TABLE parted ATTACH PARTITION target FOR VALUES IN (1)', 'cannot become a partition'],
-    [
-      'CREATE TABLE bad (id int REFERENCES target ON UPDATE CASCADE) PARTITION BY LIST (id)',
-      'the table is partitioned by it',
-    ],
-    [
-      'CREATE TABLE bad (a int, b int, FOREIGN KEY (a, b) REFERENCES target (id, b) MATCH FULL)',
-      'MATCH FULL with several',
-    ],
-    ['CREATE TABLE bad (id int REFERENCES target ON DELETE SET DEFAULT)', 'SET DEFAULT'],
-    ['CREATE TABLE bad (a int, FOREIGN KEY (a) REFERENCES target ON DELETE SET NULL (a))', 'list of columns'],
-    ['CREATE TABLE bad (a bigint REFERENCES target)', 'bigint and int'],
     ['CREATE TABLE bad (a real REFERENCES target (f))', 'type real'],
-    ['CREATE TABLE bad (a int NOT NULL REFERENCES target ON DELETE SET NULL)', 'it cannot be NULL'],
-    ['CREATE TABLE bad (a int REFERENCES target ON UPDATE CASCADE CHECK (a > 0))', 'a CHECK constraint'],
-    [
-      'CREATE TABLE bad (a int REFERENCES target ON UPDATE CASCADE, g int GENERATED ALWAYS AS (a + 1) STORED)',
-      'generated',
-    ],
-    ['CREATE TABLE bad (id int PRIMARY KEY, up int REFERENCES bad ON UPDATE CASCADE)', 'within one table'],
-    ['ALTER TABLE linked ALTER COLUMN t TYPE bigint', 'belongs to a foreign key'],
-    ['ALTER TABLE target ALTER COLUMN id TYPE bigint', 'belongs to a foreign key'],
+    ['CREATE TABLE bad (a int REFERENCES target (n))', 'different types in a shard'],
+    ['ALTER TABLE linked ALTER COLUMN t TYPE text', 'cannot be implemented'],
     ["ALTER FOREIGN TABLE linked OPTIONS (SET shard '2')", 'cannot change options of table'],
     ['SET kluster.allow_moves = off; ALTER TABLE linked SET (shard = 2)', 'cannot change the shard of table'],
   ] as const;
   for (const [statement, reason] of refused) expect(await failure(statement), statement).toContain(reason);
   expect(await loggedSources(node)).toEqual(logged);
   expect(await tablesAtShards(node)).toEqual(tables);
-  await sql.query('DROP TABLE target, mirrored, elsewhere, parted, linked, parted_linked');
+  await sql.query('DROP TABLE target, linked');
 });
 
 test('a table is created on the shard of the referenced table, with an index for each foreign key', async () => {

@@ -1,0 +1,76 @@
+/*
+ * reference.h: a compute key (compute_key.h) as it is seen from a changed table, and the queries for it.
+ *
+ * The queries are ordinary statements of PostgreSQL, so they find partitions and mirrored tables, and actions fire triggers.
+ * As in PostgreSQL they run as the owner of their table, without row level security.
+ */
+#ifndef KLUSTER_REFERENCE_H
+#define KLUSTER_REFERENCE_H
+
+#include "postgres.h"
+
+#include "executor/spi.h"
+#include "lib/stringinfo.h"
+
+#include "table/foreign_key_entry.h"
+
+typedef enum KlusterReferenceQuery
+{
+	KLUSTER_FIND_REFERENCED,
+	KLUSTER_FIND_REFERENCING,
+	KLUSTER_ALL_REFERENCING, /* its rows stay in SPI_tuptable */
+	KLUSTER_ON_DELETE,
+	KLUSTER_ON_UPDATE,
+	KLUSTER_REFERENCE_QUERIES
+} KlusterReferenceQuery;
+
+typedef struct KlusterReference
+{
+	const KlusterForeignKeyEntry *key; /* refers to the whole table, also if a partition of it was changed */
+	bool at_referenced;				   /* the changed table has the referenced rows */
+	Oid changed;
+	char *name;								/* of the entry for the changed table */
+	Oid types[2 * INDEX_MAX_KEYS];			/* of its columns, and the same again for replacements */
+	char *texts[KLUSTER_REFERENCE_QUERIES]; /* NULL: not needed so far */
+	SPIPlanPtr plans[KLUSTER_REFERENCE_QUERIES];
+} KlusterReference;
+
+/* The values of the key in a row of the changed table. */
+typedef struct KlusterKeyRow
+{
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+} KlusterKeyRow;
+
+typedef struct KlusterKeyChange
+{
+	bool deletes;
+	KlusterKeyRow key;		   /* that a referenced row had, or that a referencing row has now */
+	KlusterKeyRow replacement; /* that a referenced row has now */
+} KlusterKeyChange;
+
+/* `constraint`: the entry that names the changed table. */
+extern KlusterReference *kluster_reference(Oid constraint, bool at_referenced);
+
+/* All queries run between these two calls. Plans are valid until the second one. */
+extern void kluster_begin_reference_queries(void);
+extern void kluster_end_reference_queries(void);
+extern void kluster_forget_reference_plans(KlusterReference *reference);
+
+/* The table for FROM or UPDATE. Tables that inherit from it are not meant, but partitions are. */
+extern char *kluster_reference_table(Oid relid);
+
+/* Appends the WHERE clause for the rows that refer to the parameters. `nulls`: columns that must be NULL instead; may be NULL. */
+extern void kluster_append_referencing(StringInfo out, const KlusterReference *reference, const bool *nulls);
+
+/* The same for the referenced row. */
+extern void kluster_append_referenced(StringInfo out, const KlusterReference *reference);
+
+/*
+ * Executes the query in `texts`, with the values and then the replacements as parameters. Returns whether it has found or
+ * changed a row.
+ */
+extern bool kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery query,
+										const KlusterKeyChange *change);
+
+#endif
