@@ -14,6 +14,7 @@ const benches: Readonly<Record<string, (options: BenchOptions) => Promise<void>>
   compute: async (options) => (await import('./compute.ts')).benchCompute(options),
   control: async (options) => (await import('./control.ts')).benchControl(options),
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
+  'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
   machine: async (options) => (await import('./machine.ts')).benchMachine(options),
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),

@@ -67,9 +67,11 @@ async function measureAll(
 /** Rates are transactions per second. */
 async function measure(servers: Servers, { workload, threads, seconds }: Run): Promise<Figures> {
   const { sysbench, primary, replicas, handMade } = servers;
+  const behind = { compute: 0, shard: 0, byHand: 0, local: 0 };
   const rate = async (subject: keyof typeof sysbench): Promise<number> => {
     const found = await sysbench[subject].rate(workload, threads, seconds);
-    if (workload !== 'oltp_point_select') await untilApplied(subject === 'byHand' ? handMade : replicas);
+    if (workload !== 'oltp_point_select')
+      behind[subject] = await untilApplied(subject === 'byHand' ? handMade : replicas);
     return found;
   };
   const compute = await rate('compute');
@@ -86,11 +88,17 @@ async function measure(servers: Servers, { workload, threads, seconds }: Run): P
     }
     case 'oltp_read_write':
       return common;
-    case 'oltp_write_only':
+    case 'oltp_write_only': {
+      const byHand = await rate('byHand');
+      // Replicas that fall behind leave the cores to their primary, but only for a while.
+      const lasting = (found: number, late: number): number => (found * seconds) / (seconds + late);
       return {
         ...common,
         'processor time of a replica ÷ primary': ofReplica / ofPrimary,
-        'shard ÷ by hand': shard / (await rate('byHand')),
+        'busy cores, three servers': (ofPrimary + ofReplica * replicas.length) / (seconds + behind.shard),
+        'shard ÷ by hand': shard / byHand,
+        'shard ÷ by hand, until applied': lasting(shard, behind.shard) / lasting(byHand, behind.byHand),
       };
+    }
   }
 }

@@ -20,14 +20,14 @@ export class Pgbench {
   }
 
   /** Transactions per second; `args` set the number of transactions or the duration. */
-  async rate(args: readonly string[]): Promise<number> {
-    const output = await this.pgbench([...args, '-n']);
+  async rate(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<number> {
+    const output = await this.pgbench([...args, '-n'], environment);
     const found = /^tps = ([\d.]+)/mu.exec(output)?.[1];
     if (found === undefined) throw new Error(`pgbench says no rate: ${output}`);
     return Number(found);
   }
 
-  private async pgbench(args: readonly string[]): Promise<string> {
+  private async pgbench(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<string> {
     const { hostaddr, port, user, password } = this.address;
     const { file, args: all } = this.installation.command('pgbench', [
       '-h',
@@ -39,7 +39,9 @@ export class Pgbench {
       ...args,
       'postgres',
     ]);
-    const { stdout } = await run(file, [...all], { env: { ...process.env, PGPASSWORD: password } });
+    const { stdout } = await run(file, [...all], {
+      env: { ...process.env, ...environment, PGPASSWORD: password },
+    });
     return stdout;
   }
 }

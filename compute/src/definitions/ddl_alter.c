@@ -51,6 +51,7 @@
 #include "definitions/ddl_retype.h"
 #include "definitions/ddl_rows.h"
 #include "definitions/ddl_track.h"
+#include "table/foreign_key.h"
 #include "table/table_shape.h"
 
 /* A key or index to define after PostgreSQL's part of the statement. */
@@ -650,6 +651,34 @@ finish(const Alteration *alteration)
 	kluster_check_references(references);
 }
 
+static bool
+drops_foreign_key(Oid relid, const AlterTableCmd *command)
+{
+	return command->subtype == AT_DropConstraint &&
+		   list_member_oid(kluster_foreign_keys_of(relid, 0),
+						   get_relation_constraint_oid(relid, command->name, true));
+}
+
+/* Otherwise the change of a column's type would set these keys aside, and bring them back. */
+static void
+drop_foreign_keys_first(Oid relid, AlterTableStmt *statement, KlusterExecute execute)
+{
+	AlterTableStmt *first = copyObject(statement);
+	ListCell *cell;
+
+	first->cmds = NIL;
+	foreach(cell, statement->cmds)
+		if (drops_foreign_key(relid, lfirst_node(AlterTableCmd, cell)))
+		{
+			first->cmds = lappend(first->cmds, lfirst(cell));
+			statement->cmds = foreach_delete_current(statement->cmds, cell);
+		}
+	if (first->cmds == NIL)
+		return;
+	execute((Node *) first);
+	CommandCounterIncrement();
+}
+
 void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
 {
@@ -663,6 +692,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	LockRelationOid(relid, AccessExclusiveLock);
 	kluster_track_change_of_all(relid);
 	alteration.known = kluster_known_of_rows(relid);
+	drop_foreign_keys_first(relid, statement, execute);
 	foreach(cell, statement->cmds)
 	{
 		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);

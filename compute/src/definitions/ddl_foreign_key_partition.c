@@ -20,7 +20,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
-#include "table/foreign_key_entry.h"
+#include "definitions/ddl_applied.h"
 #include "definitions/ddl_foreign_key_partition.h"
 #include "definitions/ddl_foreign_key_place.h"
 #include "definitions/ddl_track.h"
@@ -140,24 +140,31 @@ refer_to_partitions(Oid constraint)
 		refer_to(constraint, lfirst_oid(cell));
 }
 
+/* Drops those of the entries that are for a partition of the referenced table. */
+static void
+drop_for_partitions(const List *constraints)
+{
+	const ListCell *cell;
+
+	foreach(cell, constraints)
+	{
+		ObjectAddress entry;
+
+		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(lfirst_oid(cell))))
+			continue;
+		ObjectAddressSet(entry, ConstraintRelationId, lfirst_oid(cell));
+		(void) deleteDependencyRecordsForClass(ConstraintRelationId, entry.objectId, ConstraintRelationId,
+											   DEPENDENCY_INTERNAL);
+		CommandCounterIncrement();
+		performDeletion(&entry, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	}
+}
+
 /* Makes a partition's own foreign key the inherited one, which has the entries for referenced partitions already. */
 static void
 adopt(Oid existing, Oid constraint, Oid partition)
 {
-	ListCell *cell;
-
-	foreach(cell, kluster_entries_below(existing))
-	{
-		ObjectAddress below;
-
-		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(lfirst_oid(cell))))
-			continue;
-		ObjectAddressSet(below, ConstraintRelationId, lfirst_oid(cell));
-		(void) deleteDependencyRecordsForClass(ConstraintRelationId, below.objectId, ConstraintRelationId,
-											   DEPENDENCY_INTERNAL);
-		CommandCounterIncrement();
-		performDeletion(&below, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
-	}
+	drop_for_partitions(kluster_entries_below(existing));
 	ConstraintSetParentConstraint(existing, constraint, partition);
 	CommandCounterIncrement();
 	if (kluster_is_compute_key(constraint))
@@ -236,6 +243,7 @@ kluster_inherit_foreign_keys(Oid parent, Oid partition)
 void
 kluster_keep_foreign_keys(Oid partition)
 {
+	List *referring = NIL;
 	ListCell *cell;
 
 	foreach(cell, kluster_own_foreign_keys(partition))
@@ -248,6 +256,11 @@ kluster_keep_foreign_keys(Oid partition)
 		CommandCounterIncrement();
 		refer_to_partitions(constraint);
 	}
+	/* PostgreSQL would check the rows for these entries. For an entry of the log, the tables may be gone from the shards. */
+	foreach(cell, kluster_replaying() ? kluster_compute_keys_to(partition) : NIL)
+		referring = lappend_oid(referring, ((const KlusterForeignKeyEntry *) lfirst(cell))->constraint);
+	drop_for_partitions(referring);
+	CommandCounterIncrement();
 }
 
 static void

@@ -25,6 +25,7 @@
 #include "definitions/ddl_shards.h"
 #include "definitions/ddl_track.h"
 #include "definitions/sequence_store.h"
+#include "table/compute_key.h"
 #include "table/shape_foreign_key.h"
 #include "table/table_shape.h"
 
@@ -225,6 +226,8 @@ see_access(ObjectAccessType access, Oid class, Oid object, int column, void *arg
 		note_drop(object, column);
 	if (access == OAT_DROP && class == ConstraintRelationId && is_tracking())
 		note_constraint_drop(object);
+	if (access == OAT_DROP && class == ConstraintRelationId && kluster_is_compute_key(object))
+		kluster_invalidate_linked_tables(object);
 	if (access == OAT_DROP && class == PolicyRelationId)
 		kluster_before_policy_drop(object);
 }

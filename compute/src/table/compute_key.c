@@ -59,18 +59,24 @@ kluster_is_compute_key(Oid constraint)
 }
 
 void
-kluster_mark_compute_key(Oid constraint)
+kluster_invalidate_linked_tables(Oid constraint)
 {
 	const KlusterForeignKeyEntry *entry = kluster_read_foreign_key_entry(constraint);
+
+	CacheInvalidateRelcacheByRelid(entry->relid);
+	CacheInvalidateRelcacheByRelid(entry->referenced);
+}
+
+void
+kluster_mark_compute_key(Oid constraint)
+{
 	ObjectAddress key;
 	ObjectAddress server;
 
 	ObjectAddressSet(key, ConstraintRelationId, constraint);
 	ObjectAddressSet(server, ForeignServerRelationId, get_foreign_server_oid(KLUSTER_SERVER, false));
 	recordDependencyOn(&key, &server, DEPENDENCY_NORMAL);
-	/* Also ends the plans that would send a change to the shard without reading the rows. */
-	CacheInvalidateRelcacheByRelid(entry->relid);
-	CacheInvalidateRelcacheByRelid(entry->referenced);
+	kluster_invalidate_linked_tables(constraint);
 	CommandCounterIncrement();
 }
 
@@ -91,8 +97,7 @@ entries_of(Oid relid)
 	foreach(cell, kluster_foreign_keys_of(relid, 0))
 		if (kluster_is_compute_key(lfirst_oid(cell)))
 			entries = lappend(entries, kluster_read_foreign_key_entry(lfirst_oid(cell)));
-	/* A rollback can bring back a key that this transaction has dropped, and no invalidation would name the table. */
-	if (entries == NIL && invalidations == before && !TransactionIdIsValid(GetTopTransactionIdIfAny()))
+	if (entries == NIL && invalidations == before)
 		without_keys[relid % REMEMBERED_TABLES] = relid;
 	return entries;
 }

@@ -18,6 +18,12 @@
 
 extern bool kluster_is_compute_key(Oid constraint);
 
+/*
+ * Ends the cached plans for both tables, which may change rows without reading them. Also needed before a key is dropped,
+ * because a rollback can bring it back.
+ */
+extern void kluster_invalidate_linked_tables(Oid constraint);
+
 /* Stores the decision for this entry alone. */
 extern void kluster_mark_compute_key(Oid constraint);
 

@@ -110,7 +110,10 @@ owner_of(Oid relid)
 	return owner;
 }
 
-/* Raises an error if a rule has replaced the statement: the key would be violated without notice. */
+/*
+ * AFTER triggers are left to the causing statement, as in PostgreSQL: here they would run as the owner, with the search_path of
+ * the user. Raises an error if a rule has replaced the statement, because the key would be violated without notice.
+ */
 static bool
 execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values, const char *nulls)
 {
@@ -120,8 +123,8 @@ execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values,
 	if (reference->plans[query] == NULL)
 		reference->plans[query] = SPI_prepare(text, 2 * reference->key->count, reference->types);
 	if (reference->plans[query] == NULL ||
-		SPI_execute_plan(reference->plans[query], values, nulls, false,
-						 query == KLUSTER_FIND_REFERENCING ? 1 : 0) != expected)
+		SPI_execute_snapshot(reference->plans[query], values, nulls, InvalidSnapshot, InvalidSnapshot, false,
+							 false, query == KLUSTER_FIND_REFERENCING ? 1 : 0) != expected)
 		ereport(ERROR,
 				(errcode(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION),
 				 errmsg("the statement for foreign key \"%s\" has an unexpected result", reference->name),

@@ -29,6 +29,7 @@
 /* The changes at one end of one key. */
 typedef struct Log
 {
+	struct Statement *statement;
 	Oid constraint;
 	KlusterReference *reference;
 	AttrNumber columns[INDEX_MAX_KEYS]; /* in the changed table */
@@ -37,7 +38,6 @@ typedef struct Log
 	Tuplestorestate *changes; /* NULL: none */
 	TupleTableSlot *slot;
 	uint64 count;
-	uint64 acted; /* number of changes whose action has run */
 } Log;
 
 /* The logs of a statement, and of the actions that it causes. */
@@ -45,13 +45,16 @@ typedef struct Statement
 {
 	dlist_node link;
 	EState *estate;
+	uint64 number;
 	List *logs;
+	List *to_act; /* the log of each change of a referenced row, in the order of these changes */
 	const KlusterReference *acting; /* its action runs now; NULL: none */
 	SubTransactionId acting_in;
 	MemoryContextCallback forget;
 } Statement;
 
 static dlist_head statements = DLIST_STATIC_INIT(statements);
+static uint64 last_number = 0;
 
 static void
 forget(void *argument)
@@ -100,6 +103,7 @@ statement_for(EState *estate)
 		return statement;
 	statement = MemoryContextAllocZero(estate->es_query_cxt, sizeof(Statement));
 	statement->estate = estate;
+	statement->number = ++last_number;
 	statement->forget.func = forget;
 	statement->forget.arg = statement;
 	dlist_push_head(&statements, &statement->link);
@@ -141,6 +145,7 @@ log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, R
 	}
 	caller = MemoryContextSwitchTo(statement->estate->es_query_cxt);
 	statement->logs = lappend(statement->logs, make_log(key, at_referenced, relation));
+	((Log *) llast(statement->logs))->statement = statement;
 	MemoryContextSwitchTo(caller);
 	return llast(statement->logs);
 }
@@ -223,6 +228,8 @@ append(Log *log, const KlusterKeyChange *change)
 		log->changes = tuplestore_begin_heap(false, false, work_mem);
 	tuplestore_putvalues(log->changes, log->slot->tts_tupleDescriptor, values, nulls);
 	log->count++;
+	if (log->reference->at_referenced)
+		log->statement->to_act = lappend(log->statement->to_act, log);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -255,7 +262,10 @@ log_change(Log *log, HeapTuple before, TupleTableSlot *after)
 	KlusterKeyRow new = values_after(log, after);
 	KlusterKeyChange change = {.deletes = after == NULL, .key = old, .replacement = new};
 
-	if (are_same(log, &old, &new))
+	/* A function of this statement may have changed the row since it was read. The former key is then written again. */
+	bool is_current = log->reference->at_referenced || log->statement->number == last_number;
+
+	if (is_current && are_same(log, &old, &new))
 		return;
 	if (!log->reference->at_referenced)
 		change = (KlusterKeyChange){.key = new, .replacement = values_after(log, NULL)};
@@ -298,29 +308,21 @@ kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot *after, Oid 
 	}
 }
 
-/* Runs the actions for all changes that are logged so far; false if there were none. */
-static bool
+static void
 act(Statement *statement)
 {
-	bool has_acted = false;
-
-	/* By index, because actions add logs. */
-	for (int i = 0; i < list_length(statement->logs); i++)
+	/* By index, because actions add changes. */
+	for (int i = 0; i < list_length(statement->to_act); i++)
 	{
-		Log *log = list_nth(statement->logs, i);
+		Log *log = list_nth(statement->to_act, i);
+		KlusterKeyChange change = next_change(log);
 
-		for (; log->reference->at_referenced && log->acted < log->count; log->acted++)
-		{
-			KlusterKeyChange change = next_change(log);
-
-			statement->acting = log->reference;
-			statement->acting_in = GetCurrentSubTransactionId();
-			kluster_act(log->reference, &change);
-			statement->acting = NULL;
-			has_acted = true;
-		}
+		statement->acting = log->reference;
+		statement->acting_in = GetCurrentSubTransactionId();
+		kluster_act(log->reference, &change);
+		statement->acting = NULL;
 	}
-	return has_acted;
+	statement->to_act = NIL;
 }
 
 static void
@@ -339,7 +341,6 @@ check(Log *log)
 	tuplestore_end(log->changes);
 	log->changes = NULL;
 	log->count = 0;
-	log->acted = 0;
 }
 
 static bool
@@ -362,8 +363,7 @@ kluster_enforce_references(EState *estate)
 	if (statement == NULL || !has_changes(statement))
 		return;
 	kluster_begin_reference_queries();
-	while (act(statement))
-		;
+	act(statement);
 	foreach(cell, statement->logs)
 	{
 		Log *log = lfirst(cell);

@@ -89,6 +89,8 @@ kluster_former_row(const KlusterModify *modify, const ResultRelInfo *target, Tup
 	HeapTupleData row;
 	bool is_null;
 
+	if (!AttributeNumberIsValid(modify->identity->whole_row))
+		elog(ERROR, "the plan does not deliver the former row");
 	row.t_data =
 		DatumGetHeapTupleHeader(ExecGetJunkAttribute(plan_slot, modify->identity->whole_row, &is_null));
 	row.t_len = HeapTupleHeaderGetDatumLength(row.t_data);

@@ -94,6 +94,8 @@ export function pgbouncerConfiguration({ spec, layout, sockets, certificate }: C
         client_tls_sslmode: 'prefer',
         client_tls_cert_file: certificate.server,
         client_tls_key_file: certificate.server,
+        // As in PostgreSQL. The default chooses P-384 with some clients, which makes a handshake several times as expensive.
+        client_tls_ecdhcurve: 'prime256v1',
       }),
     }),
   ].join('');

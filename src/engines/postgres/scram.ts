@@ -1,6 +1,7 @@
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
 
-const iterations = 4096;
+/** As in PostgreSQL. */
+const defaultIterations = 4096;
 const saltBytes = 16;
 const digestBytes = 32;
 
@@ -8,8 +9,9 @@ const digestBytes = 32;
  * The stored form of a password (pg_authid.rolpassword, RFC 5803). CREATE ROLE gets this form, so the
  * password cannot appear in a server log. The password must be printable ASCII, which SASLprep does not
  * change.
+ * @param iterations work for each login of a client, and for each guess of an attacker. The server does not repeat it.
  */
-export function scramVerifier(password: string): string {
+export function scramVerifier(password: string, iterations = defaultIterations): string {
   const salt = randomBytes(saltBytes);
   const salted = pbkdf2Sync(password, salt, iterations, digestBytes, 'sha256');
   const clientKey = createHmac('sha256', salted).update('Client Key').digest();

@@ -87,6 +87,17 @@ test('a session that has used a table without foreign keys enforces a new one', 
   await other.query('DROP TABLE player, team');
 });
 
+test('an UPDATE cannot write a key back whose referenced row its own function has deleted', async () => {
+  const sql = pair.compute;
+  await sql.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO team VALUES (1);
+    CREATE TABLE player (team int REFERENCES team ON DELETE SET NULL, n int) WITH (shard = 2); INSERT INTO player VALUES (1);
+    CREATE FUNCTION disband(int) RETURNS int LANGUAGE sql AS 'DELETE FROM team WHERE id = $1 RETURNING 1'`);
+  await expect(sql.query('UPDATE player SET team = team, n = disband(team)')).rejects.toMatchObject({
+    code: '23503',
+  });
+  await sql.query('DROP TABLE player, team; DROP FUNCTION disband');
+});
+
 const keyTypes = [
   ['bigint', 'int', '1'],
   ['text', 'varchar(9)', "'a'"],
@@ -163,12 +174,17 @@ test('a compute node that comes later enforces the same keys', { timeout: 120_00
     CREATE TABLE player (id int PRIMARY KEY, team int REFERENCES team ON DELETE CASCADE);
     CREATE TABLE goal (player int REFERENCES player) WITH (shard = 2);
     INSERT INTO player VALUES (1, 1), (2, 2); INSERT INTO goal VALUES (1)`);
+  await pair.compute.query(`CREATE TABLE season (id int PRIMARY KEY) PARTITION BY LIST (id);
+    CREATE TABLE past PARTITION OF season FOR VALUES IN (1); CREATE TABLE game (season int REFERENCES season)`);
+  await pair.compute.query(
+    'ALTER TABLE season DETACH PARTITION past; DROP TABLE past, game, season; CREATE TABLE last ()',
+  );
   const second = await startSecondComputeNode(pair.node, 2, 25_623);
   const other = await eventually(() => second.session(), 60_000);
-  await eventually(() => other.query('SELECT FROM goal'), 60_000);
+  await eventually(() => other.query('SELECT FROM last'), 60_000);
   await expect(other.query('INSERT INTO goal VALUES (3)')).rejects.toMatchObject({ code: '23503' });
   await expect(other.query('DELETE FROM team WHERE id = 1')).rejects.toMatchObject({ code: '23503' });
   await other.query('DELETE FROM team WHERE id = 2');
   expect((await other.query('SELECT id FROM player')).rows).toEqual([{ id: 1 }]);
-  await other.query('DROP TABLE goal, player, team');
+  await other.query('DROP TABLE goal, player, team, last');
 });
