@@ -1,4 +1,4 @@
-import { errorText } from '../core/errors/kluster-error.ts';
+import { errorText, toKlusterError } from '../core/errors/kluster-error.ts';
 import { isJsonObject } from '../core/json.ts';
 
 interface AgentCall {
@@ -30,6 +30,13 @@ const secondsText = (ms: number): string => `${(ms / 1000).toFixed(ms < 10_000 ?
  */
 export function callText(call: AgentCall, outcome: CallOutcome, tookMs: number): string | null {
   const took = secondsText(tookMs);
+  // Jobs ask all agents of a shard which of them has an operation.
+  if (
+    'error' in outcome &&
+    call.method === 'GET' &&
+    toKlusterError(outcome.error).kind === 'operation_not_found'
+  )
+    return null;
   if ('error' in outcome) return `${orderOf(call)}: failed after ${took}: ${errorText(outcome.error)}`;
   if (call.method !== 'GET') return `${orderOf(call)}: ${took}`;
   const { reply } = outcome;

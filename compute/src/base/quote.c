@@ -61,3 +61,53 @@ kluster_append_bytes(StringInfo out, const char *bytes, Size length)
 	}
 	appendStringInfoCharMacro(out, '\'');
 }
+
+/* Does MySQL write this byte with a backslash, or replace its character? */
+static bool
+is_changed_when_stored(unsigned char byte)
+{
+	return byte < ' ' || byte == '\'' || byte == '\\' || byte >= BEYOND_FIRST_PLANE;
+}
+
+/* The end of the literal or name that begins at `start`, behind its closing quote. Its content is added to `content`. */
+static const char *
+read_quoted(const char *start, StringInfo content)
+{
+	const char *at = start + 1;
+
+	for (; *at != *start || at[1] == *start; at += *at == *start ? 2 : 1)
+	{
+		if (*at == '\0')
+			elog(ERROR, "a quote is not closed: %s", start);
+		appendStringInfoChar(content, *at);
+	}
+	return at + 1;
+}
+
+char *
+kluster_for_definition(const char *expression)
+{
+	StringInfoData out;
+	StringInfoData content;
+
+	initStringInfo(&out);
+	initStringInfo(&content);
+	for (const char *at = expression, *end; *at != '\0'; at = end)
+	{
+		bool is_changed = false;
+
+		resetStringInfo(&content);
+		end = *at == '\'' || *at == '`' ? read_quoted(at, &content) : at + 1;
+		for (int i = 0; *at == '\'' && i < content.len; i++)
+			is_changed = is_changed || is_changed_when_stored((unsigned char) content.data[i]);
+		if (!is_changed)
+		{
+			appendBinaryStringInfo(&out, at, (int) (end - at));
+			continue;
+		}
+		appendStringInfoString(&out, "(CONVERT(");
+		kluster_append_bytes(&out, content.data, content.len);
+		appendStringInfoString(&out, " USING utf8mb4) COLLATE utf8mb4_0900_bin)");
+	}
+	return out.data;
+}

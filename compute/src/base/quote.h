@@ -19,4 +19,13 @@ extern void kluster_append_literal(StringInfo out, const char *text, Size length
 /* Appends bytes as a binary literal. */
 extern void kluster_append_bytes(StringInfo out, const char *bytes, Size length);
 
+/* First byte of UTF-8 characters outside of the first plane, which MySQL does not allow in names and definitions. */
+#define BEYOND_FIRST_PLANE 0xF0
+
+/*
+ * An expression for a default or an index. MySQL stores these as text with backslash escapes, and reads this text again with
+ * NO_BACKSLASH_ESCAPES. A literal would get another value, or end too early. So such literals are written as bytes.
+ */
+extern char *kluster_for_definition(const char *expression);
+
 #endif

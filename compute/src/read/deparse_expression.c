@@ -313,5 +313,5 @@ kluster_deparse_definition(Oid relid, List *conditions)
 			return NULL;
 	kluster_text_init(&text);
 	kluster_deparse_conditions(&deparse, "", conditions);
-	return text.expressions == NIL ? text.sql.data : NULL;
+	return text.expressions == NIL ? kluster_for_definition(text.sql.data) : NULL;
 }

@@ -14,6 +14,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "base/quote.h"
 #include "read/deparse.h"
 #include "read/shippable.h"
 #include "types/text_key.h"
@@ -203,5 +204,6 @@ kluster_deparse_key(Oid relid, Expr *expression)
 	if (!append_key(&deparse, expression) || text.expressions != NIL)
 		return NULL;
 	/* Several texts together can be too long for an index. */
-	return joined_texts(expression) != NIL ? kluster_text_key(&type, text.sql.data) : text.sql.data;
+	return kluster_for_definition(joined_texts(expression) != NIL ? kluster_text_key(&type, text.sql.data)
+																  : text.sql.data);
 }

@@ -65,6 +65,7 @@ sqlstate_of(unsigned int code)
 		case ER_BAD_NULL_ERROR:
 			return ERRCODE_NOT_NULL_VIOLATION;
 		case ER_DATA_TOO_LONG:
+		case WARN_DATA_TRUNCATED:
 			return ERRCODE_STRING_DATA_RIGHT_TRUNCATION;
 		case ER_WARN_DATA_OUT_OF_RANGE:
 		case ER_DATA_OUT_OF_RANGE:

@@ -3,10 +3,8 @@
  */
 #include "postgres.h"
 
+#include "base/quote.h"
 #include "table/table_shape.h"
-
-/* First byte of UTF-8 characters outside of the first plane, which MySQL does not allow in names. */
-#define BEYOND_FIRST_PLANE 0xF0
 
 static void
 refuse(const char *what, const char *name, const char *reason)

@@ -66,7 +66,7 @@ append_added_column(StringInfo out, const KlusterColumnShape *column)
 	if (column->initial == NULL)
 		return;
 	/* As an expression, because MySQL then accepts every literal for every type. */
-	appendStringInfo(out, " DEFAULT (%s)", column->initial);
+	appendStringInfo(out, " DEFAULT (%s)", kluster_for_definition(column->initial));
 }
 
 int

@@ -60,10 +60,26 @@ converts_decimal(const KlusterColumnShape *from, const KlusterColumnShape *to)
 		   sscanf(to->type, "decimal(%d,%d)", &new_precision, &new_scale) == 2 && new_scale >= old_scale;
 }
 
+/* Does the new type limit or round values in a way that its type in MySQL does not tell? */
+static bool
+has_unknown_limit(const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	bool is_length =
+		to->form == KLUSTER_TEXT || to->base_type == VARCHARARRAYOID || to->base_type == VARBITOID;
+
+	if (to->modifier < 0 || (strcmp(to->type, "longtext") != 0 && to->form != KLUSTER_ARRAY))
+		return false;
+	if (from->base_type != to->base_type || from->modifier < 0)
+		return true;
+	return is_length ? to->modifier < from->modifier : to->modifier != from->modifier;
+}
+
 /* Does MySQL convert the values like PostgreSQL, and can it restore the old ones in a rollback? */
 static bool
 converts(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
+	if (has_unknown_limit(from, to))
+		return false;
 	if (strcmp(from->type, to->type) == 0 && from->form == to->form)
 		return keeps(from, to);
 	if (is_text(from->base_type, from->form))

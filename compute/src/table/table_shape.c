@@ -201,6 +201,8 @@ read_column(KlusterTableShape *shape, Form_pg_attribute attribute)
 	kluster_require_type(attribute->atttypid, attribute->atttypmod, column->name, &mapped);
 	column->form = mapped.form;
 	column->base_type = mapped.type;
+	column->modifier = attribute->atttypmod;
+	(void) getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
 	column->not_null = attribute->attnotnull;
 	if (pg_strcasecmp(column->name, KLUSTER_ROW_ID) == 0 ||
 		pg_strcasecmp(column->name, KLUSTER_NO_COLUMN) == 0)

@@ -40,7 +40,8 @@ typedef struct KlusterColumnShape
 	char *name;
 	char *type; /* of MySQL */
 	Oid pg_type;
-	Oid base_type; /* of a domain; otherwise the same */
+	Oid base_type;	/* of a domain; otherwise the same */
+	int32 modifier; /* of that type, such as a length; -1: none */
 	KlusterForm form;
 	bool not_null;
 	char *initial;	/* MySQL literal for the rows that are there already; NULL: none */

@@ -93,6 +93,9 @@ test('a dump that would lack the rows of the shards is refused', async () => {
 test('a dump makes the same tables with the same rows in another database', async () => {
   await pair.run(`INSERT INTO item (code, price) VALUES ('a', 1), ('b', 2); INSERT INTO part VALUES (1, 1, '2026-01-31');
     INSERT INTO note VALUES (1, 1, 'a', NULL), (2, 2, 'b', 1)`);
+  await compute.query(`CREATE TABLE zone (id int PRIMARY KEY) PARTITION BY LIST (id);
+    CREATE TABLE zone_1 PARTITION OF zone FOR VALUES IN (1) WITH (shard = 1); CREATE TABLE zone_2 PARTITION OF zone DEFAULT WITH (shard = 2);
+    CREATE TABLE area (zone int REFERENCES zone); INSERT INTO zone VALUES (1), (2); INSERT INTO area VALUES (1), (2)`);
   const options = ['--exclude-schema=kluster', '--include-foreign-data=kluster'];
   const dump = (database: string) => run('pg_dump', options, database);
   const first = await dump('postgres');
@@ -103,7 +106,9 @@ test('a dump makes the same tables with the same rows in another database', asyn
   // Each dump has a random word as protection against injected statements, which is left out here.
   const lines = (text: string) => text.split('\n').filter((line) => !/^\\(?:un)?restrict /u.test(line));
   expect(lines(await dump('copy'))).toEqual(lines(first));
+  await expect(run('psql', ['-c', 'DELETE FROM zone_2'], 'copy')).rejects.toThrow('violates foreign key');
   await compute.query('DROP DATABASE copy');
+  await compute.query('DROP TABLE area, zone');
 });
 
 test('a dump can create the tables again, and psql lists them', async () => {

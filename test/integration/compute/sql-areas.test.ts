@@ -19,6 +19,7 @@ import { rowSecurityAreas } from '../../support/row-security-areas.ts';
 import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 import { sqlAreas } from '../../support/sql-areas.ts';
+import { storedTextAreas } from '../../support/stored-text-areas.ts';
 
 /**
  * Areas of PostgreSQL's SQL. The same statements must give the same rows and errors on a compute node and on
@@ -45,6 +46,7 @@ const areas = {
   ...inheritanceAreas,
   ...expressionIndexAreas,
   ...newColumnAreas,
+  ...storedTextAreas,
   ...rowSecurityAreas,
   'errors of definitions': definitionErrors,
 };

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { callText } from '../../../src/client/call-text.ts';
+import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { JobEvent, JobEventBody } from '../../../src/jobs/job-event.ts';
 import { jobLines } from '../../../src/jobs/job-log.ts';
 
@@ -60,5 +61,6 @@ it('calls to agents become lines, except those that only read', () => {
   expect(callText({ method: 'GET', path: put.path }, { reply: { state: 'running' } }, 1)).toBeNull();
   const operation = { method: 'GET', path: '/v1/operations/job7%3Acopy' } as const;
   expect(callText(operation, { reply: { state: 'running' } }, 1)).toBeNull();
+  expect(callText(operation, { error: new KlusterError('operation_not_found', 'none') }, 1)).toBeNull();
   expect(callText(operation, { reply: { state: 'done' } }, 1)).toBe('operation job7:copy: done');
 });
