@@ -7,6 +7,8 @@ const awkward = [
   String.raw`'\'') x'`,
 ];
 
+const long = 'a_table_of_an_application_with_a_rather_long_name';
+
 const narrower = [
   ['varchar(2000)', "repeat('x', 1800)", 'varchar(1500)'],
   ['text', "repeat('x', 1800)", 'varchar(1500)'],
@@ -21,7 +23,7 @@ const narrower = [
   ['varbit(9)', "'10101'", 'varbit(3)'],
 ] as const;
 
-/** Values in definitions, and limits of types that MySQL does not know. In the format of sql-areas.ts. */
+/** Texts that MySQL changes, cuts or does not know. In the format of sql-areas.ts. */
 export const storedTextAreas: Readonly<Record<string, readonly string[]>> = {
   'defaults of new columns with quotes, backslashes and line ends': [
     `CREATE TABLE st (id int); INSERT INTO st VALUES (1)`,
@@ -49,6 +51,20 @@ export const storedTextAreas: Readonly<Record<string, readonly string[]>> = {
     String.raw`CREATE UNIQUE INDEX ON st (id) WHERE s LIKE 'a\_b%'`,
     `INSERT INTO st VALUES (1, 'a_b'), (1, 'a_bc'), (2, 'axb'), (2, 'axbc') ON CONFLICT DO NOTHING`,
     `SELECT * FROM st`,
+    `DROP TABLE st`,
+  ],
+  'foreign keys with names that MySQL cuts off in its errors': [
+    `CREATE TABLE ${long} (id int PRIMARY KEY, a_long_name_of_a_column int REFERENCES ${long} INITIALLY DEFERRED, other int REFERENCES ${long})`,
+    `BEGIN; INSERT INTO ${long} VALUES (1, 2); INSERT INTO ${long} VALUES (2, 1); COMMIT`,
+    `UPDATE ${long} SET other = 9 WHERE id = 1 RETURNING id`,
+    `SELECT * FROM ${long}`,
+    `DROP TABLE ${long}`,
+  ],
+  'conditions without columns, with operators that a shard lacks': [
+    `CREATE TABLE st (id int PRIMARY KEY); INSERT INTO st VALUES (1)`,
+    `SELECT * FROM st WHERE current_setting('TimeZone') ~ '.'`,
+    `SELECT * FROM st WHERE id = 1 AND to_tsvector('a b') @@ plainto_tsquery('b')`,
+    `SELECT (SELECT id FROM st WHERE t ~ 'a') FROM (VALUES ('a'), ('b')) AS v (t)`,
     `DROP TABLE st`,
   ],
   'narrower types that MySQL stores like the wider ones': narrower.flatMap(([from, value, to]) => [

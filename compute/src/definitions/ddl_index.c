@@ -85,7 +85,7 @@ check_index(const IndexStmt *statement, const char *table)
 {
 	if (statement->nulls_not_distinct && (statement->deferrable || has_expressions(statement)))
 		refuse(table, "NULLS NOT DISTINCT together with an expression or DEFERRABLE");
-	if (statement->tableSpace != NULL)
+	if (statement->tableSpace != NULL && strcmp(statement->tableSpace, "pg_default") != 0)
 		refuse(table, "an index with TABLESPACE");
 	if (statement->indexOid != InvalidOid)
 		refuse(table, "a constraint USING INDEX");

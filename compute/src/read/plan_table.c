@@ -71,7 +71,8 @@ bound_column(Relids own, Expr *condition)
 {
 	OpExpr *operation = (OpExpr *) condition;
 
-	if (!IsA(condition, OpExpr) || list_length(operation->args) != 2 ||
+	/* A condition without columns is sent as a value, whatever its operator is. */
+	if (!IsA(condition, OpExpr) || list_length(operation->args) != 2 || kluster_is_value(own, condition) ||
 		!kluster_ships_condition(own, condition) ||
 		strcmp(kluster_operator_spelling(operation->opno).text, "=") != 0)
 		return 0;

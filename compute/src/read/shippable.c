@@ -131,7 +131,8 @@ kluster_operator_spelling(Oid operator)
 {
 	const Operator *found = find_operator(operator);
 
-	Assert(found != NULL);
+	if (found == NULL)
+		elog(ERROR, "shards do not have operator %u", operator);
 	return (KlusterSpelling){found->remote, false};
 }
 
@@ -140,7 +141,8 @@ kluster_function_spelling(Oid function)
 {
 	const Function *found = find_function(function);
 
-	Assert(found != NULL);
+	if (found == NULL)
+		elog(ERROR, "shards do not have function %u", function);
 	return found->spelling;
 }
 

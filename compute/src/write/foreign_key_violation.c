@@ -39,6 +39,22 @@ append_columns(StringInfo out, Oid relid, const AttrNumber *columns, int count)
 /* When a foreign key is added, MySQL copies the table, and the message names the copy. */
 #define COPY_OF_TABLE ".`#sql"
 
+/* Details of this length may be cut off: MySQL allows 191 bytes, and ends before a character that does not fit. */
+#define DETAIL_BYTES 188
+
+/* Does the message have `text` where `start` stands? What was cut off counts as equal. */
+static bool
+has_part(const char *message, const char *start, const char *text)
+{
+	const char *details = strstr(message, "(`");
+	const char *found = strstr(message, start);
+	bool is_cut = details != NULL && strlen(details) >= DETAIL_BYTES;
+
+	if (found == NULL)
+		return is_cut;
+	return strncmp(found, text, is_cut ? Min(strlen(text), strlen(found) - 1) : strlen(text)) == 0;
+}
+
 /*
  * Does the message mean this foreign key? MySQL omits the database of the referenced table if both are in the
  * same one.
@@ -60,7 +76,7 @@ is_meant(const KlusterForeignKey *key, Oid relid, const char *message)
 	else
 		appendStringInfoString(&to, kluster_table_text(referenced->database, referenced->table));
 	append_columns(&to, key->referenced, key->referenced_columns, key->count);
-	return strstr(message, to.data) != NULL &&
+	return has_part(message, " FOREIGN KEY (", to.data) &&
 		   (strstr(message, from) != NULL || (key->relid == relid && strstr(message, COPY_OF_TABLE) != NULL));
 }
 
