@@ -39,6 +39,12 @@ const withoutNotices = (printed: readonly string[]): readonly string[] =>
 const objectsIn = (statement: string): readonly string[] =>
   [...statement.matchAll(namesAnObject)].map(([, name]) => (name ?? '').toLowerCase());
 
+/** Without an ORDER BY of its own, a UNION ALL returns the rows of its parts in any order. */
+const hasOrder = (statement: string): boolean =>
+  /\bunion\s+all\b/iu.test(statement) && /\border\s+by\s+\w+\)\)/iu.test(statement)
+    ? /\border\s+by\b[^)]*$/iu.test(statement)
+    : /\border\s+by\b/iu.test(statement);
+
 const isSame = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((line, index) => line === other[index]);
 
@@ -59,7 +65,7 @@ export class Judge {
   }
 
   #compare(statement: string, plain: readonly string[], compute: readonly string[]): Verdict {
-    const isOrdered = /\border\s+by\b/iu.test(statement);
+    const isOrdered = hasOrder(statement);
     const same = (one: readonly string[], other: readonly string[]): boolean =>
       isSame(one, other) || (!isOrdered && isSame(one.toSorted(), other.toSorted()));
     if (same(plain, compute)) return 'equal';

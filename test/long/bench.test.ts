@@ -95,6 +95,12 @@ describe('npm run bench', () => {
     expect(await benchFigures('orders')).toMatchObject({ figures: { 'two shards ÷ one': positive } });
   });
 
+  it('foreign-keys: compares keys between shards with those of a shard', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('foreign-keys')).toMatchObject({
+      figures: { 'insert one row: ÷ within a shard': positive },
+    });
+  });
+
   it('sessions: opens many, and kills their compute node', { timeout: 240_000 }, async () => {
     expect(await benchFigures('sessions')).toMatchObject({
       figures: { 'after a kill of the compute node: all clients have read, ms': positive },

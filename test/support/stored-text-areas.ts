@@ -67,6 +67,12 @@ export const storedTextAreas: Readonly<Record<string, readonly string[]>> = {
     `SELECT (SELECT id FROM st WHERE t ~ 'a') FROM (VALUES ('a'), ('b')) AS v (t)`,
     `DROP TABLE st`,
   ],
+  'NULLS NOT DISTINCT for an array': [
+    `CREATE TABLE st (a int[] UNIQUE NULLS NOT DISTINCT)`,
+    `INSERT INTO st VALUES (NULL), ('{}'), ('{1}'), (NULL), ('{1}') ON CONFLICT DO NOTHING`,
+    `SELECT * FROM st`,
+    `DROP TABLE st`,
+  ],
   'narrower types that MySQL stores like the wider ones': narrower.flatMap(([from, value, to]) => [
     `CREATE TABLE st (c ${from}); INSERT INTO st VALUES (${value})`,
     `ALTER TABLE st ALTER c TYPE ${to}`,

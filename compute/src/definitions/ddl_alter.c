@@ -485,6 +485,7 @@ attach(Alteration *alteration, const AlterTableCmd *command)
 
 	alteration->attached =
 		RangeVarGetRelidExtended(partition->name, AccessExclusiveLock, 0, RangeVarCallbackOwnsRelation, NULL);
+	kluster_check_attachable(alteration->relid, alteration->attached);
 	kluster_track_change_of_all(alteration->attached);
 	alteration->hidden = kluster_hide_indexes(alteration->relid);
 	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);

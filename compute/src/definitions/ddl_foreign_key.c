@@ -60,6 +60,8 @@ has_action(const Constraint *constraint, char action)
 static bool
 has_form_of_mysql(const Constraint *constraint)
 {
+	if (list_length(list_union(NIL, constraint->fk_attrs)) < list_length(constraint->fk_attrs))
+		return false;
 	/* With one column, MATCH FULL means the same as MATCH SIMPLE. */
 	return (constraint->fk_matchtype != FKCONSTR_MATCH_FULL || list_length(constraint->fk_attrs) == 1) &&
 		   !has_action(constraint, FKCONSTR_ACTION_SETDEFAULT) && constraint->fk_del_set_cols == NIL;

@@ -241,6 +241,25 @@ kluster_inherit_foreign_keys(Oid parent, Oid partition)
 }
 
 void
+kluster_check_attachable(Oid parent, Oid partition)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_own_foreign_keys(parent))
+	{
+		const KlusterForeignKey *key = lfirst(cell);
+
+		if (key->referenced == partition && !OidIsValid(key->parent))
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(
+					 "cannot attach table \"%s\" as a partition because it is referenced by foreign key \"%s\"",
+					 get_rel_name(partition), key->name)));
+	}
+}
+
+void
 kluster_keep_foreign_keys(Oid partition)
 {
 	List *referring = NIL;

@@ -393,7 +393,9 @@ quoted(const char *name)
 static void
 add_with_nulls(KlusterKeyShape *key, const KlusterColumnShape *column, char *part, bool descending)
 {
-	const char *value = kluster_any_literal(column->form, column->base_type);
+	/* The part for an array is a digest. */
+	const char *value =
+		column->form == KLUSTER_ARRAY ? NULL : kluster_any_literal(column->form, column->base_type);
 
 	add_part(key, 0, psprintf("COALESCE(%s, %s)", part, value == NULL ? "''" : value), descending);
 	add_part(key, 0, psprintf("%s IS NULL", quoted(column->name)), descending);
