@@ -281,6 +281,9 @@ kluster_not_null_constraints(const CreateStmt *statement)
 /* Does LIKE … INCLUDING INDEXES add indexes to foreign tables? */
 #define KLUSTER_LIKE_GIVES_INDEXES (PG_VERSION_NUM < 180000)
 
+/* Is the name of an inherited foreign key made from that of its parent, instead of from its columns? */
+#define KLUSTER_NUMBERS_INHERITED_KEYS (PG_VERSION_NUM >= 180000)
+
 /* Is there a separate error for a referenced row if the foreign key has RESTRICT? */
 #define KLUSTER_NAMES_RESTRICT (PG_VERSION_NUM >= 180000)
 

@@ -77,6 +77,10 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 
 	if (!ConstraintNameIsUsed(CONSTRAINT_RELATION, RelationGetRelid(partition), entry->name))
 		return entry->name;
+	/* Only for referenced partitions: the log may name other entries as earlier versions have chosen them. */
+	if (KLUSTER_NUMBERS_INHERITED_KEYS && entry->relid == RelationGetRelid(partition))
+		return ChooseConstraintName(kluster_defined_foreign_key(kluster_foreign_key(entry->constraint))->name,
+									NULL, "", RelationGetNamespace(partition), NIL);
 	for (int i = 0; i < entry->count; i++)
 	{
 		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(partition), entry->columns[i] - 1);
