@@ -108,7 +108,8 @@ kluster_async_configure_wait(AsyncRequest *request)
 		return;
 	if (scan->result != NULL)
 		kluster_check_source(scan->result);
-	if (scan->result == NULL || kluster_result_socket(scan->result) == PGINVALID_SOCKET)
+	/* A change of rows starts all scans (kluster_start_scans), also those whose requests are pending. */
+	if (scan->result == NULL || !kluster_result_waits(scan->result))
 	{
 		request->callback_pending = false;
 		produce(request);

@@ -156,4 +156,7 @@ extern void kluster_check_source(KlusterResult *result);
 /* The socket to wait for; PGINVALID_SOCKET if the remaining rows are stored locally. */
 extern pgsocket kluster_result_socket(KlusterResult *result);
 
+/* Does the next fetch need data from the socket? If not, the client library may have read the whole answer already. */
+extern bool kluster_result_waits(KlusterResult *result);
+
 #endif

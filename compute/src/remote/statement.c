@@ -692,6 +692,12 @@ kluster_result_socket(KlusterResult *result)
 	return mysql_get_socket(result->connection->mysql);
 }
 
+bool
+kluster_result_waits(KlusterResult *result)
+{
+	return kluster_result_socket(result) != PGINVALID_SOCKET && result->connection->waits != 0;
+}
+
 void
 kluster_check_source(KlusterResult *result)
 {

@@ -175,3 +175,22 @@ describe('reads by key, which the shard keeps prepared', () => {
     await readOften();
   });
 });
+
+// A shard rarely answers before the statement for it is completely sent, so this needs many attempts.
+test(
+  'an UPDATE with several parallel scans does not wait for an answer that has arrived',
+  { timeout: 120_000 },
+  async () => {
+    const sql = await node.session();
+    await sql.query(`CREATE TABLE chosen (a int) WITH (shard = 1); INSERT INTO chosen VALUES (0), (1);
+    CREATE TABLE changed (a int, b text) PARTITION BY LIST (a);
+    CREATE TABLE changed_1 PARTITION OF changed FOR VALUES IN (1) WITH (shard = 2);
+    CREATE TABLE changed_2 PARTITION OF changed FOR VALUES IN (2) WITH (shard = 2);
+    CREATE TABLE changed_3 PARTITION OF changed FOR VALUES IN (3) WITH (shard = 1);
+    INSERT INTO changed VALUES (1), (2), (3); SET statement_timeout = '30s'`);
+    const update = `UPDATE changed SET b = 'b' FROM (SELECT a FROM chosen UNION ALL SELECT a + 1 FROM chosen) AS twice (a)
+    WHERE changed.a = twice.a`;
+    for (let attempt = 0; attempt < 500; attempt += 1) expect((await sql.query(update)).rowCount).toBe(2);
+    await sql.query('DROP TABLE chosen, changed');
+  },
+);
