@@ -26,6 +26,7 @@
 #include "definitions/ddl_track.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
+#include "write/deferred_key.h"
 
 /* The type of a hidden constraint, which no other constraint has. */
 #define HIDDEN_CONSTRAINT '-'
@@ -263,6 +264,21 @@ kluster_check_attachable(Oid parent, Oid partition)
 	}
 }
 
+/* A deferred check searches the partitioned table, so it would miss the rows of a detached partition. */
+static void
+refuse_if_pending(Oid constraint, Oid partition)
+{
+	for (Oid above = kluster_read_foreign_key_entry(constraint)->parent; OidIsValid(above);
+		 above = kluster_read_foreign_key_entry(above)->parent)
+		if (kluster_has_pending_check(above))
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("cannot detach partition \"%s\", because a check of foreign key \"%s\" is deferred",
+						get_rel_name(partition), get_constraint_name(above)),
+				 errhint("Run SET CONSTRAINTS ALL IMMEDIATE first.")));
+}
+
 void
 kluster_keep_foreign_keys(Oid partition)
 {
@@ -275,6 +291,7 @@ kluster_keep_foreign_keys(Oid partition)
 
 		if (!kluster_is_inherited_entry(kluster_read_foreign_key_entry(constraint)))
 			continue;
+		refuse_if_pending(constraint, partition);
 		ConstraintSetParentConstraint(constraint, InvalidOid, InvalidOid);
 		CommandCounterIncrement();
 		refer_to_partitions(constraint);

@@ -122,6 +122,21 @@ exists(const Pending *entry)
 }
 
 bool
+kluster_has_pending_check(Oid constraint)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+	{
+		const Pending *entry = lfirst(cell);
+
+		if (entry->checked_in == 0 && entry->check->constraint == constraint)
+			return true;
+	}
+	return false;
+}
+
+bool
 kluster_has_dropped_unchecked(void)
 {
 	ListCell *cell;

@@ -39,6 +39,9 @@ extern void kluster_check_written_key(const KlusterWrittenKey *written);
 /* Checks everything now, because the rows are committed next. */
 extern void kluster_check_deferred_keys(void);
 
+/* Does a check of this constraint wait for the commit? */
+extern bool kluster_has_pending_check(Oid constraint);
+
 /* Has this transaction dropped a constraint that was not checked yet? */
 extern bool kluster_has_dropped_unchecked(void);
 

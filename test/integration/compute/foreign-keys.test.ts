@@ -98,6 +98,17 @@ test('an UPDATE cannot write a key back whose referenced row its own function ha
   await sql.query('DROP TABLE player, team; DROP FUNCTION disband');
 });
 
+test('a partition cannot be detached from a deferred check of its rows', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = all); INSERT INTO team VALUES (1);
+    CREATE TABLE player (team int REFERENCES team INITIALLY DEFERRED) PARTITION BY LIST (team);
+    CREATE TABLE others PARTITION OF player DEFAULT; INSERT INTO player VALUES (1)`);
+  const detach = 'ALTER TABLE player DETACH PARTITION others';
+  await expect(sql.query(`DELETE FROM team; ${detach}`)).rejects.toMatchObject({ code: '55006' });
+  await sql.query(`DELETE FROM team; INSERT INTO team VALUES (1); SET CONSTRAINTS ALL IMMEDIATE; ${detach}`);
+  await sql.query('DROP TABLE others, player, team');
+});
+
 const keyTypes = [
   ['bigint', 'int', '1'],
   ['text', 'varchar(9)', "'a'"],
