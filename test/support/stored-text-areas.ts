@@ -73,6 +73,14 @@ export const storedTextAreas: Readonly<Record<string, readonly string[]>> = {
     `SELECT * FROM st`,
     `DROP TABLE st`,
   ],
+  'numbers of a partitioned table become a long varchar': [
+    `CREATE TABLE st (id int, n int) PARTITION BY LIST (id)`,
+    `CREATE TABLE st_all PARTITION OF st DEFAULT`,
+    `INSERT INTO st VALUES (1, 5)`,
+    `ALTER TABLE st ALTER n TYPE varchar(2000)`,
+    `SELECT n || 'x' FROM st`,
+    `DROP TABLE st`,
+  ],
   'narrower types that MySQL stores like the wider ones': narrower.flatMap(([from, value, to]) => [
     `CREATE TABLE st (c ${from}); INSERT INTO st VALUES (${value})`,
     `ALTER TABLE st ALTER c TYPE ${to}`,

@@ -69,6 +69,10 @@ has_unknown_limit(const KlusterColumnShape *from, const KlusterColumnShape *to)
 
 	if (to->modifier < 0 || (strcmp(to->type, "longtext") != 0 && to->form != KLUSTER_ARRAY))
 		return false;
+	/* Their text is shorter than every varchar that is a longtext in MySQL. */
+	if (to->form == KLUSTER_TEXT &&
+		(from->form == KLUSTER_INTEGER || from->form == KLUSTER_DECIMAL || from->form == KLUSTER_LABEL))
+		return false;
 	if (from->base_type != to->base_type || from->modifier < 0)
 		return true;
 	return is_length ? to->modifier < from->modifier : to->modifier != from->modifier;
