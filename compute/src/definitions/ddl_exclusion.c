@@ -15,6 +15,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "base/relation_facts.h"
 #include "definitions/ddl_exclusion.h"
 #include "definitions/ddl_rows.h"
 #include "definitions/owner_query.h"

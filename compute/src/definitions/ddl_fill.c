@@ -9,6 +9,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/relation_facts.h"
 #include "definitions/ddl_autocommit.h"
 #include "definitions/ddl_fill.h"
 #include "definitions/ddl_rows.h"

@@ -21,6 +21,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/relation_facts.h"
 #include "definitions/ddl_applied.h"
 #include "definitions/ddl_rows.h"
 #include "definitions/ddl_shards.h"

@@ -3,24 +3,14 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "catalog/pg_class.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
-#include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
-#include "utils/syscache.h"
 
+#include "base/relation_facts.h"
 #include "definitions/owner_query.h"
 #include "write/modify.h"
-
-char *
-kluster_quoted_name(Oid relid)
-{
-	return quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)), get_rel_name(relid));
-}
 
 /*
  * Continues as the owner of the table if a superuser changes it, because constraints and defaults may call functions of
@@ -31,16 +21,13 @@ kluster_quoted_name(Oid relid)
 static void
 become_owner(Oid relid)
 {
-	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	Oid owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
 	Oid user;
 	int context;
 
-	ReleaseSysCache(tuple);
 	GetUserIdAndSecContext(&user, &context);
 	if (superuser_arg(user))
 	{
-		user = owner;
+		user = kluster_owner_of(relid);
 		context |= SECURITY_RESTRICTED_OPERATION;
 	}
 	SetUserIdAndSecContext(user, context | SECURITY_NOFORCE_RLS);

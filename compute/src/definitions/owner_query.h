@@ -6,9 +6,6 @@
 
 #include "postgres.h"
 
-/* The table with its schema, in quotes if necessary. */
-extern char *kluster_quoted_name(Oid relid);
-
 /* Executes a SELECT on the table. Returns 1 if there is a row, otherwise 0. */
 extern uint64 kluster_read_as_owner(Oid relid, const char *sql);
 

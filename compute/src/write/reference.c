@@ -3,14 +3,13 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
-#include "utils/syscache.h"
 
+#include "base/relation_facts.h"
 #include "write/reference.h"
 
 KlusterReference *
@@ -57,8 +56,7 @@ char *
 kluster_reference_table(Oid relid)
 {
 	return psprintf("%s%s", get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ",
-					quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
-											   get_rel_name(relid)));
+					kluster_quoted_name(relid));
 }
 
 void
@@ -95,19 +93,6 @@ kluster_append_referenced(StringInfo out, const KlusterReference *reference)
 								 reference->at_referenced ? key->among_referenced[i] : key->between[i],
 								 psprintf("$%d", i + 1), reference->types[i]);
 	}
-}
-
-static Oid
-owner_of(Oid relid)
-{
-	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
-	Oid owner;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "there is no table %u", relid);
-	owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
-	ReleaseSysCache(tuple);
-	return owner;
 }
 
 /*
@@ -155,7 +140,7 @@ kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery q
 	}
 	/* After an error the rollback restores the user. */
 	GetUserIdAndSecContext(&user, &context);
-	SetUserIdAndSecContext(owner_of(query == KLUSTER_FIND_REFERENCED ? key->referenced : key->relid),
+	SetUserIdAndSecContext(kluster_owner_of(query == KLUSTER_FIND_REFERENCED ? key->referenced : key->relid),
 						   context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_NOFORCE_RLS);
 	found = execute(reference, query, values, nulls);
 	SetUserIdAndSecContext(user, context);
