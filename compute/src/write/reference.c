@@ -95,6 +95,14 @@ kluster_append_referenced(StringInfo out, const KlusterReference *reference)
 	}
 }
 
+static int
+expected_outcome(const KlusterReference *reference, KlusterReferenceQuery query)
+{
+	if (query == KLUSTER_ON_DELETE && reference->key->on_delete == FKCONSTR_ACTION_CASCADE)
+		return SPI_OK_DELETE;
+	return query == KLUSTER_ON_DELETE || query == KLUSTER_ON_UPDATE ? SPI_OK_UPDATE : SPI_OK_SELECT;
+}
+
 /*
  * AFTER triggers are left to the causing statement, as in PostgreSQL: here they would run as the owner, with the search_path of
  * the user. Raises an error if a rule has replaced the statement, because the key would be violated without notice.
@@ -103,7 +111,7 @@ static bool
 execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values, const char *nulls)
 {
 	const char *text = reference->texts[query];
-	int expected = text[0] == 'S' ? SPI_OK_SELECT : text[0] == 'D' ? SPI_OK_DELETE : SPI_OK_UPDATE;
+	int expected = expected_outcome(reference, query);
 
 	if (reference->plans[query] == NULL)
 		reference->plans[query] = SPI_prepare(text, 2 * reference->key->count, reference->types);

@@ -45,7 +45,7 @@ typedef struct Statement
 {
 	dlist_node link;
 	EState *estate;
-	uint64 number;
+	uint64 number; /* lower than last_number once a function or trigger has begun a statement with logs */
 	List *logs;
 	List *to_act; /* the log of each change of a referenced row, in the order of these changes */
 	const KlusterReference *acting; /* its action runs now; NULL: none */
@@ -67,8 +67,13 @@ own_statement(const EState *estate)
 {
 	dlist_iter at;
 
-	dlist_foreach(at, &statements) if (dlist_container(Statement, link, at.cur)->estate ==
-									   estate) return dlist_container(Statement, link, at.cur);
+	dlist_foreach(at, &statements)
+	{
+		Statement *statement = dlist_container(Statement, link, at.cur);
+
+		if (statement->estate == estate)
+			return statement;
+	}
 	return NULL;
 }
 
@@ -169,6 +174,7 @@ kluster_begin_references(EState *estate, Relation relation)
 bool
 kluster_is_referenced(const List *logs)
 {
+	/* kluster_begin_references() puts these logs first. */
 	return logs != NIL && ((const Log *) linitial(logs))->reference->at_referenced;
 }
 
@@ -262,10 +268,10 @@ log_change(Log *log, HeapTuple before, TupleTableSlot *after)
 	KlusterKeyRow new = values_after(log, after);
 	KlusterKeyChange change = {.deletes = after == NULL, .key = old, .replacement = new};
 
-	/* A function of this statement may have changed the row since it was read. The former key is then written again. */
-	bool is_current = log->reference->at_referenced || log->statement->number == last_number;
+	/* A function may have changed the row since it was read. A key that seems unchanged is then written back, and needs a check. */
+	bool may_be_stale = !log->reference->at_referenced && log->statement->number != last_number;
 
-	if (is_current && are_same(log, &old, &new))
+	if (!may_be_stale && are_same(log, &old, &new))
 		return;
 	if (!log->reference->at_referenced)
 		change = (KlusterKeyChange){.key = new, .replacement = values_after(log, NULL)};
