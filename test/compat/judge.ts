@@ -39,11 +39,13 @@ const withoutNotices = (printed: readonly string[]): readonly string[] =>
 const objectsIn = (statement: string): readonly string[] =>
   [...statement.matchAll(namesAnObject)].map(([, name]) => (name ?? '').toLowerCase());
 
-/** Without an ORDER BY of its own, a UNION ALL returns the rows of its parts in any order. */
-const hasOrder = (statement: string): boolean =>
-  /\bunion\s+all\b/iu.test(statement) && /\border\s+by\s+\w+\)\)/iu.test(statement)
-    ? /\border\s+by\b[^)]*$/iu.test(statement)
-    : /\border\s+by\b/iu.test(statement);
+/**
+ * Does the statement order its rows? An ORDER BY in a bracketed part of a UNION ALL does not, because the parts are read at the same time.
+ */
+function hasOrder(statement: string): boolean {
+  const ordersOnlyAPart = /\bunion\s+all\b/iu.test(statement) && /\border\s+by\s+\w+\)\)/iu.test(statement);
+  return (ordersOnlyAPart ? /\border\s+by\b[^)]*$/iu : /\border\s+by\b/iu).test(statement);
+}
 
 const isSame = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((line, index) => line === other[index]);

@@ -41,12 +41,14 @@ export interface Statement {
 export async function outcomeOf(session: Client, statement: Statement): Promise<Outcome> {
   try {
     const { text, values } = statement;
-    const result = await session.query({
+    const answer = await session.query({
       text,
       ...(values === undefined ? {} : { values: [...values] }),
       rowMode: 'array',
       types: asText,
     });
+    // A text with several statements has one result for each. The last one counts.
+    const result = [answer].flat().at(-1) ?? answer;
     const rows = result.rows as (string | null)[][];
     return {
       command: result.command,

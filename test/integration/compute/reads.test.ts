@@ -176,7 +176,7 @@ describe('reads by key, which the shard keeps prepared', () => {
   });
 });
 
-// A shard rarely answers before the statement for it is completely sent, so this needs many attempts.
+// A race: the answer must arrive before the compute node begins to wait for it. This happens about once in 500 attempts.
 test(
   'an UPDATE with several parallel scans does not wait for an answer that has arrived',
   { timeout: 120_000 },
