@@ -57,7 +57,10 @@ export async function benchSessions(options: BenchOptions): Promise<void> {
         ...(await memoryOfSessions(installation, direct, sessions)),
         ...(await killComputeNode(installation, pooler, clients)),
       });
-    report('sessions', medians(seen), { 'quick client through the pooler, 1/s': { atLeast: 1000 } });
+    report('sessions', medians(seen), {
+      'through the pooler, TLS, 1/s': { atLeast: 1000 },
+      'quick client through the pooler, 1/s': { atLeast: 1000 },
+    });
   });
 }
 
