@@ -94,7 +94,7 @@ export function pgbouncerConfiguration({ spec, layout, sockets, certificate }: C
         client_tls_sslmode: 'prefer',
         client_tls_cert_file: certificate.server,
         client_tls_key_file: certificate.server,
-        // As in PostgreSQL. The default chooses P-384 with some clients, which makes a handshake several times as expensive.
+        // As in PostgreSQL. The default chooses P-384 with some clients, which needs more processor time.
         client_tls_ecdhcurve: 'prime256v1',
       }),
     }),
