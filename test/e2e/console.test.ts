@@ -4,7 +4,8 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterMapJson, StorageNodeMapJson } from '../../src/core/rest-types.ts';
 import { TestBrowser, type PageSettings } from '../support/browser.ts';
-import { seenHealth, watchHealth } from '../support/health-watch.ts';
+import { CatalogProbe } from '../support/catalog-probe.ts';
+import { awaitHealth, seenHealth, watchHealth } from '../support/health-watch.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
 
@@ -33,13 +34,29 @@ async function cluster(): Promise<ClusterMapJson> {
   return found;
 }
 
-function primaryOf({ shards }: ClusterMapJson): StorageNodeMapJson {
+function primaryOf({ shards }: Pick<ClusterMapJson, 'shards'>): StorageNodeMapJson {
   const found = shards[0]?.nodes.find(({ role }) => role === 'source');
   if (found === undefined) throw new Error('the shard has no primary');
   return found;
 }
 
 const addressOf = ({ hostaddr, port }: StorageNodeMapJson): string => `${hostaddr}:${String(port)}`;
+
+/** A failover can be over before the page has asked for the state. So it waits until the page shows the outage. */
+async function killUntilShown(page: Page, { cluster_id: id, ...map }: ClusterMapJson): Promise<void> {
+  const probe = await CatalogProbe.open(installation.home);
+  try {
+    const replicas = (await probe.cluster(id)).shards.flatMap((shard) =>
+      shard.replicas.map((node) => node.id),
+    );
+    await probe.withoutPromotion(replicas, async () => {
+      process.kill(primaryOf(map).pid ?? 0, 'SIGKILL');
+      await awaitHealth(page, 'does not work');
+    });
+  } finally {
+    await probe.close();
+  }
+}
 
 it('a new user creates a cluster and sees a preview before', async () => {
   const page = await browser.open('/');
@@ -75,7 +92,7 @@ it('the open map shows a lost primary and the new one, and the failover can be r
   await page.getByRole('button', { name: `primary ${addressOf(lost)} serves` }).waitFor();
   await browser.picture(page, 'map');
   await watchHealth(page);
-  process.kill(lost.pid ?? 0, 'SIGKILL');
+  await killUntilShown(page, before);
   const other = page
     .getByRole('button', { name: /^primary / })
     .and(page.getByRole('button', { name: / serves$/ }));

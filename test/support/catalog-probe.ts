@@ -58,6 +58,15 @@ export class CatalogProbe {
     return this.#catalog.database.read((sql) => sql.rows(text, [...parameters], (row) => row));
   }
 
+  /** Runs `work`. Meanwhile the manager can read these storage nodes in the catalog, but cannot make one the primary. */
+  async withoutPromotion<T>(nodes: readonly number[], work: () => Promise<T>): Promise<T> {
+    return this.#catalog.database.read(async (sql) => {
+      for (const id of nodes)
+        await sql.rows('SELECT id FROM shard_nodes WHERE id = ? FOR SHARE', [id], (row) => row);
+      return work();
+    });
+  }
+
   async cluster(id: number): Promise<ProbedCluster> {
     const catalog = this.#catalog;
     return catalog.database.read(async (sql) => {

@@ -1,4 +1,5 @@
 import type { Page } from 'playwright-core';
+import { eventually } from './catalog-probe.ts';
 
 /** What a page says about the health of a cluster at one moment. */
 interface Seen {
@@ -32,6 +33,14 @@ const watching = `
 /** Call it when the map of a cluster with one shard is open. */
 export async function watchHealth(page: Page): Promise<void> {
   await page.evaluate(watching);
+}
+
+/** Waits until the page has drawn the cluster with this health, since `watchHealth`. */
+export async function awaitHealth(page: Page, health: string): Promise<void> {
+  await eventually(async () => {
+    const { words } = await seenHealth(page);
+    if (!words.includes(health)) throw new Error(`the page has shown only ${words.join(', ')}`);
+  });
 }
 
 const isWell = (health: string): boolean => health === 'healthy' || health === 'being checked';
