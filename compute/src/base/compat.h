@@ -161,6 +161,31 @@ kluster_require_permission(ParseNamespaceItem *table, AclMode mode)
 #endif
 }
 
+/* Raises an error unless the user may insert into these columns of the only table of `state`. */
+static inline void
+kluster_check_insert(ParseState *state, ParseNamespaceItem *table, Bitmapset *columns)
+{
+	kluster_require_permission(table, ACL_INSERT);
+#if PG_VERSION_NUM >= 160000
+	table->p_perminfo->insertedCols = columns;
+	(void) ExecCheckPermissions(state->p_rtable, state->p_rteperminfos, true);
+#else
+	table->p_rte->insertedCols = columns;
+	(void) ExecCheckRTPerms(state->p_rtable, true);
+#endif
+}
+
+/* The length of the array of defaults in the state of a COPY. `missing`: the columns that the input does not have. */
+static inline int
+kluster_copy_default_count(Relation relation, int missing)
+{
+#if PG_VERSION_NUM >= 160000
+	return RelationGetDescr(relation)->natts;
+#else
+	return missing;
+#endif
+}
+
 static inline void
 kluster_take_tables(Query *query, ParseState *state)
 {
@@ -283,6 +308,9 @@ kluster_not_null_constraints(const CreateStmt *statement)
 
 /* Is the name of an inherited foreign key made from that of its parent, instead of from its columns? */
 #define KLUSTER_NUMBERS_INHERITED_KEYS (PG_VERSION_NUM >= 180000)
+
+/* Does a deferred trigger run as the role that has changed the row, instead of the role that commits? */
+#define KLUSTER_TRIGGER_KEEPS_ROLE (PG_VERSION_NUM >= 180000)
 
 /* Is there a separate error for a referenced row if the foreign key has RESTRICT? */
 #define KLUSTER_NAMES_RESTRICT (PG_VERSION_NUM >= 180000)

@@ -84,6 +84,24 @@ read_quoted(const char *start, StringInfo content)
 	return at + 1;
 }
 
+const char *
+kluster_find_outside(const char *text, const char *wanted)
+{
+	StringInfoData ignored;
+	int depth = 0;
+
+	initStringInfo(&ignored);
+	for (const char *at = text; *at != '\0';)
+	{
+		if (depth == 0 && strncmp(at, wanted, strlen(wanted)) == 0)
+			return at;
+		depth += *at == '(' ? 1 : *at == ')' ? -1 : 0;
+		resetStringInfo(&ignored);
+		at = *at == '\'' || *at == '`' ? read_quoted(at, &ignored) : at + 1;
+	}
+	return text + strlen(text);
+}
+
 char *
 kluster_for_definition(const char *expression)
 {

@@ -28,4 +28,7 @@ extern void kluster_append_bytes(StringInfo out, const char *bytes, Size length)
  */
 extern char *kluster_for_definition(const char *expression);
 
+/* Finds `wanted` in a statement for a shard, outside of quotes and brackets. Returns the end of the text if it is not there. */
+extern const char *kluster_find_outside(const char *text, const char *wanted);
+
 #endif

@@ -60,8 +60,7 @@ typedef struct Key
 	Oid relid;
 	IndexStmt *index;
 	Oid exclusion; /* the index of an exclusion constraint, after its definition; otherwise InvalidOid */
-	char *comment; /* on the index that it replaces; NULL: none */
-	char *constraint_comment;
+	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
 } Key;
 
 /* Work before and after PostgreSQL's part of the statement. */
@@ -245,7 +244,6 @@ check_cast(Oid relid, const AlterTableCmd *command)
 	ColumnDef *definition = castNode(ColumnDef, command->def);
 	Node *casts = definition->raw_default;
 	AttrNumber number = get_attnum(relid, command->name);
-	Oid before;
 	Oid from;
 	Oid to;
 
@@ -254,19 +252,25 @@ check_cast(Oid relid, const AlterTableCmd *command)
 	if (!is_cast(command, casts))
 		refuse(
 			relid,
-			"for partitions and tables that inherit, USING can only contain casts of the column to the new type, "
-			"also by way of text");
-	before = get_atttype(relid, number);
-	from = casts == NULL ? before : type_of_casts(relid, command, casts);
+			"if it or a table that inherits from it is foreign or temporary, USING can only contain casts of the column "
+			"to the new type, also by way of text");
+	from = casts == NULL ? get_atttype(relid, number) : type_of_casts(relid, command, casts);
 	to = typenameTypeId(NULL, definition->typeName);
 	if (!can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT))
 		kluster_refuse_conversion(command, to, -1);
-	/* PostgreSQL checks the cast of a partitioned table itself, and would pass USING on to the partitions. */
-	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
-		!can_coerce_type(1, &before, &to, COERCION_ASSIGNMENT))
+}
+
+/* PostgreSQL checks the cast of a partitioned table itself, and would pass USING on to the partitions. */
+static void
+require_direct_cast(Oid relid, const AlterTableCmd *command)
+{
+	AttrNumber number = get_attnum(relid, command->name);
+	Oid from = number <= 0 ? InvalidOid : get_atttype(relid, number);
+	Oid to = typenameTypeId(NULL, castNode(ColumnDef, command->def)->typeName);
+
+	if (OidIsValid(from) && !can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT))
 		refuse(relid,
 			   "the type of a column of a partitioned table can only be changed to one that needs no USING");
-	definition->raw_default = NULL;
 }
 
 static bool
@@ -340,7 +344,7 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 		OidIsValid(constraint) ? GetComment(constraint, ConstraintRelationId, 0) : NULL;
 	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
 
-	key->comment = comment;
+	key->index->idxcomment = comment;
 	key->constraint_comment = constraint_comment;
 }
 
@@ -358,14 +362,11 @@ set_keys_aside(Alteration *alteration, Oid relid, const char *column)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessExclusiveLock);
 
-		if (!uses_column(index, get_attnum(relid, column)))
-		{
+		/* The index of a partition goes and comes with the index of its parent. */
+		if (uses_column(index, get_attnum(relid, column)) && !index->rd_rel->relispartition)
+			add_again(alteration, relation, index);
+		else
 			index_close(index, NoLock);
-			continue;
-		}
-		if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE || relation->rd_rel->relispartition)
-			refuse(relid, "the type of an indexed column of a partitioned table cannot be changed");
-		add_again(alteration, relation, index);
 	}
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
@@ -377,20 +378,21 @@ prepare_type_change(Alteration *alteration, const AlterTableCmd *command)
 {
 	List *tables = alteration->name->inh ? find_all_inheritors(alteration->relid, AccessExclusiveLock, NULL)
 										 : list_make1_oid(alteration->relid);
+	ColumnDef *definition = castNode(ColumnDef, command->def);
 	ListCell *cell;
 
 	/* Entries of the log were checked when they were defined. */
 	if (!kluster_replaying() &&
-		!kluster_plan_retyping(alteration->relid, command,
-							   is_cast(command, castNode(ColumnDef, command->def)->raw_default)))
+		!kluster_plan_retyping(tables, command, is_cast(command, definition->raw_default)))
 		check_cast(alteration->relid, command);
-	castNode(ColumnDef, command->def)->raw_default = NULL;
+	if (get_rel_relkind(alteration->relid) == RELKIND_PARTITIONED_TABLE)
+		require_direct_cast(alteration->relid, command);
+	definition->raw_default = NULL;
 	foreach(cell, tables)
-	{
 		alteration->aside =
 			list_concat(alteration->aside, kluster_set_foreign_keys_aside(lfirst_oid(cell), command->name));
+	foreach(cell, tables)
 		set_keys_aside(alteration, lfirst_oid(cell), command->name);
-	}
 }
 
 /* Does the index have the order, collation and operator class that a constraint would give it? */
@@ -629,8 +631,6 @@ finish(const Alteration *alteration)
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
 		index = kluster_define_index(key->relid, key->index);
 		key->exclusion = excludes ? index : InvalidOid;
-		if (key->comment != NULL)
-			CreateComments(index, RelationRelationId, 0, key->comment);
 		if (key->constraint_comment != NULL)
 			CreateComments(get_index_constraint(index), ConstraintRelationId, 0, key->constraint_comment);
 	}

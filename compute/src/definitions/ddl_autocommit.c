@@ -35,6 +35,9 @@ kluster_commit_before_ddl(const char *table)
 		refuse(
 			table,
 			"This transaction has dropped a key that rows violate now, so a rollback would be impossible.");
+	/* The trigger would find tables that are changed in the catalogs, but not yet on their shards. */
+	if (kluster_has_pending_trigger())
+		refuse(table, "A deferred trigger has not run yet. SET CONSTRAINTS ALL IMMEDIATE runs it.");
 	if (kluster_has_dropped_unchecked())
 		refuse(table, "This transaction has dropped a deferred key before its rows were checked.");
 	kluster_check_deferred_keys();

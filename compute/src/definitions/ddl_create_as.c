@@ -19,6 +19,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "base/compat.h"
@@ -34,6 +35,11 @@ column_for(const TargetEntry *entry, const char *name)
 
 	if (column->typeName->typeOid == UNKNOWNOID)
 		column->typeName = makeTypeNameFromOid(TEXTOID, -1);
+	else if (!OidIsValid(column->collOid) && type_is_collatable(column->typeName->typeOid))
+		ereport(ERROR, (errcode(ERRCODE_INDETERMINATE_COLLATION),
+						errmsg("no collation was derived for column \"%s\" with collatable type %s", name,
+							   format_type_be(column->typeName->typeOid)),
+						errhint("Use the COLLATE clause to set the collation explicitly.")));
 	return column;
 }
 
@@ -88,6 +94,8 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 		appendStringInfo(&out, "%s%s %s", i == 0 ? "" : ", ", quote_identifier(NameStr(attribute->attname)),
 						 format_type_extended(attribute->atttypid, attribute->atttypmod,
 											  FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY));
+		if (attribute->attcollation != get_typcollation(attribute->atttypid))
+			appendStringInfo(&out, " COLLATE %s", generate_collation_name(attribute->attcollation));
 	}
 	table_close(relation, NoLock);
 	appendStringInfo(&out, ") WITH (shard = %s)", mirrored ? "all" : psprintf("%u", shard));

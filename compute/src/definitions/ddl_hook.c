@@ -52,6 +52,7 @@
 #include "definitions/role_rights.h"
 #include "definitions/role_statement.h"
 #include "definitions/sequence.h"
+#include "definitions/sequence_copy.h"
 #include "definitions/sequence_store.h"
 #include "definitions/server_access.h"
 #include "table/table_shape.h"
@@ -366,10 +367,6 @@ create_trigger(const Call *call, const CreateTrigStmt *statement)
 	}
 	if (pg_class_aclcheck(relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(relid));
-	if (statement->deferrable)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("trigger \"%s\" of sharded table \"%s\" cannot be DEFERRABLE",
-							   statement->trigname, get_rel_name(relid))));
 	pass_on_as_ordinary(call, relid, ShareRowExclusiveLock);
 }
 
@@ -675,6 +672,17 @@ lock_tables(Call *call)
 	pass_on(call);
 }
 
+static void
+copy_with_identities(const Call *call)
+{
+	Node *statement = copyObject(call->planned->utilityStmt);
+
+	if (kluster_is_storage_statement(statement))
+		(void) kluster_adapt_storage_statement(statement);
+	complete(call, CMDTAG_COPY, kluster_copy_with_identities(castNode(CopyStmt, statement), call->source));
+	CommandCounterIncrement();
+}
+
 /* Handles statements about rows that PostgreSQL would execute incorrectly for a cluster. */
 static bool
 handle_rows(Call *call)
@@ -686,8 +694,11 @@ handle_rows(Call *call)
 		return false;
 	if (!is_in_cluster())
 		return false;
-	if (IsA(statement, CopyStmt))
-		kluster_note_copy(castNode(CopyStmt, statement));
+	if (IsA(statement, CopyStmt) && kluster_copies_identities(castNode(CopyStmt, statement)))
+	{
+		copy_with_identities(call);
+		return true;
+	}
 	if (IsA(statement, LockStmt))
 	{
 		lock_tables(call);

@@ -20,6 +20,7 @@
 #include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_opclass.h"
+#include "commands/comment.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "mb/pg_wchar.h"
@@ -31,6 +32,7 @@
 #include "partitioning/partdesc.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
@@ -189,12 +191,30 @@ attribute_of(Relation relation, const char *name)
 	return TupleDescAttr(RelationGetDescr(relation), number - 1);
 }
 
+/*
+ * Raises an error unless the expression is immutable. Simplifying it calls functions that the owner of the table has
+ * chosen, so they run as this owner. An error restores the user and the settings.
+ */
 static void
-read_expression(const IndexElem *element, IndexColumns *columns, int position)
+require_immutable(Relation relation, Node *expression, const char *part)
 {
-	if (contain_mutable_functions((Node *) expression_planner(copyObject((Expr *) element->expr))))
+	int settings = NewGUCNestLevel();
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(relation->rd_rel->relowner, context | SECURITY_RESTRICTED_OPERATION);
+	if (contain_mutable_functions((Node *) expression_planner(copyObject((Expr *) expression))))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-						errmsg("functions in index expression must be marked IMMUTABLE")));
+						errmsg("functions in index %s must be marked IMMUTABLE", part)));
+	AtEOXact_GUC(false, settings);
+	SetUserIdAndSecContext(user, context);
+}
+
+static void
+read_expression(Relation relation, const IndexElem *element, IndexColumns *columns, int position)
+{
+	require_immutable(relation, element->expr, "expression");
 	columns->info->ii_IndexAttrNumbers[position] = 0;
 	columns->info->ii_Expressions = lappend(columns->info->ii_Expressions, element->expr);
 	columns->collations[position] = exprCollation(element->expr);
@@ -238,7 +258,7 @@ read_column(Relation relation, const IndexElem *element, List *excluding, IndexC
 
 	if (element->expr != NULL)
 	{
-		read_expression(element, columns, position);
+		read_expression(relation, element, columns, position);
 		type = exprType(element->expr);
 	}
 	else
@@ -271,13 +291,11 @@ read_included(Relation relation, const IndexElem *element, IndexColumns *columns
 }
 
 static void
-read_condition(const IndexStmt *statement, IndexInfo *info)
+read_condition(Relation relation, const IndexStmt *statement, IndexInfo *info)
 {
 	if (statement->whereClause == NULL)
 		return;
-	if (contain_mutable_functions((Node *) expression_planner(copyObject((Expr *) statement->whereClause))))
-		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-						errmsg("functions in index predicate must be marked IMMUTABLE")));
+	require_immutable(relation, statement->whereClause, "predicate");
 	info->ii_Predicate = make_ands_implicit((Expr *) statement->whereClause);
 }
 
@@ -339,7 +357,7 @@ read_columns(Relation relation, const IndexStmt *statement, IndexColumns *column
 	}
 	foreach(cell, statement->indexIncludingParams)
 		read_included(relation, lfirst_node(IndexElem, cell), columns, position++);
-	read_condition(statement, columns->info);
+	read_condition(relation, statement, columns->info);
 	check_system_columns(relation, columns->info);
 }
 
@@ -420,6 +438,12 @@ check_allowed(Relation relation, const IndexStmt *statement)
 	if (!object_ownercheck(RelationRelationId, RelationGetRelid(relation), GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(relation->rd_rel->relkind),
 					   RelationGetRelationName(relation));
+	if (statement->unique && relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE &&
+		!kluster_is_sharded(RelationGetRelid(relation)))
+		ereport(ERROR,
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("partition \"%s\" cannot have a unique index", RelationGetRelationName(relation)),
+				 errdetail("It is a foreign table of another server, which would not enforce the index.")));
 	if (!statement->primary)
 		return;
 	foreach(cell, RelationGetIndexList(relation))
@@ -575,6 +599,8 @@ kluster_define_index(Oid relid, IndexStmt *statement)
 	}
 	kluster_track_change(relid);
 	index = define(relid, statement, InvalidOid, InvalidOid);
+	if (statement->idxcomment != NULL)
+		CreateComments(index, RelationRelationId, 0, statement->idxcomment);
 	note_missing_index(index);
 	return index;
 }

@@ -5,7 +5,6 @@
 
 #include "access/relation.h"
 #include "access/sysattr.h"
-#include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -131,32 +130,47 @@ add_sources(Retyping *retyping)
 	}
 }
 
-bool
-kluster_plan_retyping(Oid relid, const AlterTableCmd *command, bool is_cast)
+static void
+plan_table(Oid relid, const AlterTableCmd *command, bool is_cast)
 {
-	AttrNumber number = get_attnum(relid, command->name);
-	Relation relation;
-	Retyping *retyping;
+	Relation relation = relation_open(relid, NoLock);
+	Retyping *retyping = palloc0(sizeof(Retyping));
 
-	if (number <= 0 || !kluster_is_managed(relid) ||
-		list_length(find_all_inheritors(relid, NoLock, NULL)) > 1)
-		return false;
-	relation = relation_open(relid, NoLock);
-	if (relation->rd_rel->relispartition)
-	{
-		relation_close(relation, NoLock);
-		return false;
-	}
-	retyping = palloc0(sizeof(Retyping));
 	retyping->relid = relid;
-	retyping->column = number;
+	retyping->column = get_attnum(relid, command->name);
 	retyping->is_cast = is_cast;
 	retyping->before = CreateTupleDescCopy(RelationGetDescr(relation));
-	retyping->conversion = conversion_of(relation, number, command);
+	retyping->conversion = conversion_of(relation, retyping->column, command);
 	retyping->context = CurrentMemoryContext;
 	relation_close(relation, NoLock);
 	add_sources(retyping);
 	retypings = lappend(retypings, retyping);
+}
+
+/* For the errors: USING may name only columns of the table in the statement, and a partitioned table can be empty. */
+static void
+check_conversion(Oid relid, const AlterTableCmd *command)
+{
+	Relation relation = relation_open(relid, NoLock);
+
+	(void) conversion_of(relation, get_attnum(relid, command->name), command);
+	relation_close(relation, NoLock);
+}
+
+bool
+kluster_plan_retyping(const List *tables, const AlterTableCmd *command, bool is_cast)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+		if (get_attnum(lfirst_oid(cell), command->name) <= 0 ||
+			(get_rel_relkind(lfirst_oid(cell)) != RELKIND_PARTITIONED_TABLE &&
+			 !kluster_is_managed(lfirst_oid(cell))))
+			return false;
+	check_conversion(linitial_oid(tables), command);
+	foreach(cell, tables)
+		if (kluster_is_managed(lfirst_oid(cell)))
+			plan_table(lfirst_oid(cell), command, is_cast);
 	return true;
 }
 

@@ -19,9 +19,9 @@ extern void kluster_forget_retypings(void);
 
 /*
  * Plans ALTER COLUMN ... TYPE before PostgreSQL executes it, with the errors of PostgreSQL. `is_cast`: the conversion is
- * only a cast, so the shard may be able to compute it. False for tables that inherit, and for partitions.
+ * only a cast, so the shard may be able to compute it. `tables`: the one that the statement names, then those that inherit from it. False if the rows of one of them are not in a MySQL table that the extension has created.
  */
-extern bool kluster_plan_retyping(Oid relid, const AlterTableCmd *command, bool is_cast);
+extern bool kluster_plan_retyping(const List *tables, const AlterTableCmd *command, bool is_cast);
 
 /* Raises the error of PostgreSQL that there is no cast to the new type. */
 pg_noreturn extern void kluster_refuse_conversion(const AlterTableCmd *command, Oid type, int32 modifier);

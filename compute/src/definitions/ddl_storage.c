@@ -7,6 +7,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "commands/cluster.h"
 #include "commands/defrem.h"
 #include "foreign/fdwapi.h"
 #include "foreign/foreign.h"
@@ -275,20 +276,24 @@ check_owner(const RangeVar *name)
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), name->relname);
 }
 
+/* The rows stay as they are. The index is marked, so that the next CLUSTER need not name it. */
 static void
-check_cluster(const ClusterStmt *cluster)
+cluster_table(const ClusterStmt *cluster)
 {
-	Relation table = table_open(RangeVarGetRelid(cluster->relation, NoLock, false), AccessShareLock);
-	bool found = false;
+	Relation table;
+	Oid found = InvalidOid;
 	ListCell *cell;
 
 	check_owner(cluster->relation);
+	table = table_openrv(cluster->relation, ShareUpdateExclusiveLock);
 	foreach(cell, RelationGetIndexList(table))
-		found = found || (cluster->indexname == NULL
-							  ? get_index_isclustered(lfirst_oid(cell))
-							  : strcmp(get_rel_name(lfirst_oid(cell)), cluster->indexname) == 0);
-	table_close(table, AccessShareLock);
-	if (!found)
+		if (cluster->indexname == NULL ? get_index_isclustered(lfirst_oid(cell))
+									   : strcmp(get_rel_name(lfirst_oid(cell)), cluster->indexname) == 0)
+			found = lfirst_oid(cell);
+	if (OidIsValid(found))
+		mark_index_clustered(table, found, false);
+	table_close(table, NoLock);
+	if (!OidIsValid(found))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
 						cluster->indexname == NULL
 							? errmsg("there is no previously clustered index for table \"%s\"",
@@ -319,7 +324,7 @@ kluster_adapt_storage_statement(Node *statement)
 	}
 	if (IsA(statement, ClusterStmt))
 	{
-		check_cluster(castNode(ClusterStmt, statement));
+		cluster_table(castNode(ClusterStmt, statement));
 		return false;
 	}
 	return adapt_vacuum(castNode(VacuumStmt, statement));

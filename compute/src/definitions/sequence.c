@@ -17,7 +17,6 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
-#include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "commands/sequence.h"
 #include "fmgr.h"
@@ -43,7 +42,6 @@
 #include "definitions/sequence_store.h"
 #include "definitions/sequence_support.h"
 #include "table/table_shape.h"
-#include "write/modify.h"
 
 /* First field of a sequence's advisory lock. */
 #define LOCK_CLASS 8
@@ -386,109 +384,9 @@ kluster_identities_restarted(List *relations)
 		restart_of_table(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, false));
 }
 
-static bool
-is_named(const CopyStmt *statement, const char *column)
-{
-	ListCell *cell;
-
-	if (statement->attlist == NIL)
-		return true;
-	foreach(cell, statement->attlist)
-		if (strcmp(strVal(lfirst(cell)), column) == 0)
-			return true;
-	return false;
-}
-
-/* The table `copied` of the current COPY, and the identity columns that the COPY does not name. */
-static Oid copied = InvalidOid;
-static Bitmapset *left_out = NULL;
-
-/* Refuses features that read a row before it is stored, because they would see the wrong value. */
-static void
-require_simple(Relation relation, const char *column)
-{
-	TriggerDesc *triggers = relation->trigdesc;
-
-	if (relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE &&
-		(triggers == NULL || !(triggers->trig_insert_before_row || triggers->trig_insert_after_row)))
-		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("COPY into \"%s\" without its identity column \"%s\" is not supported",
-					RelationGetRelationName(relation), column),
-			 errdetail("The table is partitioned, or has row triggers."),
-			 errhint(
-				 "COPY into another table first, then INSERT ... SELECT; or use a column of type serial.")));
-}
-
-void
-kluster_note_copy(const CopyStmt *statement)
-{
-	Oid relid =
-		statement->relation == NULL ? InvalidOid : RangeVarGetRelid(statement->relation, NoLock, true);
-	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
-	Relation relation;
-
-	bms_free(left_out);
-	left_out = NULL;
-	MemoryContextSwitchTo(caller);
-	copied = relid;
-	if (!statement->is_from || !OidIsValid(relid) || get_rel_persistence(relid) == RELPERSISTENCE_TEMP ||
-		!kluster_can_follow())
-		return;
-	relation = relation_open(relid, AccessShareLock);
-	/* PostgreSQL's own tables are not affected. */
-	for (int i = 0; relation->rd_rel->relkind != RELKIND_RELATION && i < RelationGetDescr(relation)->natts;
-		 i++)
-	{
-		Form_pg_attribute attribute = TupleDescAttr(RelationGetDescr(relation), i);
-
-		if (attribute->attidentity == '\0' || attribute->attisdropped ||
-			is_named(statement, NameStr(attribute->attname)))
-			continue;
-		require_simple(relation, NameStr(attribute->attname));
-		caller = MemoryContextSwitchTo(TopMemoryContext);
-		left_out = bms_add_member(left_out, attribute->attnum);
-		MemoryContextSwitchTo(caller);
-	}
-	relation_close(relation, AccessShareLock);
-}
-
-static Bitmapset *
-copied_identities(Oid relid)
-{
-	return relid == copied ? bms_copy(left_out) : NULL;
-}
-
-static void
-set_identities(Relation relation, Bitmapset *columns, TupleTableSlot *row)
-{
-	int column = -1;
-
-	while ((column = bms_next_member(columns, column)) >= 0)
-	{
-		Oid sequence = kluster_identity_sequence(relation, (AttrNumber) column);
-		int64 value = next_value(sequence, false);
-
-		switch (TupleDescAttr(RelationGetDescr(relation), column - 1)->atttypid)
-		{
-			case INT2OID:
-				row->tts_values[column - 1] = Int16GetDatum((int16) value);
-				break;
-			case INT4OID:
-				row->tts_values[column - 1] = Int32GetDatum((int32) value);
-				break;
-			default:
-				row->tts_values[column - 1] = Int64GetDatum(value);
-				break;
-		}
-	}
-}
-
 void
 kluster_sequence_init(void)
 {
-	kluster_copy_numbers = (KlusterCopyNumbers){copied_identities, set_identities};
 	kluster_sequence_block_init();
 	kluster_sequence_support_init();
 }

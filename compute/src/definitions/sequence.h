@@ -35,13 +35,6 @@ extern void kluster_sequence_dumped(Oid relid);
  */
 extern void kluster_identities_restarted(List *relations);
 
-/*
- * Call it at the begin of a COPY. COPY itself fills missing identity columns with local values that are not
- * unique in the cluster. This records these columns, so that they get new values (KlusterCopyNumbers).
- * Refuses the COPY if something uses the values before that.
- */
-extern void kluster_note_copy(const CopyStmt *statement);
-
 /* Called once when the module is loaded. */
 extern void kluster_sequence_init(void);
 

@@ -4,7 +4,7 @@
  * The extension attaches a support function to PostgreSQL's nextval() and setval(). PostgreSQL calls it
  * whenever it simplifies an expression with them before execution: in queries, column defaults, COPY,
  * PL/pgSQL, and bodies of SQL functions. It returns a call of kluster.nextval(). Identity columns do not call
- * a function, so their expression is replaced in the planner's hook. Catalogs, \d and dumps still show
+ * a function, so their expression is replaced in the planner's hook, and in sequence_copy.c. Catalogs, \d and dumps still show
  * nextval().
  *
  * All calls are replaced, even before this compute node knows its cluster, because plans may be reused later.
@@ -74,8 +74,8 @@ kluster_nextval_support(PG_FUNCTION_ARGS)
 	PG_RETURN_POINTER(call);
 }
 
-static Node *
-identity_call(const NextValueExpr *expression)
+Expr *
+kluster_identity_call(const NextValueExpr *expression)
 {
 	Oid function = function_named("nextval_identity", 1);
 	Const *sequence =
@@ -84,12 +84,12 @@ identity_call(const NextValueExpr *expression)
 		makeFuncExpr(function, INT8OID, list_make1(sequence), InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
 
 	if (expression->typeId == INT4OID)
-		return (Node *) makeFuncExpr(F_INT4_INT8, INT4OID, list_make1(call), InvalidOid, InvalidOid,
+		return (Expr *) makeFuncExpr(F_INT4_INT8, INT4OID, list_make1(call), InvalidOid, InvalidOid,
 									 COERCE_IMPLICIT_CAST);
 	if (expression->typeId == INT2OID)
-		return (Node *) makeFuncExpr(F_INT2_INT8, INT2OID, list_make1(call), InvalidOid, InvalidOid,
+		return (Expr *) makeFuncExpr(F_INT2_INT8, INT2OID, list_make1(call), InvalidOid, InvalidOid,
 									 COERCE_IMPLICIT_CAST);
-	return (Node *) call;
+	return (Expr *) call;
 }
 
 static Node *
@@ -98,7 +98,7 @@ replace_identities(Node *node, void *argument)
 	if (node == NULL)
 		return NULL;
 	if (IsA(node, NextValueExpr))
-		return identity_call((NextValueExpr *) node);
+		return (Node *) kluster_identity_call((NextValueExpr *) node);
 	if (IsA(node, Query))
 		return (Node *) query_tree_mutator((Query *) node, replace_identities, argument, 0);
 	return expression_tree_mutator(node, replace_identities, argument);

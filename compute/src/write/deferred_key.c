@@ -9,6 +9,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
+#include "commands/trigger.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
@@ -111,8 +112,9 @@ check_now(Pending *entry)
 {
 	if (entry->checked_in != 0)
 		return;
-	entry->check->run(entry->check);
+	/* First, because a trigger can run SET CONSTRAINTS. After an error forget_level() resets it. */
 	entry->checked_in = GetCurrentTransactionNestLevel();
+	entry->check->run(entry->check);
 }
 
 static bool
@@ -133,6 +135,17 @@ kluster_has_pending_check(Oid constraint)
 		if (entry->checked_in == 0 && entry->check->constraint == constraint)
 			return true;
 	}
+	return false;
+}
+
+bool
+kluster_has_pending_trigger(void)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+		if (((Pending *) lfirst(cell))->checked_in == 0 && ((Pending *) lfirst(cell))->check->is_trigger)
+			return true;
 	return false;
 }
 
@@ -263,11 +276,23 @@ kluster_set_constraints(const ConstraintsSetStmt *statement)
 			set_timing(lfirst_oid(cell), statement->deferred);
 }
 
+/* Triggers can change temporary tables that have deferred triggers of PostgreSQL, and these can change sharded tables. */
+static void
+check_all(void)
+{
+	for (int checked = 0; checked < list_length(pending);)
+	{
+		check_pending();
+		checked = list_length(pending);
+		AfterTriggerFireDeferred();
+	}
+}
+
 static void
 at_transaction_event(XactEvent event, void *argument)
 {
 	if (event == XACT_EVENT_PRE_COMMIT)
-		check_pending();
+		check_all();
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
 	timings = NIL;

@@ -42,6 +42,9 @@ extern void kluster_check_deferred_keys(void);
 /* Does a check of this constraint wait for the commit? */
 extern bool kluster_has_pending_check(Oid constraint);
 
+/* Does a trigger wait for the commit? */
+extern bool kluster_has_pending_trigger(void);
+
 /* Has this transaction dropped a constraint that was not checked yet? */
 extern bool kluster_has_dropped_unchecked(void);
 

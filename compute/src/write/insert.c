@@ -25,8 +25,6 @@
 #include "write/arbiter.h"
 #include "write/upsert.h"
 
-KlusterCopyNumbers kluster_copy_numbers;
-
 /* Maximum size of a statement in bytes, before it is sent. */
 #define STATEMENT_BYTES (1024 * 1024)
 
@@ -209,8 +207,6 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 	modify = kluster_new_modify(state->ps.state, target, kluster_all_columns(target->ri_RelationDesc));
 	modify->owner = state;
 	kluster_prepare_insert(modify, plan, target);
-	if (plan == NULL)
-		modify->identities = kluster_copy_numbers.columns(RelationGetRelid(modify->relation));
 	if (target->ri_FdwState == NULL)
 		target->ri_FdwState = modify;
 	else
@@ -444,8 +440,6 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 {
 	KlusterModify *modify = kluster_inserter(target);
 
-	if (modify->identities != NULL)
-		kluster_copy_numbers.number(modify->relation, modify->identities, slot);
 	kluster_check_policies(modify, target, slot,
 						   modify->owner->operation == CMD_UPDATE ? WCO_RLS_UPDATE_CHECK
 																  : WCO_RLS_INSERT_CHECK);

@@ -30,9 +30,10 @@ typedef struct KlusterKeyValues
 typedef struct KlusterKeyCheck
 {
 	Oid constraint;
+	bool is_trigger;								  /* runs a function of a user (deferred_trigger.h) */
 	void (*run)(const struct KlusterKeyCheck *check); /* raises PostgreSQL's error if rows violate it */
 
-	/* Is it violated now? NULL for foreign keys. */
+	/* Is it violated now? NULL for foreign keys and triggers. */
 	bool (*finds)(const struct KlusterKeyCheck *check);
 } KlusterKeyCheck;
 

@@ -20,6 +20,7 @@
 
 #include "base/compat.h"
 #include "write/deferral.h"
+#include "write/deferred_trigger.h"
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -124,6 +125,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	take_columns(modify, columns);
 	modify->written_keys = kluster_begin_written_keys(modify->relation, modify->attributes, modify->count);
 	modify->references = kluster_begin_references(estate, modify->relation);
+	kluster_take_deferrable_triggers(target);
 	kluster_begin_changing(estate);
 	return modify;
 }
@@ -318,6 +320,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	MemoryContext caller;
 	bool is_new;
 
+	modify->moved_to = InvalidOid;
 	/* PostgreSQL reads its own copy of this flag after the row. */
 	if (modify->has_update_triggers)
 		target->ri_TrigDesc->trig_update_after_row = true;

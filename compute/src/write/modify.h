@@ -46,17 +46,6 @@ extern void kluster_silence(EState *estate, ResultRelInfo *target);
 /* Is a statement running that changes rows one by one? */
 extern bool kluster_is_changing_rows(void);
 
-/* Functions that fill missing identity columns during a COPY. */
-typedef struct KlusterCopyNumbers
-{
-	/* These columns if the table is the target of a COPY; otherwise NULL. */
-	Bitmapset *(*columns)(Oid relid);
-	void (*number)(Relation relation, Bitmapset *columns, TupleTableSlot *row);
-} KlusterCopyNumbers;
-
-/* Set once when the module is loaded. */
-extern KlusterCopyNumbers kluster_copy_numbers;
-
 extern void kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences);
 
 /* direct_modify.c: UPDATE and DELETE as one statement. */

@@ -51,7 +51,7 @@ typedef struct KlusterModify
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
 	bool has_triggers;		  /* they may look at the table, so changes cannot wait */
 	bool has_update_triggers; /* AFTER UPDATE ... FOR EACH ROW */
-	Bitmapset *identities;	  /* COPY: columns to number by the cluster's sequences */
+	Oid moved_to;			  /* the partition into which the last row has moved; InvalidOid: it has stayed */
 	HTAB *changed;			  /* rows changed by this statement, when a join can deliver them again */
 	MemoryContext scratch;
 	dlist_node link; /* among the states with something to do at the end (modify_end.c) */

@@ -59,12 +59,67 @@ insert(EState *estate, ResultRelInfo *partition, TupleTableSlot *row)
 		ExecARInsertTriggers(estate, partition, row, NIL, NULL);
 }
 
+/* Takes the place of RETURNING, because PostgreSQL sets tableoid to the partition that the row has left. */
+typedef struct Returning
+{
+	ProjectionInfo projection;
+	ExprState *original;
+	const KlusterModify *modify;
+} Returning;
+
+static Datum
+project(ExprState *state, ExprContext *context, bool *is_null)
+{
+	const Returning *returning = state->evalfunc_private;
+
+	if (OidIsValid(returning->modify->moved_to))
+		context->ecxt_scantuple->tts_tableOid = returning->modify->moved_to;
+	/* Since PostgreSQL 18 the flags say whether there is an old and a new row. */
+	returning->original->flags = state->flags;
+	return ExecEvalExpr(returning->original, context, is_null);
+}
+
+static void
+take_returning(const KlusterModify *modify, ResultRelInfo *target)
+{
+	Returning *returning;
+
+	if (target->ri_projectReturning->pi_state.evalfunc == project)
+		return;
+	returning = MemoryContextAlloc(modify->estate->es_query_cxt, sizeof(Returning));
+	returning->projection = *target->ri_projectReturning;
+	returning->projection.pi_state.evalfunc = project;
+	returning->projection.pi_state.evalfunc_private = returning;
+	returning->original = &target->ri_projectReturning->pi_state;
+	returning->modify = modify;
+	target->ri_projectReturning = &returning->projection;
+}
+
+/* Lets RETURNING show the row as it was stored: triggers of its new partition may have changed it. */
+static void
+return_stored(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *returned, TupleTableSlot *stored)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	TupleTableSlot *copy =
+		MakeSingleTupleTableSlot(CreateTupleDescCopy(stored->tts_tupleDescriptor), &TTSOpsVirtual);
+
+	take_returning(modify, target);
+	/* By way of a copy, because the stored values can point into the returned row. */
+	ExecCopySlot(copy, stored);
+	(void) execute_attr_map_slot(kluster_map_columns(copy->tts_tupleDescriptor,
+													 returned->tts_tupleDescriptor),
+								 copy, returned);
+	MemoryContextSwitchTo(caller);
+	ExecMaterializeSlot(returned);
+}
+
 void
 kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
 	ModifyTableState *state = modify->state;
 	EState *estate = modify->estate;
 	TupleConversionMap *map = ExecGetChildToRootMap(target);
+	TupleTableSlot *returned = row;
 	ResultRelInfo *partition;
 
 	prepare_routing(state);
@@ -81,4 +136,8 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 	if (map != NULL)
 		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
 	insert(estate, partition, row);
+	if (target->ri_projectReturning == NULL)
+		return;
+	modify->moved_to = RelationGetRelid(partition->ri_RelationDesc);
+	return_stored(modify, target, returned, row);
 }

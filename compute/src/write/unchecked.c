@@ -4,7 +4,9 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/pg_type.h"
 #include "nodes/parsenodes.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/quote.h"
@@ -14,11 +16,10 @@
 #include "table/options.h"
 #include "table/table_shape.h"
 #include "types/value.h"
+#include "write/change_text.h"
 #include "write/deferred_key.h"
 #include "write/foreign_key_violation.h"
 #include "write/unchecked.h"
-
-#define DELETE_FROM "DELETE FROM "
 
 static char *
 without_checks(const char *sql)
@@ -28,11 +29,34 @@ without_checks(const char *sql)
 	return psprintf("%.*s" KLUSTER_WITHOUT_CHECKS "%s", verb, sql, sql + verb);
 }
 
-/* The foreign keys that refer to the table; NIL if there are none, or if one of them changes rows. */
-static List *
-plain_references(Oid relid)
+static bool
+changes_columns(const KlusterChangeText *change, Oid relid, const AttrNumber *columns, int count)
 {
-	List *keys = NIL;
+	for (int i = 0; i < count; i++)
+		if (kluster_assigned_value(change, kluster_column_name(relid, columns[i])) != NULL)
+			return true;
+	return false;
+}
+
+static KlusterKeyValues *
+no_values(KlusterForeignKey *key, bool deleted)
+{
+	KlusterKeyValues *values = palloc0(sizeof(KlusterKeyValues));
+
+	values->key = key;
+	values->deleted = deleted;
+	initStringInfo(&values->text);
+	return values;
+}
+
+/*
+ * An empty KlusterKeyValues for each foreign key that MySQL would check for an UPDATE or DELETE of the table. NIL if there
+ * is none, or if one of them has an action, which MySQL would skip as well.
+ */
+static List *
+concerned_keys(Oid relid, const KlusterChangeText *change)
+{
+	List *concerned = NIL;
 	ListCell *cell;
 
 	foreach(cell, kluster_foreign_keys_of(relid, 0))
@@ -40,14 +64,18 @@ plain_references(Oid relid)
 		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
 
 		/* That of a partitioned table has no rows of its own. */
-		if (key->referenced != relid || !kluster_is_sharded(key->relid) ||
-			kluster_is_compute_key(key->constraint))
+		if (!kluster_is_sharded(key->relid) || kluster_is_compute_key(key->constraint))
 			continue;
-		if (key->on_delete != FKCONSTR_ACTION_NOACTION)
+		if (key->relid == relid && changes_columns(change, relid, key->columns, key->count))
+			concerned = lappend(concerned, no_values(key, false));
+		if (key->referenced != relid ||
+			!(change->deletes || changes_columns(change, relid, key->referenced_columns, key->count)))
+			continue;
+		if ((change->deletes ? key->on_delete : key->on_update) != FKCONSTR_ACTION_NOACTION)
 			return NIL;
-		keys = lappend(keys, key);
+		concerned = lappend(concerned, no_values(key, true));
 	}
-	return keys;
+	return concerned;
 }
 
 static void
@@ -73,12 +101,33 @@ add_row(KlusterKeyValues *values, KlusterCodec **codecs, char **row, unsigned lo
 	values->count++;
 }
 
-/* Locks the rows that a DELETE will delete, and reads the values to which a foreign key refers. */
+/* The value that the column has now, or the one that it will have after `change`. */
+static void
+append_column(StringInfo sql, Oid relid, Form_pg_attribute column, const KlusterChangeText *change)
+{
+	char *name = kluster_column_name(relid, column->attnum);
+	const char *value = change == NULL ? NULL : kluster_assigned_value(change, name);
+	int32 modifier = column->atttypmod;
+
+	if (value == NULL)
+		kluster_append_identifier(sql, name);
+	/* A sum is rounded when it is stored. */
+	else if (getBaseTypeAndTypmod(column->atttypid, &modifier) == NUMERICOID)
+		appendStringInfo(sql, "ROUND(%s, %d)", value, (modifier - VARHDRSZ) & 0xffff);
+	else
+		appendStringInfoString(sql, value);
+}
+
+/*
+ * Locks the rows that the statement will change, and reads the values of a foreign key: the former ones of a referenced
+ * table, the new ones of a referencing table. Returns the number of rows.
+ */
 static uint64
-read_deleted(KlusterConnection *connection, const char *statement, KlusterKeyValues *values)
+read_values(KlusterConnection *connection, const KlusterChangeText *change, KlusterKeyValues *values)
 {
 	const KlusterForeignKey *key = values->key;
-	Relation relation = table_open(key->referenced, AccessShareLock);
+	Relation relation = table_open(values->deleted ? key->referenced : key->relid, AccessShareLock);
+	const AttrNumber *columns = values->deleted ? key->referenced_columns : key->columns;
 	KlusterCodec **codecs = palloc(sizeof(KlusterCodec *) * key->count);
 	StringInfoData sql;
 	KlusterResult *result;
@@ -89,30 +138,19 @@ read_deleted(KlusterConnection *connection, const char *statement, KlusterKeyVal
 	initStringInfo(&sql);
 	for (int i = 0; i < key->count; i++)
 	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), key->referenced_columns[i] - 1);
+		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), columns[i] - 1);
 
 		codecs[i] = kluster_codec(column->atttypid, column->atttypmod);
 		appendStringInfoString(&sql, i == 0 ? "SELECT " : ",");
-		kluster_append_identifier(&sql, kluster_column_name(key->referenced, key->referenced_columns[i]));
+		append_column(&sql, RelationGetRelid(relation), column, values->deleted ? NULL : change);
 	}
 	table_close(relation, NoLock);
-	appendStringInfo(&sql, " FROM %s FOR UPDATE", statement + strlen(DELETE_FROM));
+	appendStringInfo(&sql, " FROM %s FOR UPDATE", change->rows);
 	result = kluster_query(connection, sql.data);
 	for (; kluster_fetch(result, &row, &lengths); rows++)
 		add_row(values, codecs, row, lengths);
 	kluster_close(result);
 	return rows;
-}
-
-static KlusterKeyValues *
-deleted_values(KlusterForeignKey *key)
-{
-	KlusterKeyValues *values = palloc0(sizeof(KlusterKeyValues));
-
-	values->key = key;
-	values->deleted = true;
-	initStringInfo(&values->text);
-	return values;
 }
 
 KlusterUnchecked *
@@ -130,23 +168,18 @@ kluster_without_checks(const KlusterChange *change, KlusterConnection *connectio
 {
 	const char *message = pstrdup(mysql_error(kluster_mysql(connection)));
 	KlusterForeignKey *violated = kluster_violated_key(change->relation, message);
-	bool deletes = strncmp(change->sql, DELETE_FROM, strlen(DELETE_FROM)) == 0;
-	List *references = deletes ? plain_references(change->relation) : NIL;
+	KlusterChangeText *text = kluster_read_change(change->sql);
+	List *values = text == NULL ? change->key_values : concerned_keys(change->relation, text);
 	KlusterUnchecked *unchecked;
 	ListCell *cell;
 
-	if (violated == NULL || !kluster_can_hold_later(violated) ||
-		(change->key_values == NIL && references == NIL))
+	if (violated == NULL || !kluster_can_hold_later(violated) || values == NIL)
 		kluster_fail(connection, change->sql);
 	unchecked = kluster_insert_without_checks(change);
-	unchecked->deletes = deletes;
-	foreach(cell, references)
-	{
-		KlusterKeyValues *values = deleted_values(lfirst(cell));
-
-		unchecked->rows = read_deleted(connection, change->sql, values);
-		unchecked->values = lappend(unchecked->values, values);
-	}
+	unchecked->values = values;
+	unchecked->has_locked = text != NULL;
+	foreach(cell, text == NULL ? NIL : values)
+		unchecked->rows = read_values(connection, text, lfirst(cell));
 	return unchecked;
 }
 
@@ -156,9 +189,9 @@ kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected)
 	ListCell *cell;
 
 	/* In READ COMMITTED, another session can add a row between the two statements. */
-	if (unchecked->deletes && unchecked->rows != affected)
+	if (unchecked->has_locked && unchecked->rows != affected)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("other sessions have added rows while the statement deleted some"),
+						errmsg("other sessions have added rows while the statement changed some"),
 						errhint("Run the transaction again.")));
 	foreach(cell, unchecked->values)
 		kluster_check_values(lfirst(cell));

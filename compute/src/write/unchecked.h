@@ -3,8 +3,8 @@
  * the rows can satisfy the foreign key when PostgreSQL would check it (deferred_key.h).
  *
  * MySQL then checks no foreign key of the statement, also those that are not deferred. So the values of all of
- * them are collected and checked afterwards. Only INSERT and DELETE are repeated, and a DELETE only if no foreign
- * key has an action such as CASCADE, which MySQL would skip as well.
+ * them are collected and checked afterwards. A statement is not repeated if a foreign key
+ * has an action for it, such as CASCADE, which MySQL would skip as well.
  */
 #ifndef KLUSTER_UNCHECKED_H
 #define KLUSTER_UNCHECKED_H
@@ -20,9 +20,9 @@
 typedef struct KlusterUnchecked
 {
 	char *sql;
-	List *values; /* of KlusterKeyValues */
-	bool deletes;
-	uint64 rows; /* that a DELETE must affect */
+	List *values;	 /* of KlusterKeyValues */
+	bool has_locked; /* the values of an UPDATE or DELETE were read before ... */
+	uint64 rows;	 /* ... from this number of rows, which it must affect */
 } KlusterUnchecked;
 
 /*

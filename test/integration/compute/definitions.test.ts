@@ -182,8 +182,7 @@ test('ALTER TABLE changes the table on the shard as PostgreSQL would', async () 
 test('unsupported objects are refused with their name, before anything is changed', async () => {
   await sql.query(`CREATE TABLE target (id int PRIMARY KEY, t text, d float8, ns numeric[], i inet);
     CREATE TABLE split (id int, t text) PARTITION BY LIST (id);
-    CREATE TYPE pair AS (a text, b text); ALTER TABLE target ADD p pair UNIQUE;
-    CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'`);
+    CREATE TYPE pair AS (a text, b text); ALTER TABLE target ADD p pair UNIQUE`);
   const logged = await loggedSources(node);
   const refused = [
     ['CREATE TABLE bad (id int) WITH (shard = 99)', 'shard'],
@@ -195,10 +194,6 @@ test('unsupported objects are refused with their name, before anything is change
     ['CREATE UNIQUE INDEX ON target (md5(t))', 'cannot compute its expression'],
     ['CREATE UNIQUE INDEX ON target (id) WHERE lower(t) > t', 'cannot compute its condition'],
     ['ALTER DATABASE postgres RENAME TO other', 'renamed'],
-    [
-      'CREATE CONSTRAINT TRIGGER t AFTER INSERT ON target DEFERRABLE FOR EACH ROW EXECUTE FUNCTION nothing()',
-      'cannot be DEFERRABLE',
-    ],
     ['ALTER TABLE split ALTER COLUMN t TYPE json USING t::json', 'needs no USING'],
     ['ALTER TYPE pair DROP ATTRIBUTE b', 'a unique key on column "target.p" uses it'],
   ] as const;
@@ -208,7 +203,7 @@ test('unsupported objects are refused with their name, before anything is change
   }
   expect(await loggedSources(node)).toEqual(logged);
   expect(await tablesAtShards(node)).toEqual(['1:postgres_$$_public.target']);
-  await sql.query('DROP TABLE target, split; DROP TYPE pair; DROP FUNCTION nothing');
+  await sql.query('DROP TABLE target, split; DROP TYPE pair');
 });
 
 test('unsupported foreign keys are refused with their name, before anything is changed', async () => {

@@ -6,6 +6,7 @@ import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { Pgbench } from '../../support/pgbench.ts';
 import { conflictAreas } from '../../support/conflict-areas.ts';
 import { deferrableKeyAreas } from '../../support/deferrable-key-areas.ts';
+import { deferredTriggerAreas } from '../../support/deferred-trigger-areas.ts';
 import { definitionAreas } from '../../support/definition-areas.ts';
 import { definitionErrors } from '../../support/definition-errors.ts';
 import { expressionIndexAreas } from '../../support/expression-index-areas.ts';
@@ -41,6 +42,7 @@ const areas = {
   ...foreignKeyAreas,
   ...partitionedKeyAreas,
   ...deferrableKeyAreas,
+  ...deferredTriggerAreas,
   ...conflictAreas,
   ...definitionAreas,
   ...inheritanceAreas,
@@ -66,27 +68,22 @@ test('unsupported statements are refused with a clear error and change nothing',
   await session.query(`CREATE TABLE refused (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int);
     CREATE TABLE refused_parts (id int, k int) PARTITION BY LIST (k);
     CREATE TABLE refused_part PARTITION OF refused_parts FOR VALUES IN (1);
-    INSERT INTO refused (n) VALUES (1); INSERT INTO refused_parts VALUES (1, 1);
-    CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
-    CREATE TRIGGER after_insert AFTER INSERT ON refused FOR EACH ROW EXECUTE FUNCTION nothing()`);
+    INSERT INTO refused (n) VALUES (1); INSERT INTO refused_parts VALUES (1, 1)`);
   const refusals: readonly (readonly [string, string])[] = [
     ['SELECT * FROM refused_parts TABLESAMPLE SYSTEM (50)', 'TABLESAMPLE is not supported for sharded table'],
     [
       'MERGE INTO refused_parts r USING refused s ON r.id = s.id WHEN MATCHED THEN DELETE',
       'cannot execute MERGE',
     ],
-    ["COPY refused (n) FROM PROGRAM 'echo 1'", 'without its identity column "id" is not supported'],
+    ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
   ];
   for (const [statement, reason] of refusals) {
     await expect(session.query(statement)).rejects.toThrow(reason);
     await session.query('ROLLBACK');
   }
-  await session.query('DROP TRIGGER after_insert ON refused');
-  await session.query("COPY refused (n) FROM PROGRAM 'seq 2 3'");
-  const { rows } = await session.query('SELECT id, n FROM refused UNION ALL SELECT id, k FROM refused_parts');
-  expect(rows.length).toBe(4);
-  expect(new Set(rows.map(({ id, n }) => `${String(id)} ${String(n)}`)).size).toBe(4 - 1);
-  await session.query('DROP TABLE refused, refused_parts; DROP FUNCTION nothing()');
+  const { rows } = await session.query('SELECT n FROM refused UNION ALL SELECT k FROM refused_parts');
+  expect(rows.length).toBe(2);
+  await session.query('DROP TABLE refused, refused_parts');
 });
 
 test('of two sessions that write conflicting rows at the same time, one is refused', async () => {
