@@ -63,6 +63,7 @@ export const inheritanceAreas: Readonly<Record<string, readonly string[]>> = {
     `CREATE TABLE refund (k int, id int, FOREIGN KEY (k, id) REFERENCES sale)`,
     `INSERT INTO sale VALUES (1, 1, 1.25, 'a'), (1, 2, 1.4, 'b'), (2, 1, 2.5, NULL), (3, 1, NULL, 'c'); INSERT INTO refund VALUES (2, 1)`,
     `ALTER TABLE sale ALTER id TYPE bigint`,
+    `ALTER TABLE sale ALTER price TYPE int`,
     `ALTER TABLE sale ALTER price TYPE int USING 1 / (k - 3)::int + id`,
     `SELECT * FROM sale`,
     `ALTER TABLE sale ALTER price TYPE int USING price * 100 + id`,

@@ -22,6 +22,17 @@ kluster_elevate(void)
 	return elevation;
 }
 
+KlusterElevation
+kluster_act_as(Oid role)
+{
+	KlusterElevation elevation;
+
+	GetUserIdAndSecContext(&elevation.user, &elevation.context);
+	elevation.settings = NewGUCNestLevel();
+	SetUserIdAndSecContext(role, elevation.context | SECURITY_RESTRICTED_OPERATION);
+	return elevation;
+}
+
 void
 kluster_end_elevation(const KlusterElevation *elevation)
 {

@@ -18,6 +18,13 @@ typedef struct KlusterElevation
 } KlusterElevation;
 
 extern KlusterElevation kluster_elevate(void);
+
+/*
+ * Continues as another role, which may have fewer privileges, to call functions that this role has chosen. They cannot
+ * become the user of the session again.
+ */
+extern KlusterElevation kluster_act_as(Oid role);
+
 extern void kluster_end_elevation(const KlusterElevation *elevation);
 
 #endif

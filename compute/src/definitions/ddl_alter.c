@@ -36,6 +36,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/index_parts.h"
 #include "definitions/ddl_alter.h"
 #include "definitions/ddl_applied.h"
 #include "definitions/ddl_exclusion.h"
@@ -59,7 +60,8 @@ typedef struct Key
 {
 	Oid relid;
 	IndexStmt *index;
-	Oid exclusion; /* the index of an exclusion constraint, after its definition; otherwise InvalidOid */
+	Oid exclusion;	   /* the index of an exclusion constraint, after its definition; otherwise InvalidOid */
+	bool is_clustered; /* as the index that it replaces */
 	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
 } Key;
 
@@ -276,7 +278,7 @@ require_direct_cast(Oid relid, const AlterTableCmd *command)
 static bool
 has_expressions(Relation index)
 {
-	return RelationGetIndexExpressions(index) != NIL || RelationGetIndexPredicate(index) != NIL;
+	return kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL;
 }
 
 /* The statement that creates the index again, and the constraint to which it belongs. */
@@ -329,8 +331,8 @@ uses_column(Relation index, AttrNumber column)
 	for (int i = 0; i < index->rd_index->indnatts; i++)
 		if (index->rd_index->indkey.values[i] == column)
 			return true;
-	pull_varattnos((Node *) RelationGetIndexExpressions(index), 1, &used);
-	pull_varattnos((Node *) RelationGetIndexPredicate(index), 1, &used);
+	pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
+	pull_varattnos((Node *) kluster_index_predicate(index), 1, &used);
 	return bms_is_member(column - FirstLowInvalidHeapAttributeNumber, used);
 }
 
@@ -342,9 +344,11 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 	char *comment = GetComment(RelationGetRelid(index), RelationRelationId, 0);
 	char *constraint_comment =
 		OidIsValid(constraint) ? GetComment(constraint, ConstraintRelationId, 0) : NULL;
+	bool is_clustered = index->rd_index->indisclustered;
 	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
 
 	key->index->idxcomment = comment;
+	key->is_clustered = is_clustered;
 	key->constraint_comment = constraint_comment;
 }
 
@@ -631,6 +635,8 @@ finish(const Alteration *alteration)
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
 		index = kluster_define_index(key->relid, key->index);
 		key->exclusion = excludes ? index : InvalidOid;
+		if (key->is_clustered)
+			mark_clustered(key->relid, get_rel_name(index));
 		if (key->constraint_comment != NULL)
 			CreateComments(get_index_constraint(index), ConstraintRelationId, 0, key->constraint_comment);
 	}

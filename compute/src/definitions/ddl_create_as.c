@@ -179,11 +179,6 @@ kluster_create_table_as(CreateTableAsStmt *statement, const char *source, Kluste
 	uint32 shard;
 	Oid relid;
 
-	if (query->commandType == CMD_UTILITY)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("table \"%s\" cannot be sharded: CREATE TABLE AS EXECUTE is not supported",
-							   statement->into->rel->relname),
-						errhint("Write the query instead of EXECUTE.")));
 	create = table_for(statement, query);
 	if (create->if_not_exists && OidIsValid(RangeVarGetRelid(create->relation, NoLock, true)))
 	{

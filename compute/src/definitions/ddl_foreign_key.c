@@ -180,8 +180,8 @@ is_key_of(Making *making, Relation index, int count)
 	Datum datum;
 	bool is_null;
 
-	if (!index->rd_index->indisunique || index->rd_index->indnkeyatts != count ||
-		!kluster_is_plain_index(index))
+	if (!index->rd_index->indisunique || !index->rd_index->indisvalid ||
+		index->rd_index->indnkeyatts != count || !kluster_is_plain_index(index))
 		return false;
 	datum = SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indclass, &is_null);
 	classes = (oidvector *) DatumGetPointer(datum);

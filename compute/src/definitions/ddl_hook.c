@@ -32,6 +32,7 @@
 #include "definitions/ddl_domain.h"
 #include "definitions/ddl_drop.h"
 #include "definitions/ddl_entry.h"
+#include "definitions/ddl_execute.h"
 #include "definitions/ddl_foreign_key.h"
 #include "definitions/ddl_hook.h"
 #include "definitions/ddl_index.h"
@@ -360,6 +361,13 @@ create_trigger(const Call *call, const CreateTrigStmt *statement)
 {
 	Oid relid = named_relation(statement->relation);
 
+	/* PostgreSQL would refuse each partition that is added later. Earlier versions accepted the trigger. */
+	if (OidIsValid(relid) && statement->isconstraint && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
+		!kluster_replaying())
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("partitioned table \"%s\" cannot have a constraint trigger", get_rel_name(relid)),
+				 errhint("Create the trigger on each partition.")));
 	if (!OidIsValid(relid) || !kluster_is_sharded(relid))
 	{
 		pass_on(call);
@@ -517,6 +525,9 @@ create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry 
 		pass_on(call);
 		return;
 	}
+	if (castNode(Query, statement->query)->commandType == CMD_UTILITY)
+		statement->query = (Node *) kluster_executed_query(
+			castNode(ExecuteStmt, castNode(Query, statement->query)->utilityStmt));
 	created_at = kluster_create_table_as(statement, call->source, execute_part, &definition, &rows);
 	entry->source = definition;
 	if (definition != NULL && !statement->into->skipData)
@@ -716,6 +727,8 @@ handle_rows(Call *call)
 		return false;
 	if (kluster_reindexes_concurrently(statement))
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
+	if (IsA(statement, ClusterStmt) && castNode(ClusterStmt, statement)->relation == NULL)
+		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CLUSTER");
 	call->planned = copyObject(call->planned);
 	if (kluster_adapt_storage_statement(call->planned->utilityStmt))
 		pass_on(call);

@@ -32,7 +32,6 @@
 #include "partitioning/partdesc.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
@@ -40,6 +39,8 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/elevation.h"
+#include "base/index_parts.h"
 #include "definitions/ddl_exclusion.h"
 #include "definitions/ddl_index.h"
 #include "definitions/ddl_kept.h"
@@ -191,24 +192,16 @@ attribute_of(Relation relation, const char *name)
 	return TupleDescAttr(RelationGetDescr(relation), number - 1);
 }
 
-/*
- * Raises an error unless the expression is immutable. Simplifying it calls functions that the owner of the table has
- * chosen, so they run as this owner. An error restores the user and the settings.
- */
+/* As the owner of the table, for the reason in index_parts.h. */
 static void
 require_immutable(Relation relation, Node *expression, const char *part)
 {
-	int settings = NewGUCNestLevel();
-	Oid user;
-	int context;
+	KlusterElevation owner = kluster_act_as(relation->rd_rel->relowner);
 
-	GetUserIdAndSecContext(&user, &context);
-	SetUserIdAndSecContext(relation->rd_rel->relowner, context | SECURITY_RESTRICTED_OPERATION);
 	if (contain_mutable_functions((Node *) expression_planner(copyObject((Expr *) expression))))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 						errmsg("functions in index %s must be marked IMMUTABLE", part)));
-	AtEOXact_GUC(false, settings);
-	SetUserIdAndSecContext(user, context);
+	kluster_end_elevation(&owner);
 }
 
 static void
@@ -486,6 +479,13 @@ mark_index_deferrable(Oid index)
 	table_close(catalog, RowExclusiveLock);
 }
 
+/* Not for ON ONLY, as written by pg_dump: it creates and attaches the partitions' indexes separately. */
+static bool
+is_for_partitions(const IndexStmt *statement)
+{
+	return statement->relation == NULL || statement->relation->inh;
+}
+
 static Oid
 create_entry(Relation relation, const IndexStmt *statement, Oid parent_index, Oid parent_constraint,
 			 Oid *constraint)
@@ -501,6 +501,10 @@ create_entry(Relation relation, const IndexStmt *statement, Oid parent_index, Oi
 		flags |= INDEX_CREATE_ADD_CONSTRAINT;
 	if (statement->primary)
 		flags |= INDEX_CREATE_IS_PRIMARY;
+	/* PostgreSQL makes it valid when the indexes of all partitions are attached. Until then nothing may rely on it. */
+	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && !is_for_partitions(statement) &&
+		RelationGetPartitionDesc(relation, true)->nparts > 0)
+		flags |= INDEX_CREATE_INVALID;
 	index = index_create(relation, name, InvalidOid, parent_index, parent_constraint, InvalidOid,
 						 columns.info, columns.names, columns.info->ii_Am, InvalidOid, columns.collations,
 						 columns.classes, KLUSTER_INDEX_OPTIONS(columns.options),
@@ -549,13 +553,6 @@ define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constra
 	copy->if_not_exists = false;
 	kluster_track_change(partition);
 	(void) define(partition, copy, index, constraint);
-}
-
-/* Not for ON ONLY, as written by pg_dump: it creates and attaches the partitions' indexes separately. */
-static bool
-is_for_partitions(const IndexStmt *statement)
-{
-	return statement->relation == NULL || statement->relation->inh;
 }
 
 static Oid
@@ -628,12 +625,12 @@ matching_index(Relation partition, const IndexStmt *wanted)
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
 		bool same = form->indisunique == wanted->unique && form->indisprimary == wanted->primary &&
-					!form->indisexclusion && form->indimmediate == !wanted->deferrable &&
+					form->indisvalid && !form->indisexclusion && form->indimmediate == !wanted->deferrable &&
 					form->indnullsnotdistinct == wanted->nulls_not_distinct &&
 					form->indnkeyatts == list_length(wanted->indexParams) &&
 					form->indnatts == form->indnkeyatts + list_length(wanted->indexIncludingParams) &&
 					!index->rd_rel->relispartition && kluster_has_index_at_shard(index) &&
-					RelationGetIndexPredicate(index) == NIL && RelationGetIndexExpressions(index) == NIL &&
+					kluster_index_predicate(index) == NIL && kluster_index_expressions(index) == NIL &&
 					wanted->whereClause == NULL && !has_expressions(wanted);
 
 		for (int i = 0; same && i < form->indnatts; i++)

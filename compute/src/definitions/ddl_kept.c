@@ -22,6 +22,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/index_parts.h"
 #include "definitions/ddl_applied.h"
 #include "definitions/ddl_kept.h"
 #include "definitions/ddl_typed_table.h"
@@ -49,7 +50,7 @@ check_identity(Relation relation, Oid index_oid, const char *name)
 		refuse_identity(ERRCODE_WRONG_OBJECT_TYPE, name, "it is not unique");
 	if (!index->rd_index->indimmediate)
 		refuse_identity(ERRCODE_FEATURE_NOT_SUPPORTED, name, "its constraint is DEFERRABLE");
-	if (RelationGetIndexExpressions(index) != NIL || RelationGetIndexPredicate(index) != NIL)
+	if (kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL)
 		refuse_identity(ERRCODE_FEATURE_NOT_SUPPORTED, name, "it has an expression or a condition");
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 		if (!TupleDescAttr(RelationGetDescr(relation), index->rd_index->indkey.values[i] - 1)->attnotnull)

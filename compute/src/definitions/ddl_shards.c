@@ -21,7 +21,7 @@
 #include "definitions/ddl_store.h"
 #include "definitions/ddl_value.h"
 #include "definitions/ddl_work.h"
-#include "write/foreign_key_violation.h"
+#include "write/violation.h"
 #include "base/quote.h"
 #include "remote/remote.h"
 #include "table/shape_doubt.h"
@@ -321,27 +321,9 @@ check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 
 	}
 }
 
-/* The only new unique key; NULL if there are none or several. */
-static const char *
-new_unique_key(const KlusterTableShape *before, const KlusterTableShape *after)
-{
-	const char *name = NULL;
-
-	for (int i = 0; i < after->key_count; i++)
-	{
-		bool known = !after->keys[i].unique;
-
-		for (int k = 0; k < before->key_count; k++)
-			known = known || before->keys[k].index == after->keys[i].index;
-		if (!known)
-			name = after->keys[i].name;
-	}
-	return name;
-}
-
-/* Executes a change, and raises PostgreSQL's error if existing rows violate a unique or foreign key. */
+/* Executes a change, and raises PostgreSQL's error if existing rows do not fit. */
 static void
-do_naming_key(const KlusterWork *alter, Oid relid, const char *key)
+do_alter(const KlusterWork *alter, Oid relid)
 {
 	MemoryContext caller = CurrentMemoryContext;
 
@@ -356,13 +338,8 @@ do_naming_key(const KlusterWork *alter, Oid relid, const char *key)
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
 		FlushErrorState();
-		if (error->sqlerrcode == ERRCODE_FOREIGN_KEY_VIOLATION)
-			kluster_raise_foreign_key_violation(relid, NULL, error->message);
-		if (error->sqlerrcode != ERRCODE_UNIQUE_VIOLATION || key == NULL)
-			ReThrowError(error);
-		ereport(ERROR,
-				(errcode(ERRCODE_UNIQUE_VIOLATION), errmsg("could not create unique index \"%s\"", key),
-				 errdetail_internal("%s", error->message)));
+		kluster_raise_unfit_rows(relid, error->sqlerrcode, error->message);
+		ReThrowError(error);
 	}
 	PG_END_TRY();
 }
@@ -398,7 +375,7 @@ alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, 
 		alter.sql = psprintf("%s%s", ensure_database(shard, after->database), alter.sql);
 	if (alter.former_table != NULL && kluster_work_drops(shard, after->database, after->table))
 		kluster_work_set_aside(shard, after->database, after->table);
-	do_naming_key(&alter, after->relid, new_unique_key(before, after));
+	do_alter(&alter, after->relid);
 }
 
 void

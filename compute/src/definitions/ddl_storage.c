@@ -98,8 +98,10 @@ kluster_is_storage_statement(Node *statement)
 {
 	if (IsA(statement, ReindexStmt))
 		return is_in_shard(castNode(ReindexStmt, statement)->relation);
+	/* Without a table, PostgreSQL would try to rewrite all tables with a marked index, also the sharded ones. */
 	if (IsA(statement, ClusterStmt))
-		return is_in_shard(castNode(ClusterStmt, statement)->relation);
+		return castNode(ClusterStmt, statement)->relation == NULL ||
+			   is_in_shard(castNode(ClusterStmt, statement)->relation);
 	if (IsA(statement, CopyStmt) && !castNode(CopyStmt, statement)->is_from)
 		return is_one_sharded(castNode(CopyStmt, statement)->relation) ||
 			   dumped_table(castNode(CopyStmt, statement)) != NULL;
@@ -324,7 +326,8 @@ kluster_adapt_storage_statement(Node *statement)
 	}
 	if (IsA(statement, ClusterStmt))
 	{
-		cluster_table(castNode(ClusterStmt, statement));
+		if (castNode(ClusterStmt, statement)->relation != NULL)
+			cluster_table(castNode(ClusterStmt, statement));
 		return false;
 	}
 	return adapt_vacuum(castNode(VacuumStmt, statement));

@@ -12,6 +12,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/index_parts.h"
 #include "table/deferrable_key.h"
 #include "table/exclusion.h"
 #include "table/table_shape.h"
@@ -44,8 +45,7 @@ read_excluding_columns(KlusterDeferrableKey *key)
 	Bitmapset *used = kluster_columns_of_index(index);
 	int column = -1;
 
-	key->has_expressions =
-		RelationGetIndexExpressions(index) != NIL || RelationGetIndexPredicate(index) != NIL;
+	key->has_expressions = kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL;
 	index_close(index, AccessShareLock);
 	key->columns = palloc(sizeof(AttrNumber) * (bms_num_members(used) + 1));
 	while ((column = bms_next_member(used, column)) >= 0)

@@ -8,6 +8,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/index_parts.h"
 #include "table/exclusion.h"
 #include "types/type_map.h"
 
@@ -56,8 +57,8 @@ kluster_columns_of_index(Relation index)
 	Bitmapset *columns = NULL;
 	int column = -1;
 
-	pull_varattnos((Node *) RelationGetIndexExpressions(index), 1, &used);
-	pull_varattnos((Node *) RelationGetIndexPredicate(index), 1, &used);
+	pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
+	pull_varattnos((Node *) kluster_index_predicate(index), 1, &used);
 	while ((column = bms_next_member(used, column)) >= 0)
 		if (column + FirstLowInvalidHeapAttributeNumber > 0)
 			columns = bms_add_member(columns, column + FirstLowInvalidHeapAttributeNumber);

@@ -25,6 +25,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/index_parts.h"
 #include "base/quote.h"
 #include "table/exclusion.h"
 #include "table/mirrors.h"
@@ -243,7 +244,7 @@ kluster_has_index_at_shard(Relation index)
 		return kluster_has_equal_columns(index);
 	return index->rd_rel->relam == BTREE_AM_OID &&
 		   (index->rd_index->indisunique ||
-			(RelationGetIndexExpressions(index) == NIL && kluster_has_comparable_columns(index)));
+			(kluster_index_expressions(index) == NIL && kluster_has_comparable_columns(index)));
 }
 
 Oid
@@ -264,8 +265,8 @@ kluster_remote_primary_key(Relation relation)
 bool
 kluster_is_plain_index(Relation index)
 {
-	return kluster_has_index_at_shard(index) && RelationGetIndexPredicate(index) == NIL &&
-		   RelationGetIndexExpressions(index) == NIL && !index->rd_index->indnullsnotdistinct;
+	return kluster_has_index_at_shard(index) && kluster_index_predicate(index) == NIL &&
+		   kluster_index_expressions(index) == NIL && !index->rd_index->indnullsnotdistinct;
 }
 
 char *
@@ -289,7 +290,7 @@ kluster_text_of_key(Relation index, Expr *expression)
 static char *
 condition_of(const KlusterTableShape *shape, Relation index)
 {
-	List *conditions = RelationGetIndexPredicate(index);
+	List *conditions = kluster_index_predicate(index);
 	char *text;
 
 	if (conditions == NIL || !index->rd_index->indisunique)
@@ -331,7 +332,7 @@ kluster_has_digests(Relation index)
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 		if (kluster_has_digest(index, i))
 			return true;
-	foreach(cell, RelationGetIndexExpressions(index))
+	foreach(cell, kluster_index_expressions(index))
 		if (!is_constant(lfirst(cell)) && kluster_is_text_key(kluster_text_of_key(index, lfirst(cell))))
 			return true;
 	return false;
@@ -361,7 +362,7 @@ read_sources(KlusterKeyShape *key, Relation index)
 	int column = -1;
 
 	if (!index->rd_index->indisexclusion)
-		pull_varattnos((Node *) RelationGetIndexExpressions(index), 1, &used);
+		pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 		if (has_column_at_shard(index, i))
 			used =
@@ -419,7 +420,7 @@ static void
 read_parts(KlusterTableShape *shape, KlusterKeyShape *key, Relation index)
 {
 	Form_pg_index form = index->rd_index;
-	List *expressions = RelationGetIndexExpressions(index);
+	List *expressions = kluster_index_expressions(index);
 
 	for (int i = 0; i < form->indnkeyatts; i++)
 	{

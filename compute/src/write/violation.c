@@ -14,6 +14,7 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "catalog/pg_type.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
@@ -234,27 +235,34 @@ kluster_raise_duplicate(Relation relation, Relation index, const char *key)
 			 errtableconstraint(relation, RelationGetRelationName(index))));
 }
 
+/* The duplicate as "(a)=(1)"; NULL if it is not known, or the user may not see it. `row` can be NULL. */
+static char *
+duplicate_key(Relation relation, Relation index, TupleTableSlot *row, const char *message)
+{
+	char *text = part_of_message(message, "Duplicate entry '", "' for key '");
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS] = {false};
+
+	if (row != NULL)
+		kluster_values_for_error(index, row, values, nulls);
+	/* An index with NULLS NOT DISTINCT or digests has other columns in MySQL. */
+	else if (text == NULL || index->rd_index->indnullsnotdistinct || kluster_has_digests(index) ||
+			 !values_of_entry(relation, index, text, values))
+		return NULL;
+	return BuildIndexValueDescription(index, values, nulls);
+}
+
 static void
 raise_duplicate(Relation relation, TupleTableSlot *row, const char *message)
 {
 	Relation index = violated_index(relation, message);
-	char *text = part_of_message(message, "Duplicate entry '", "' for key '");
-	char *detail = NULL;
-	Datum values[INDEX_MAX_KEYS];
-	bool nulls[INDEX_MAX_KEYS] = {false};
 
 	if (index == NULL)
 		ereport(ERROR, (errcode(ERRCODE_UNIQUE_VIOLATION),
 						errmsg("duplicate key value violates a unique constraint of table \"%s\"",
 							   RelationGetRelationName(relation)),
 						errdetail("%s", message), errtable(relation)));
-	if (row != NULL)
-		kluster_values_for_error(index, row, values, nulls);
-	/* An index with NULLS NOT DISTINCT or digests has other columns in MySQL. */
-	if (row != NULL || (text != NULL && !index->rd_index->indnullsnotdistinct &&
-						!kluster_has_digests(index) && values_of_entry(relation, index, text, values)))
-		detail = BuildIndexValueDescription(index, values, nulls);
-	kluster_raise_duplicate(relation, index, detail);
+	kluster_raise_duplicate(relation, index, duplicate_key(relation, index, row, message));
 }
 
 /* The column that MySQL names; 0 if the table has no such column. */
@@ -378,5 +386,55 @@ kluster_raise_violation(Oid relid, TupleTableSlot *row, unsigned int code, const
 	column = named_column(relation, message);
 	if (column != 0)
 		raise_about_column(relation, column, code);
+	table_close(relation, AccessShareLock);
+}
+
+static void
+raise_unfit_index(Relation relation, const char *message)
+{
+	Relation index = violated_index(relation, message);
+	char *key = index == NULL ? NULL : duplicate_key(relation, index, NULL, message);
+
+	if (index != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNIQUE_VIOLATION),
+				 errmsg("could not create unique index \"%s\"", RelationGetRelationName(index)),
+				 key == NULL ? errdetail("Duplicate keys exist.") : errdetail("Key %s is duplicated.", key),
+				 errtableconstraint(relation, RelationGetRelationName(index))));
+}
+
+static void
+raise_too_long(Relation relation, AttrNumber attribute)
+{
+	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), attribute - 1);
+	int32 modifier = column->atttypmod;
+	Oid type = getBaseTypeAndTypmod(column->atttypid, &modifier);
+
+	ereport(ERROR,
+			(errcode(ERRCODE_STRING_DATA_RIGHT_TRUNCATION),
+			 modifier < 0
+				 ? errmsg("a value of column \"%s\" is too long for an index", NameStr(column->attname))
+				 : errmsg("value too long for type %s", format_type_with_typemod(type, modifier))));
+}
+
+void
+kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *message)
+{
+	Relation relation;
+	AttrNumber column;
+
+	if (sqlstate == ERRCODE_FOREIGN_KEY_VIOLATION)
+		kluster_raise_foreign_key_violation(relid, NULL, message);
+	if (sqlstate != ERRCODE_UNIQUE_VIOLATION && sqlstate != ERRCODE_STRING_DATA_RIGHT_TRUNCATION &&
+		sqlstate != ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE)
+		return;
+	relation = table_open(relid, AccessShareLock);
+	column = named_column(relation, message);
+	if (sqlstate == ERRCODE_UNIQUE_VIOLATION)
+		raise_unfit_index(relation, message);
+	else if (column != 0 && sqlstate == ERRCODE_STRING_DATA_RIGHT_TRUNCATION)
+		raise_too_long(relation, column);
+	else if (column != 0)
+		raise_overflow(relation, column);
 	table_close(relation, AccessShareLock);
 }

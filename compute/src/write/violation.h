@@ -21,6 +21,9 @@
 extern void
 kluster_raise_violation(Oid relation, TupleTableSlot *row, unsigned int code, const char *message);
 
+/* The same if a shard has refused a definition because of the existing rows. `sqlstate`: of the shard's error. */
+extern void kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *message);
+
 /* Raises PostgreSQL's error for rows with the same key. `key`: like "(a)=(1)"; NULL if it is not known. */
 pg_noreturn extern void kluster_raise_duplicate(Relation relation, Relation index, const char *key);
 

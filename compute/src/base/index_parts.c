@@ -1,0 +1,37 @@
+/*
+ * index_parts.c: the expressions and the condition of an index.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_index.h"
+#include "utils/rel.h"
+
+#include "base/elevation.h"
+#include "base/index_parts.h"
+
+static List *
+read_as_owner(Relation index, AttrNumber column, List *(*read)(Relation index))
+{
+	KlusterElevation owner;
+	List *parts;
+
+	if (heap_attisnull(index->rd_indextuple, column, NULL))
+		return NIL;
+	owner = kluster_act_as(index->rd_rel->relowner);
+	parts = read(index);
+	kluster_end_elevation(&owner);
+	return parts;
+}
+
+List *
+kluster_index_expressions(Relation index)
+{
+	return read_as_owner(index, Anum_pg_index_indexprs, RelationGetIndexExpressions);
+}
+
+List *
+kluster_index_predicate(Relation index)
+{
+	return read_as_owner(index, Anum_pg_index_indpred, RelationGetIndexPredicate);
+}
