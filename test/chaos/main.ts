@@ -118,7 +118,8 @@ async function main(): Promise<void> {
   const order = options();
   const impossible = order.sweep ? null : await whyNot();
   if (impossible !== null) throw new TypeError(impossible);
-  if (order.sweep) await inDirectory((directory) => sweepAll(directory, order));
+  // The directory of a sweep must belong to root: agents refuse a backup storage that another user could replace.
+  if (order.sweep) await withWorkspace([], (directory) => sweepAll(directory, order));
   else await inDirectory((directory) => faultsFor(directory, order));
 }
 
