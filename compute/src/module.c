@@ -19,10 +19,10 @@
 #include "read/cursor.h"
 #include "read/deparse.h"
 #include "read/row_security.h"
-#include "read/row_version.h"
 #include "write/deferred_key.h"
 #include "write/modify.h"
 #include "read/scan.h"
+#include "read/system_column.h"
 #include "base/settings.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
@@ -58,7 +58,7 @@ _PG_init(void)
 	kluster_shown_kind_init();
 	kluster_modify_end_init();
 	kluster_row_security_init();
-	kluster_row_version_init();
+	kluster_system_column_init();
 	kluster_scan_init();
 	kluster_cursor_init();
 	kluster_condition_text = kluster_deparse_definition;

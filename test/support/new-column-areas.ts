@@ -31,6 +31,14 @@ export const newColumnAreas: Readonly<Record<string, readonly string[]>> = {
     `ALTER TABLE model ALTER id TYPE bigint; SELECT indisclustered FROM pg_index WHERE indrelid = 'model'::regclass`,
     `DROP TABLE model, alike`,
   ],
+  'ctid finds the rows of a table without a primary key': [
+    `CREATE TABLE queue (n int); INSERT INTO queue SELECT i % 7 FROM generate_series(1, 12) i`,
+    `DELETE FROM queue WHERE ctid NOT IN (SELECT min(ctid) FROM queue GROUP BY n) RETURNING n`,
+    `DELETE FROM queue WHERE ctid IN (SELECT ctid FROM queue WHERE n > 3 ORDER BY n LIMIT 2 FOR UPDATE SKIP LOCKED) RETURNING n`,
+    `UPDATE queue SET n = -n WHERE ctid = ANY (ARRAY(SELECT ctid FROM queue ORDER BY n DESC LIMIT 2))`,
+    `SELECT * FROM queue`,
+    `DROP TABLE queue`,
+  ],
   'CREATE TABLE AS EXECUTE': [
     `PREPARE numbers (int, text) AS SELECT n, (SELECT $2 || n) AS t FROM generate_series(1, $1) n`,
     `CREATE TABLE executed AS EXECUTE numbers (1.6 + 1, 'x')`,

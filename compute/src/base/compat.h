@@ -175,6 +175,23 @@ kluster_check_insert(ParseState *state, ParseNamespaceItem *table, Bitmapset *co
 #endif
 }
 
+/* The columns of a table that the text of the query names. For a partition only the system columns are reliable. */
+static inline Bitmapset *
+kluster_named_columns(PlannerInfo *root, Index table)
+{
+#if PG_VERSION_NUM >= 160000
+	while (root->simple_rte_array[table]->perminfoindex == 0)
+	{
+		if (root->append_rel_array == NULL || root->append_rel_array[table] == NULL)
+			return NULL;
+		table = root->append_rel_array[table]->parent_relid;
+	}
+	return getRTEPermissionInfo(root->parse->rteperminfos, root->simple_rte_array[table])->selectedCols;
+#else
+	return root->simple_rte_array[table]->selectedCols;
+#endif
+}
+
 /* The length of the array of defaults in the state of a COPY. `missing`: the columns that the input does not have. */
 static inline int
 kluster_copy_default_count(Relation relation, int missing)

@@ -17,6 +17,7 @@
 
 #include "base/compat.h"
 #include "read/relation.h"
+#include "read/system_column.h"
 #include "read/row_identity.h"
 #include "read/shippable.h"
 
@@ -172,6 +173,7 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("TABLESAMPLE is not supported for sharded table \"%s\"", get_rel_name(relation))));
+	kluster_check_system_columns(root, rel->relid);
 	kluster_type_whole_row(root, rel, relation);
 	rel->fdw_private = info;
 	info->table = kluster_table(relation);

@@ -23,6 +23,7 @@
 #include "read/row_identity.h"
 #include "read/row_lock.h"
 #include "read/scan.h"
+#include "read/system_column.h"
 #include "table/mirrors.h"
 
 /*
@@ -83,7 +84,8 @@ kluster_locks_row_by_row(PlannerInfo *root)
 
 		if (rel == NULL || rel->fdw_private == NULL || kluster_rel(rel)->table == NULL)
 			continue;
-		if (!has_identity(planner_rt_fetch(mark->rti, root)->relid))
+		/* A row that is locked later gets another ctid, which the query must not see. */
+		if (!has_identity(planner_rt_fetch(mark->rti, root)->relid) || kluster_names_ctid(root, mark->rti))
 			return false;
 		wanted = wanted || kluster_rel(rel)->local != NIL;
 	}

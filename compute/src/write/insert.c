@@ -14,6 +14,7 @@
 #include "base/compat.h"
 #include "write/deferral.h"
 #include "read/deparse.h"
+#include "read/system_column.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
 #include "write/modify.h"
@@ -204,6 +205,7 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 	MemoryContext caller = MemoryContextSwitchTo(state->ps.state->es_query_cxt);
 	KlusterModify *modify;
 
+	kluster_check_returning(plan, RelationGetRelid(target->ri_RelationDesc));
 	modify = kluster_new_modify(state->ps.state, target, kluster_all_columns(target->ri_RelationDesc));
 	modify->owner = state;
 	kluster_prepare_insert(modify, plan, target);

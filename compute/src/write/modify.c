@@ -30,6 +30,7 @@
 #include "write/reference_log.h"
 #include "write/row_movement.h"
 #include "read/scan.h"
+#include "read/system_column.h"
 #include "base/settings.h"
 #include "write/targets.h"
 #include "write/transition.h"
@@ -138,6 +139,7 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
+	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
 	kluster_silence(state->ps.state, target);
 	modify = kluster_new_modify(state->ps.state, target, linitial(private));
 	modify->state = state;

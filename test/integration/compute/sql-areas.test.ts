@@ -75,6 +75,13 @@ test('unsupported statements are refused with a clear error and change nothing',
       'MERGE INTO refused_parts r USING refused s ON r.id = s.id WHEN MATCHED THEN DELETE',
       'cannot execute MERGE',
     ],
+    ['DELETE FROM refused WHERE ctid IN (SELECT ctid FROM refused LIMIT 1)', 'system column "ctid"'],
+    [
+      'INSERT INTO refused (n) VALUES (2) ON CONFLICT (id) DO UPDATE SET n = 3 RETURNING xmax = 0',
+      'system column "xmax"',
+    ],
+    ['INSERT INTO refused_parts VALUES (2, 1) RETURNING ctid', 'system column "ctid"'],
+    ['SELECT xmin FROM refused_parts', 'system column "xmin"'],
     ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
   ];
   for (const [statement, reason] of refusals) {

@@ -1,0 +1,87 @@
+/*
+ * system_column.c: PostgreSQL's system columns, for tables on shards.
+ */
+#include "postgres.h"
+
+#include "access/sysattr.h"
+#include "catalog/heap.h"
+#include "catalog/objectaccess.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/parsetree.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+
+#include "base/compat.h"
+#include "read/system_column.h"
+#include "table/options.h"
+
+static object_access_hook_type previous_hook = NULL;
+
+static void
+refuse(Oid relid, AttrNumber column)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("system column \"%s\" of sharded table \"%s\" cannot be used here",
+						   NameStr(SystemAttributeDefinition(column)->attname), get_rel_name(relid)),
+					column == SelfItemPointerAttributeNumber ? errhint("Use the primary key instead.") : 0));
+}
+
+static bool
+is_named(PlannerInfo *root, Index table, AttrNumber column)
+{
+	return bms_is_member(column - FirstLowInvalidHeapAttributeNumber, kluster_named_columns(root, table));
+}
+
+bool
+kluster_names_ctid(PlannerInfo *root, Index table)
+{
+	return is_named(root, table, SelfItemPointerAttributeNumber);
+}
+
+void
+kluster_check_system_columns(PlannerInfo *root, Index table)
+{
+	Oid relid = planner_rt_fetch(table, root)->relid;
+
+	for (AttrNumber column = FirstLowInvalidHeapAttributeNumber + 1; column < 0; column++)
+		if (column != TableOidAttributeNumber && is_named(root, table, column) &&
+			(column != SelfItemPointerAttributeNumber || kluster_table(relid)->row_column == NULL))
+			refuse(relid, column);
+}
+
+/* In a finished plan, the columns of other tables have the special number OUTER_VAR. */
+static bool
+check_returned(Node *node, void *relid)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Var) && !IS_SPECIAL_VARNO(((Var *) node)->varno) && ((Var *) node)->varattno < 0 &&
+		((Var *) node)->varattno != TableOidAttributeNumber)
+		refuse(*(Oid *) relid, ((Var *) node)->varattno);
+	return expression_tree_walker(node, check_returned, relid);
+}
+
+void
+kluster_check_returning(const ModifyTable *plan, Oid relid)
+{
+	if (plan != NULL && plan->returningLists != NIL)
+		(void) check_returned(linitial(plan->returningLists), &relid);
+}
+
+static void
+see_access(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
+{
+	if (previous_hook)
+		previous_hook(access, class, object, column, argument);
+	if (access == OAT_FUNCTION_EXECUTE && object == F_CURRTID2)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("currtid2() is not supported on a compute node"),
+						errhint("Find the row by its primary key.")));
+}
+
+void
+kluster_system_column_init(void)
+{
+	previous_hook = object_access_hook;
+	object_access_hook = see_access;
+}

@@ -1,0 +1,28 @@
+/*
+ * system_column.h: PostgreSQL's system columns, for tables on shards.
+ *
+ * tableoid works. So does ctid in a table without a primary key: it is the number of the row (row_identity.h). The others
+ * are refused. PostgreSQL would give all rows the same value, so a condition such as `ctid IN (SELECT ctid ... LIMIT 1)`
+ * would be true for all of them.
+ */
+#ifndef KLUSTER_SYSTEM_COLUMN_H
+#define KLUSTER_SYSTEM_COLUMN_H
+
+#include "postgres.h"
+
+#include "nodes/pathnodes.h"
+#include "nodes/plannodes.h"
+
+/* Raises an error if the query names a system column that this table of it does not have. */
+extern void kluster_check_system_columns(PlannerInfo *root, Index table);
+
+/* Does the query name the ctid of this table? */
+extern bool kluster_names_ctid(PlannerInfo *root, Index table);
+
+/* Raises an error if RETURNING has a system column of the changed table, other than tableoid. `plan`: NULL for COPY. */
+extern void kluster_check_returning(const ModifyTable *plan, Oid relid);
+
+/* Refuses currtid2() from now on, which would raise an internal error. Called once when the module is loaded. */
+extern void kluster_system_column_init(void);
+
+#endif
