@@ -573,6 +573,12 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 				return true;
 			mark_clustered(alteration->relid, command->name);
 			return false;
+		case AT_DisableTrigAll:
+			if (!kluster_replaying() && kluster_foreign_keys_of(alteration->relid, 0) != NIL)
+				ereport(WARNING, (errmsg("the foreign keys of table \"%s\" stay in force",
+										 get_rel_name(alteration->relid)),
+								  errhint("Make them DEFERRABLE, or drop them for the time.")));
+			return true;
 		case AT_SetLogged:
 		case AT_SetUnLogged:
 			/* Concerns the storage of PostgreSQL, which sharded tables do not have. */

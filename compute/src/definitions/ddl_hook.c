@@ -517,6 +517,7 @@ create_foreign_table(const Call *call, CreateForeignTableStmt *statement)
 static void
 create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry *entry)
 {
+	bool executes = castNode(Query, statement->query)->commandType == CMD_UTILITY;
 	char *definition = NULL;
 	uint64 rows = 0;
 
@@ -525,12 +526,12 @@ create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry 
 		pass_on(call);
 		return;
 	}
-	if (castNode(Query, statement->query)->commandType == CMD_UTILITY)
+	if (executes)
 		statement->query = (Node *) kluster_executed_query(
 			castNode(ExecuteStmt, castNode(Query, statement->query)->utilityStmt));
 	created_at = kluster_create_table_as(statement, call->source, execute_part, &definition, &rows);
 	entry->source = definition;
-	if (definition != NULL && !statement->into->skipData)
+	if (definition != NULL && (executes || !statement->into->skipData))
 		complete(call, CMDTAG_SELECT, rows);
 }
 

@@ -14,6 +14,7 @@
 #include "catalog/index.h"
 #include "catalog/indexing.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
@@ -41,6 +42,7 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
+#include "definitions/ddl_applied.h"
 #include "definitions/ddl_exclusion.h"
 #include "definitions/ddl_index.h"
 #include "definitions/ddl_kept.h"
@@ -431,7 +433,8 @@ check_allowed(Relation relation, const IndexStmt *statement)
 	if (!object_ownercheck(RelationRelationId, RelationGetRelid(relation), GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(relation->rd_rel->relkind),
 					   RelationGetRelationName(relation));
-	if (statement->unique && relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE &&
+	/* Earlier versions accepted it. */
+	if (statement->unique && !kluster_replaying() && relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE &&
 		!kluster_is_sharded(RelationGetRelid(relation)))
 		ereport(ERROR,
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
@@ -537,6 +540,17 @@ existing_index(Oid partition, const IndexStmt *statement)
 			   : InvalidOid;
 }
 
+/* An index that lacks partitions makes those above it incomplete too. */
+static void
+invalidate_above(Oid index)
+{
+	ListCell *cell;
+
+	foreach(cell, get_partition_ancestors(index))
+		index_set_state_flags(lfirst_oid(cell), INDEX_DROP_CLEAR_VALID);
+	CommandCounterIncrement();
+}
+
 /* The same for a partition, in which columns may have other numbers; their names are the same. */
 static void
 define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constraint)
@@ -547,6 +561,8 @@ define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constra
 	if (OidIsValid(existing))
 	{
 		adopt_index(partition, existing, index);
+		if (!get_index_isvalid(existing))
+			invalidate_above(existing);
 		return;
 	}
 	copy->idxname = NULL;
@@ -625,7 +641,7 @@ matching_index(Relation partition, const IndexStmt *wanted)
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
 		bool same = form->indisunique == wanted->unique && form->indisprimary == wanted->primary &&
-					form->indisvalid && !form->indisexclusion && form->indimmediate == !wanted->deferrable &&
+					!form->indisexclusion && form->indimmediate == !wanted->deferrable &&
 					form->indnullsnotdistinct == wanted->nulls_not_distinct &&
 					form->indnkeyatts == list_length(wanted->indexParams) &&
 					form->indnatts == form->indnkeyatts + list_length(wanted->indexIncludingParams) &&

@@ -173,7 +173,7 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("TABLESAMPLE is not supported for sharded table \"%s\"", get_rel_name(relation))));
-	kluster_check_system_columns(root, rel->relid);
+	kluster_check_system_columns(root, rel);
 	kluster_type_whole_row(root, rel, relation);
 	rel->fdw_private = info;
 	info->table = kluster_table(relation);

@@ -7,6 +7,7 @@
 #include "catalog/heap.h"
 #include "catalog/objectaccess.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -38,13 +39,26 @@ kluster_names_ctid(PlannerInfo *root, Index table)
 	return is_named(root, table, SelfItemPointerAttributeNumber);
 }
 
-void
-kluster_check_system_columns(PlannerInfo *root, Index table)
+/* A view can name a column that the query does not read. */
+static bool
+is_read(RelOptInfo *rel, AttrNumber column)
 {
-	Oid relid = planner_rt_fetch(table, root)->relid;
+	Bitmapset *used = NULL;
+	ListCell *cell;
+
+	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
+	foreach(cell, rel->baserestrictinfo)
+		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &used);
+	return bms_is_member(column - FirstLowInvalidHeapAttributeNumber, used);
+}
+
+void
+kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
+{
+	Oid relid = planner_rt_fetch(rel->relid, root)->relid;
 
 	for (AttrNumber column = FirstLowInvalidHeapAttributeNumber + 1; column < 0; column++)
-		if (column != TableOidAttributeNumber && is_named(root, table, column) &&
+		if (column != TableOidAttributeNumber && is_named(root, rel->relid, column) && is_read(rel, column) &&
 			(column != SelfItemPointerAttributeNumber || kluster_table(relid)->row_column == NULL))
 			refuse(relid, column);
 }

@@ -13,8 +13,8 @@
 #include "nodes/pathnodes.h"
 #include "nodes/plannodes.h"
 
-/* Raises an error if the query names a system column that this table of it does not have. */
-extern void kluster_check_system_columns(PlannerInfo *root, Index table);
+/* Raises an error if the query reads a system column that this table of it does not have. */
+extern void kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel);
 
 /* Does the query name the ctid of this table? */
 extern bool kluster_names_ctid(PlannerInfo *root, Index table);

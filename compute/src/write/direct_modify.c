@@ -19,6 +19,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "read/deparse.h"
 #include "write/modify.h"
@@ -257,7 +258,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 
 	if (scan == NULL || plan->returningLists != NIL ||
 		(plan->operation != CMD_UPDATE && plan->operation != CMD_DELETE) ||
-		kluster_has_transition_tables(root))
+		kluster_has_transition_tables(root) || kluster_shares_table(root))
 		return false;
 	relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	if (plan->operation == CMD_UPDATE)

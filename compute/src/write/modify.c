@@ -19,6 +19,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "write/deferred_trigger.h"
 #include "read/deparse.h"
@@ -151,8 +152,9 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		modify->identity = kluster_identity(modify->relation, modify->table, below->targetlist);
 	if (state->operation != CMD_INSERT && modify->written_keys != NIL)
 		kluster_keep_modify(modify);
-	if (state->operation != CMD_INSERT && !IsA(below, ForeignScan))
-		modify->changed = kluster_make_digests();
+	if (state->operation != CMD_INSERT &&
+		(!IsA(below, ForeignScan) || modify->estate->es_plannedstmt->hasModifyingCTE))
+		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 }
 
 void
@@ -221,10 +223,9 @@ append_assignments(KlusterModify *modify, TupleTableSlot *slot)
 static bool
 append_condition(KlusterModify *modify, TupleTableSlot *plan_slot)
 {
-	int start;
+	int start = modify->statement.len;
 
 	appendStringInfoString(&modify->statement, " WHERE ");
-	start = modify->statement.len;
 	kluster_append_identity(&modify->statement, modify->identity, plan_slot);
 	if (modify->changed == NULL || modify->identity->whole)
 		return true;

@@ -52,7 +52,7 @@ typedef struct KlusterModify
 	bool has_triggers;		  /* they may look at the table, so changes cannot wait */
 	bool has_update_triggers; /* AFTER UPDATE ... FOR EACH ROW */
 	Oid moved_to;			  /* the partition into which the last row has moved; InvalidOid: it has stayed */
-	HTAB *changed;			  /* rows changed by this statement, when a join can deliver them again */
+	HTAB *changed; /* rows changed by this statement, when a join or a WITH query can deliver them again */
 	MemoryContext scratch;
 	dlist_node link; /* among the states with something to do at the end (modify_end.c) */
 	MemoryContextCallback forget;

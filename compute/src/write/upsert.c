@@ -27,6 +27,7 @@
 #include "read/row_digest.h"
 #include "table/mirrors.h"
 #include "write/arbiter.h"
+#include "write/changed_rows.h"
 #include "write/reference_log.h"
 #include "write/transition.h"
 #include "write/upsert.h"
@@ -48,7 +49,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
-	upsert->touched = kluster_make_digests();
+	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 	return upsert;
 }
 
@@ -167,6 +168,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	OnConflictSetState *set = target->ri_onConflict;
 	ExprContext *context = set->oc_ProjInfo->pi_exprContext;
 	KlusterChange change = {.shard = modify->table->shard, .relation = RelationGetRelid(modify->relation)};
+	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
 
@@ -176,8 +178,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	if (!ExecQual(set->oc_WhereClause, context))
 		return NULL;
 	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
-	if (!kluster_note(modify->upsert->touched, modify->upsert->arbiter->key.data,
-					  modify->upsert->arbiter->key.len))
+	if (kluster_is_noted(modify->upsert->touched, key->data, key->len))
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_CARDINALITY_VIOLATION),
@@ -185,6 +186,9 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 			 errhint(
 				 "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")));
 	after = ExecProject(set->oc_ProjInfo);
+	/* SET can read a WITH query that changes the row first. */
+	if (!kluster_note(modify->upsert->touched, key->data, key->len))
+		return NULL;
 	before = ExecFetchSlotHeapTuple(set->oc_Existing, false, NULL);
 	if (target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
 		!kluster_fire_before_update(modify->estate, target, before, after))

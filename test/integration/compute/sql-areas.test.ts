@@ -9,6 +9,7 @@ import { deferrableKeyAreas } from '../../support/deferrable-key-areas.ts';
 import { deferredTriggerAreas } from '../../support/deferred-trigger-areas.ts';
 import { definitionAreas } from '../../support/definition-areas.ts';
 import { definitionErrors } from '../../support/definition-errors.ts';
+import { derivedTableAreas } from '../../support/derived-table-areas.ts';
 import { expressionIndexAreas } from '../../support/expression-index-areas.ts';
 import { foreignKeyAreas } from '../../support/foreign-key-statements.ts';
 import { inheritanceAreas } from '../../support/inheritance-areas.ts';
@@ -16,6 +17,7 @@ import { newColumnAreas } from '../../support/new-column-areas.ts';
 import { partitionQueryAreas } from '../../support/partition-query-areas.ts';
 import { partitionedKeyAreas } from '../../support/partitioned-key-areas.ts';
 import { queryAreas } from '../../support/query-areas.ts';
+import { rowChangeAreas } from '../../support/row-change-areas.ts';
 import { rowSecurityAreas } from '../../support/row-security-areas.ts';
 import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
@@ -48,6 +50,8 @@ const areas = {
   ...inheritanceAreas,
   ...expressionIndexAreas,
   ...newColumnAreas,
+  ...derivedTableAreas,
+  ...rowChangeAreas,
   ...storedTextAreas,
   ...rowSecurityAreas,
   'errors of definitions': definitionErrors,
