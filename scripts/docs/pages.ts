@@ -1,5 +1,5 @@
 import { format } from 'prettier';
-import { compatibilityTable } from '../../test/compat/table.ts';
+import { compatibilityText } from '../../test/compat/table.ts';
 import { errorTable } from './error-table.ts';
 import { figureTable } from './figure-table.ts';
 import { jobTypeTables } from './job-type-tables.ts';
@@ -18,7 +18,7 @@ export const pages: readonly GeneratedPage[] = [
   { path: 'docs/errors.md', content: errorTable },
   { path: 'docs/internals/shards.md', content: shardStateTable },
   { path: 'docs/monitoring.md', content: figureTable },
-  { path: 'docs/sql.md', content: compatibilityTable },
+  { path: 'docs/sql.md', content: compatibilityText },
 ];
 
 const begin = '<!-- made by `npm run docs`; changes are lost -->';

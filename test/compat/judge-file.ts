@@ -1,7 +1,8 @@
+import type { RegressionSession } from './psql.ts';
 import type { FileResult } from './recorded.ts';
 import type { Judge, Verdict } from './judge.ts';
 import type { TestFile } from './schedule.ts';
-import type { ComparedServers } from './servers.ts';
+import type { Compared } from './servers.ts';
 import { answersIn, type Answer } from './statements.ts';
 
 /** A statement with its answers. Undefined: that server has printed nothing. */
@@ -14,7 +15,7 @@ export interface Judged {
 
 /** Runs a file on both servers at the same time and judges each of its statements. */
 export async function judgeFile(
-  servers: ComparedServers,
+  servers: Compared<RegressionSession>,
   judge: Judge,
   { name, text }: TestFile,
 ): Promise<readonly Judged[]> {

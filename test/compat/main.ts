@@ -1,59 +1,37 @@
-import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { withWorkspace } from '../../bench/support/workspace.ts';
-import { findPostgres } from '../../src/engines/installation.ts';
-import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
-import { Judge } from './judge.ts';
-import { record, recordedResults, regressions, type Results } from './recorded.ts';
-import { testFiles } from './schedule.ts';
-import { startServers } from './servers.ts';
-import { regressionTests } from './sources.ts';
+import { runRegression } from './regression.ts';
+import { django } from './suites/django.ts';
+import { runSuite } from './suites/run.ts';
+import { sqlalchemy } from './suites/sqlalchemy.ts';
+
+const suites = [django, sqlalchemy];
 
 /**
- * PostgreSQL's own regression tests on a compute node, beside a plain server:
- * `npm run compat [-- --record] [--details <directory>] [<test>…]`.
- * Fails when a statement has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts.
+ * Tests that others wrote, on a compute node beside a plain server.
+ *
+ * `npm run compat [-- --record] [--details <directory>] [<test>…]`: PostgreSQL's regression tests. Fails when a statement
+ * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts.
+ *
+ * `npm run compat -- --suite django|sqlalchemy [--details <directory>] [<part>…]`: fails when a test fails only on the
+ * compute node, for a reason that `suites/differences.ts` does not have.
  */
 async function main(): Promise<void> {
-  const { values, positionals } = parseArgs({
-    options: { record: { type: 'boolean', default: false }, details: { type: 'string' } },
+  const { values, positionals: chosen } = parseArgs({
+    options: {
+      record: { type: 'boolean', default: false },
+      details: { type: 'string' },
+      suite: { type: 'string' },
+    },
     allowPositionals: true,
   });
-  const tests = await regressionTests(await findPostgres());
-  const files = await testFiles(tests, positionals);
-  const results: Results = {};
-  if (values.details !== undefined) await mkdir(values.details, { recursive: true });
-  await withWorkspace([], async (directory) => {
-    const servers = await startServers(directory, tests);
-    const judge = new Judge();
-    try {
-      for (const file of files) {
-        const judged = await judgeFile(servers, judge, file);
-        results[file.name] = resultOf(judged);
-        if (values.details !== undefined) await writeFile(join(values.details, file.name), detailsOf(judged));
-        report(file.name, results);
-      }
-    } finally {
-      await servers.stop();
-    }
-  });
-  if (values.record) await record(results);
-}
-
-function report(name: string, results: Results): void {
-  const result = results[name];
-  if (result === undefined) return;
-  const counts = Object.entries(result.different).map(
-    ([verdict, lines]) => `${verdict} ${String(lines.length)}`,
-  );
-  console.log(
-    `${name}: ${String(result.statements)} statements${counts.map((count) => `, ${count}`).join('')}`,
-  );
-  for (const { line, before, now } of regressions(recordedResults()[name], result)) {
-    console.log(`  worse: ${name}.sql line ${String(line)} was ${before} and is ${now}`);
-    process.exitCode = 1;
-  }
+  const { details } = values;
+  if (details !== undefined) await mkdir(details, { recursive: true });
+  if (values.suite === undefined) return runRegression({ chosen, records: values.record, details });
+  const suite = suites.find(({ name }) => name === values.suite);
+  if (suite === undefined)
+    throw new Error(`--suite ${values.suite} is none of ${suites.map(({ name }) => name).join(', ')}`);
+  return runSuite(suite, { chosen, details });
 }
 
 await main();

@@ -1,5 +1,6 @@
 import { verdicts, type Verdict } from './judge.ts';
 import { recordedResults } from './recorded.ts';
+import { differenceList } from './suites/differences.ts';
 
 const meanings: Readonly<Record<Verdict, string>> = {
   equal: 'the same rows, command tag or error code',
@@ -15,7 +16,7 @@ const meanings: Readonly<Record<Verdict, string>> = {
 };
 
 /** How many statements of PostgreSQL's regression tests have each verdict, as a table for the documents. */
-export function compatibilityTable(): string {
+function compatibilityTable(): string {
   const files = Object.values(recordedResults());
   const all = files.reduce((sum, { statements }) => sum + statements, 0);
   const counted = verdicts.map((verdict) => {
@@ -35,3 +36,11 @@ export function compatibilityTable(): string {
     ...rows,
   ].join('\n');
 }
+
+/** The part of docs/sql.md that is made from the results of `npm run compat`. */
+export const compatibilityText = (): string =>
+  [
+    compatibilityTable(),
+    'The test suites of Django 5.2 and SQLAlchemy 2.0 pass, except for tests that meet one of these differences:',
+    differenceList(),
+  ].join('\n\n');

@@ -3,17 +3,17 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { enginesDirectory } from '../../src/engines/installation.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { applyTopology } from '../../src/engines/postgres/topology.ts';
 import { startComputeNode, type ComputeNode } from '../support/compute-node.ts';
+import { PythonTools } from '../support/python-tools.ts';
 import { ownDirectory } from '../support/scratch.ts';
 
 /**
  * Wagtail is an application of Django with a long history of migrations, written for PostgreSQL. It must start
  * with nothing changed but the address of the database. The first run needs Python 3 and PyPI.
  */
-const packages = ['wagtail==8.1.1', 'psycopg[binary]==3.3.10'];
+const python = new PythonTools('wagtail-8.1.1', ['wagtail==8.1.1', 'psycopg[binary]==3.3.10']);
 const deadlineMs = 900_000;
 const run = promisify(execFile);
 
@@ -45,31 +45,21 @@ print('left', Page.objects.count())
 let node: ComputeNode;
 let directory: string;
 
-const environment = join(enginesDirectory(), 'test-tools', 'wagtail-8.1.1');
-const program = (name: string): string => join(environment, 'bin', name);
-
-async function installWagtail(): Promise<void> {
-  const isInstalled = run(program('python'), ['-c', 'import wagtail, psycopg']);
-  if (await isInstalled.then(Boolean, () => false)) return;
-  await run('python3', ['-m', 'venv', environment], { timeout: deadlineMs });
-  await run(program('pip'), ['install', '--quiet', ...packages], { timeout: deadlineMs });
-}
-
 beforeAll(async () => {
   directory = await ownDirectory();
-  [node] = await Promise.all([startComputeNode(25_571), installWagtail()]);
+  [node] = await Promise.all([startComputeNode(25_571), python.install()]);
 }, deadlineMs);
 
 /** Creates a project as Wagtail's tutorial does, and returns a function that runs its `manage.py`. */
 async function startProject(name: string): Promise<(...args: readonly string[]) => Promise<string>> {
-  await run(program('wagtail'), ['start', name], { cwd: directory });
+  await run(python.program('wagtail'), ['start', name], { cwd: directory });
   const { hostaddr: HOST, port: PORT, user: USER, password: PASSWORD } = node.address;
   const database = { ENGINE: 'django.db.backends.postgresql', NAME: name, HOST, PORT, USER, PASSWORD };
   const settings = `DATABASES = {'default': ${JSON.stringify(database)}}\n`;
   const project = join(directory, name);
   await writeFile(join(project, name, 'settings', 'local.py'), settings, { mode: 0o600 });
   return async (...args) => {
-    const { stdout } = await run(program('python'), ['manage.py', ...args], {
+    const { stdout } = await run(python.program('python'), ['manage.py', ...args], {
       cwd: project,
       timeout: deadlineMs,
     });

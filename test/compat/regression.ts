@@ -1,0 +1,79 @@
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { findPostgres } from '../../src/engines/installation.ts';
+import type { SqlAddress } from '../../src/engines/sql.ts';
+import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
+import { Judge } from './judge.ts';
+import { regressionDatabase, RegressionSession } from './psql.ts';
+import { record, recordedResults, regressions, type Results } from './recorded.ts';
+import { testFiles } from './schedule.ts';
+import { runStatements, withServers } from './servers.ts';
+import { regressionTests, type RegressionTests } from './sources.ts';
+
+/** As PostgreSQL's own test driver sets them. */
+const settings = [
+  "lc_messages = 'C'",
+  "lc_monetary = 'C'",
+  "lc_numeric = 'C'",
+  "lc_time = 'C'",
+  "bytea_output = 'hex'",
+  "timezone_abbreviations = 'Default'",
+];
+
+export interface RegressionOrder {
+  /** Names of test files; empty: all. */
+  readonly chosen: readonly string[];
+  /** Replaces the recorded verdicts of these files. */
+  readonly records: boolean;
+  /** Directory for the statements that differ. */
+  readonly details: string | undefined;
+}
+
+/** Runs PostgreSQL's regression tests on both servers. Sets the exit code if a verdict is worse than the recorded one. */
+export async function runRegression({ chosen, records, details }: RegressionOrder): Promise<void> {
+  const tests = await regressionTests(await findPostgres());
+  const files = await testFiles(tests, chosen);
+  const results: Results = {};
+  await withServers(async ({ plain, compute }, directory) => {
+    const sessions = {
+      plain: await sessionOn(plain, tests, join(directory, 'printed', 'plain')),
+      compute: await sessionOn(compute, tests, join(directory, 'printed', 'compute')),
+    };
+    const judge = new Judge();
+    for (const file of files) {
+      const judged = await judgeFile(sessions, judge, file);
+      results[file.name] = resultOf(judged);
+      if (details !== undefined) await writeFile(join(details, file.name), detailsOf(judged));
+      report(file.name, results);
+    }
+  });
+  if (records) await record(results);
+}
+
+async function sessionOn(
+  address: SqlAddress,
+  tests: RegressionTests,
+  directory: string,
+): Promise<RegressionSession> {
+  await mkdir(directory, { recursive: true });
+  await runStatements(address, 'postgres', [
+    `CREATE DATABASE ${regressionDatabase}`,
+    ...settings.map((setting) => `ALTER DATABASE ${regressionDatabase} SET ${setting}`),
+  ]);
+  return new RegressionSession(await findPostgres(), address, tests, directory);
+}
+
+function report(name: string, results: Results): void {
+  const result = results[name];
+  if (result === undefined) return;
+  const counts = Object.entries(result.different).map(
+    ([verdict, lines]) => `${verdict} ${String(lines.length)}`,
+  );
+  console.log(
+    `${name}: ${String(result.statements)} statements${counts.map((count) => `, ${count}`).join('')}`,
+  );
+  for (const { line, before, now } of regressions(recordedResults()[name], result)) {
+    console.log(`  worse: ${name}.sql line ${String(line)} was ${before} and is ${now}`);
+    process.exitCode = 1;
+  }
+}

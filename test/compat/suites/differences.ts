@@ -1,0 +1,48 @@
+import type { Failure } from './suite.ts';
+
+/** A difference from PostgreSQL that makes tests of others fail. */
+export interface Difference {
+  /** Markdown for docs/sql.md. */
+  readonly text: string;
+  /** Matches the name of a test, or its error. */
+  readonly sign: RegExp;
+}
+
+const differences: readonly Difference[] = [
+  {
+    text: 'Without `ORDER BY`, rows come in the order of the primary key, not in the order in which they were inserted.',
+    sign: /InsertTest::test_(?:autoincrement|opt_sequence|sequence)_insert$/u,
+  },
+  {
+    text: 'Infinite numbers, and times after the year 9999, [cannot be stored](#types). With `USE_TZ = False` and a time zone west of UTC, Django needs such a time for cache entries that never expire.',
+    sign: /shards cannot store|DBCacheTests\.test_(?:forever_timeout|has_key)$/u,
+  },
+  {
+    text: 'Ranges of `numeric` and of `timestamp with time zone` cannot be in a key.',
+    sign: /of type (?:tstz|num)(?:multi)?range cannot be part of an index/u,
+  },
+  {
+    text: 'Unique indexes cannot have `upper()`, a collation that is not deterministic, or an expression together with `NULLS NOT DISTINCT`.',
+    sign: /"func_upper\w*" is not supported|a unique index with a collation that is not|NULLS NOT DISTINCT together with/u,
+  },
+  {
+    text: 'An index of the method `hash` becomes a `btree`.',
+    sign: /SchemaTests\.test_hash_(?:index|parameters)$/u,
+  },
+  {
+    text: 'Foreign keys cannot have columns of floating point types.',
+    sign: /foreign key .* is of type double precision/u,
+  },
+  { text: 'The `CACHE` of a sequence is always 1.', sign: /IdentityReflectionTest::test_reflect_identity$/u },
+  {
+    text: 'Only one transaction of a cluster can run DDL or `setval()` at a time, also in different databases. Django does this when a test loads fixtures into two databases.',
+    sign: /^multiple_database\.tests\.FixtureTestCase$/u,
+  },
+];
+
+/** Undefined if no known difference explains the failure. */
+export const differenceOf = ({ test, error }: Failure): Difference | undefined =>
+  differences.find(({ sign }) => sign.test(test) || sign.test(error));
+
+/** For the documents. */
+export const differenceList = (): string => differences.map(({ text }) => `- ${text}`).join('\n');
