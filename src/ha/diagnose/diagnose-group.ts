@@ -96,23 +96,37 @@ function leads({ node, answer }: Answered): boolean {
 function forkedGroup({ nodes, stopped }: ShardObservation, present: readonly Answered[]): Diagnosis | null {
   const isSmall = ({ answer }: Answered): boolean => answer.group.length * 2 <= nodes.length + stopped.length;
   const leaders = present.filter((one) => one.answer.groupState === 'ONLINE' && leads(one));
-  for (const primary of leaders.filter((one) => one.node.memberState !== 'source' && isSmall(one))) {
-    const has = GtidSet.parse(primary.answer.gtids);
-    const ahead = present.filter(
-      ({ node, answer }) =>
-        !primary.answer.group.some((member) => sameAddress(member, node)) &&
-        !GtidSet.parse(answer.gtids).ofSourcesIn(has).subtract(has).isEmpty,
-    );
-    if (ahead.length === 0) continue;
+  const isDoubtful = (one: Answered): boolean => one.node.memberState !== 'source' && isSmall(one);
+  const trusted = leaders.filter((one) => !isDoubtful(one));
+  for (const primary of leaders.filter(isDoubtful)) {
+    const sign = signOfFork(primary, present, trusted);
+    if (sign === null) continue;
     return {
       state: 'group_forked',
-      reason:
-        `${colonAddress(primary.node)} leads a group of its own, and lacks transactions of ${addresses(ahead)}: ` +
-        'it leaves this group',
+      reason: `${colonAddress(primary.node)} leads a group of its own, ${sign}: it leaves this group`,
       action: { kind: 'leave_group', node: primary.node },
     };
   }
   return null;
+}
+
+const lists = ({ answer }: Answered, { node }: Answered): boolean =>
+  answer.group.some((member) => sameAddress(member, node));
+
+/** In words; null if the group of `primary` may be the shard's group. Until somebody writes, both groups have the same transactions. */
+function signOfFork(
+  primary: Answered,
+  present: readonly Answered[],
+  trusted: readonly Answered[],
+): string | null {
+  const has = GtidSet.parse(primary.answer.gtids);
+  const outside = present.filter((other) => !lists(primary, other));
+  const ahead = outside.filter(
+    ({ answer }) => !GtidSet.parse(answer.gtids).ofSourcesIn(has).subtract(has).isEmpty,
+  );
+  if (ahead.length > 0) return `and lacks transactions of ${addresses(ahead)}`;
+  const rivals = outside.filter((other) => trusted.includes(other) && !lists(other, primary));
+  return rivals.length === 0 ? null : `beside the group of ${addresses(rivals)}`;
 }
 
 function movedPrimary(online: readonly Answered[]): Diagnosis | null {

@@ -77,7 +77,8 @@ export const shardStates = {
     action: 'when more replicas have all transactions, commits wait for them again',
   },
   group_forked: {
-    meaning: '(mgr) a node leads a group of its own, and lacks transactions that other nodes have',
+    meaning:
+      '(mgr) a node leads a group of its own, beside the group of the shard or without transactions that other nodes have',
     action: 'it leaves this group',
   },
   group_down: {

@@ -61,6 +61,20 @@ describe('mgr', () => {
       3,
     ],
     [
+      'a member that joined founded a group of its own, and nobody has written since',
+      [leader(1, 3), leader(2), member(1, 3)],
+      'group_forked',
+      'leave_group',
+      2,
+    ],
+    [
+      'the same before the primary of the larger group is recorded',
+      [member(3, 1), leader(2), leader(3, 1)],
+      'group_forked',
+      'leave_group',
+      2,
+    ],
+    [
       'most nodes are a group again, and a node outside has what a fork has written',
       [ahead, leader(2, 3), member(2, 3)],
       'primary_moved',
