@@ -27,7 +27,11 @@ export async function withServers(
     const engines = await startComputeEngines(directory, ports.compute);
     try {
       const plain = await startPostgresIn(plainDirectory, { hostaddr: '127.0.0.1', port: ports.plain });
-      await work({ plain: plain.address, compute: engines.address }, directory).finally(() => plain.stop());
+      try {
+        await work({ plain: plain.address, compute: engines.address }, directory);
+      } finally {
+        await plain.stop();
+      }
     } finally {
       await engines.stop();
     }
