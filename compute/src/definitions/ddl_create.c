@@ -13,6 +13,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "commands/comment.h"
 #include "commands/defrem.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_utilcmd.h"
@@ -260,9 +261,9 @@ execute_part(Creation *creation, Node *statement)
 }
 
 static List *
-indexes_like(RangeVar *table, Relation to, Oid source)
+indexes_like(RangeVar *table, Relation to, const TableLikeClause *like)
 {
-	Relation from = relation_open(source, NoLock);
+	Relation from = relation_open(like->relationOid, NoLock);
 	AttrMap *map = kluster_map_columns(RelationGetDescr(to), RelationGetDescr(from));
 	List *statements = NIL;
 	ListCell *cell;
@@ -270,8 +271,11 @@ indexes_like(RangeVar *table, Relation to, Oid source)
 	foreach(cell, RelationGetIndexList(from))
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		IndexStmt *statement = generateClonedIndexStmt(table, index, map, NULL);
 
-		statements = lappend(statements, generateClonedIndexStmt(table, index, map, NULL));
+		if ((like->options & CREATE_TABLE_LIKE_COMMENTS) != 0)
+			statement->idxcomment = GetComment(lfirst_oid(cell), RelationRelationId, 0);
+		statements = lappend(statements, statement);
 		index_close(index, AccessShareLock);
 	}
 	relation_close(from, NoLock);
@@ -289,7 +293,7 @@ expand_like(RangeVar *table, const TableLikeClause *like)
 		return parts;
 	relation = relation_openrv(table, NoLock);
 	if (relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE)
-		parts = list_concat(parts, indexes_like(table, relation, like->relationOid));
+		parts = list_concat(parts, indexes_like(table, relation, like));
 	relation_close(relation, NoLock);
 	return parts;
 }
