@@ -90,18 +90,8 @@ async function leftEngines({ home, machines }: Inspected): Promise<string[]> {
     .map(({ pid, command }) => `process ${String(pid)}: ${command}`);
 }
 
-/** `rebuild_node` makes this directory even if it finds nothing to save. So only files in it count. */
-const savedDirectory = 'saved-transactions';
-
-async function leftInDirectory(directory: string): Promise<readonly string[]> {
-  const names = await readdir(directory);
-  if (!names.includes(savedDirectory)) return names;
-  const saved = await readdir(join(directory, savedDirectory));
-  return saved.length === 0 ? names.filter((name) => name !== savedDirectory) : names;
-}
-
 async function leftOnMachine({ home }: Inspected, machine: TestMachine, epoch: number): Promise<string[]> {
-  const directories = await leftInDirectory(machine.dataDirectory);
+  const directories = await readdir(machine.dataDirectory);
   const secret = await machineSecret(home);
   const agent = new AgentClient({ hostaddr: machine.hostaddr, port: agentPort, secret, epoch: () => epoch });
   const instances = await agent.instances();
