@@ -9,11 +9,11 @@ const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 /**
  * Runs a benchmark in a separate directory with separate loopback addresses. Afterwards, also after a failure
  * or interruption, all processes that use the directory are ended, directory and addresses are deleted, and
- * `last` runs.
+ * `last` runs. After an interruption, `work` must start nothing new: its signal is aborted.
  */
 export async function withWorkspace(
   addresses: readonly string[],
-  work: (directory: string) => Promise<void>,
+  work: (directory: string, interruption: AbortSignal) => Promise<void>,
   last: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'kb-'));
@@ -29,14 +29,16 @@ export async function withWorkspace(
   let cleaned: Promise<void> | undefined;
   // After an interruption, `work` fails too.
   const clean = (): Promise<void> => (cleaned ??= removeAll());
+  const interruption = new AbortController();
   const interrupted = (): void => {
+    interruption.abort();
     process.exitCode = 130;
     void clean().finally(() => process.exit());
   };
   for (const name of stopSignals) process.once(name, interrupted);
   try {
     unconfigure = await configureLoopback(addresses);
-    await work(directory);
+    await work(directory, interruption.signal);
   } finally {
     for (const name of stopSignals) process.removeListener(name, interrupted);
     await clean();

@@ -119,11 +119,11 @@ async function main(): Promise<void> {
   const impossible = order.sweep ? null : await whyNot();
   if (impossible !== null) throw new TypeError(impossible);
   // The directory of a sweep must belong to root: agents refuse a backup storage that another user could replace.
-  if (order.sweep) await withWorkspace([], (directory) => sweepAll(directory, order));
+  if (order.sweep) await withWorkspace([], (directory, signal) => sweepAll(directory, order, signal));
   else await inDirectory((directory) => faultsFor(directory, order));
 }
 
-async function sweepAll(directory: string, order: Order): Promise<void> {
+async function sweepAll(directory: string, order: Order, signal: AbortSignal): Promise<void> {
   say(`sweep: killing ${order.victims.join(', ')}; seed ${String(order.seed)}`);
   const { seed, atOnce, minutes, logs } = order;
   const attempts = order.victims
@@ -136,6 +136,7 @@ async function sweepAll(directory: string, order: Order): Promise<void> {
     attempts,
     seed,
     budgetMs,
+    signal,
     note: say,
     ...(logs === null ? {} : { logs }),
   });

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { SavedTransactions, SaveTransactionsRequest } from '../../core/agent-protocol.ts';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
@@ -92,9 +92,8 @@ interface Decoding {
 async function decode(place: LogPlace, { logs, known, file }: Decoding): Promise<string | null> {
   const last = logs.at(-1);
   if (last === undefined) return null;
-  const directory = join(place.logdir, savedDirectory);
-  if (!(await exists(directory))) await makeOwnDirectory(directory, place.user);
-  const partial = `${file}.partial`;
+  // Beside the logs: the shared directory is only created when there is something to keep.
+  const partial = join(place.binlog, `${basename(file)}.partial`);
   let torn: string | null = null;
   try {
     await readLogs(place, { logs, known, file: partial });
@@ -104,15 +103,21 @@ async function decode(place: LogPlace, { logs, known, file }: Decoding): Promise
     if (earlier.length > 0) await readLogs(place, { logs: earlier, known, file: partial });
     torn = await readTorn(place, { logs: [last], known, file: partial }, earlier.length > 0);
   }
-  if ((await gtidsIn(partial)).isEmpty) {
-    await removeFiles([partial]);
-  } else {
-    // Flushed to disk, because the logs may be deleted next.
-    await withPlainFile(partial, (written) => written.sync());
-    await moveFile(partial, file);
-    await syncDirectory(directory);
-  }
+  if ((await gtidsIn(partial)).isEmpty) await removeFiles([partial]);
+  else await keep(partial, file, place.user);
   return torn;
+}
+
+/** Gives the file its final name and flushes it to disk, because the logs may be deleted next. */
+async function keep(partial: string, file: string, user: EngineUser): Promise<void> {
+  const directory = dirname(file);
+  await makeOwnDirectory(directory, user).catch((error: unknown) => {
+    if (!hasCode(error, 'EEXIST')) throw error;
+  });
+  await withPlainFile(partial, (written) => written.sync());
+  await moveFile(partial, file);
+  await syncDirectory(directory);
+  await syncDirectory(dirname(directory));
 }
 
 async function readTorn(place: LogPlace, decoding: Decoding, append: boolean): Promise<string | null> {

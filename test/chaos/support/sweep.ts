@@ -9,6 +9,8 @@ export interface SweepOptions extends GroundOptions {
   readonly note: (text: string) => void;
   /** In ms; attempts that have not started by then are left out. */
   readonly budgetMs?: number;
+  /** Ends the sweep. The attempt that is running then does not count as a failure. */
+  readonly signal?: AbortSignal;
   /** Directory for the logs of installations with errors. */
   readonly logs?: string;
 }
@@ -43,9 +45,10 @@ export async function sweep(options: SweepOptions): Promise<SweepResult> {
   let kills = 0;
   let ground: Ground | null = null;
   const until = performance.now() + (options.budgetMs ?? Infinity);
+  const isInterrupted = (): boolean => options.signal?.aborted === true;
   try {
     for (const [index, attempt] of options.attempts.entries()) {
-      if (performance.now() > until) break;
+      if (performance.now() > until || isInterrupted()) break;
       begun += 1;
       const began = performance.now();
       const seconds = (): string => `${((performance.now() - began) / 1000).toFixed(0)} s`;
@@ -60,6 +63,7 @@ export async function sweep(options: SweepOptions): Promise<SweepResult> {
         const count = `${killed ?? ''} kills at ${points ?? ''} points in ${jobs ?? ''} jobs`;
         options.note(`${what}: ${status} after ${count}, ${seconds()} ${error?.message ?? ''}`);
       } catch (error) {
+        if (isInterrupted()) break;
         failures.push(`${what}: ${errorText(error)}`);
         options.note(`FAILED (${seconds()}) ${failures.at(-1) ?? ''}`);
         await ground?.end();

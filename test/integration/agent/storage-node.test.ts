@@ -300,14 +300,15 @@ test('the transactions in the logs of a node are saved, up to the place where th
     mode: 0o644,
   });
   onTestFinished(() => rm(torn));
+  const nothing = { operationKey: 'save-2', known: String(gtids) };
+  expect(await client.saveTransactions(source, nothing)).toMatchObject({ files: [], gtids: '' });
+  expect(await readdir(join(directory, 'logs'))).not.toContain('saved-transactions');
   const order = { operationKey: 'save-1', known: '' };
   const saved = await client.saveTransactions(source, order);
   expect(saved.torn).toContain('mysqlbinlog failed');
   expect(GtidSet.parse(saved.gtids).contains(GtidSet.parse(String(gtids)))).toBe(true);
   expect(saved.files).toEqual([join(directory, 'logs', 'saved-transactions', `${source}.save-1.sql`)]);
   expect(await readFile(saved.files[0] ?? '', 'utf8')).toContain('load_test');
-  const nothing = { operationKey: 'save-2', known: String(gtids) };
-  expect(await client.saveTransactions(source, nothing)).toMatchObject({ files: [], gtids: '' });
 });
 
 test('a stopped node stays stopped until it is started, and keeps its data', async () => {
