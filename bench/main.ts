@@ -12,6 +12,8 @@ const benches: Readonly<Record<string, (options: BenchOptions) => Promise<void>>
   cluster: async (options) => (await import('./cluster.ts')).benchCluster(options),
   clone: async (options) => (await import('./clone.ts')).benchClone(options),
   compute: async (options) => (await import('./compute.ts')).benchCompute(options),
+  'consistent-reads': async (options) =>
+    (await import('./consistent-reads.ts')).benchConsistentReads(options),
   control: async (options) => (await import('./control.ts')).benchControl(options),
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),

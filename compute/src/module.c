@@ -24,6 +24,7 @@
 #include "read/scan.h"
 #include "read/system_column.h"
 #include "base/settings.h"
+#include "table/dump.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
@@ -56,6 +57,7 @@ _PG_init(void)
 	kluster_sequence_init();
 	kluster_enum_label_init();
 	kluster_shown_kind_init();
+	kluster_dump_init();
 	kluster_modify_end_init();
 	kluster_row_security_init();
 	kluster_system_column_init();

@@ -8,6 +8,7 @@ import { addConnectCommand } from './commands/connect.ts';
 import { addConsoleCommand } from './commands/console.ts';
 import { addDoctorCommand } from './commands/doctor.ts';
 import { addDownCommand } from './commands/down.ts';
+import { addDumpCommand } from './commands/dump.ts';
 import { addFetchOldDataCommand } from './commands/fetch-old-data.ts';
 import { addFetchTableCommand } from './commands/fetch-table.ts';
 import { addJobCommands } from './commands/job.ts';
@@ -78,6 +79,7 @@ ${exitCodeHelp}`,
   addUrlCommand(program, context);
   addCertificateCommand(program, context);
   addConnectCommand(program, context);
+  addDumpCommand(program, context);
   addTokenCommands(program, context);
   addAuditCommands(program, context);
   addCompletionCommand(program, context);

@@ -21,30 +21,39 @@ export async function runSqlClient(
   directories: EngineDirectories,
 ): Promise<number> {
   return access.engine === 'postgres'
-    ? runPsql(access, clientArguments, directories.postgresDirectory)
+    ? runPostgresProgram(access, { name: 'psql', directory: directories.postgresDirectory }, clientArguments)
     : runMysql(access, clientArguments, directories.mysqlDirectory);
 }
 
-async function runPsql(
+/** Runs pg_dump on a compute node, with one snapshot for all shards, and returns its exit code. */
+export async function runDump(
   access: ServerAccess,
+  dumpArguments: readonly string[],
+  { postgresDirectory }: EngineDirectories,
+): Promise<number> {
+  // First, so that the user's own options count.
+  const options = `-c kluster.consistent_reads=on ${process.env['PGOPTIONS'] ?? ''}`;
+  const program = { name: 'pg_dump', directory: postgresDirectory, environment: { PGOPTIONS: options } };
+  return runPostgresProgram(access, program, dumpArguments);
+}
+
+interface PostgresProgram {
+  readonly name: string;
+  readonly directory: string | undefined;
+  readonly environment?: NodeJS.ProcessEnv;
+}
+
+async function runPostgresProgram(
+  access: ServerAccess,
+  { name, directory, environment }: PostgresProgram,
   clientArguments: readonly string[],
-  directory: string | undefined,
 ): Promise<number> {
   const postgres = await findPostgres(directory === undefined ? {} : { directory });
   const { hostaddr, port, user, password, database = 'postgres', authority } = access;
   const verified = authority !== undefined && { PGSSLMODE: 'verify-full', PGSSLROOTCERT: authority };
-  const command = postgres.command('psql', [
-    '-h',
-    hostaddr,
-    '-p',
-    String(port),
-    '-U',
-    user,
-    '-d',
-    database,
-    ...clientArguments,
-  ]);
-  return runInForeground(command, { ...process.env, PGPASSWORD: password, ...verified });
+  const server = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', database];
+  const command = postgres.command(name, [...server, ...clientArguments]);
+  return runInForeground(command, { ...process.env, ...environment, PGPASSWORD: password, ...verified });
 }
 
 async function runMysql(

@@ -101,6 +101,15 @@ describe('npm run bench', () => {
     });
   });
 
+  it('consistent-reads: compares the ways to read two shards', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('consistent-reads')).toMatchObject({
+      figures: {
+        'consistent_reads: reads per second': positive,
+        'consistent_reads: wrong sums per second': 0,
+      },
+    });
+  });
+
   it('sessions: opens many, and kills their compute node', { timeout: 240_000 }, async () => {
     expect(await benchFigures('sessions')).toMatchObject({
       figures: { 'after a kill of the compute node: all clients have read, ms': positive },

@@ -6,6 +6,7 @@ import { ComputeAccess, newMetadataAccount } from '../../src/catalog/compute-acc
 import { clusterId, computeNodeId } from '../../src/core/ids.ts';
 import { engineUser, findPostgres } from '../../src/engines/installation.ts';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { recordIdentity } from '../../src/engines/mysql/shard-identity.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { applyTopology, type ComputeTopology } from '../../src/engines/postgres/topology.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
@@ -55,6 +56,13 @@ async function addAccount(server: MetadataServer): Promise<void> {
     await session.query(`CREATE USER '${account.user}'@'%' IDENTIFIED BY '${account.password}'`);
     await session.query(`GRANT ALL ON *.* TO '${account.user}'@'%'`);
   });
+}
+
+async function nameShard(shard: MetadataServer, index: number): Promise<void> {
+  const { port, user, password } = shard.options('mysql');
+  await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), (session) =>
+    recordIdentity(session, { clusterName, shardName: `shard_${String(index + 1)}` }),
+  );
 }
 
 async function makeLogs(metadata: MetadataServer): Promise<string> {
@@ -139,6 +147,7 @@ export async function startComputeEngines(
   try {
     const servers = await start(directory, { port, parameters }, cleanups);
     await Promise.all([servers.metadata, ...servers.shards].map(addAccount));
+    await Promise.all(servers.shards.map(nameShard));
     const topology = topologyOf(servers, await makeLogs(servers.metadata));
     const { address } = servers.postgres;
     await addExtension(address);

@@ -1,5 +1,6 @@
 import { Client } from 'pg';
 import { afterAll } from 'vitest';
+import type { SqlAddress } from '../../src/engines/sql.ts';
 import { postgresWithExtension } from './compute-engines.ts';
 import { startComputeNode, type ComputeNode } from './compute-node.ts';
 import { startPostgresServer, type PostgresServer } from './postgres-server.ts';
@@ -17,6 +18,7 @@ export interface ServerPair {
   readonly node: ComputeNode;
   readonly compute: Client;
   readonly plain: Client;
+  readonly plainAddress: SqlAddress;
   /** For preparing statements, which must succeed. Placements on shards are removed for plain PostgreSQL. */
   run(sql: string): Promise<void>;
   /** The difference between the two results; undefined if they are equal. */
@@ -50,6 +52,7 @@ export async function startServerPair(port: number): Promise<ServerPair> {
     node,
     compute,
     plain,
+    plainAddress: server.address,
     run: async (sql) => {
       await compute.query(sql);
       await plain.query(withoutPlacement(sql));

@@ -9,6 +9,7 @@
 #include "base/settings.h"
 
 int kluster_batch_size = 1000;
+bool kluster_consistent_reads = false;
 int kluster_connect_timeout = 5;
 int kluster_failover_timeout = 20;
 char *kluster_authority_file = "";
@@ -21,6 +22,9 @@ kluster_define_settings(void)
 							   &kluster_authority_file, "", PGC_SIGHUP, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
 	DefineCustomIntVariable("kluster.batch_size", "Rows that one INSERT sends to a shard at most.", NULL,
 							&kluster_batch_size, 1000, 1, 65536, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("kluster.consistent_reads",
+							 "Queries see each transaction on all of its shards or on none.", NULL,
+							 &kluster_consistent_reads, false, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("kluster.connect_timeout",
 							"Time that opening a connection to a storage node may take.", NULL,
 							&kluster_connect_timeout, 5, 1, 3600, PGC_USERSET, GUC_UNIT_S, NULL, NULL, NULL);

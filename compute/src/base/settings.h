@@ -7,6 +7,9 @@
 /* Maximum number of rows in one INSERT. */
 extern int kluster_batch_size;
 
+/* Do queries see each transaction on all of its shards or on none? */
+extern bool kluster_consistent_reads;
+
 /* In seconds; timeout for connections to storage nodes. */
 extern int kluster_connect_timeout;
 

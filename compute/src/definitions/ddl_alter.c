@@ -575,9 +575,13 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 			return false;
 		case AT_DisableTrigAll:
 			if (!kluster_replaying() && kluster_foreign_keys_of(alteration->relid, 0) != NIL)
-				ereport(WARNING, (errmsg("the foreign keys of table \"%s\" stay in force",
-										 get_rel_name(alteration->relid)),
-								  errhint("Make them DEFERRABLE, or drop them for the time.")));
+				ereport(
+					ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("the foreign keys of table \"%s\" cannot be disabled",
+							get_rel_name(alteration->relid)),
+					 errhint(
+						 "Use DISABLE TRIGGER USER. Make the keys DEFERRABLE, or drop them for the time.")));
 			return true;
 		case AT_SetLogged:
 		case AT_SetUnLogged:

@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
@@ -13,6 +14,7 @@
 #include "commands/defrem.h"
 #include "commands/extension.h"
 #include "foreign/foreign.h"
+#include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/plannodes.h"
@@ -41,6 +43,7 @@
 #include "definitions/ddl_move.h"
 #include "definitions/ddl_moving.h"
 #include "definitions/ddl_policy.h"
+#include "definitions/ddl_publication.h"
 #include "definitions/ddl_replay.h"
 #include "definitions/ddl_row_type.h"
 #include "base/ddl_settings.h"
@@ -189,6 +192,20 @@ rename_object(const Call *call, RenameStmt *statement)
 	pass_on(call);
 }
 
+/* PostgreSQL checks this only in the statements that it executes itself. */
+static void
+require_unused(Oid relid, const char *statement)
+{
+	Relation relation;
+
+	/* An outer definition may have opened the table. */
+	if (depth > 1)
+		return;
+	relation = relation_open(relid, AccessShareLock);
+	CheckTableNotInUse(relation, statement);
+	relation_close(relation, AccessShareLock);
+}
+
 static void
 define_index(const Call *call, IndexStmt *statement)
 {
@@ -201,6 +218,7 @@ define_index(const Call *call, IndexStmt *statement)
 	}
 	if (statement->concurrent && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CREATE INDEX CONCURRENTLY");
+	require_unused(relid, "CREATE INDEX");
 	(void) kluster_define_index(relid, statement);
 	complete(call, CMDTAG_CREATE_INDEX, 0);
 }
@@ -269,7 +287,10 @@ alter_table(const Call *call, AlterTableStmt *statement)
 	if (OidIsValid(relid) &&
 		(statement->objtype == OBJECT_TABLE || statement->objtype == OBJECT_FOREIGN_TABLE) &&
 		kluster_has_own_indexes(relid))
+	{
+		require_unused(relid, "ALTER TABLE");
 		kluster_alter_table(relid, statement, call->source, execute_part);
+	}
 	else
 		pass_on(call);
 }
@@ -757,6 +778,10 @@ see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessU
 		return;
 	if (!concerns_cluster(planned->utilityStmt))
 	{
+		if ((IsA(planned->utilityStmt, CreatePublicationStmt) ||
+			 IsA(planned->utilityStmt, AlterPublicationStmt)) &&
+			is_in_cluster())
+			kluster_check_publication(planned->utilityStmt);
 		if (IsA(planned->utilityStmt, AlterEnumStmt))
 			alter_enum(&call, castNode(AlterEnumStmt, planned->utilityStmt));
 		else

@@ -20,7 +20,7 @@
 
 #include "base/compat.h"
 #include "definitions/ddl_storage.h"
-#include "table/shown_kind.h"
+#include "table/dump.h"
 #include "table/table_shape.h"
 
 static bool

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "commands/dbcommands.h"
+#include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -163,18 +164,27 @@ create_private_tables(void)
 		table(SEQUENCES)));
 }
 
+/* The jobs of pg_restore take turns, and one index can need hours. */
+static int
+lock_seconds(void)
+{
+	bool is_restore = application_name != NULL && strcmp(application_name, "pg_restore") == 0;
+
+	return is_restore ? SECS_PER_DAY : kluster_ddl_lock_timeout;
+}
+
 /* If the connection breaks, the server releases the lock. */
 static void
 lock_or_fail(const char *name)
 {
-	char *answer = ask(psprintf("SELECT GET_LOCK(%s, %d)", literal(name), kluster_ddl_lock_timeout));
+	char *answer = ask(psprintf("SELECT GET_LOCK(%s, %d)", literal(name), lock_seconds()));
 
 	if (answer == NULL || strcmp(answer, "1") != 0)
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 			 errmsg("another session of the cluster has been running DDL for more than %d seconds",
-					kluster_ddl_lock_timeout),
+					lock_seconds()),
 			 errhint(
 				 "Only one transaction of the cluster can run DDL at a time. Try again, or raise kluster.ddl_lock_timeout.")));
 }

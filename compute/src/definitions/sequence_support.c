@@ -24,7 +24,7 @@
 
 #include "definitions/sequence.h"
 #include "definitions/sequence_support.h"
-#include "table/shown_kind.h"
+#include "table/dump.h"
 
 PG_FUNCTION_INFO_V1(kluster_nextval_support);
 

@@ -55,7 +55,7 @@ ask_for_rows(const KlusterTable *table)
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, "EXPLAIN FORMAT=TRADITIONAL SELECT 1 FROM ");
 	kluster_append_table(&sql, table);
-	result = kluster_query(kluster_connection(shard, KLUSTER_READ), sql.data);
+	result = kluster_query(kluster_connection_in_snapshot(shard), sql.data);
 	if (kluster_fetch(result, &values, &lengths) && kluster_columns(result) > EXPLAIN_ROWS &&
 		values[EXPLAIN_ROWS] != NULL)
 		rows = Max(1, strtod(values[EXPLAIN_ROWS], NULL));

@@ -23,7 +23,7 @@
 #include "utils/syscache.h"
 
 #include "read/row_security.h"
-#include "table/shown_kind.h"
+#include "table/dump.h"
 
 typedef struct Securing
 {
@@ -174,7 +174,7 @@ warn_dump(void)
 {
 	static bool has_warned = false;
 
-	if (has_warned || !kluster_is_dump() || !has_secured_tables())
+	if (has_warned || !kluster_dumps_foreign_tables() || !has_secured_tables())
 		return;
 	has_warned = true;
 	ereport(

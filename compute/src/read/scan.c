@@ -13,6 +13,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -37,6 +38,22 @@ note_scan(KlusterScan *scan, ForeignScanState *node)
 	scan->forget.func = forget_scan;
 	scan->forget.arg = scan;
 	MemoryContextRegisterResetCallback(node->ss.ps.state->es_query_cxt, &scan->forget);
+}
+
+List *
+kluster_scans_of(EState *estate)
+{
+	List *scans = NIL;
+	dlist_iter at;
+
+	dlist_foreach(at, &open_scans)
+	{
+		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
+
+		if (scan->node->ss.ps.state == estate)
+			scans = lappend(scans, scan);
+	}
+	return scans;
 }
 
 ForeignScanState *
@@ -209,7 +226,7 @@ start(ForeignScanState *node)
 {
 	KlusterScan *scan = node->fdw_state;
 	const char *sql = kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext);
-	KlusterConnection *connection = kluster_connection(kluster_reading_shard(scan->shard), access_of(scan));
+	KlusterConnection *connection = kluster_scan_connection(scan, access_of(scan));
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
 	ResourceOwner owner = CurrentResourceOwner;
 
@@ -238,8 +255,7 @@ look_up(ForeignScanState *node, char ***values, unsigned long **lengths)
 		!kluster_query_integers(scan->query, node->ss.ps.ps_ExprContext, lookup.values))
 		return KLUSTER_LATER;
 	caller = MemoryContextSwitchTo(scan->context);
-	fetched =
-		kluster_look_up(kluster_connection(kluster_reading_shard(scan->shard), KLUSTER_READ), &lookup, &row);
+	fetched = kluster_look_up(kluster_scan_connection(scan, KLUSTER_READ), &lookup, &row);
 	MemoryContextSwitchTo(caller);
 	*values = row.values;
 	*lengths = row.lengths;
@@ -270,6 +286,20 @@ kluster_start_scans(EState *estate)
 			start(scan->node);
 	}
 	return repeat;
+}
+
+void
+kluster_start_plain_scans(EState *estate)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_scans_of(estate))
+	{
+		KlusterScan *scan = lfirst(cell);
+
+		if (can_start(scan) && bms_is_empty(scan->node->ss.ps.plan->allParam))
+			start(scan->node);
+	}
 }
 
 bool
@@ -433,6 +463,7 @@ kluster_end_scan(ForeignScanState *node)
 		return;
 	stop(scan);
 	scan->done = true;
+	kluster_leave_snapshots(scan);
 }
 
 void

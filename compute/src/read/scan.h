@@ -31,6 +31,8 @@ typedef struct KlusterScan
 	int level;				  /* of the subtransaction that its statement belongs to */
 	ResourceOwner owner;	  /* of its statement */
 	bool done;
+	bool has_query_begun;		   /* a scan of its query has asked for a connection (consistent_read.h) */
+	bool has_ended;				   /* and will not run again */
 	bool depends;				   /* on values of other rows */
 	bool repeats;				   /* may run again, with other values or the same */
 	KlusterCandidates *candidates; /* rows that are locked later; NULL: none are */
@@ -58,6 +60,9 @@ extern void kluster_explain_scan(ForeignScanState *node, ExplainState *explain);
  */
 extern bool kluster_start_scans(EState *estate);
 
+/* Starts the scans of a statement that have not started, and that need no value of another part of the statement. */
+extern void kluster_start_plain_scans(EState *estate);
+
 /*
  * Call it when a cursor is opened. Starts its independent scans, so that it returns the rows of this moment.
  */
@@ -71,6 +76,9 @@ extern void kluster_scan_init(void);
 
 /* Fills a slot from a row. */
 extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths);
+
+/* All scans (KlusterScan) of the statement. */
+extern List *kluster_scans_of(EState *estate);
 
 /* The scan of a table of the statement. */
 extern ForeignScanState *kluster_scan_of(EState *estate, Index table);

@@ -44,20 +44,27 @@ kluster_open_commit_log(void)
 	}
 }
 
+void
+kluster_append_commit_log(StringInfo out)
+{
+	const KlusterTopology *topology = kluster_topology();
+
+	kluster_append_identifier(out, topology->metadata_database);
+	appendStringInfoChar(out, '.');
+	kluster_append_identifier(out, psprintf("commit_log_%s", topology->cluster_name));
+}
+
 /* Inserts a decision. Returns MySQL's error code; 0 on success; CR_* if the outcome is unknown. */
 static unsigned int
 insert_decision(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
 				const char *command, const char *shards, TimestampTz until)
 {
 	StringInfoData sql;
-	const KlusterTopology *topology = kluster_topology();
 	unsigned int code = 0;
 
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, "INSERT INTO ");
-	kluster_append_identifier(&sql, topology->metadata_database);
-	appendStringInfoChar(&sql, '.');
-	kluster_append_identifier(&sql, psprintf("commit_log_%s", topology->cluster_name));
+	kluster_append_commit_log(&sql);
 	appendStringInfo(&sql,
 					 " (comp_node_id, txn_id, next_txn_cmd, written_shards) VALUES (%u, " UINT64_FORMAT
 					 ", '%s', ",
@@ -75,7 +82,6 @@ insert_decision(KlusterConnection *connection, const KlusterGlobalTransaction *t
 static KlusterDecision
 read_decision(KlusterConnection *connection, const KlusterGlobalTransaction *transaction)
 {
-	const KlusterTopology *topology = kluster_topology();
 	StringInfoData sql;
 	KlusterResult *result;
 	KlusterDecision decision = KLUSTER_UNDECIDED;
@@ -84,9 +90,7 @@ read_decision(KlusterConnection *connection, const KlusterGlobalTransaction *tra
 
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, "SELECT next_txn_cmd FROM ");
-	kluster_append_identifier(&sql, topology->metadata_database);
-	appendStringInfoChar(&sql, '.');
-	kluster_append_identifier(&sql, psprintf("commit_log_%s", topology->cluster_name));
+	kluster_append_commit_log(&sql);
 	appendStringInfo(&sql, " WHERE comp_node_id = %u AND txn_id = " UINT64_FORMAT, transaction->comp_id,
 					 kluster_transaction_number(transaction));
 	result = kluster_query(connection, sql.data);

@@ -6,6 +6,7 @@
 #define KLUSTER_COMMIT_LOG_H
 
 #include "datatype/timestamp.h"
+#include "lib/stringinfo.h"
 
 #include "remote/global_transaction.h"
 
@@ -38,6 +39,9 @@ typedef enum KlusterDecision
 	KLUSTER_DECIDED_ABORT,
 	KLUSTER_UNDECIDED /* it could not be found out */
 } KlusterDecision;
+
+/* Appends the quoted name of the table. */
+extern void kluster_append_commit_log(StringInfo out);
 
 /* Checks that the metadata server answers before the shards prepare; raises an error if it does not. */
 extern void kluster_open_commit_log(void);

@@ -42,6 +42,9 @@ typedef enum KlusterAccess
  */
 extern KlusterConnection *kluster_connection(uint32 shard, KlusterAccess access);
 
+/* The same for a read that may use the snapshots of the running statement (snapshot.h). All other requests end them. */
+extern KlusterConnection *kluster_connection_in_snapshot(uint32 shard);
+
 /* The same for a statement that writes only to a table that this transaction has created. */
 extern KlusterConnection *kluster_connection_for_new_table(uint32 shard, KlusterAccess access);
 

@@ -56,15 +56,20 @@ kluster_transaction_number(const KlusterGlobalTransaction *transaction)
 	return ((uint64) transaction->seconds << 32) | transaction->local;
 }
 
+bool
+kluster_parse_transaction(const char *name, KlusterGlobalTransaction *transaction)
+{
+	strlcpy(transaction->name, name, sizeof(transaction->name));
+	return sscanf(name, "%u-%u-%u", &transaction->comp_id, &transaction->seconds, &transaction->local) == 3;
+}
+
 /* 0 for names that no compute node has made. */
 static uint64
 number_in(const char *name)
 {
 	KlusterGlobalTransaction transaction;
 
-	if (sscanf(name, "%u-%u-%u", &transaction.comp_id, &transaction.seconds, &transaction.local) != 3)
-		return 0;
-	return kluster_transaction_number(&transaction);
+	return kluster_parse_transaction(name, &transaction) ? kluster_transaction_number(&transaction) : 0;
 }
 
 bool

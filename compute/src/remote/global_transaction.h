@@ -17,6 +17,9 @@ typedef struct KlusterGlobalTransaction
 /* Creates a unique name. */
 extern void kluster_name_transaction(KlusterGlobalTransaction *transaction);
 
+/* Reads a name. Returns false if no compute node has made it. */
+extern bool kluster_parse_transaction(const char *name, KlusterGlobalTransaction *transaction);
+
 /* The transaction's number in the commit log. */
 extern uint64 kluster_transaction_number(const KlusterGlobalTransaction *transaction);
 

@@ -50,7 +50,7 @@ struct KlusterConnection
 	struct
 	{
 		KlusterPurpose purpose;
-		uint32 shard; /* 0 for the metadata server */
+		uint32 shard; /* for the metadata server: 0, or the number of a further connection */
 	} key;
 
 	/* The target for messages: "shard shard_1 (id 1) at 10.0.0.1:57000". */
@@ -97,6 +97,7 @@ struct KlusterConnection
 	bool active; /* begun, or about to be with the next statement */
 	bool begun;
 	bool written;
+	bool has_snapshot; /* it only reads, from a snapshot of snapshot.c */
 	bool
 		in_new_tables; /* it has written only to tables that this transaction has created, and locked nothing */
 	bool doomed;	   /* the server lost it: the whole transaction must roll back */

@@ -15,6 +15,8 @@
  *   changes, which PostgreSQL does not allow. Branches keep all locks until the decision, so transactions are
  *   serializable across all shards.
  *
+ * With kluster.consistent_reads, snapshot.c begins the remote transactions of readers.
+ *
  * Savepoint s<n> is set before the first statement at nesting level n. It is never released, because setting
  * it again replaces it.
  */
@@ -30,6 +32,7 @@
 #include "remote/global_transaction.h"
 #include "remote/journal.h"
 #include "remote/remote.h"
+#include "remote/snapshot.h"
 #include "base/settings.h"
 #include "topology/topology.h"
 #include "remote/transaction.h"
@@ -48,8 +51,10 @@ kluster_cleanup_end(void)
 
 /* The isolation level to set; NULL for the session's default, READ COMMITTED (connection.c). */
 static const char *
-remote_isolation(void)
+remote_isolation(const KlusterConnection *connection)
 {
+	if (connection->has_snapshot)
+		return "REPEATABLE READ";
 	if (XactIsoLevel <= XACT_READ_COMMITTED)
 		return NULL;
 	if (XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
@@ -72,21 +77,27 @@ check_alive(KlusterConnection *connection)
 		ReThrowError(connection->failure);
 }
 
-KlusterConnection *
-kluster_connection(uint32 shard, KlusterAccess access)
+void
+kluster_activate(KlusterConnection *connection)
 {
-	KlusterConnection *connection = kluster_reach(KLUSTER_DATA, shard);
+	if (connection->active)
+		return;
+	connection->active = true;
+	connection->in_new_tables = true;
+	connection->level = GetCurrentTransactionNestLevel();
+}
 
+static KlusterConnection *
+connection_for(uint32 shard, KlusterAccess access)
+{
+	KlusterConnection *connection;
+
+	kluster_take_transaction_snapshots();
+	connection = kluster_reach(KLUSTER_DATA, shard);
 	check_alive(connection);
 	kluster_journal_access(connection, access);
-	if (access == KLUSTER_READ && !connection->active && !IsolationUsesXactSnapshot())
-		return connection;
-	if (!connection->active)
-	{
-		connection->active = true;
-		connection->in_new_tables = true;
-		connection->level = GetCurrentTransactionNestLevel();
-	}
+	if (access != KLUSTER_READ || IsolationUsesXactSnapshot())
+		kluster_activate(connection);
 	if (access != KLUSTER_READ)
 	{
 		connection->written = true;
@@ -96,12 +107,28 @@ kluster_connection(uint32 shard, KlusterAccess access)
 }
 
 KlusterConnection *
+kluster_connection(uint32 shard, KlusterAccess access)
+{
+	kluster_end_statement_snapshots();
+	return connection_for(shard, access);
+}
+
+KlusterConnection *
+kluster_connection_in_snapshot(uint32 shard)
+{
+	return connection_for(shard, KLUSTER_READ);
+}
+
+KlusterConnection *
 kluster_connection_for_new_table(uint32 shard, KlusterAccess access)
 {
-	KlusterConnection *connection = kluster_reach(KLUSTER_DATA, shard);
-	bool before = !connection->active || connection->in_new_tables;
+	KlusterConnection *connection;
+	bool before;
 
-	connection = kluster_connection(shard, access);
+	kluster_end_statement_snapshots();
+	connection = kluster_reach(KLUSTER_DATA, shard);
+	before = !connection->active || connection->in_new_tables;
+	connection = connection_for(shard, access);
 	connection->in_new_tables = before;
 	return connection;
 }
@@ -115,7 +142,7 @@ kluster_append_preamble(KlusterConnection *connection, int level, StringInfo out
 		return;
 	if (!connection->begun)
 	{
-		const char *isolation = remote_isolation();
+		const char *isolation = remote_isolation(connection);
 
 		kluster_name_branch(connection);
 		if (isolation != NULL)
@@ -138,6 +165,7 @@ kluster_forget_transaction(KlusterConnection *connection)
 	connection->active = false;
 	connection->begun = false;
 	connection->written = false;
+	connection->has_snapshot = false;
 	connection->doomed = false;
 	kluster_forget_failure(connection);
 	kluster_journal_close(connection);
@@ -254,6 +282,7 @@ kluster_commit_so_far(void)
 {
 	bool others = false;
 
+	kluster_end_statement_snapshots();
 	kluster_each_connection(find_others, &others);
 	kluster_each_connection(keep_rows, NULL);
 	kluster_commit_shards();

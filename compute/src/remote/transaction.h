@@ -16,6 +16,9 @@ extern void kluster_transaction_init(void);
  */
 extern void kluster_append_preamble(KlusterConnection *connection, int level, StringInfo out);
 
+/* Lets the next statement begin a remote transaction, unless there is one. */
+extern void kluster_activate(KlusterConnection *connection);
+
 /* Resets the state when the remote transaction has ended in any way. */
 extern void kluster_forget_transaction(KlusterConnection *connection);
 

@@ -24,17 +24,13 @@
 #include "optimizer/planner.h"
 #include "parser/parse_func.h"
 #include "parser/parsetree.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
-#include "utils/plancache.h"
 
-#include "table/dump_check.h"
+#include "table/dump.h"
 #include "table/foreign_key.h"
 #include "table/shown_index.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
-
-static bool show_foreign = false;
 
 static planner_hook_type previous_planner = NULL;
 
@@ -145,19 +141,6 @@ replace_columns(Node *node, void *context)
 	return expression_tree_mutator(node, replace_columns, context);
 }
 
-bool
-kluster_is_dump(void)
-{
-	return application_name != NULL && strncmp(application_name, "pg_dump", strlen("pg_dump")) == 0;
-}
-
-/* Dumps need the real values to create the tables again. */
-static bool
-wants_the_truth(void)
-{
-	return show_foreign || kluster_is_dump();
-}
-
 /* In a database without the extension there is no such function, and there are no sharded tables. */
 static Oid
 find_function(const char *name, Oid type)
@@ -172,12 +155,11 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
 
-	kluster_check_dump(text);
 	if (query->commandType == CMD_SELECT && !creating_extension && reads_catalog((Node *) query, NULL))
 	{
 		Replacement replacement = {.triggers_function = find_function("shown_triggers", BOOLOID)};
 
-		if (!wants_the_truth())
+		if (!kluster_shows_foreign_tables())
 		{
 			replacement.kind_function = find_function("shown_kind", CHAROID);
 			replacement.replaces_calls = true;
@@ -187,19 +169,9 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 	return next(query, text, options, parameters);
 }
 
-static void
-forget_plans(bool value, void *extra)
-{
-	ResetPlanCache();
-}
-
 void
 kluster_shown_kind_init(void)
 {
-	DefineCustomBoolVariable(
-		"kluster.show_foreign_tables",
-		"The catalogs show sharded tables as the foreign tables that they are to PostgreSQL.", NULL,
-		&show_foreign, false, PGC_USERSET, 0, NULL, forget_plans, NULL);
 	previous_planner = planner_hook;
 	planner_hook = plan;
 }

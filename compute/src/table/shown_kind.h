@@ -6,12 +6,7 @@
 
 #include "postgres.h"
 
-/*
- * Is this a session of pg_dump or pg_dumpall, according to its application_name? They see the real kind of a
- * table.
- */
-extern bool kluster_is_dump(void);
-
+/* Installs the hook of the planner; called once when the module is loaded. */
 extern void kluster_shown_kind_init(void);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_inherits.h"
 #include "lib/ilist.h"
 #include "parser/parsetree.h"
 
@@ -21,28 +22,43 @@ typedef struct ChangedRows
 /* Of all running statements. */
 static dlist_head tables = DLIST_STATIC_INIT(tables);
 
-static int
-count_changes(const Query *query, Oid relid)
+/* The table of the query, and those that inherit from it. The planner locks them later. */
+static List *
+tables_of(const Query *query)
 {
+	return find_all_inheritors(rt_fetch(query->resultRelation, query->rtable)->relid, NoLock, NULL);
+}
+
+static bool
+changes_one_of(const Query *query, List *relids)
+{
+	ListCell *cell;
 	bool changes = query->commandType == CMD_UPDATE || query->commandType == CMD_DELETE ||
 				   (query->onConflict != NULL && query->onConflict->action == ONCONFLICT_UPDATE);
 
-	return changes && rt_fetch(query->resultRelation, query->rtable)->relid == relid ? 1 : 0;
+	foreach(cell, changes ? tables_of(query) : NIL)
+		if (list_member_oid(relids, lfirst_oid(cell)))
+			return true;
+	return false;
 }
 
 /* Only the outermost query can have WITH queries that change rows. */
 bool
 kluster_shares_table(PlannerInfo *root)
 {
-	Oid relid = planner_rt_fetch(root->parse->resultRelation, root)->relid;
+	const Query *own = root->parse;
+	List *relids;
 	int parts;
 	ListCell *cell;
 
 	while (root->parent_root != NULL)
 		root = root->parent_root;
-	parts = count_changes(root->parse, relid);
+	if (!root->parse->hasModifyingCTE)
+		return false;
+	relids = tables_of(own);
+	parts = changes_one_of(root->parse, relids);
 	foreach(cell, root->parse->cteList)
-		parts += count_changes(castNode(Query, lfirst_node(CommonTableExpr, cell)->ctequery), relid);
+		parts += changes_one_of(castNode(Query, lfirst_node(CommonTableExpr, cell)->ctequery), relids);
 	return parts > 1;
 }
 

@@ -44,6 +44,77 @@ async function killMetadataServer(): Promise<void> {
   process.kill(server.pid, 'SIGKILL');
 }
 
+/** The query for the money on both shards, and the statements that read it in one transaction. */
+async function sums(): Promise<{ readonly query: string; readonly transaction: string }> {
+  const [first, second] = (await bank.shards()).map(
+    ({ id }) => `(SELECT sum(balance)::int FROM account_${id})`,
+  );
+  return {
+    query: `SELECT ${first} + ${second} AS total`,
+    transaction: `BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SELECT set_config('a.sum', ${first}::text, true);
+      SELECT set_config('a.sum', (current_setting('a.sum')::int + ${second})::text, false); COMMIT`,
+  };
+}
+
+async function consistentReader(): Promise<Client> {
+  const session = await bank.session();
+  await session.query('SET kluster.consistent_reads = on');
+  return session;
+}
+
+const totalOf = async (session: Client, query: string): Promise<number | undefined> =>
+  (await session.query<{ total: number }>(query)).rows[0]?.total;
+
+describe('kluster.consistent_reads', { timeout: testMs }, () => {
+  const total = 2 * accounts * 1000;
+
+  it('waits for a transaction that only one shard has committed, and lets other writers go on', async () => {
+    const { query } = await sums();
+    const [reader, other] = [await consistentReader(), await bank.session()];
+    const writer = await commitAt('during_commit:pause', 37, 'half visible');
+    const committing = writer.query('COMMIT');
+    await expect.poll(() => totalOf(other, query), { timeout: 3000 }).not.toBe(total);
+    const reading = totalOf(reader, query);
+    await sleep(100);
+    await other.query('BEGIN');
+    await bank.transfer(other, 38, 'meanwhile');
+    await other.query('COMMIT');
+    expect(await totalOf(other, query)).not.toBe(total);
+    expect(await reading).toBe(total);
+    await committing;
+    await Promise.all([reader, other, writer].map((session) => session.end()));
+  });
+
+  it('never sees half of a transfer', async () => {
+    const { query, transaction } = await sums();
+    const until = performance.now() + 2500;
+    const seen = new Set<number | undefined>();
+    const repeat = async (
+      opening: Promise<Client>,
+      work: (session: Client, turn: number) => Promise<unknown>,
+    ) => {
+      const session = await opening;
+      for (let turn = 0; turn < 10 || performance.now() < until; turn += 1) await work(session, turn);
+      await session.end();
+    };
+    const write = (account: number) =>
+      repeat(bank.session(), async (session, turn) => {
+        await session.query('BEGIN');
+        await bank.transfer(session, account, `read ${String(account)}-${String(turn)}`);
+        await session.query('COMMIT');
+      });
+    await Promise.all([
+      ...[37, 38, 39, 40].map(write),
+      repeat(consistentReader(), async (session) => seen.add(await totalOf(session, query))),
+      repeat(consistentReader(), async (session) => {
+        await session.query(transaction);
+        seen.add(await totalOf(session, "SELECT current_setting('a.sum')::int AS total"));
+      }),
+    ]);
+    expect([...seen]).toEqual([total]);
+  });
+});
+
 describe('a commit over two shards', { timeout: testMs }, () => {
   it('is all or nothing, wherever the backend dies', async () => {
     const before = ['before_prepare', 'during_prepare', 'after_prepare'];

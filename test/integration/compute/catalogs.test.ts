@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
+import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
+import { dumpedSchema } from '../../support/dumped-schema.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 import { catalogQuestions } from '../../support/catalog-questions.ts';
@@ -69,28 +71,54 @@ test('consoles find the shard of each table in pg_class; other clients do not se
   await compute.query('RESET search_path');
 });
 
-/** Runs a client program of PostgreSQL on a database of the compute node. */
+/** Runs a client program of PostgreSQL; by default on a database of the compute node. */
 async function run(
-  program: 'pg_dump' | 'psql',
+  program: 'pg_dump' | 'pg_restore' | 'psql',
   args: readonly string[],
   database = 'postgres',
+  { hostaddr, port, user, password }: SqlAddress = pair.node.address,
 ): Promise<string> {
-  const { hostaddr, port, user, password } = pair.node.address;
-  const server = ['-h', hostaddr, '-p', String(port), '-U', user];
-  const { file, args: all } = (await postgresWithExtension()).command(program, [
-    ...server,
-    ...args,
-    database,
-  ]);
+  const server = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', database];
+  const { file, args: all } = (await postgresWithExtension()).command(program, [...server, ...args]);
   return (await promisify(execFile)(file, [...all], { env: { ...process.env, PGPASSWORD: password } }))
     .stdout;
 }
 
-test('a dump that would lack the rows of the shards is refused', async () => {
-  await expect(run('pg_dump', [])).rejects.toThrow('--include-foreign-data=kluster');
+/** Without comments and settings, and without the random word that protects each dump against injected statements. */
+const lines = (dump: string): readonly string[] =>
+  dump.split('\n').filter((line) => !/^(?:\\(?:un)?restrict |SET |--|$)/u.test(line));
+
+const withForeignTables = 'dbname=postgres options=-ckluster.show_foreign_tables=on';
+
+test('dumps that would lack rows, or have rows of different moments, are refused', async () => {
+  await expect(run('pg_dump', [], withForeignTables)).rejects.toThrow('--include-foreign-data=kluster');
+  const parallel = ['--jobs=2', '--format=directory', `--file=${join(await scratchDirectory(), 'parallel')}`];
+  await expect(run('pg_dump', parallel)).rejects.toThrow('without --jobs');
 });
 
-test('a dump makes the same tables with the same rows in another database', async () => {
+test('a dump is the same as that of PostgreSQL, and both servers restore it with several jobs', async () => {
+  await pair.run('CREATE DATABASE dumped');
+  await pair.run('CREATE DATABASE restored');
+  const servers = [pair.node.address, pair.plainAddress];
+  for (const server of servers)
+    await run('psql', ['-v', 'ON_ERROR_STOP=1', '-c', dumpedSchema], 'dumped', server);
+  await run('psql', ['-c', 'GRANT EXECUTE ON FUNCTION kluster.shards() TO PUBLIC'], 'dumped');
+  for (const options of [['--inserts'], ['--table=heir'], []])
+    expect(lines(await run('pg_dump', options, 'dumped'))).toEqual(
+      lines(await run('pg_dump', options, 'dumped', pair.plainAddress)),
+    );
+  const archive = join(await scratchDirectory(), 'dump.archive');
+  await run('pg_dump', ['--format=custom', `--file=${archive}`], 'dumped');
+  const original = lines(await run('pg_dump', [], 'dumped'));
+  for (const server of servers) {
+    await run('pg_restore', ['--jobs=3', '--exit-on-error', archive], 'restored', server);
+    expect(lines(await run('pg_dump', [], 'restored', server))).toEqual(original);
+  }
+  await pair.run('DROP DATABASE dumped');
+  await pair.run('DROP DATABASE restored');
+}, 120_000);
+
+test('a dump with foreign data makes the same tables on the same shards in another database', async () => {
   await pair.run(`INSERT INTO item (code, price) VALUES ('a', 1), ('b', 2); INSERT INTO part VALUES (1, 1, '2026-01-31');
     INSERT INTO note VALUES (1, 1, 'a', NULL), (2, 2, 'b', 1)`);
   await compute.query(`CREATE TABLE zone (id int PRIMARY KEY) PARTITION BY LIST (id);
@@ -103,16 +131,14 @@ test('a dump makes the same tables with the same rows in another database', asyn
   await writeFile(file, first);
   await compute.query('CREATE DATABASE copy');
   await run('psql', ['-X', '-q', '-v', 'ON_ERROR_STOP=1', '-f', file], 'copy');
-  // Each dump has a random word as protection against injected statements, which is left out here.
-  const lines = (text: string) => text.split('\n').filter((line) => !/^\\(?:un)?restrict /u.test(line));
   expect(lines(await dump('copy'))).toEqual(lines(first));
   await expect(run('psql', ['-c', 'DELETE FROM zone_2'], 'copy')).rejects.toThrow('violates foreign key');
   await compute.query('DROP DATABASE copy');
   await compute.query('DROP TABLE area, zone');
 });
 
-test('a dump can create the tables again, and psql lists them', async () => {
-  const dump = await run('pg_dump', ['--schema-only']);
+test('a dump of definitions can name the shards, and psql lists the tables', async () => {
+  const dump = await run('pg_dump', ['--schema-only'], withForeignTables);
   expect(dump).toMatch(/CREATE FOREIGN TABLE public\.item [^;]*shard '\d'/su);
   expect(dump).toMatch(
     /ADD CONSTRAINT note_item_fkey FOREIGN KEY \(item\) REFERENCES public\.item\(id\) ON DELETE CASCADE;/u,

@@ -87,6 +87,16 @@ test('unsupported statements are refused with a clear error and change nothing',
     ['INSERT INTO refused_parts VALUES (2, 1) RETURNING ctid', 'system column "ctid"'],
     ['SELECT xmin FROM refused_parts', 'system column "xmin"'],
     ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
+    ['CREATE PUBLICATION changes FOR TABLE refused', 'tables on shards cannot be published'],
+    [
+      'BEGIN; CREATE TABLE linked (id int REFERENCES refused); ALTER TABLE refused DISABLE TRIGGER ALL',
+      'cannot be disabled',
+    ],
+    [
+      `CREATE CONSTRAINT TRIGGER t AFTER INSERT ON refused_parts DEFERRABLE FOR EACH ROW
+        EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
+      'partition',
+    ],
   ];
   for (const [statement, reason] of refusals) {
     await expect(session.query(statement)).rejects.toThrow(reason);
@@ -95,6 +105,14 @@ test('unsupported statements are refused with a clear error and change nothing',
   const { rows } = await session.query('SELECT n FROM refused UNION ALL SELECT k FROM refused_parts');
   expect(rows.length).toBe(2);
   await session.query('DROP TABLE refused, refused_parts');
+});
+
+test('a publication of all tables says that it has none of the shards', async () => {
+  const session = await pair.node.session();
+  const notices: unknown[] = [];
+  session.on('notice', ({ message }) => notices.push(message));
+  await session.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES; ROLLBACK');
+  expect(notices).toContain('tables on shards cannot be published');
 });
 
 test('of two sessions that write conflicting rows at the same time, one is refused', async () => {
@@ -215,7 +233,7 @@ test('a shard converts capital letters like the compute node, or refuses them in
   await sql.query('DROP TABLE capital, once');
 });
 
-test('row level security can be copied, because pg_dump leaves it out', async () => {
+test('row level security can be copied, because dumps with foreign tables leave it out', async () => {
   const sql = await pair.node.session();
   await sql.query(`CREATE ROLE reader; CREATE SCHEMA own; CREATE TABLE own."T" (a int, b text);
     CREATE POLICY "p 1" ON own."T" USING (a > 0 AND EXISTS (SELECT FROM own."T" AS t WHERE t.b = 'it''s'));

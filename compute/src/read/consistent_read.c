@@ -1,0 +1,113 @@
+/*
+ * consistent_read.c: decides which query has the snapshots of the shards.
+ *
+ * A backend has one connection to each shard, so only one query at a time can have them. STABLE functions of this query
+ * share them, as they share its snapshot in PostgreSQL. Any other statement must see newer rows and ends them. The
+ * query then first starts all scans that it can, and their rows are stored locally.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+
+#include "base/settings.h"
+#include "read/consistent_read.h"
+#include "remote/snapshot.h"
+#include "table/mirrors.h"
+
+/* The query that has the snapshots; NULL: none. */
+static EState *owner = NULL;
+
+static void
+forget_owner(void *estate)
+{
+	if (owner == estate)
+		owner = NULL;
+}
+
+static void
+become_owner(EState *estate)
+{
+	MemoryContextCallback *forget = MemoryContextAlloc(estate->es_query_cxt, sizeof(*forget));
+
+	forget->func = forget_owner;
+	forget->arg = estate;
+	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
+	owner = estate;
+}
+
+static void
+before_end(void)
+{
+	if (owner != NULL)
+		kluster_start_plain_scans(owner);
+	owner = NULL;
+}
+
+static bool
+only_reads(const PlannedStmt *statement)
+{
+	return statement->commandType == CMD_SELECT && !statement->hasModifyingCTE && statement->rowMarks == NIL;
+}
+
+/* The shards on which the query needs snapshots; NIL if it sends only one statement. */
+static List *
+shards_of(List *scans)
+{
+	List *shards = NIL;
+	ListCell *cell;
+
+	if (list_length(scans) == 1 && !((KlusterScan *) linitial(scans))->repeats)
+		return NIL;
+	foreach(cell, scans)
+		shards = list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
+	return shards;
+}
+
+static void
+begin_query(EState *estate)
+{
+	List *scans = kluster_scans_of(estate);
+	List *shards = shards_of(scans);
+	ListCell *cell;
+
+	foreach(cell, scans)
+		((KlusterScan *) lfirst(cell))->has_query_begun = true;
+	if (shards != NIL && only_reads(estate->es_plannedstmt) &&
+		kluster_take_statement_snapshots(shards, before_end))
+		become_owner(estate);
+}
+
+static bool
+shares_snapshots(const EState *estate)
+{
+	return owner != NULL && owner->es_snapshot == estate->es_snapshot;
+}
+
+KlusterConnection *
+kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
+{
+	EState *estate = scan->node->ss.ps.state;
+	uint32 shard = kluster_reading_shard(scan->shard);
+
+	if (kluster_consistent_reads && !scan->has_query_begun && !IsolationUsesXactSnapshot() &&
+		!shares_snapshots(estate))
+		begin_query(estate);
+	if (access == KLUSTER_READ && shares_snapshots(estate))
+		return kluster_connection_in_snapshot(shard);
+	return kluster_connection(shard, access);
+}
+
+void
+kluster_leave_snapshots(KlusterScan *scan)
+{
+	ListCell *cell;
+
+	scan->has_ended = true;
+	if (owner != scan->node->ss.ps.state)
+		return;
+	foreach(cell, kluster_scans_of(owner))
+		if (!((KlusterScan *) lfirst(cell))->has_ended)
+			return;
+	owner = NULL;
+	kluster_end_statement_snapshots();
+}

@@ -1,0 +1,15 @@
+/*
+ * consistent_read.h: with kluster.consistent_reads, all scans of a query in READ COMMITTED read the same moment.
+ */
+#ifndef KLUSTER_CONSISTENT_READ_H
+#define KLUSTER_CONSISTENT_READ_H
+
+#include "read/scan.h"
+
+/* The connection for a scan. The first scan of a query takes the snapshots for all of them. */
+extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAccess access);
+
+/* Call it when a scan has ended. The last one of a query ends its snapshots. */
+extern void kluster_leave_snapshots(KlusterScan *scan);
+
+#endif

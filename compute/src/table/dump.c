@@ -1,0 +1,231 @@
+/*
+ * dump.c: lets pg_dump write dumps that have the rows of sharded tables, and that any PostgreSQL can restore.
+ *
+ * pg_dump sees ordinary tables, as all clients do (shown_kind.c). The extension must not be in the dump. pg_dump has no
+ * option for this before version 17, but it leaves out what belongs to PostgreSQL itself: schemas whose names begin with
+ * "pg_", and extensions with low OIDs. So a dump gets such a name and such an OID in its results.
+ *
+ * The server does not learn the options of pg_dump, but the queries tell them. With --include-foreign-data it looks the
+ * server up before it lists the tables. It lists the large objects only if it dumps the data of the whole database.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_depend.h"
+#include "catalog/pg_extension.h"
+#include "catalog/pg_foreign_table.h"
+#include "catalog/pg_namespace.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "commands/extension.h"
+#include "nodes/makefuncs.h"
+#include "optimizer/planner.h"
+#include "parser/parsetree.h"
+#include "utils/fmgroids.h"
+#include "utils/fmgrprotos.h"
+#include "utils/guc.h"
+#include "utils/plancache.h"
+
+#include "table/dump.h"
+#include "table/table_shape.h"
+
+#define PROGRAM "pg_dump"
+
+/* No extension of PostgreSQL has it. */
+#define SHOWN_EXTENSION_OID 1
+
+/* pg_dump sets it, so that nobody can replace a table by an object that runs code. Older minor versions lack it. */
+#define RESTRICTION "restrict_nonsystem_relation_kind"
+
+static bool show_foreign = false;
+
+/* What the queries of this session have told. */
+static bool has_listed_tables = false;
+static bool includes_foreign_data = false;
+
+static planner_hook_type previous_planner = NULL;
+
+bool
+kluster_is_dump(void)
+{
+	return application_name != NULL && strncmp(application_name, PROGRAM, strlen(PROGRAM)) == 0;
+}
+
+/* Backups add words to the name. They need the shards of the tables, and read the rows themselves. */
+static bool
+is_backup(void)
+{
+	return application_name[strlen(PROGRAM)] == ' ';
+}
+
+bool
+kluster_dumps_foreign_tables(void)
+{
+	return kluster_is_dump() && (show_foreign || includes_foreign_data || is_backup());
+}
+
+bool
+kluster_shows_foreign_tables(void)
+{
+	return show_foreign || kluster_dumps_foreign_tables();
+}
+
+static bool
+has_sharded_tables(void)
+{
+	Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple tuple;
+	bool found = false;
+
+	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
+		found = kluster_is_sharded(((Form_pg_foreign_table) GETSTRUCT(tuple))->ftrelid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+/* Learns the options, and refuses those with which the dump would silently be wrong. */
+static void
+check_options(const char *text)
+{
+	if (strstr(text, "pg_foreign_table") != NULL)
+		has_listed_tables = true;
+	else if (!has_listed_tables && strstr(text, "pg_foreign_server") != NULL)
+		includes_foreign_data = true;
+	else if (strstr(text, "pg_export_snapshot") != NULL && has_sharded_tables())
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("sessions cannot share a snapshot of tables on shards"),
+						errhint("Use pg_dump without --jobs. pg_restore can use --jobs.")));
+	else if (show_foreign && !includes_foreign_data && strstr(text, "pg_largeobject_metadata") != NULL &&
+			 has_sharded_tables())
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("this dump would not contain the rows of tables on shards"),
+						errhint("Add --include-foreign-data=kluster or --schema-only, or set "
+								"kluster.show_foreign_tables to off.")));
+}
+
+static Const *
+name_constant(const char *name)
+{
+	return makeConst(NAMEOID, -1, C_COLLATION_OID, NAMEDATALEN,
+					 DirectFunctionCall1(namein, CStringGetDatum(name)), false, false);
+}
+
+static Const *
+oid_constant(Oid value)
+{
+	return makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(value), false, true);
+}
+
+/* CASE WHEN <another column of the same row> = <key> THEN <shown> ELSE <column> END */
+static Expr *
+replaced(Var *column, AttrNumber other, Oid key, Const *shown)
+{
+	CaseExpr *choice = makeNode(CaseExpr);
+	CaseWhen *when = makeNode(CaseWhen);
+	Var *tested = copyObject(column);
+
+	tested->varattno = tested->varattnosyn = other;
+	tested->vartype = OIDOID;
+	tested->varcollid = InvalidOid;
+	when->expr = (Expr *) makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(tested, oid_constant(key)), InvalidOid,
+									   InvalidOid, COERCE_EXPLICIT_CALL);
+	when->result = (Expr *) shown;
+	choice->casetype = column->vartype;
+	choice->casecollid = column->varcollid;
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) column;
+	return (Expr *) choice;
+}
+
+static Expr *
+shown_column(Var *column, Oid catalog, Oid extension)
+{
+	Oid schema = get_namespace_oid("kluster", true);
+	AttrNumber number = column->varattno;
+	Const *no_privileges = makeNullConst(ACLITEMARRAYOID, -1, InvalidOid);
+
+	if (catalog == NamespaceRelationId && number == Anum_pg_namespace_nspname)
+		return replaced(column, Anum_pg_namespace_oid, schema, name_constant("pg_kluster"));
+	if ((catalog == ExtensionRelationId && number == Anum_pg_extension_oid) ||
+		(catalog == DependRelationId && number == Anum_pg_depend_refobjid))
+		return replaced(column, number, extension, oid_constant(SHOWN_EXTENSION_OID));
+	/* pg_dump writes the privileges of PostgreSQL's own objects, if they were changed. */
+	if (catalog == ProcedureRelationId && number == Anum_pg_proc_proacl)
+		return replaced(column, Anum_pg_proc_pronamespace, schema, no_privileges);
+	if (catalog == RelationRelationId && number == Anum_pg_class_relacl)
+		return replaced(column, Anum_pg_class_relnamespace, schema, no_privileges);
+	return (Expr *) column;
+}
+
+static void
+hide_extension(Query *query)
+{
+	Oid extension = get_extension_oid("kluster", true);
+	ListCell *cell;
+
+	if (!OidIsValid(extension) || query->setOperations != NULL || query->groupClause != NIL)
+		return;
+	foreach(cell, query->targetList)
+	{
+		TargetEntry *entry = lfirst_node(TargetEntry, cell);
+		Var *column = IsA(entry->expr, Var) ? (Var *) entry->expr : NULL;
+
+		if (column != NULL)
+			entry->expr = shown_column(column, rt_fetch(column->varno, query->rtable)->relid, extension);
+	}
+}
+
+/* Does the query read one sharded table, and none that inherits from it? Such a table runs no code of its owner. */
+static bool
+reads_sharded_table(const Query *query)
+{
+	const RangeTblEntry *entry = list_length(query->rtable) == 1 ? linitial(query->rtable) : NULL;
+
+	return entry != NULL && entry->rtekind == RTE_RELATION && !entry->inh && kluster_is_sharded(entry->relid);
+}
+
+static PlannedStmt *
+plan(Query *query, const char *text, int options, ParamListInfo parameters)
+{
+	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
+	PlannedStmt *planned;
+	int level;
+
+	if (text == NULL || !kluster_is_dump() || is_backup())
+		return next(query, text, options, parameters);
+	check_options(text);
+	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
+		return next(query, text, options, parameters);
+	hide_extension(query);
+	level = NewGUCNestLevel();
+	if (reads_sharded_table(query) && GetConfigOption(RESTRICTION, true, false) != NULL)
+		(void) set_config_option(RESTRICTION, "view", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
+								 false);
+	planned = next(query, text, options, parameters);
+	AtEOXact_GUC(true, level);
+	return planned;
+}
+
+static void
+forget_plans(bool value, void *extra)
+{
+	ResetPlanCache();
+}
+
+void
+kluster_dump_init(void)
+{
+	DefineCustomBoolVariable(
+		"kluster.show_foreign_tables",
+		"The catalogs show sharded tables as the foreign tables that they are to PostgreSQL.", NULL,
+		&show_foreign, false, PGC_USERSET, 0, NULL, forget_plans, NULL);
+	previous_planner = planner_hook;
+	planner_hook = plan;
+}
