@@ -55,8 +55,11 @@ const absenceKinds: ReadonlySet<ErrorName> = new Set([
   'managers_unavailable',
 ] as const);
 
-/** ER_CON_COUNT_ERROR, ER_SERVER_SHUTDOWN, ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK. */
-const passingMysqlErrors: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213]);
+/**
+ * ER_CON_COUNT_ERROR, ER_SERVER_SHUTDOWN, ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK, and ER_UNABLE_TO_SET_OPTION of a
+ * member that is just joining or leaving its group.
+ */
+const passingMysqlErrors: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 3724]);
 /** PostgreSQL: serialization_failure, deadlock_detected, too_many_connections. */
 const passingSqlStates: ReadonlySet<string> = new Set(['40001', '40P01', '53300']);
 

@@ -1,5 +1,6 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
+import { unfinishedNode } from './diagnose-replica.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { otherDisk } from './disk-faults.ts';
 import { groupPrimaryDisk } from './group-disk.ts';
@@ -26,6 +27,7 @@ export function diagnoseGroup(shard: ShardObservation): Diagnosis {
     down ??
     otherDisk(shard) ??
     unreachableNode(shard) ??
+    shard.unfinished.map(unfinishedNode)[0] ??
     healthy
   );
 }

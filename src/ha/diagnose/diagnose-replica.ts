@@ -21,7 +21,7 @@ export function replicaFault(shard: ShardObservation, primary: Answered): Diagno
     if (answer === null || node.id === primary.node.id || diskTrouble(observed) !== null) return [];
     return channelFault({ node, answer, brokenMs }, primary) ?? [];
   });
-  faults.push(...shard.unfinished.map(unfinished));
+  faults.push(...shard.unfinished.map(unfinishedNode));
   const atOnce = faults.find(({ action }) => action !== null && action.kind !== 'rebuild');
   const job = oneRebuild(faults, isStarved(shard, primary));
   if (atOnce === undefined) return job ?? faults[0] ?? null;
@@ -92,7 +92,8 @@ function behind({ node, answer }: Answered, primary: Answered): Diagnosis | null
   };
 }
 
-function unfinished(node: StorageNode): Diagnosis {
+/** For a node that a failed job has left without data. */
+export function unfinishedNode(node: StorageNode): Diagnosis {
   return {
     state: 'replica_unfinished',
     reason: `the job that created ${colonAddress(node)} has failed: rebuilding the node`,

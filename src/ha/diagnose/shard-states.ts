@@ -112,7 +112,7 @@ export const shardStates = {
     action: 'a `rebuild_node` job copies it again',
   },
   replica_unfinished: {
-    meaning: '(rbr) the job that created or rebuilt a node has failed',
+    meaning: 'the job that created or rebuilt a node has failed',
     action: 'a `rebuild_node` job copies it again',
   },
   replica_cut_off: {

@@ -118,6 +118,16 @@ export async function acknowledge(now: ShardNow, target: HostPort, signal: Abort
   });
 }
 
+/** @throws KlusterError metadata (temporary) while the primary is outside of its group, as after its restart */
+async function requireGroup({ primary, access, shard }: ShardNow, signal: AbortSignal): Promise<void> {
+  const state = await access.mysql(primary, signal, ownGroupState);
+  if (state === 'ONLINE') return;
+  throw new KlusterError(
+    'metadata',
+    `${colonAddress(primary)}, the primary of ${shard.name}, is ${state} in its group`,
+  );
+}
+
 /**
  * For mgr: joins a newly cloned node to the primary's group. The other members must know its address, and
  * must have removed its former membership. Can be repeated.
@@ -126,6 +136,7 @@ export async function joinShardGroup(now: ShardNow, target: HostPort, signal: Ab
   const { primary, access, shard } = now;
   const members = [...now.nodes.filter((node) => !sameAddress(node, target)), target];
   const seeds = members.map(({ hostaddr, port }) => ({ hostaddr, port: port + groupPortOffset }));
+  await requireGroup(now, signal);
   const sslMode = await now.access.mysql(primary, signal, groupSslMode);
   const online = await now.access.mysql(primary, signal, groupMembers);
   for (const member of online.filter(({ state }) => state === 'ONLINE')) {

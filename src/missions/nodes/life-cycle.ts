@@ -4,7 +4,7 @@ import type { RetryPolicy, Step, StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cloneDeadlineMs, cloneNode, startForClone } from './clone-node.ts';
 import { copyVariables, variablesOf } from './copy-variables.ts';
-import { restartRetry } from './instances.ts';
+import { failoverRetry, restartRetry } from './instances.ts';
 import { acknowledge, catchUpDeadlineMs, followPrimary, joinShardGroup } from './join-shard.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 
@@ -127,7 +127,7 @@ export function serveStep(named: Named, node: JoiningNode): Step<Services> {
     kind: 'step',
     ...named,
     deadlineMs: catchUpDeadlineMs,
-    retry: restartRetry,
+    retry: failoverRetry,
     async run(context) {
       const { now, target } = await node.find(context);
       await serve(context, now, target);

@@ -27,7 +27,7 @@ const remedies = {
   removal_pending:
     'Start the machine and its agent. The old instance is then removed. If the machine is lost for ever, run delete_machine with lost 1.',
   node_unfinished:
-    'The job that created the node has failed. In an rbr shard the manager rebuilds the node. In others, delete it.',
+    'The job that created the node has failed. The manager rebuilds a storage node of an rbr or mgr shard. Delete other nodes.',
   node_not_serving: 'Start the node with control_instance, or rebuild it.',
   node_silent:
     'Check the server and its log. If it is a primary, the shard fails over as soon as it is certain that no write is lost.',

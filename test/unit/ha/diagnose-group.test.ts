@@ -172,6 +172,14 @@ describe('mgr', () => {
     ],
   ])('%s', (row) => checkDiagnosis('mgr', 0, row));
 
+  it('a node whose job has failed is rebuilt', () => {
+    const nodes = [seen(1, leader(1, 2)), seen(2, member(1, 2))];
+    expect(diagnose({ ...shard, haMode: 'mgr', nodes, unfinished: [node(3)] })).toMatchObject({
+      state: 'replica_unfinished',
+      action: { kind: 'rebuild', node: node(3) },
+    });
+  });
+
   it('all down, one stopped by an operator: it may be ahead of all others', () => {
     const nodes = [seen(1, offline), seen(2, offline)];
     const stopped = [{ ...node(3), status: 'manual_stop' as const }];

@@ -172,6 +172,7 @@ describe('isPassingFault', () => {
     ['an agent that does not answer', new KlusterError('agent_unreachable', 'x'), true],
     ['a deadline', new KlusterError('step_deadline', 'x'), true],
     ['a lost connection', sql({ lost: true }), true],
+    ['a member that is joining its group', sql({ errno: 3724, sqlState: 'HY000' }), true],
     ['a deadlock of MySQL', sql({ errno: 1213, sqlState: '40001' }), true],
     ['a primary that has become read-only', sql({ errno: 1290, sqlState: 'HY000' }), true],
     ['a full PostgreSQL', sql({ sqlState: '53300' }), true],
