@@ -1,6 +1,7 @@
 import type { RegressionSession } from './psql.ts';
 import type { FileResult } from './recorded.ts';
 import type { Judge, Verdict } from './judge.ts';
+import { reviewed } from './reviewed.ts';
 import type { TestFile } from './schedule.ts';
 import type { Compared } from './servers.ts';
 import { answersIn, type Answer } from './statements.ts';
@@ -29,7 +30,7 @@ export async function judgeFile(
   );
   return lines.map((line) => {
     const answers = { plain: plain?.get(line), compute: compute?.get(line) };
-    return { line, verdict: judge.verdict(answers.plain, answers.compute), ...answers };
+    return { line, verdict: reviewed(name, line, judge.verdict(answers.plain, answers.compute)), ...answers };
   });
 }
 

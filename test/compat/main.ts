@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
+import { runIsolation } from './isolation/run.ts';
 import { runRegression } from './regression.ts';
 import { django } from './suites/django.ts';
 import { runSuite } from './suites/run.ts';
@@ -11,7 +12,7 @@ const suites = [django, sqlalchemy];
  * Tests that others wrote, on a compute node beside a plain server.
  *
  * `npm run compat [-- --record] [--details <directory>] [<test>…]`: PostgreSQL's regression tests. Fails when a statement
- * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts.
+ * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts. With `--suite isolation`: the same for its isolation specs.
  *
  * `npm run compat -- --suite django|sqlalchemy [--details <directory>] [<part>…]`: fails when a test fails only on the
  * compute node, for a reason that `suites/differences.ts` does not have.
@@ -27,10 +28,14 @@ async function main(): Promise<void> {
   });
   const { details } = values;
   if (details !== undefined) await mkdir(details, { recursive: true });
-  if (values.suite === undefined) return runRegression({ chosen, records: values.record, details });
+  const order = { chosen, records: values.record, details };
+  if (values.suite === undefined) return runRegression(order);
+  if (values.suite === 'isolation') return runIsolation(order);
   const suite = suites.find(({ name }) => name === values.suite);
   if (suite === undefined)
-    throw new Error(`--suite ${values.suite} is none of ${suites.map(({ name }) => name).join(', ')}`);
+    throw new Error(
+      `--suite ${values.suite} is none of isolation, ${suites.map(({ name }) => name).join(', ')}`,
+    );
   return runSuite(suite, { chosen, details });
 }
 

@@ -5,7 +5,8 @@ import type { SqlAddress } from '../../src/engines/sql.ts';
 import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
 import { Judge } from './judge.ts';
 import { regressionDatabase, RegressionSession } from './psql.ts';
-import { record, recordedResults, regressions, type Results } from './recorded.ts';
+import { regressionRecords, type Results } from './recorded.ts';
+import { report } from './report.ts';
 import { testFiles } from './schedule.ts';
 import { runStatements, withServers } from './servers.ts';
 import { regressionTests, type RegressionTests } from './sources.ts';
@@ -44,10 +45,10 @@ export async function runRegression({ chosen, records, details }: RegressionOrde
       const judged = await judgeFile(sessions, judge, file);
       results[file.name] = resultOf(judged);
       if (details !== undefined) await writeFile(join(details, file.name), detailsOf(judged));
-      report(file.name, results);
+      report(file.name, results, regressionRecords);
     }
   });
-  if (records) await record(results);
+  if (records) await regressionRecords.write(results);
 }
 
 async function sessionOn(
@@ -61,19 +62,4 @@ async function sessionOn(
     ...settings.map((setting) => `ALTER DATABASE ${regressionDatabase} SET ${setting}`),
   ]);
   return new RegressionSession(await findPostgres(), address, tests, directory);
-}
-
-function report(name: string, results: Results): void {
-  const result = results[name];
-  if (result === undefined) return;
-  const counts = Object.entries(result.different).map(
-    ([verdict, lines]) => `${verdict} ${String(lines.length)}`,
-  );
-  console.log(
-    `${name}: ${String(result.statements)} statements${counts.map((count) => `, ${count}`).join('')}`,
-  );
-  for (const { line, before, now } of regressions(recordedResults()[name], result)) {
-    console.log(`  worse: ${name}.sql line ${String(line)} was ${before} and is ${now}`);
-    process.exitCode = 1;
-  }
 }

@@ -1,5 +1,6 @@
-import { verdicts, type Verdict } from './judge.ts';
-import { recordedResults } from './recorded.ts';
+import type { IsolationVerdict } from './isolation/permutations.ts';
+import type { Verdict } from './judge.ts';
+import { isolationRecords, regressionRecords, type Records } from './recorded.ts';
 import { differenceList } from './suites/differences.ts';
 
 const meanings: Readonly<Record<Verdict, string>> = {
@@ -9,29 +10,43 @@ const meanings: Readonly<Record<Verdict, string>> = {
   code: 'refused by both, with different error codes',
   refused: 'not supported, and the error says so (`0A000`)',
   follows: 'needs an object that was refused before, or that has other contents',
+  storage: 'shows files, statistics or catalog rows of PostgreSQL itself',
+  unordered: 'depends on an order of rows, or on gaps in sequences, that PostgreSQL does not promise',
+  lenient: 'refused by PostgreSQL alone, for a limit of its own storage; the tables keep working',
   error: 'refused by the compute node alone, with another error code',
-  rows: 'other rows, or another command tag',
-  accepted: 'refused by PostgreSQL alone',
+  rows: 'wrong rows, or a wrong command tag',
+  accepted: 'refused by PostgreSQL alone, for another reason',
   internal: 'an internal error (`XX000`)',
 };
 
-/** How many statements of PostgreSQL's regression tests have each verdict, as a table for the documents. */
-function compatibilityTable(): string {
-  const files = Object.values(recordedResults());
+const isolationMeanings: Readonly<Record<IsolationVerdict, string>> = {
+  equal: 'the same rows and errors in every step',
+  conflict: 'only one of the servers ends a transaction because of a conflict, or with another error',
+  waits: 'a step [waits for a lock](sql-transactions.md#row-locks) that PostgreSQL does not take',
+  refused: 'a statement is not supported',
+  rows: 'a step finds [rows that were committed after it began](sql-transactions.md#isolation)',
+};
+
+/** How many tests have each verdict, as a table for the documents. */
+function verdictTable<Name extends string>(
+  records: Records<Name>,
+  words: Readonly<Record<Name, string>>,
+): string {
+  const files = Object.values(records.read());
   const all = files.reduce((sum, { statements }) => sum + statements, 0);
-  const counted = verdicts.map((verdict) => {
+  const counted = records.verdicts.map((verdict) => {
     const count = files.reduce((sum, { different }) => sum + (different[verdict]?.length ?? 0), 0);
     return { verdict, count };
   });
   const different = counted.reduce((sum, { count }) => sum + count, 0);
-  const rows = counted.map(({ verdict, count }) => {
-    const number = verdict === 'equal' ? all - different : count;
-    return `| ${meanings[verdict]} | ${String(number)} | ${((100 * number) / all).toFixed(1)} % |`;
+  const rows = counted.map(({ verdict, count }, rank) => {
+    const number = rank === 0 ? all - different : count;
+    return `| ${words[verdict]} | ${String(number)} | ${((100 * number) / all).toFixed(1)} % |`;
   });
   return [
-    `The last run compared ${String(all)} statements of ${String(files.length)} test files:`,
+    `The last run compared ${String(all)} ${records.unit}s of ${String(files.length)} test files:`,
     '',
-    '| answer of the compute node | statements | share |',
+    `| answer of the compute node | ${records.unit}s | share |`,
     '| --- | ---: | ---: |',
     ...rows,
   ].join('\n');
@@ -40,7 +55,9 @@ function compatibilityTable(): string {
 /** The part of docs/sql.md that is made from the results of `npm run compat`. */
 export const compatibilityText = (): string =>
   [
-    compatibilityTable(),
+    verdictTable(regressionRecords, meanings),
+    "PostgreSQL's isolation specs run the steps of several sessions in many orders, which are called permutations.",
+    verdictTable(isolationRecords, isolationMeanings),
     'The test suites of Django 5.2 and SQLAlchemy 2.0 pass, except for tests that meet one of these differences:',
     differenceList(),
   ].join('\n\n');

@@ -306,4 +306,32 @@ export const definitionAreas: Readonly<Record<string, readonly string[]>> = {
     `DROP TABLE nn`,
     `DROP DOMAIN numbers`,
   ],
+  'event triggers see the statements about tables': [
+    `CREATE TEMPORARY TABLE events (n serial, what text)`,
+    `CREATE FUNCTION note_event() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+      INSERT INTO events (what) VALUES (tg_event || ' ' || tg_tag);
+      IF tg_event = 'ddl_command_end' THEN
+        INSERT INTO events (what) SELECT object_type || ' ' || object_identity FROM pg_event_trigger_ddl_commands();
+      ELSIF tg_event = 'sql_drop' THEN
+        INSERT INTO events (what) SELECT object_type || ' ' || object_identity FROM pg_event_trigger_dropped_objects() WHERE original;
+        IF EXISTS (SELECT FROM pg_event_trigger_dropped_objects() WHERE object_type = 'table' AND object_name = 'guarded') THEN
+          RAISE EXCEPTION 'must stay';
+        END IF;
+      END IF;
+    END $$`,
+    `CREATE EVENT TRIGGER begins ON ddl_command_start EXECUTE FUNCTION note_event()`,
+    `CREATE EVENT TRIGGER ends ON ddl_command_end EXECUTE FUNCTION note_event()`,
+    `CREATE EVENT TRIGGER drops ON sql_drop EXECUTE FUNCTION note_event()`,
+    `CREATE TABLE guarded AS SELECT 1 AS a, 2 AS b`,
+    `CREATE INDEX ON guarded (a)`,
+    `ALTER TABLE guarded DROP b`,
+    `DROP TABLE guarded`,
+    `SELECT * FROM guarded`,
+    `ALTER TABLE guarded RENAME TO unguarded`,
+    `CREATE TABLE seen (a int)`,
+    `DROP TABLE unguarded, seen`,
+    `--sorted SELECT what FROM events ORDER BY n`,
+    `DROP EVENT TRIGGER begins; DROP EVENT TRIGGER ends; DROP EVENT TRIGGER drops`,
+    `DROP FUNCTION note_event; DISCARD TEMP`,
+  ],
 };

@@ -254,7 +254,8 @@ kluster_check_attachable(Oid parent, Oid partition)
 	{
 		const KlusterForeignKey *key = lfirst(cell);
 
-		if (key->referenced == partition && !OidIsValid(key->parent))
+		if (!OidIsValid(key->parent) &&
+			list_member_oid(find_all_inheritors(partition, NoLock, NULL), key->referenced))
 			ereport(
 				ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

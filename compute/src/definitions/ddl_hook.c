@@ -34,6 +34,7 @@
 #include "definitions/ddl_domain.h"
 #include "definitions/ddl_drop.h"
 #include "definitions/ddl_entry.h"
+#include "definitions/ddl_event.h"
 #include "definitions/ddl_execute.h"
 #include "definitions/ddl_foreign_key.h"
 #include "definitions/ddl_hook.h"
@@ -82,6 +83,9 @@ static int depth = 0;
 
 /* The shard on which the outermost statement has created a table; 0: none yet. */
 static uint32 created_at = 0;
+
+/* The table or index that the outermost statement has defined without PostgreSQL; InvalidOid: none. */
+static Oid defined = InvalidOid;
 
 /* The statement whose parts execute_part() executes. */
 static const Call *current = NULL;
@@ -219,7 +223,7 @@ define_index(const Call *call, IndexStmt *statement)
 	if (statement->concurrent && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CREATE INDEX CONCURRENTLY");
 	require_unused(relid, "CREATE INDEX");
-	(void) kluster_define_index(relid, statement);
+	defined = kluster_define_index(relid, statement);
 	complete(call, CMDTAG_CREATE_INDEX, 0);
 }
 
@@ -290,6 +294,7 @@ alter_table(const Call *call, AlterTableStmt *statement)
 	{
 		require_unused(relid, "ALTER TABLE");
 		kluster_alter_table(relid, statement, call->source, execute_part);
+		defined = relid;
 	}
 	else
 		pass_on(call);
@@ -502,6 +507,7 @@ create_table(const Call *call, CreateStmt *statement)
 {
 	uint32 shard = kluster_create_table(statement, call->source, created_at, execute_part);
 
+	defined = named_relation(statement->relation);
 	if (created_at == 0)
 		created_at = shard;
 	complete(call, CMDTAG_CREATE_TABLE, 0);
@@ -552,6 +558,7 @@ create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry 
 			castNode(ExecuteStmt, castNode(Query, statement->query)->utilityStmt));
 	created_at = kluster_create_table_as(statement, call->source, execute_part, &definition, &rows);
 	entry->source = definition;
+	defined = named_relation(statement->into->rel);
 	if (definition != NULL && (executes || !statement->into->skipData))
 		complete(call, CMDTAG_SELECT, rows);
 }
@@ -689,6 +696,14 @@ define_and_log(const Call *call)
 		kluster_work_log(&entry);
 }
 
+static Oid
+define_for_events(const void *call)
+{
+	defined = InvalidOid;
+	define_and_log(call);
+	return defined;
+}
+
 static void
 lock_tables(Call *call)
 {
@@ -797,7 +812,10 @@ see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessU
 		call.read_only = false;
 	}
 	PreventCommandIfReadOnly(GetCommandTagName(CreateCommandTag(planned->utilityStmt)));
-	define_and_log(&call);
+	if (depth == 0 && !kluster_replaying() && kluster_fires_own_events(call.planned->utilityStmt))
+		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);
+	else
+		define_and_log(&call);
 }
 
 void

@@ -116,6 +116,7 @@ kluster_drop(KlusterConnection *connection)
 	connection->in_reply = false;
 	connection->waits = 0;
 	connection->explained = 0;
+	connection->lock_seconds = 0;
 	kluster_forget_later(connection);
 }
 

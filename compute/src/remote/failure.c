@@ -162,6 +162,23 @@ is_moving(KlusterConnection *connection, const char *message)
 	return found;
 }
 
+/* PostgreSQL's message for a conflict with another transaction; NULL for other errors. */
+static const char *
+conflict_message(unsigned int code)
+{
+	switch (code)
+	{
+		case ER_LOCK_DEADLOCK:
+			return "deadlock detected";
+		case ER_LOCK_WAIT_TIMEOUT:
+			return "canceling statement due to lock timeout";
+		case ROW_IS_LOCKED:
+			return "could not obtain lock on row";
+		default:
+			return NULL;
+	}
+}
+
 void
 kluster_raise(KlusterConnection *connection, const char *sql)
 {
@@ -174,6 +191,10 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("%s: a table is just moving to another shard", connection->label),
 						errdetail_internal("%s", text), errhint("Repeat the transaction.")));
+	if (conflict_message(code) != NULL)
+		ereport(ERROR, (errcode(sqlstate_of(code)), errmsg_internal("%s", conflict_message(code)),
+						errdetail_log("%s: %s. Statement: %.*s", connection->label, text, shown,
+									  sql == NULL ? "" : sql)));
 	ereport(
 		ERROR,
 		(errcode(sqlstate_of(code)), errmsg("%s: %s", connection->label, text),

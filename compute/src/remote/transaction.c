@@ -26,6 +26,7 @@
 #include <mysqld_error.h>
 
 #include "access/xact.h"
+#include "storage/proc.h"
 #include "utils/timestamp.h"
 
 #include "remote/deadlock.h"
@@ -133,6 +134,19 @@ kluster_connection_for_new_table(uint32 shard, KlusterAccess access)
 	return connection;
 }
 
+/* MySQL counts whole seconds. Without lock_timeout, the setting of the storage node holds. */
+static void
+append_lock_timeout(KlusterConnection *connection, StringInfo out)
+{
+	int seconds = LockTimeout / 1000 + (LockTimeout % 1000 != 0);
+
+	if (seconds == connection->lock_seconds)
+		return;
+	appendStringInfo(out, "SET SESSION innodb_lock_wait_timeout = %s; ",
+					 seconds == 0 ? "DEFAULT" : psprintf("%d", seconds));
+	connection->lock_seconds = seconds;
+}
+
 void
 kluster_append_preamble(KlusterConnection *connection, int level, StringInfo out)
 {
@@ -140,6 +154,7 @@ kluster_append_preamble(KlusterConnection *connection, int level, StringInfo out
 
 	if (!connection->active)
 		return;
+	append_lock_timeout(connection, out);
 	if (!connection->begun)
 	{
 		const char *isolation = remote_isolation(connection);

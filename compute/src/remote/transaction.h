@@ -10,7 +10,7 @@
 extern void kluster_transaction_init(void);
 
 /*
- * Appends the commands that must precede the next statement: the begin of the remote transaction, and
+ * Appends the commands that must precede the next statement: a changed lock_timeout, the begin of the remote transaction, and
  * savepoints up to the nesting level of the statement. Marks them as sent. Appends nothing if none are
  * needed.
  */

@@ -7,7 +7,8 @@
  * code does not read its catalogs with queries, so it sees the real values. pg_foreign_table shows the
  * shards.
  *
- * Calls of functions that get an index are replaced in the same way (shown_index.h).
+ * Calls of functions that get an index are replaced in the same way (shown_index.h), and so are the types of objects
+ * that event triggers get (shown_event.h).
  *
  * psql and pg_dump search for foreign keys only if pg_class.relhastriggers is true, because PostgreSQL uses
  * triggers for them. So it is shown as true for sharded tables with foreign keys or references to them.
@@ -28,6 +29,7 @@
 
 #include "table/dump.h"
 #include "table/foreign_key.h"
+#include "table/shown_event.h"
 #include "table/shown_index.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
@@ -73,7 +75,7 @@ reads_catalog(Node *node, void *context)
 	if (node == NULL)
 		return false;
 	if (IsA(node, RangeTblEntry))
-		return is_catalog((RangeTblEntry *) node);
+		return is_catalog((RangeTblEntry *) node) || kluster_object_type_column((RangeTblEntry *) node) != 0;
 	if (IsA(node, Query))
 		return query_tree_walker((Query *) node, reads_catalog, context, QTW_EXAMINE_RTES_BEFORE);
 	if (kluster_is_index_call(node))
@@ -89,21 +91,39 @@ typedef struct Replacement
 	bool replaces_calls; /* see shown_index.h */
 } Replacement;
 
+/* The table or function that a column belongs to; NULL if it is outside of the query. */
+static const RangeTblEntry *
+source_of(const Var *column, const Replacement *replacement)
+{
+	Query *query;
+
+	if (column->varlevelsup >= list_length(replacement->queries))
+		return NULL;
+	query = list_nth(replacement->queries, column->varlevelsup);
+	return column->varno <= 0 || column->varno > list_length(query->rtable)
+			   ? NULL
+			   : rt_fetch(column->varno, query->rtable);
+}
+
 /* The function that replaces the column; InvalidOid if the column is not replaced. */
 static Oid
 function_for(const Var *column, const Replacement *replacement)
 {
-	Query *query;
+	const RangeTblEntry *source = source_of(column, replacement);
 
-	if ((column->varattno != Anum_pg_class_relkind && column->varattno != Anum_pg_class_relhastriggers) ||
-		column->varlevelsup >= list_length(replacement->queries))
+	if (source == NULL || !is_catalog(source))
 		return InvalidOid;
-	query = list_nth(replacement->queries, column->varlevelsup);
-	if (column->varno <= 0 || column->varno > list_length(query->rtable) ||
-		!is_catalog(rt_fetch(column->varno, query->rtable)))
-		return InvalidOid;
-	return column->varattno == Anum_pg_class_relkind ? replacement->kind_function
-													 : replacement->triggers_function;
+	if (column->varattno == Anum_pg_class_relkind)
+		return replacement->kind_function;
+	return column->varattno == Anum_pg_class_relhastriggers ? replacement->triggers_function : InvalidOid;
+}
+
+static bool
+is_object_type(const Var *column, const Replacement *replacement)
+{
+	const RangeTblEntry *source = source_of(column, replacement);
+
+	return source != NULL && column->varattno > 0 && column->varattno == kluster_object_type_column(source);
 }
 
 static Node *
@@ -126,6 +146,8 @@ replace_columns(Node *node, void *context)
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))
 		return shown((Var *) node, function);
+	if (replacement->replaces_calls && IsA(node, Var) && is_object_type((Var *) node, replacement))
+		return kluster_shown_object_type((Var *) node);
 	if (replacement->replaces_calls && kluster_is_index_call(node))
 		return kluster_replace_index_call(
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));

@@ -196,7 +196,9 @@ export class Ground {
   }
 
   async #expectClean(mission: MissionCase): Promise<void> {
-    await this.#expectHealthy();
+    await this.#expectHealthy().catch(async (error: unknown) => {
+      if (mission.after === undefined || !(await this.#waitsForStart())) throw error;
+    });
     if (mission.after !== undefined) {
       await this.#aside(mission.after);
       await this.#expectHealthy();
@@ -208,6 +210,15 @@ export class Ground {
       throw new Error('there is a cluster too much, or one is gone');
     if (cluster === null || this.#shape === null) return expectNothingLeft(this.#installation);
     await expectWorkingCluster(this.#installation, cluster.cluster_id, this.#shape);
+  }
+
+  /** A group that loses a second member while one is stopped waits until an operator starts the stopped one. */
+  async #waitsForStart(): Promise<boolean> {
+    const { cluster } = await this.#state();
+    return (cluster?.shards ?? []).some(
+      ({ state, reason }) =>
+        state === 'group_unknown' && reason?.includes('an operator has stopped') === true,
+    );
   }
 
   async #expectHealthy(): Promise<void> {
