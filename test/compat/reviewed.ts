@@ -10,7 +10,7 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
     {
       // Whether a table was written again, and which lock this took.
       alter_table: [1681, 1751],
-      fast_default: [301],
+      fast_default: [256, 301],
       // Properties, pages and files of indexes.
       amutils: [52],
       brin: [444, 459],
@@ -21,7 +21,6 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
       privileges: [1119],
       compression: [16, 17, 26, 32, 45, 54, 83, 93, 94],
       // The objects and settings of the extension, and the words "foreign table".
-      event_trigger: [278],
       foreign_data: [39, 40, 472],
       foreign_key: [1769],
       guc: [331],
@@ -51,6 +50,7 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
       create_role: [76, 77, 80],
       database: [11],
       foreign_key: [1956],
+      event_trigger: [417],
       inherit: [228],
       // Their publications were refused.
       publication: [138, 145, 494, 715, 965, 989, 990, 1006, 1007, 1057],

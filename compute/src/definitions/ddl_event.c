@@ -11,6 +11,16 @@
 #include "definitions/ddl_event.h"
 #include "definitions/ddl_index.h"
 
+void
+kluster_check_event_trigger(const CreateEventTrigStmt *statement)
+{
+	if (strcmp(statement->eventname, "table_rewrite") == 0)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("event triggers on table_rewrite are not supported"),
+						errdetail("MySQL decides whether it copies a table."),
+						errhint("Use the event ddl_command_end.")));
+}
+
 static bool
 has_own_indexes(const RangeVar *name)
 {

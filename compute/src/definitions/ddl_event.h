@@ -10,6 +10,9 @@
 
 #include "nodes/parsenodes.h"
 
+/* Refuses a trigger that would never fire for sharded tables. */
+extern void kluster_check_event_trigger(const CreateEventTrigStmt *statement);
+
 /* Is it one of these statements? PostgreSQL fires the triggers of all others. */
 extern bool kluster_fires_own_events(Node *statement);
 

@@ -595,6 +595,12 @@ define(const Call *call, KlusterLogEntry *entry)
 		case T_CreateTrigStmt:
 			create_trigger(call, castNode(CreateTrigStmt, statement));
 			break;
+		case T_CreateEventTrigStmt:
+			/* Earlier versions accepted all of them. */
+			if (!kluster_replaying())
+				kluster_check_event_trigger(castNode(CreateEventTrigStmt, statement));
+			pass_on(call);
+			break;
 		case T_CreatePolicyStmt:
 			define_policy(call, castNode(CreatePolicyStmt, statement)->table);
 			break;
@@ -696,6 +702,21 @@ define_and_log(const Call *call)
 		kluster_work_log(&entry);
 }
 
+static void
+pass_on_call(const void *call)
+{
+	pass_on(call);
+}
+
+/* A statement in a function of another statement is not in the log. The function runs on every compute node instead. */
+static bool
+fires_events(const Call *call)
+{
+	bool is_own = depth == 0 ? !kluster_replaying() : call->context == PROCESS_UTILITY_QUERY;
+
+	return is_own && kluster_fires_own_events(call->planned->utilityStmt);
+}
+
 static Oid
 define_for_events(const void *call)
 {
@@ -793,11 +814,9 @@ see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessU
 		return;
 	if (!concerns_cluster(planned->utilityStmt))
 	{
-		if ((IsA(planned->utilityStmt, CreatePublicationStmt) ||
-			 IsA(planned->utilityStmt, AlterPublicationStmt)) &&
-			is_in_cluster())
-			kluster_check_publication(planned->utilityStmt);
-		if (IsA(planned->utilityStmt, AlterEnumStmt))
+		if (kluster_is_publication(planned->utilityStmt) && is_in_cluster())
+			kluster_define_publication(planned->utilityStmt, pass_on_call, &call);
+		else if (IsA(planned->utilityStmt, AlterEnumStmt))
 			alter_enum(&call, castNode(AlterEnumStmt, planned->utilityStmt));
 		else
 			pass_on(&call);
@@ -812,7 +831,7 @@ see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessU
 		call.read_only = false;
 	}
 	PreventCommandIfReadOnly(GetCommandTagName(CreateCommandTag(planned->utilityStmt)));
-	if (depth == 0 && !kluster_replaying() && kluster_fires_own_events(call.planned->utilityStmt))
+	if (fires_events(&call))
 		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);
 	else
 		define_and_log(&call);

@@ -22,11 +22,16 @@ report(int level)
 					errhint("Read the binary logs of the shards instead.")));
 }
 
-/* Does the list name groups of tables, which can be on shards? Refuses single tables that are. */
-static bool
-has_groups(List *objects)
+typedef struct Published
 {
-	bool found = false;
+	bool sharded; /* a table on a shard */
+	bool groups;  /* all tables, or those of a schema, or partitions */
+} Published;
+
+static Published
+published_in(List *objects)
+{
+	Published found = {false, false};
 	ListCell *cell;
 
 	foreach(cell, objects)
@@ -34,27 +39,52 @@ has_groups(List *objects)
 		const PublicationTable *table = lfirst_node(PublicationObjSpec, cell)->pubtable;
 		Oid relid = table == NULL ? InvalidOid : RangeVarGetRelid(table->relation, NoLock, true);
 
-		if (OidIsValid(relid) && kluster_is_sharded(relid))
-			report(ERROR);
-		found = found || table == NULL || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
+		found.sharded = found.sharded || (OidIsValid(relid) && kluster_is_sharded(relid));
+		found.groups = found.groups || table == NULL || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
 	}
 	return found;
 }
 
-static bool
-publishes_groups(Node *statement)
+static Published
+published_by(Node *statement)
 {
-	if (IsA(statement, CreatePublicationStmt))
-		return castNode(CreatePublicationStmt, statement)->for_all_tables ||
-			   has_groups(castNode(CreatePublicationStmt, statement)->pubobjects);
-	return IsA(statement, AlterPublicationStmt) &&
-		   castNode(AlterPublicationStmt, statement)->action != AP_DropObjects &&
-		   has_groups(castNode(AlterPublicationStmt, statement)->pubobjects);
+	if (IsA(statement, AlterPublicationStmt))
+	{
+		const AlterPublicationStmt *alter = castNode(AlterPublicationStmt, statement);
+
+		return published_in(alter->action == AP_DropObjects ? NIL : alter->pubobjects);
+	}
+	if (castNode(CreatePublicationStmt, statement)->for_all_tables)
+		return (Published){.groups = true};
+	return published_in(castNode(CreatePublicationStmt, statement)->pubobjects);
+}
+
+bool
+kluster_is_publication(Node *statement)
+{
+	return IsA(statement, CreatePublicationStmt) || IsA(statement, AlterPublicationStmt);
 }
 
 void
-kluster_check_publication(Node *statement)
+kluster_define_publication(Node *statement, void (*execute)(const void *argument), const void *argument)
 {
-	if (publishes_groups(statement))
+	Published published = published_by(statement);
+	MemoryContext caller = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		execute(argument);
+	}
+	PG_CATCH();
+	{
+		/* PostgreSQL refuses foreign tables with this code, after it has checked privileges and the publication. */
+		if (!published.sharded || geterrcode() != ERRCODE_INVALID_PARAMETER_VALUE)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(caller);
+		FlushErrorState();
+		report(ERROR);
+	}
+	PG_END_TRY();
+	if (published.groups)
 		report(XLogLogicalInfoActive() ? ERROR : WARNING);
 }

@@ -8,7 +8,11 @@
 
 #include "nodes/parsenodes.h"
 
-/* Refuses a statement if subscribers would wait for such changes. Does nothing for other statements. */
-extern void kluster_check_publication(Node *statement);
+/* Is it CREATE or ALTER PUBLICATION? */
+extern bool kluster_is_publication(Node *statement);
+
+/* Lets PostgreSQL execute such a statement, and refuses it if subscribers would wait for changes of sharded tables. */
+extern void
+kluster_define_publication(Node *statement, void (*execute)(const void *argument), const void *argument);
 
 #endif

@@ -27,6 +27,7 @@
 #include "definitions/sequence_store.h"
 #include "table/compute_key.h"
 #include "table/shape_foreign_key.h"
+#include "table/shown_event.h"
 #include "table/table_shape.h"
 
 typedef struct Tracked
@@ -224,6 +225,8 @@ see_access(ObjectAccessType access, Oid class, Oid object, int column, void *arg
 		kluster_note_creation(object);
 	if (access == OAT_DROP && class == RelationRelationId && is_tracking())
 		note_drop(object, column);
+	if (access == OAT_DROP && class == RelationRelationId && column == 0 && kluster_is_sharded(object))
+		kluster_note_dropped_table(object);
 	if (access == OAT_DROP && class == ConstraintRelationId && is_tracking())
 		note_constraint_drop(object);
 	if (access == OAT_DROP && class == ConstraintRelationId && kluster_is_compute_key(object))

@@ -1,54 +1,67 @@
 /*
  * shown_event.c: replaces "foreign table" in the results of the functions for event triggers.
  *
- * A dropped table is no longer in the catalogs, so its server is unknown. The words are therefore replaced only in
- * databases without other foreign servers. PostgreSQL makes all plans again when a server is created.
+ * A dropped table is no longer in the catalogs, so the sharded ones are noted until the end of the transaction.
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
-#include "access/table.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
-#include "catalog/pg_foreign_server.h"
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/memutils.h"
 
 #include "table/shown_event.h"
-#include "table/table_shape.h"
 
+/* Numbers of the columns objid and object_type. */
+#define OBJECT_ID 2
 #define TYPE_OF_COMMAND 5
 #define TYPE_OF_DROPPED_OBJECT 7
+
+static List *dropped = NIL;
+
+static void
+forget_dropped(void *argument)
+{
+	dropped = NIL;
+}
+
+void
+kluster_note_dropped_table(Oid relid)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+
+	if (dropped == NIL)
+	{
+		MemoryContextCallback *forget = palloc0(sizeof(*forget));
+
+		forget->func = forget_dropped;
+		MemoryContextRegisterResetCallback(TopTransactionContext, forget);
+	}
+	dropped = lappend_oid(dropped, relid);
+	MemoryContextSwitchTo(caller);
+}
+
+bool
+kluster_is_dropped_table(Oid relid)
+{
+	return list_member_oid(dropped, relid);
+}
 
 AttrNumber
 kluster_object_type_column(const RangeTblEntry *entry)
 {
-	Node *call =
+	Node *source =
 		entry->rtekind == RTE_FUNCTION ? linitial_node(RangeTblFunction, entry->functions)->funcexpr : NULL;
 
-	if (call == NULL || !IsA(call, FuncExpr))
+	if (source == NULL || !IsA(source, FuncExpr))
 		return 0;
-	if (castNode(FuncExpr, call)->funcid == F_PG_EVENT_TRIGGER_DDL_COMMANDS)
+	if (castNode(FuncExpr, source)->funcid == F_PG_EVENT_TRIGGER_DDL_COMMANDS)
 		return TYPE_OF_COMMAND;
-	return castNode(FuncExpr, call)->funcid == F_PG_EVENT_TRIGGER_DROPPED_OBJECTS ? TYPE_OF_DROPPED_OBJECT
-																				  : 0;
-}
-
-static bool
-has_other_servers(void)
-{
-	Relation catalog = table_open(ForeignServerRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	HeapTuple tuple;
-	bool found = false;
-
-	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
-		found = strcmp(NameStr(((Form_pg_foreign_server) GETSTRUCT(tuple))->srvname), KLUSTER_SERVER) != 0;
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return found;
+	return castNode(FuncExpr, source)->funcid == F_PG_EVENT_TRIGGER_DROPPED_OBJECTS ? TYPE_OF_DROPPED_OBJECT
+																					: 0;
 }
 
 static Const *
@@ -57,14 +70,35 @@ text_constant(const char *words)
 	return makeConst(TEXTOID, -1, DEFAULT_COLLATION_OID, -1, CStringGetTextDatum(words), false, false);
 }
 
-Node *
-kluster_shown_object_type(Var *column)
+static Const *
+kind_constant(char kind)
 {
-	Var *real = copyObject(column);
+	return makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(kind), false, true);
+}
 
-	if (has_other_servers())
-		return (Node *) real;
-	return (Node *) makeFuncExpr(F_REPLACE, TEXTOID,
-								 list_make3(real, text_constant("foreign table"), text_constant("table")),
-								 column->varcollid, C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+static Expr *
+call(Oid function, Oid type, List *arguments)
+{
+	return (Expr *) makeFuncExpr(function, type, arguments, InvalidOid, C_COLLATION_OID,
+								 COERCE_EXPLICIT_CALL);
+}
+
+/* CASE WHEN shown_kind(objid, 'f') = 'r' THEN replace(object_type, 'foreign table', 'table') ELSE object_type END */
+Node *
+kluster_shown_object_type(Var *column, Oid kind_function)
+{
+	Var *object = makeVar(column->varno, OBJECT_ID, OIDOID, -1, InvalidOid, column->varlevelsup);
+	Expr *kind = call(kind_function, CHAROID, list_make2(object, kind_constant(RELKIND_FOREIGN_TABLE)));
+	CaseExpr *choice = makeNode(CaseExpr);
+	CaseWhen *when = makeNode(CaseWhen);
+
+	when->expr = call(F_CHAREQ, BOOLOID, list_make2(kind, kind_constant(RELKIND_RELATION)));
+	when->result =
+		call(F_REPLACE, TEXTOID,
+			 list_make3(copyObject(column), text_constant("foreign table"), text_constant("table")));
+	choice->casetype = TEXTOID;
+	choice->casecollid = column->varcollid;
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) copyObject(column);
+	return (Node *) choice;
 }

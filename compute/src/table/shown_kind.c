@@ -44,7 +44,7 @@ kluster_shown_kind(PG_FUNCTION_ARGS)
 	Oid relid = PG_GETARG_OID(0);
 	char kind = PG_GETARG_CHAR(1);
 
-	if (kind == RELKIND_FOREIGN_TABLE && kluster_is_sharded(relid))
+	if (kind == RELKIND_FOREIGN_TABLE && (kluster_is_sharded(relid) || kluster_is_dropped_table(relid)))
 		kind = RELKIND_RELATION;
 	else if (kind == RELKIND_PARTITIONED_INDEX && kluster_is_sharded(IndexGetRelation(relid, true)))
 		kind = RELKIND_INDEX;
@@ -146,8 +146,8 @@ replace_columns(Node *node, void *context)
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))
 		return shown((Var *) node, function);
-	if (replacement->replaces_calls && IsA(node, Var) && is_object_type((Var *) node, replacement))
-		return kluster_shown_object_type((Var *) node);
+	if (OidIsValid(replacement->kind_function) && IsA(node, Var) && is_object_type((Var *) node, replacement))
+		return kluster_shown_object_type((Var *) node, replacement->kind_function);
 	if (replacement->replaces_calls && kluster_is_index_call(node))
 		return kluster_replace_index_call(
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));
@@ -177,7 +177,8 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
 
-	if (query->commandType == CMD_SELECT && !creating_extension && reads_catalog((Node *) query, NULL))
+	if ((query->commandType == CMD_SELECT || query->commandType == CMD_INSERT) && !creating_extension &&
+		reads_catalog((Node *) query, NULL))
 	{
 		Replacement replacement = {.triggers_function = find_function("shown_triggers", BOOLOID)};
 
