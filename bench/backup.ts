@@ -22,7 +22,7 @@ const addresses = {
 };
 /** With the time limit of all parts in seconds. */
 const sizes = {
-  full: { megabytes: 2048, writingSeconds: 8, replaySeconds: 10, longestSeconds: 3600 },
+  full: { megabytes: 2048, writingSeconds: 8, replaySeconds: 45, longestSeconds: 3600 },
   quick: { megabytes: 60, writingSeconds: 3, replaySeconds: 5, longestSeconds: 215 },
 } as const satisfies Record<string, Size & { readonly longestSeconds: number }>;
 

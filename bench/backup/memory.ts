@@ -4,7 +4,7 @@ import { hasCode } from '../../src/core/errors/has-code.ts';
 import { meanwhile } from './meanwhile.ts';
 
 const intervalMs = 100;
-const storingProgram = 'store-copy-main';
+const storingProgram = 'image-process-main';
 
 /** Empty if the process has ended. */
 async function readProcess(path: string): Promise<string> {

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { executedGtids } from '../../src/engines/mysql/gtid.ts';
 import { textOf, type SqlSession } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
@@ -13,11 +14,22 @@ import { memoryDuring } from './memory.ts';
 /** They write at the same time. */
 const clients = 4;
 
+/** Replicas that still execute rows would take processor time and the disk from whatever is measured first. */
+async function replicasCaughtUp({ installation, session, primary }: Bench): Promise<void> {
+  const gtids = await executedGtids(session);
+  const { shards } = await installation.client.cluster('1');
+  for (const { hostaddr, port } of shards[0]?.nodes ?? [])
+    await withMysql({ ...primary, hostaddr, port }, AbortSignal.timeout(statementMs), (node) =>
+      node.execute('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [gtids]),
+    );
+}
+
 export async function benchFull(bench: Bench): Promise<void> {
   const { tools, replica, pids, directory, report } = bench;
   const options = await tools.optionFile('replica', replica);
   // The manager's first job of a kind needs memory that it keeps, whatever the size of the data.
   await bench.installation.run('manual_backup_cluster', { cluster_id: '-1', storage: 'other' });
+  await replicasCaughtUp(bench);
   const copying = await seconds(() => clone(bench));
   report.note('copy that the server makes, s', copying);
   const packing = await seconds(() => tools.pack(copyIn(directory)));
@@ -43,6 +55,7 @@ export async function benchSecond(bench: Bench): Promise<void> {
   report.note('restic: first backup of the clone, s', firstRestic);
   const before = { vault: await storedMib(vault), restic: await storedMib(repository) };
   await rows.change();
+  await replicasCaughtUp(bench);
   const copying = await seconds(() => clone(bench));
   const restic = await seconds(() => tools.restic(copyIn(directory)));
   const backup = await seconds(() => backUp(bench));
@@ -85,6 +98,9 @@ export async function benchRestore(bench: Bench): Promise<void> {
   const mysql = await seconds(() => tools.load(options));
   await withMysql(empty, AbortSignal.timeout(statementMs), (target) => target.query('DROP DATABASE bench'));
 
+  // Like the dumps, the first restore needs no logs.
+  await replicasCaughtUp(bench);
+  await backUp(bench);
   const moment = new Date().toISOString();
   await session.query('FLUSH BINARY LOGS');
   const { perSecond } = await whileWriting(primary, rows.count, clients, () =>
@@ -92,11 +108,13 @@ export async function benchRestore(bench: Bench): Promise<void> {
   );
   report.note('transactions replayed', perSecond * size.replaySeconds);
   const logs = await newestLogs(session);
+  await replicasCaughtUp(bench);
   const restore = await seconds(() => restoreInto(installation, targets[0], moment));
   report.note('restore to serving, s', restore);
   report.note('restore: speed ÷ mysql < dump', mysql / restore);
   const later = await seconds(() => restoreInto(installation, targets[1], new Date().toISOString()));
   const replay = Math.max(later - restore, 0.1);
+  report.note('replay of logs, s', replay);
   const mysqlbinlog = await seconds(() => tools.replay(options, logs));
   report.note('replay of logs: speed ÷ mysqlbinlog | mysql', mysqlbinlog / replay);
 

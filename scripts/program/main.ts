@@ -9,19 +9,21 @@ import { joinModules } from './bundle.ts';
  * `bin/kluster` takes these files unless something was compiled after them.
  */
 const dist = join(packageRoot(), 'dist');
-const storeCopy = { 'store-copy-main': join(dist, 'src', 'agent', 'operations', 'store-copy-main.js') };
+const imageProcess = {
+  'image-process-main': join(dist, 'src', 'agent', 'operations', 'image-process-main.js'),
+};
 const forTests = (name: string) => ({ [name]: join(dist, 'test', 'support', `${name}.js`) });
 
 await joinModules(
   {
     kluster: join(dist, 'src', 'cli', 'main.js'),
     client: join(dist, 'src', 'client', 'index.js'),
-    ...storeCopy,
+    ...imageProcess,
   },
   join(dist, 'program'),
 );
 // Tests with faults start hundreds of managers and agents.
 await joinModules(
-  { ...forTests('manager-main'), ...forTests('agent-main'), ...storeCopy },
+  { ...forTests('manager-main'), ...forTests('agent-main'), ...imageProcess },
   join(dist, 'test-program'),
 );

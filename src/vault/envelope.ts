@@ -34,8 +34,8 @@ const largestContent = 256 * 1024 * 1024;
 const windowBits = 18;
 /** In bytes; the least that zlib accepts for its output. */
 const smallestPiece = 64;
-/** In bytes; output of a decompression between two calls from another thread. */
-const decompressedPiece = 1024 * 1024;
+/** In bytes; a whole pack of an image fits, so that its pieces need not be joined. */
+const decompressedPiece = 4 * 1024 * 1024 + smallestPiece;
 
 const compress = promisify(brotliCompress);
 const decompress = promisify(brotliDecompress);

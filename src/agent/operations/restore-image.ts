@@ -2,8 +2,8 @@ import Type from 'typebox';
 import { instanceId } from '../../core/ids.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
 import { preparedBranches } from '../../engines/mysql/xa.ts';
-import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { fetchInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { replayArchive } from './replay-archive.ts';
 
@@ -32,7 +32,10 @@ export const restoreImageOperation = defineOperation({
       instances.find(instanceId(id)).refill(signal, (copies, started) =>
         copies.install(
           (directory) =>
-            fetchImage(opened, { id: image, directory, lifetime: 'lasting', report: progress }, started),
+            fetchInProcess(
+              { place, secret, image, directory, lifetime: 'lasting', isPatient: false, report: progress },
+              started,
+            ),
           async (engine) => {
             await replayArchive(engine, { place: opened, until, before, report }, started);
             found.gtids = await executedGtids(engine.session);

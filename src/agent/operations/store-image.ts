@@ -1,10 +1,10 @@
 import Type from 'typebox';
 import { instanceId as nodeId } from '../../core/ids.ts';
 import { copiesOf } from './copies.ts';
+import { storeInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { requireRoom } from './require-room.ts';
 import { StoreOrder } from './store-copy.ts';
-import { storeInBackground } from './store-in-background.ts';
 
 /** In MB; the server keeps writing while its copy is stored. */
 const spareMb = 512;
@@ -29,7 +29,7 @@ export const storeImageOperation = defineOperation({
     const progress = (done: number, total: number): void => {
       report({ doing: 'storing', done, total });
     };
-    const stored = await storeInBackground({ place, retention, needed, copy, secret }, progress, signal);
+    const stored = await storeInProcess({ place, retention, needed, copy, secret }, progress, signal);
     await copies.remove();
     return stored;
   },

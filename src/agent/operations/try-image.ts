@@ -7,11 +7,11 @@ import { quoteIdentifier } from '../../engines/mysql/quote.ts';
 import { copiesDatabase, readUserTables } from '../../engines/mysql/user-tables.ts';
 import { endBranch, preparedBranches } from '../../engines/mysql/xa.ts';
 import { textOf, type SqlSession } from '../../engines/sql.ts';
-import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
 import { BackupPlace, withBackupPlace } from './backup-place.ts';
 import { compareWithServer } from './compare-with-server.ts';
 import { copiesOf } from './copies.ts';
+import { fetchInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { replayArchive } from './replay-archive.ts';
 import { requireRoom } from './require-room.ts';
@@ -59,7 +59,10 @@ export const tryImageOperation = defineOperation({
       return copies.tryOut(
         {
           fill: (directory) =>
-            fetchImage(opened, { id: image, directory, lifetime: 'temporary', report: progress }, signal),
+            fetchInProcess(
+              { place, secret, image, directory, lifetime: 'temporary', isPatient: true, report: progress },
+              signal,
+            ),
           purpose: 'test',
           work: async (engine) => {
             const { session } = engine;

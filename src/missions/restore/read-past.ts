@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { BackupPlace, withBackupPlace } from '../../agent/operations/backup-place.ts';
 import { copiesOf } from '../../agent/operations/copies.ts';
+import { fetchInProcess } from '../../agent/operations/image-process.ts';
 import { defineOperation } from '../../agent/operations/operation.ts';
 import { replayArchive } from '../../agent/operations/replay-archive.ts';
 import { decidedToCommit } from '../../catalog/commit-log.ts';
@@ -11,7 +12,6 @@ import { parseBranchName } from '../../core/global-transaction.ts';
 import { clusterId } from '../../core/ids.ts';
 import { quoteIdentifier } from '../../engines/mysql/quote.ts';
 import { Cut, CutShard, decidedThen, findCut, planCut, requireShards } from './find-cut.ts';
-import { fetchImage } from '../../vault/image/fetch-image.ts';
 
 export const pastOfCluster = Type.Object({
   /** The branches whose transactions had a decision to commit. */
@@ -73,7 +73,10 @@ export const readPast = defineOperation({
         {
           purpose: 'restore',
           fill: (directory) =>
-            fetchImage(opened, { id: image, directory, lifetime: 'temporary', report: progress }, signal),
+            fetchInProcess(
+              { place, secret, image, directory, lifetime: 'temporary', isPatient: false, report: progress },
+              signal,
+            ),
           work: async (engine) => {
             await replayArchive(engine, { place: opened, until, report }, signal);
             const { session } = engine;

@@ -1,0 +1,52 @@
+/** The process that stores or fetches one image; `image-process.ts` starts it and sends the order. */
+import { Parse } from 'typebox/value';
+import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
+import type { Json } from '../../core/json.ts';
+import { sharedAbort } from '../../core/shared-abort.ts';
+import { lowerPriority } from '../../engines/low-priority.ts';
+import { fetchImage } from '../../vault/image/fetch-image.ts';
+import { withBackupPlace } from './backup-place.ts';
+import { directoryDescriptor, ImageOrder, type ImageMessage } from './image-order.ts';
+import { storeCopy } from './store-copy.ts';
+
+const reportMs = 250;
+
+const send = (message: ImageMessage, sent = (): void => undefined): void => {
+  process.send?.(message, undefined, undefined, sent);
+};
+
+let reportedAt = 0;
+
+function report(done: number, total: number): void {
+  if (performance.now() - reportedAt < reportMs) return;
+  reportedAt = performance.now();
+  send({ type: 'progress', done, total });
+}
+
+async function execute(order: ImageOrder): Promise<Json> {
+  const { signal } = sharedAbort();
+  if (order.kind === 'store') return storeCopy(order, report, signal);
+  const { place, secret, image: id, lifetime } = order;
+  const directory = `/proc/self/fd/${String(directoryDescriptor)}`;
+  await withBackupPlace(place, secret, (opened) =>
+    fetchImage(opened, { id, directory, lifetime, report }, signal),
+  );
+  return null;
+}
+
+async function outcome(sent: unknown): Promise<ImageMessage> {
+  try {
+    return { type: 'done', result: await execute(Parse(ImageOrder, sent)) };
+  } catch (error) {
+    return { type: 'failed', kind: toKlusterError(error).kind, message: errorText(error) };
+  }
+}
+
+// Before the first file is opened, because only new threads get the priority.
+if (process.argv.includes('--patient')) lowerPriority(process.pid);
+process.once('disconnect', () => process.exit());
+process.once('message', (order) => {
+  void outcome(order).then((message) => {
+    send(message, () => process.exit());
+  });
+});

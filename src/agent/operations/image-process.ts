@@ -1,0 +1,110 @@
+import { fork } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Parse } from 'typebox/value';
+import { isErrorName } from '../../client/agent.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import type { Json } from '../../core/json.ts';
+import { whenAborted } from '../../core/timing.ts';
+import { packageRoot } from '../../engines/package-root.ts';
+import { ImageMessage, type FetchOrder, type ImageOrder } from './image-order.ts';
+import type { CopyOrder } from './store-copy.ts';
+
+const programName = 'image-process-main.js';
+/** Beside this file; tests run the sources, which have only a TypeScript file there. */
+const compiled = join(packageRoot(), 'dist', 'src', 'agent', 'operations');
+const program = join(
+  existsSync(join(import.meta.dirname, programName)) ? import.meta.dirname : compiled,
+  programName,
+);
+
+const environment = {
+  // By default, four threads compress, read and wait for disks. Then reading would often wait for the others.
+  UV_THREADPOOL_SIZE: '16',
+  // All threads use the same few buffers again. By default, glibc asks the system for each, which has to clear it.
+  MALLOC_ARENA_MAX: '1',
+  MALLOC_MMAP_THRESHOLD_: String(32 * 1024 * 1024),
+  MALLOC_TRIM_THRESHOLD_: String(64 * 1024 * 1024),
+};
+
+interface Conduct {
+  /** True if nobody waits for it. Then it leaves most of a busy processor to the servers of the machine. */
+  readonly isPatient: boolean;
+  readonly report: (done: number, total: number) => void;
+}
+
+/** Stores a copy of a server's data with a low priority, and returns the description of its image. */
+export function storeInProcess(
+  order: CopyOrder,
+  report: Conduct['report'],
+  signal: AbortSignal,
+): Promise<Json> {
+  return runProcess({ kind: 'store', ...order }, { isPatient: true, report, descriptors: [] }, signal);
+}
+
+/**
+ * Writes the files of an image into an empty directory.
+ * @throws KlusterError backup_damaged
+ */
+export async function fetchInProcess(
+  { directory, isPatient, report, ...order }: FetchOrder & Conduct & { readonly directory: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const target = await open(directory);
+  try {
+    await runProcess({ kind: 'fetch', ...order }, { isPatient, report, descriptors: [target.fd] }, signal);
+  } finally {
+    await target.close();
+  }
+}
+
+/**
+ * Gigabytes pass through short-lived buffers. In a process of its own, collecting them is cheap and delays no heartbeat, and
+ * the memory is free afterwards. The process ends together with this one.
+ */
+async function runProcess(
+  order: ImageOrder,
+  { isPatient, report, descriptors }: Conduct & { readonly descriptors: readonly number[] },
+  signal: AbortSignal,
+): Promise<Json> {
+  signal.throwIfAborted();
+  const child = fork(program, isPatient ? ['--patient'] : [], {
+    execArgv: [],
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc', ...descriptors],
+    env: { ...process.env, ...environment },
+    // Ctrl-C ends the agent, which ends this process.
+    detached: true,
+  });
+  const exited = new Promise<string>((resolve) => {
+    child.once('exit', (code, killedBy) => resolve(killedBy ?? `exit code ${String(code)}`));
+    child.once('error', (error) => resolve(error.message));
+  });
+  let stopListening = (): void => undefined;
+  try {
+    return await new Promise<Json>((resolve, reject) => {
+      stopListening = whenAborted(signal, () => {
+        reject(toError(signal.reason));
+      });
+      child.on('message', (sent) => {
+        const message = Parse(ImageMessage, sent);
+        if (message.type === 'progress') report(message.done, message.total);
+        else if (message.type === 'done') resolve(message.result as Json);
+        else reject(failure(message));
+      });
+      void exited.then((how) => {
+        reject(new KlusterError('agent_refused', `the process that transfers the image has ended: ${how}`));
+      });
+      child.send(order);
+    });
+  } finally {
+    stopListening();
+    child.kill('SIGKILL');
+    await exited;
+  }
+}
+
+const toError = (reason: unknown): Error => (reason instanceof Error ? reason : new Error(String(reason)));
+
+const failure = ({ kind, message }: Extract<ImageMessage, { type: 'failed' }>): KlusterError =>
+  new KlusterError(isErrorName(kind) ? kind : 'internal', message);
