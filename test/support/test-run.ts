@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { freemem, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 
 /**
@@ -40,7 +40,7 @@ function placeOfRuns(): string {
     .findLast((line) => line.includes(` ${memoryDirectory} tmpfs `));
   if (process.env['TMPDIR'] !== undefined || mount === undefined || mount.includes('noexec')) return tmpdir();
   const { bavail, bsize } = statfsSync(memoryDirectory);
-  return Math.min(bavail * bsize, freemem()) >= roomInMemory ? memoryDirectory : tmpdir();
+  return Math.min(bavail * bsize, process.availableMemory()) >= roomInMemory ? memoryDirectory : tmpdir();
 }
 
 /** Called once in the main process, before workers are started. */

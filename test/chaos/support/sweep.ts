@@ -46,9 +46,10 @@ export async function sweep(options: SweepOptions): Promise<SweepResult> {
   let ground: Ground | null = null;
   const until = performance.now() + (options.budgetMs ?? Infinity);
   const isInterrupted = (): boolean => options.signal?.aborted === true;
+  const isOver = (): boolean => performance.now() > until || isInterrupted();
   try {
     for (const [index, attempt] of options.attempts.entries()) {
-      if (performance.now() > until || isInterrupted()) break;
+      if (isOver()) break;
       begun += 1;
       const began = performance.now();
       const seconds = (): string => `${((performance.now() - began) / 1000).toFixed(0)} s`;

@@ -71,6 +71,14 @@ test('consoles find the shard of each table in pg_class; other clients do not se
   await compute.query('RESET search_path');
 });
 
+test('a publication of all tables says that it has none of the shards', async () => {
+  const session = await pair.node.session();
+  const notices: unknown[] = [];
+  session.on('notice', ({ message }) => notices.push(message));
+  await session.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES; ROLLBACK');
+  expect(notices).toContain('tables on shards cannot be published');
+});
+
 /** Runs a client program of PostgreSQL; by default on a database of the compute node. */
 async function run(
   program: 'pg_dump' | 'pg_restore' | 'psql',

@@ -107,14 +107,6 @@ test('unsupported statements are refused with a clear error and change nothing',
   await session.query('DROP TABLE refused, refused_parts');
 });
 
-test('a publication of all tables says that it has none of the shards', async () => {
-  const session = await pair.node.session();
-  const notices: unknown[] = [];
-  session.on('notice', ({ message }) => notices.push(message));
-  await session.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES; ROLLBACK');
-  expect(notices).toContain('tables on shards cannot be published');
-});
-
 test('of two sessions that write conflicting rows at the same time, one is refused', async () => {
   const [first, second] = [await pair.node.session(), await pair.node.session()];
   await first.query('CREATE TABLE shift (worker int, hours int4range, EXCLUDE USING gist (hours WITH &&))');
