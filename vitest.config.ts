@@ -21,6 +21,6 @@ export default defineConfig({
       testFolder('replaced-modules', withEngines),
     ],
     sequence: { sequencer: LongestFirst },
-    reporters: ['default', './test/support/summary-reporter.ts'],
+    reporters: ['default', ['./test/support/summary-reporter.ts', { isInMemory: true }]],
   },
 });

@@ -14,6 +14,9 @@ export const catalogQuestions: Readonly<Record<string, readonly string[]>> = {
       WHERE c.relnamespace = n.oid AND n.nspname = 'public'
         AND (false OR (c.relkind = 'r' AND n.nspname !~ '^pg_') OR (c.relkind IN ('v', 'p', 'i', 'S')))`,
   ],
+  'the kind of a table that may be missing': [
+    `SELECT wanted, c.relkind FROM unnest(ARRAY['item', 'none']) AS wanted LEFT JOIN pg_class c ON c.relname = wanted`,
+  ],
   'JDBC getColumns': [
     `SELECT * FROM (SELECT n.nspname, c.relname, a.attname, a.atttypid::regtype::text, a.attnotnull OR (t.typtype = 'd' AND t.typnotnull) AS nn,
               a.atttypmod, row_number() OVER (PARTITION BY a.attrelid ORDER BY a.attnum) AS attnum, nullif(a.attidentity, '') AS attidentity,

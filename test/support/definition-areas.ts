@@ -329,6 +329,7 @@ export const definitionAreas: Readonly<Record<string, readonly string[]>> = {
     `SELECT * FROM guarded`,
     `ALTER TABLE guarded RENAME TO unguarded`,
     `CREATE TABLE seen (a int)`,
+    `CREATE TABLE IF NOT EXISTS seen (a int)`,
     `DROP TABLE unguarded, seen`,
     `--sorted SELECT what FROM events ORDER BY n`,
     `DROP EVENT TRIGGER begins; DROP EVENT TRIGGER ends; DROP EVENT TRIGGER drops`,

@@ -117,13 +117,13 @@ async function removeRunDirectory(run: TestRun): Promise<void> {
   await rm(run.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
 }
 
-/** Unmounts the disks of simulated machines after a killed run, innermost first. */
+/** Unmounts the run's own file system, and the disks of simulated machines after a killed run, innermost first. */
 async function unmountBelow(directory: string): Promise<void> {
   const mounts = (await readFile('/proc/self/mounts', 'utf8'))
     .split('\n')
     .map((line) => line.split(' ')[1] ?? '');
   const below = mounts
-    .filter((path) => path.startsWith(`${directory}/`))
+    .filter((path) => `${path}/`.startsWith(`${directory}/`))
     .toSorted()
     .toReversed();
   for (const path of below) {

@@ -2,6 +2,7 @@ import type { Reporter, SerializedError, TestModule, TestSpecification } from 'v
 import { removeLeftovers } from './leftovers.ts';
 import { removeWhenInterrupted } from './interrupted-run.ts';
 import { recordDurations } from './longest-first.ts';
+import { keepInMemory } from './run-in-memory.ts';
 import { abandonedRuns, currentTestRun } from './test-run.ts';
 
 interface Counts {
@@ -18,11 +19,17 @@ const stopGraceMs = 2000;
  * have left count as failures; they are printed and removed.
  */
 export default class SummaryReporter implements Reporter {
+  readonly #isInMemory: boolean;
   #ended: () => void = () => undefined;
+
+  constructor({ isInMemory = false }: { readonly isInMemory?: boolean } = {}) {
+    this.#isInMemory = isInMemory;
+  }
 
   async onTestRunStart(specifications: readonly TestSpecification[]): Promise<void> {
     const ofVitest = new Set(specifications.map(({ project }) => project.tmpDir));
     this.#ended = removeWhenInterrupted(currentTestRun(), ofVitest);
+    if (this.#isInMemory) await keepInMemory(currentTestRun());
     for (const run of await abandonedRuns()) {
       const left = await removeLeftovers(run, 0);
       process.stderr.write(`removed ${run.directory}, which a run that was killed had left`);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, statfsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -26,27 +26,10 @@ const namePrefix = 'kluster-test-';
 /** The id of a run starts with the process id of its main process. */
 const runName = /^kluster-test-(\d+)\.[0-9a-f]+$/;
 
-const memoryDirectory = '/dev/shm';
-/** In bytes; the files of a run need a third of it. */
-const roomInMemory = 10 * 1024 ** 3;
-
-/**
- * Servers wait for the disk at each commit, and each new one copies its template. So the files are kept in memory if there is
- * enough of it, unless TMPDIR names a place. Tests kill processes and not the kernel, so flushes prove nothing for them.
- */
-function placeOfRuns(): string {
-  const mount = readFileSync('/proc/mounts', 'utf8')
-    .split('\n')
-    .findLast((line) => line.includes(` ${memoryDirectory} tmpfs `));
-  if (process.env['TMPDIR'] !== undefined || mount === undefined || mount.includes('noexec')) return tmpdir();
-  const { bavail, bsize } = statfsSync(memoryDirectory);
-  return Math.min(bavail * bsize, process.availableMemory()) >= roomInMemory ? memoryDirectory : tmpdir();
-}
-
 /** Called once in the main process, before workers are started. */
 export function announceTestRun(): void {
   process.env[directoryVariable] = join(
-    placeOfRuns(),
+    tmpdir(),
     `${namePrefix}${process.pid}.${randomBytes(3).toString('hex')}`,
   );
 }

@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "definitions/ddl_drop.h"
+#include "definitions/ddl_index.h"
 #include "table/table_shape.h"
 
 bool
@@ -28,7 +29,7 @@ kluster_names_sharded(const DropStmt *statement)
 		RangeVar *name = makeRangeVarFromNameList(lfirst(cell));
 		Oid relid = RangeVarGetRelid(name, NoLock, true);
 
-		if (OidIsValid(relid) && kluster_is_sharded(relid))
+		if (OidIsValid(relid) && kluster_has_own_indexes(relid))
 			return true;
 	}
 	return false;

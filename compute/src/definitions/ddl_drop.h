@@ -8,7 +8,7 @@
 
 #include "nodes/parsenodes.h"
 
-/* Does the DROP TABLE name a sharded table? PostgreSQL alone would require DROP FOREIGN TABLE. */
+/* Does the DROP TABLE name a sharded or partitioned table? For a sharded one, PostgreSQL would require DROP FOREIGN TABLE. */
 extern bool kluster_names_sharded(const DropStmt *statement);
 
 /* Executes DROP TABLE for sharded and ordinary tables together. */

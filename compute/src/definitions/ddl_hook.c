@@ -502,12 +502,22 @@ drop_database(const Call *call, DropdbStmt *statement)
 		kluster_drop_database_at_shards(statement->dbname);
 }
 
+/* InvalidOid if IF NOT EXISTS has found the table `before`. */
+static Oid
+new_relation(const RangeVar *name, Oid before)
+{
+	Oid relid = named_relation(name);
+
+	return relid == before ? InvalidOid : relid;
+}
+
 static void
 create_table(const Call *call, CreateStmt *statement)
 {
+	Oid before = named_relation(statement->relation);
 	uint32 shard = kluster_create_table(statement, call->source, created_at, execute_part);
 
-	defined = named_relation(statement->relation);
+	defined = new_relation(statement->relation, before);
 	if (created_at == 0)
 		created_at = shard;
 	complete(call, CMDTAG_CREATE_TABLE, 0);
@@ -545,6 +555,7 @@ static void
 create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry *entry)
 {
 	bool executes = castNode(Query, statement->query)->commandType == CMD_UTILITY;
+	Oid before = named_relation(statement->into->rel);
 	char *definition = NULL;
 	uint64 rows = 0;
 
@@ -558,7 +569,7 @@ create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry 
 			castNode(ExecuteStmt, castNode(Query, statement->query)->utilityStmt));
 	created_at = kluster_create_table_as(statement, call->source, execute_part, &definition, &rows);
 	entry->source = definition;
-	defined = named_relation(statement->into->rel);
+	defined = new_relation(statement->into->rel, before);
 	if (definition != NULL && (executes || !statement->into->skipData))
 		complete(call, CMDTAG_SELECT, rows);
 }

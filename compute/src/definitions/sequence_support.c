@@ -11,7 +11,11 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -131,6 +135,24 @@ prepare_dump(const Query *query)
 	}
 }
 
+/* Since version 18, pg_dump reads all sequences with one query, through a function. */
+static void
+prepare_all_sequences(void)
+{
+	Relation catalog = table_open(SequenceRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	List *sequences = NIL;
+	HeapTuple tuple;
+	ListCell *cell;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		sequences = lappend_oid(sequences, ((Form_pg_sequence) GETSTRUCT(tuple))->seqrelid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	foreach(cell, sequences)
+		kluster_sequence_dumped(lfirst_oid(cell));
+}
+
 static PlannedStmt *
 plan(Query *query, const char *source, int options, ParamListInfo parameters)
 {
@@ -142,6 +164,8 @@ plan(Query *query, const char *source, int options, ParamListInfo parameters)
 		query = castNode(Query, replace_identities((Node *) query, NULL));
 	if (query->commandType == CMD_SELECT && kluster_is_dump())
 		prepare_dump(query);
+	if (kluster_is_dump() && source != NULL && strstr(source, "pg_get_sequence_data") != NULL)
+		prepare_all_sequences();
 	return next(query, source, options, parameters);
 }
 

@@ -374,9 +374,27 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	}
 }
 
+/* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
+static void
+at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *argument)
+{
+	dlist_iter at;
+
+	if (is_commit)
+		return;
+	dlist_foreach(at, &open_scans)
+	{
+		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
+
+		if (scan->owner == CurrentResourceOwner)
+			scan->done = true;
+	}
+}
+
 void
 kluster_scan_init(void)
 {
+	RegisterResourceReleaseCallback(at_release, NULL);
 	RegisterSubXactCallback(at_subtransaction_event, NULL);
 }
 

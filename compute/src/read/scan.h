@@ -71,7 +71,7 @@ extern void kluster_open_cursor(EState *estate);
 /* Does the statement read rows again during its execution, without locks? */
 extern bool kluster_repeats_scans(EState *estate);
 
-/* Registers the callback for the end of subtransactions; called once when the module is loaded. */
+/* Registers the callbacks for the end of subtransactions; called once when the module is loaded. */
 extern void kluster_scan_init(void);
 
 /* Fills a slot from a row. */

@@ -36,21 +36,18 @@
 /* The column of XA RECOVER with the name of a branch. */
 #define NAME_COLUMN 3
 
-/* InnoDB takes a snapshot at the first read of any table. Each shard has this one. */
-#define FIRST_READ "SELECT 1 FROM kunlun_sysdb.cluster_info LIMIT 1"
-
 /* Set while a statement has snapshots. */
 static void (*statement_ends)(void) = NULL;
 
 /* Sends the statement to all shards before it waits for one. */
 static List *
-ask_all(List *connections, const char *sql)
+ask_all(List *connections, const char *sql, int level)
 {
 	List *results = NIL;
 	ListCell *cell;
 
 	foreach(cell, connections)
-		results = lappend(results, kluster_query_start(lfirst(cell), sql, GetCurrentTransactionNestLevel()));
+		results = lappend(results, kluster_query_start(lfirst(cell), sql, level));
 	return results;
 }
 
@@ -74,7 +71,7 @@ prepared_on(List *connections, List *among)
 	char **values;
 	unsigned long *lengths;
 
-	foreach(cell, ask_all(connections, "XA RECOVER"))
+	foreach(cell, ask_all(connections, "XA RECOVER", GetCurrentTransactionNestLevel()))
 	{
 		while (kluster_fetch(lfirst(cell), &values, &lengths))
 		{
@@ -117,7 +114,8 @@ begin_snapshots(List *connections)
 		kluster_activate(connection);
 		connection->has_snapshot = true;
 	}
-	foreach(cell, ask_all(connections, FIRST_READ))
+	/* Before all savepoints: a rollback to an earlier one would end the snapshot. */
+	foreach(cell, ask_all(connections, "SELECT 1 FROM " KLUSTER_FIRST_READ, 1))
 	{
 		while (kluster_fetch(lfirst(cell), &values, &lengths))
 			continue;

@@ -163,6 +163,9 @@ kluster_append_preamble(KlusterConnection *connection, int level, StringInfo out
 		if (isolation != NULL)
 			appendStringInfo(out, "SET TRANSACTION ISOLATION LEVEL %s; ", isolation);
 		appendStringInfo(out, "XA START '%s'; ", connection->xid);
+		/* Otherwise a rollback to the savepoint would end the snapshot. */
+		if (level > 1 && XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
+			appendStringInfoString(out, "SELECT 1 INTO @first_read FROM " KLUSTER_FIRST_READ "; ");
 		connection->begun = true;
 		connection->depth = 1;
 	}

@@ -6,6 +6,9 @@
 
 #include "remote/remote.h"
 
+/* InnoDB takes a snapshot at the first read of any table. Each shard has this one. */
+#define KLUSTER_FIRST_READ "kunlun_sysdb.cluster_info LIMIT 1"
+
 /* Registers the transaction callbacks; called once when the module is loaded. */
 extern void kluster_transaction_init(void);
 

@@ -5,7 +5,7 @@
  * option for this before version 17, but it leaves out what belongs to PostgreSQL itself: schemas whose names begin with
  * "pg_", and extensions with low OIDs. So a dump gets such a name and such an OID in its results.
  *
- * The server does not learn the options of pg_dump, but the queries tell them. With --include-foreign-data it looks the
+ * The server does not learn the options of pg_dump, but the queries tell them. With --include-foreign-data=kluster it looks the
  * server up before it lists the tables. It lists the large objects only if it dumps the data of the whole database.
  */
 #include "postgres.h"
@@ -13,6 +13,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
@@ -31,6 +32,7 @@
 #include "utils/guc.h"
 #include "utils/plancache.h"
 
+#include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/table_shape.h"
 
@@ -44,7 +46,7 @@
 
 static bool show_foreign = false;
 
-/* What the queries of this session have told. */
+/* What the queries of this transaction have told. Behind a pooler, the next one can belong to another dump. */
 static bool has_listed_tables = false;
 static bool includes_foreign_data = false;
 
@@ -97,7 +99,7 @@ check_options(const char *text)
 	if (strstr(text, "pg_foreign_table") != NULL)
 		has_listed_tables = true;
 	else if (!has_listed_tables && strstr(text, "pg_foreign_server") != NULL)
-		includes_foreign_data = true;
+		includes_foreign_data = includes_foreign_data || strstr(text, "^(" KLUSTER_SERVER ")$") != NULL;
 	else if (strstr(text, "pg_export_snapshot") != NULL && has_sharded_tables())
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("sessions cannot share a snapshot of tables on shards"),
@@ -129,11 +131,8 @@ replaced(Var *column, AttrNumber other, Oid key, Const *shown)
 {
 	CaseExpr *choice = makeNode(CaseExpr);
 	CaseWhen *when = makeNode(CaseWhen);
-	Var *tested = copyObject(column);
+	Var *tested = kluster_sibling_oid(column, other);
 
-	tested->varattno = tested->varattnosyn = other;
-	tested->vartype = OIDOID;
-	tested->varcollid = InvalidOid;
 	when->expr = (Expr *) makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(tested, oid_constant(key)), InvalidOid,
 									   InvalidOid, COERCE_EXPLICIT_CALL);
 	when->result = (Expr *) shown;
@@ -182,7 +181,7 @@ hide_extension(Query *query)
 	}
 }
 
-/* Does the query read one sharded table, and none that inherits from it? Such a table runs no code of its owner. */
+/* Does the query read one sharded table, and none that inherits from it? Reading it runs no code of others as this role. */
 static bool
 reads_sharded_table(const Query *query)
 {
@@ -214,6 +213,13 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 }
 
 static void
+forget_options(XactEvent event, void *argument)
+{
+	has_listed_tables = false;
+	includes_foreign_data = false;
+}
+
+static void
 forget_plans(bool value, void *extra)
 {
 	ResetPlanCache();
@@ -226,6 +232,7 @@ kluster_dump_init(void)
 		"kluster.show_foreign_tables",
 		"The catalogs show sharded tables as the foreign tables that they are to PostgreSQL.", NULL,
 		&show_foreign, false, PGC_USERSET, 0, NULL, forget_plans, NULL);
+	RegisterXactCallback(forget_options, NULL);
 	previous_planner = planner_hook;
 	planner_hook = plan;
 }

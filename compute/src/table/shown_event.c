@@ -13,6 +13,7 @@
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
 
+#include "base/sibling_column.h"
 #include "table/shown_event.h"
 
 /* Numbers of the columns objid and object_type. */
@@ -87,7 +88,7 @@ call(Oid function, Oid type, List *arguments)
 Node *
 kluster_shown_object_type(Var *column, Oid kind_function)
 {
-	Var *object = makeVar(column->varno, OBJECT_ID, OIDOID, -1, InvalidOid, column->varlevelsup);
+	Var *object = kluster_sibling_oid(column, OBJECT_ID);
 	Expr *kind = call(kind_function, CHAROID, list_make2(object, kind_constant(RELKIND_FOREIGN_TABLE)));
 	CaseExpr *choice = makeNode(CaseExpr);
 	CaseWhen *when = makeNode(CaseWhen);

@@ -27,6 +27,7 @@
 #include "parser/parsetree.h"
 #include "utils/lsyscache.h"
 
+#include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/foreign_key.h"
 #include "table/shown_event.h"
@@ -129,7 +130,7 @@ is_object_type(const Var *column, const Replacement *replacement)
 static Node *
 shown(Var *column, Oid function)
 {
-	Var *relid = makeVar(column->varno, Anum_pg_class_oid, OIDOID, -1, InvalidOid, column->varlevelsup);
+	Var *relid = kluster_sibling_oid(column, Anum_pg_class_oid);
 
 	return (Node *) makeFuncExpr(function, column->vartype, list_make2(relid, copyObject(column)), InvalidOid,
 								 InvalidOid, COERCE_EXPLICIT_CALL);
@@ -177,8 +178,7 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
 
-	if ((query->commandType == CMD_SELECT || query->commandType == CMD_INSERT) && !creating_extension &&
-		reads_catalog((Node *) query, NULL))
+	if (!creating_extension && reads_catalog((Node *) query, NULL))
 	{
 		Replacement replacement = {.triggers_function = find_function("shown_triggers", BOOLOID)};
 

@@ -5,6 +5,7 @@
 
 #include <math.h>
 
+#include "access/htup_details.h"
 #include "catalog/pg_type.h"
 #include "common/shortest_dec.h"
 #include "miscadmin.h"
@@ -14,13 +15,46 @@
 #include "utils/float.h"
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
+#include "utils/syscache.h"
 #include "utils/timestamp.h"
 #include "utils/uuid.h"
 
 #include "base/compat.h"
+#include "base/elevation.h"
 #include "types/enum_label.h"
 #include "base/quote.h"
 #include "types/value.h"
+
+/* The type of the elements or bounds; InvalidOid if the type has none. */
+static Oid
+part_of(Oid type)
+{
+	if (type_is_multirange(type))
+		return get_multirange_range(type);
+	return type_is_range(type) ? get_range_subtype(type) : get_element_type(type);
+}
+
+/*
+ * Reading a range or an array of a domain runs the checks of the domain, which PostgreSQL does only for new values. They are code of its
+ * owner, and must not run as a superuser who reads the table. Returns InvalidOid for other types.
+ */
+static Oid
+owner_of_checks(Oid type)
+{
+	HeapTuple tuple;
+	Oid owner;
+
+	for (Oid part = type; OidIsValid(part); part = part_of(type))
+		type = part;
+	if (get_typtype(type) != TYPTYPE_DOMAIN)
+		return InvalidOid;
+	tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "type %u is not in the catalogs", type);
+	owner = ((Form_pg_type) GETSTRUCT(tuple))->typowner;
+	ReleaseSysCache(tuple);
+	return owner;
+}
 
 KlusterCodec *
 kluster_codec(Oid type, int32 typmod)
@@ -36,6 +70,7 @@ kluster_codec(Oid type, int32 typmod)
 	fmgr_info(function, &codec->output);
 	getTypeInputInfo(codec->mapped.type, &function, &codec->io_param);
 	fmgr_info(function, &codec->input);
+	codec->checked_as = owner_of_checks(codec->mapped.type);
 	if (codec->mapped.form == KLUSTER_ARRAY)
 	{
 		Oid element = kluster_array_element(codec->mapped.type);
@@ -93,6 +128,20 @@ kluster_stable_output(FmgrInfo *output, Datum value)
 	return text;
 }
 
+static Datum
+read_text(KlusterCodec *codec, char *text)
+{
+	KlusterElevation owner;
+	Datum value;
+
+	if (!OidIsValid(codec->checked_as))
+		return InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
+	owner = kluster_act_as(codec->checked_as);
+	value = InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
+	kluster_end_elevation(&owner);
+	return value;
+}
+
 Datum
 kluster_stable_input(KlusterCodec *codec, char *text)
 {
@@ -101,7 +150,7 @@ kluster_stable_input(KlusterCodec *codec, char *text)
 
 	PG_TRY();
 	{
-		value = InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
+		value = read_text(codec, text);
 	}
 	PG_FINALLY();
 	{
@@ -582,5 +631,5 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 		case KLUSTER_PADDED:
 			break;
 	}
-	return InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
+	return read_text(codec, text);
 }

@@ -18,6 +18,7 @@ typedef struct KlusterCodec
 	FmgrInfo output;
 	FmgrInfo input;
 	Oid io_param;
+	Oid checked_as; /* the role that runs the input function; InvalidOid: the current one */
 	/* For arrays only. */
 	struct KlusterCodec *element;
 	int16 element_length;

@@ -44,7 +44,7 @@ export function storeInProcess(
 }
 
 /**
- * Writes the files of an image into an empty directory.
+ * Writes the files of an image into an empty directory, which `makeTree` holds open.
  * @throws KlusterError backup_damaged
  */
 export async function fetchInProcess(

@@ -71,6 +71,14 @@ test('consoles find the shard of each table in pg_class; other clients do not se
   await compute.query('RESET search_path');
 });
 
+test('reading a range over a domain runs the checks of the domain as its owner', async () => {
+  await compute.query(`BEGIN; CREATE ROLE maker; GRANT CREATE ON SCHEMA public TO maker; SET LOCAL ROLE maker;
+    CREATE DOMAIN own AS int CHECK (current_user = 'maker'); CREATE TYPE owns AS RANGE (subtype = own);
+    CREATE TABLE ranges (r owns); INSERT INTO ranges VALUES ('[1,2)'); RESET ROLE`);
+  const { rows } = await compute.query('SELECT r::text FROM ranges').finally(() => compute.query('ROLLBACK'));
+  expect(rows).toEqual([{ r: '[1,2)' }]);
+});
+
 test('a publication of all tables says that it has none of the shards', async () => {
   const session = await pair.node.session();
   const notices: unknown[] = [];
@@ -111,7 +119,7 @@ test('a dump is the same as that of PostgreSQL, and both servers restore it with
   for (const server of servers)
     await run('psql', ['-v', 'ON_ERROR_STOP=1', '-c', dumpedSchema], 'dumped', server);
   await run('psql', ['-c', 'GRANT EXECUTE ON FUNCTION kluster.shards() TO PUBLIC'], 'dumped');
-  for (const options of [['--inserts'], ['--table=heir'], []])
+  for (const options of [['--inserts'], ['--table=heir'], ['--include-foreign-data=other'], []])
     expect(lines(await run('pg_dump', options, 'dumped'))).toEqual(
       lines(await run('pg_dump', options, 'dumped', pair.plainAddress)),
     );

@@ -12,7 +12,7 @@ describe('with kluster.consistent_reads', () => {
   let other: Client;
 
   beforeAll(async () => {
-    node = await startComputeNode(25_561);
+    node = await startComputeNode(25_581);
     other = await node.session();
     await other.query(`CREATE TABLE early (id int PRIMARY KEY) WITH (shard = 1); CREATE TABLE late (id int PRIMARY KEY) WITH (shard = 2);
       CREATE FUNCTION last_late() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT max(id) FROM late); END';
@@ -60,9 +60,30 @@ describe('with kluster.consistent_reads', () => {
   });
 
   it('REPEATABLE READ, READ ONLY takes the snapshots of all shards with its first read', async () => {
-    await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SELECT * FROM early');
+    await session.query(
+      'BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SAVEPOINT a; SELECT * FROM early; ROLLBACK TO a',
+    );
     await other.query('INSERT INTO late VALUES (3)');
     expect(await found(both)).toEqual([1, 2]);
+    await session.query('COMMIT');
+  });
+
+  it('a cursor that has failed starts no more scans', async () => {
+    await session.query(`BEGIN; DECLARE c CURSOR FOR SELECT 1 / (id - 1), (SELECT max(id) FROM late WHERE id > 0) FROM early
+      UNION ALL SELECT id, id FROM early; SAVEPOINT a`);
+    await expect(session.query('FETCH ALL c')).rejects.toThrow('by zero');
+    await session.query('ROLLBACK TO a');
+    expect(await found(both)).toEqual([1, 2]);
+    await session.query('COMMIT');
+  });
+
+  it('without it too, a rollback to a savepoint keeps the snapshot of a shard', async () => {
+    await session.query('RESET kluster.consistent_reads');
+    await session.query(
+      'BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SAVEPOINT a; SELECT * FROM late; ROLLBACK TO a',
+    );
+    await other.query('INSERT INTO late VALUES (3)');
+    expect(await found('SELECT id FROM late')).toEqual([2]);
     await session.query('COMMIT');
   });
 });

@@ -89,3 +89,25 @@ describe('a deadlock over two shards', () => {
     expect(await Promise.all(ending)).toEqual(['committed', 'committed']);
   });
 });
+
+it('lock_timeout and NOWAIT end the wait for a row, in the words of PostgreSQL', async () => {
+  const waiter = await node.session();
+  await waiter.query("SET lock_timeout = '100ms'; SET statement_timeout = '20s'");
+  session = await node.session();
+  await session.query("DELETE FROM one; INSERT INTO one VALUES (1, 'a')");
+  await session.query('BEGIN');
+  await session.query("UPDATE one SET note = 'b' WHERE id = 1");
+  await expect(waiter.query("UPDATE one SET note = 'c' WHERE id = 1")).rejects.toMatchObject({
+    code: '55P03',
+    message: 'canceling statement due to lock timeout',
+  });
+  await expect(waiter.query('SELECT FROM one FOR UPDATE NOWAIT')).rejects.toMatchObject({
+    code: '55P03',
+    message: 'could not obtain lock on row',
+  });
+  await waiter.query("RESET lock_timeout; SET statement_timeout = '1500ms'");
+  await expect(waiter.query('DELETE FROM one')).rejects.toMatchObject({ code: '57014' });
+  await waiter.query('RESET statement_timeout');
+  await session.query('COMMIT');
+  expect(await waiter.query("UPDATE one SET note = 'c' WHERE id = 1")).toMatchObject({ rowCount: 1 });
+});

@@ -81,7 +81,10 @@ test('a kill during the shortening of a log loses no line', async () => {
 }, 60_000);
 
 test('the newest lines stay in the log; of a huge one only so much is kept, and old parts go', async () => {
-  const log = join(await scratchDirectory(), 'error.log');
+  // On a disk, whose file system can cut bytes from a file.
+  const directory = await mkdtemp('/var/tmp/kluster-test-');
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const log = join(directory, 'error.log');
   const old = `${log}.2`;
   await writeFile(log, 'x'.repeat(2_000_000));
   await appendFile(log, '\nthe newest\n');

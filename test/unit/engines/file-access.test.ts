@@ -34,6 +34,7 @@ const allowed: Readonly<Record<string, string>> = {
   'agent/machine-load.ts': '/proc',
   'agent/monitoring/machine-metrics.ts': '/proc',
   'agent/operations/operations.ts': "the agent's own state directory",
+  'agent/operations/image-process.ts': 'a held directory, by its path in /proc',
   'agent/disk/write-probe.ts': '/proc',
   'agent/series/ring-file.ts': "the agent's own state directory",
   'agent/series/ring-files.ts': "the agent's own state directory",
