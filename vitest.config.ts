@@ -15,7 +15,6 @@ export default defineConfig({
     projects: [
       testFolder('unit', { order: 0, seconds: 30, filesAtOnce: 2, isolate: false }),
       { plugins, ...testFolder('integration', withEngines) },
-      { plugins, ...testFolder('chaos', withEngines) },
       { plugins, ...testFolder('e2e', withEngines) },
       // `vi.mock` needs the sources.
       testFolder('replaced-modules', withEngines),

@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { runIsolation } from './isolation/run.ts';
+import { runMappers } from './mappers/run.ts';
 import { runRegression } from './regression.ts';
 import { django } from './suites/django.ts';
 import { runSuite } from './suites/run.ts';
@@ -13,6 +14,8 @@ const suites = [django, sqlalchemy];
  *
  * `npm run compat [-- --record] [--details <directory>] [<test>…]`: PostgreSQL's regression tests. Fails when a statement
  * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts. With `--suite isolation`: the same for its isolation specs.
+ *
+ * `npm run compat -- --suite mappers [<mapper>…]`: small applications with TypeORM, Sequelize and Drizzle.
  *
  * `npm run compat -- --suite django|sqlalchemy [--details <directory>] [<part>…]`: fails when a test fails only on the
  * compute node, for a reason that `suites/differences.ts` does not have.
@@ -31,10 +34,11 @@ async function main(): Promise<void> {
   const order = { chosen, records: values.record, details };
   if (values.suite === undefined) return runRegression(order);
   if (values.suite === 'isolation') return runIsolation(order);
+  if (values.suite === 'mappers') return runMappers(chosen);
   const suite = suites.find(({ name }) => name === values.suite);
   if (suite === undefined)
     throw new Error(
-      `--suite ${values.suite} is none of isolation, ${suites.map(({ name }) => name).join(', ')}`,
+      `--suite ${values.suite} is none of isolation, mappers, ${suites.map(({ name }) => name).join(', ')}`,
     );
   return runSuite(suite, { chosen, details });
 }

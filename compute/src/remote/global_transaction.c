@@ -13,6 +13,7 @@
 #include "port/atomics.h"
 #include "storage/shmem.h"
 
+#include "base/compat.h"
 #include "remote/global_transaction.h"
 #include "base/shared_memory.h"
 #include "topology/topology.h"

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { scratchDirectory } from '../support/scratch.ts';
-import { chaos } from './support/chaos-run.ts';
-import { whyNot } from './support/possible.ts';
-import { Timeline } from './support/timeline.ts';
+import { chaos } from '../chaos/support/chaos-run.ts';
+import { whyNot } from '../chaos/support/possible.ts';
+import { Timeline } from '../chaos/support/timeline.ts';
 
 const impossible = await whyNot();
 if (impossible !== null) process.stderr.write(`chaos is skipped: ${impossible}\n`);
