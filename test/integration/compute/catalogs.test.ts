@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { dumpedSchema } from '../../support/dumped-schema.ts';
@@ -72,10 +72,11 @@ test('consoles find the shard of each table in pg_class; other clients do not se
 });
 
 test('reading a range over a domain runs the checks of the domain as its owner', async () => {
+  onTestFinished(async () => void (await compute.query('ROLLBACK')));
   await compute.query(`BEGIN; CREATE ROLE maker; GRANT CREATE ON SCHEMA public TO maker; SET LOCAL ROLE maker;
     CREATE DOMAIN own AS int CHECK (current_user = 'maker'); CREATE TYPE owns AS RANGE (subtype = own);
     CREATE TABLE ranges (r owns); INSERT INTO ranges VALUES ('[1,2)'); RESET ROLE`);
-  const { rows } = await compute.query('SELECT r::text FROM ranges').finally(() => compute.query('ROLLBACK'));
+  const { rows } = await compute.query('SELECT r::text FROM ranges');
   expect(rows).toEqual([{ r: '[1,2)' }]);
 });
 

@@ -7,7 +7,12 @@ const id = { type: 'int', primary: true, generated: true };
 function open(isSecond) {
   const author = new EntitySchema({
     name: 'author',
-    columns: { id, mail: { type: 'varchar', length: 80, unique: true }, likes: { type: 'int', default: 0 }, changed: { type: 'timestamptz', updateDate: true, select: false } },
+    columns: {
+      id,
+      mail: { type: 'varchar', length: 80, unique: true },
+      likes: { type: 'int', default: 0 },
+      changed: { type: 'timestamptz', updateDate: true, select: false },
+    },
     relations: { posts: { type: 'one-to-many', target: 'post', inverseSide: 'author', cascade: true } },
   });
   const post = new EntitySchema({
@@ -15,7 +20,11 @@ function open(isSecond) {
     columns: {
       id,
       title: { type: 'text' },
-      state: { type: 'enum', enum: isSecond ? ['draft', 'checked', 'public'] : ['draft', 'public'], default: 'draft' },
+      state: {
+        type: 'enum',
+        enum: isSecond ? ['draft', 'checked', 'public'] : ['draft', 'public'],
+        default: 'draft',
+      },
       facts: { type: 'jsonb', nullable: true },
       ...(isSecond && { words: { type: 'int', default: 7 } }),
     },
@@ -26,17 +35,33 @@ function open(isSecond) {
     },
   });
   const tag = new EntitySchema({ name: 'tag', columns: { name: { type: 'text', primary: true } } });
-  return new DataSource({ type: 'postgres', url: process.env.DATABASE_URL, entities: [author, post, tag], synchronize: true }).initialize();
+  return new DataSource({
+    type: 'postgres',
+    url: process.env.DATABASE_URL,
+    entities: [author, post, tag],
+    synchronize: true,
+  }).initialize();
 }
 
 const everything = (source) =>
-  source.getRepository('author').find({ relations: { posts: { tags: true } }, order: { id: 'ASC', posts: { id: 'ASC', tags: { name: 'ASC' } } } });
+  source
+    .getRepository('author')
+    .find({
+      relations: { posts: { tags: true } },
+      order: { id: 'ASC', posts: { id: 'ASC', tags: { name: 'ASC' } } },
+    });
 
 const first = await open(false);
 const authors = first.getRepository('author');
-await authors.save({ mail: 'a@example.org', posts: [{ title: 'one', facts: { a: 1 }, tags: [{ name: 'x' }, { name: 'y' }] }, { title: 'two' }] });
+await authors.save({
+  mail: 'a@example.org',
+  posts: [{ title: 'one', facts: { a: 1 }, tags: [{ name: 'x' }, { name: 'y' }] }, { title: 'two' }],
+});
 await show('duplicate', () => authors.insert({ mail: 'a@example.org' }));
-await show('upsert', async () => (await authors.upsert({ mail: 'a@example.org', likes: 3 }, ['mail'])).identifiers);
+await show(
+  'upsert',
+  async () => (await authors.upsert({ mail: 'a@example.org', likes: 3 }, ['mail'])).identifiers,
+);
 await show('lock', () =>
   first.transaction(async (manager) => {
     const found = await manager.findOne('author', { where: { id: 1 }, lock: { mode: 'pessimistic_write' } });
@@ -44,7 +69,9 @@ await show('lock', () =>
     return found;
   }),
 );
-await show('page', () => authors.findAndCount({ relations: { posts: true }, order: { id: 'ASC', posts: { id: 'ASC' } }, take: 1 }));
+await show('page', () =>
+  authors.findAndCount({ relations: { posts: true }, order: { id: 'ASC', posts: { id: 'ASC' } }, take: 1 }),
+);
 await show('relations', () => everything(first));
 await first.destroy();
 
