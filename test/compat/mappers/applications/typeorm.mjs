@@ -44,12 +44,10 @@ function open(isSecond) {
 }
 
 const everything = (source) =>
-  source
-    .getRepository('author')
-    .find({
-      relations: { posts: { tags: true } },
-      order: { id: 'ASC', posts: { id: 'ASC', tags: { name: 'ASC' } } },
-    });
+  source.getRepository('author').find({
+    relations: { posts: { tags: true } },
+    order: { id: 'ASC', posts: { id: 'ASC', tags: { name: 'ASC' } } },
+  });
 
 const first = await open(false);
 const authors = first.getRepository('author');
