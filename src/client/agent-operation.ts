@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { OperationProgress, OperationRequest, OperationView } from '../core/agent-protocol.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Json } from '../core/json.ts';
-import { sleep } from '../core/timing.ts';
+import { doubledDelayMs, sleep } from '../core/timing.ts';
 import { isErrorName, type AgentClient, type CallOptions } from './agent.ts';
 
 /** Runs operations: an agent, or the manager for its own metadata server. */
@@ -20,9 +20,7 @@ export interface Operation extends OperationRequest {
 
 const pollMs = 500;
 /** Many operations are short, and jobs consist of several. */
-const firstPollMs = 50;
-/** Small, so that little time is lost after the end of an operation. */
-const pollGrowth = 1.25;
+const polling = { firstDelayMs: 25, maximumDelayMs: pollMs };
 /** In ms; enough for the restart of an agent. */
 const patienceMs = 60_000;
 
@@ -37,12 +35,13 @@ export async function runOperation(
   signal: AbortSignal,
 ): Promise<Json> {
   let view = await host.beginOperation(key, { kind, request }, { signal });
-  let pauseMs = firstPollMs;
-  while (view.state === 'running') {
+  for (let looks = 1; view.state === 'running'; looks += 1) {
     if (view.progress !== null) onProgress?.(view.progress);
-    await sleep(pauseMs, signal);
-    pauseMs = Math.min(pollMs, pollGrowth * pauseMs);
-    view = await withStartRetries(() => host.operation(key, { signal }), { signal });
+    const waitMs = doubledDelayMs(polling, looks);
+    const nextAt = performance.now() + waitMs;
+    view = await withStartRetries(() => host.operation(key, { signal, waitMs }), { signal });
+    // Agents of earlier versions and other managers answer at once.
+    if (view.state === 'running') await sleep(Math.max(0, nextAt - performance.now()), signal);
   }
   if (view.error === null) return view.result;
   const { kind: error, message } = view.error;

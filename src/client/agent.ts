@@ -48,6 +48,11 @@ export interface CallOptions {
   readonly deadlineMs?: number;
 }
 
+interface OperationCall extends CallOptions {
+  /** In whole ms, below 10 s; how long the agent may wait for the end of the operation before it answers. */
+  readonly waitMs?: number;
+}
+
 interface Call {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
@@ -306,8 +311,9 @@ export class AgentClient {
   }
 
   /** @throws KlusterError operation_not_found */
-  async operation(key: string, options?: CallOptions): Promise<OperationView> {
-    return this.#call({ method: 'GET', path: operationPath(key), deadlineMs: quickMs }, options);
+  async operation(key: string, { waitMs = 0, ...options }: OperationCall = {}): Promise<OperationView> {
+    const path = `${operationPath(key)}?waitMs=${String(waitMs)}`;
+    return this.#call({ method: 'GET', path, deadlineMs: quickMs + waitMs }, options);
   }
 
   /** Stops an operation and deletes its record. Also succeeds if there is none. */

@@ -36,6 +36,8 @@ export function derivedKey(
     | 'local-account'
     | 'installation-name'
     | 'audit'
+    | 'chunk-fingerprint'
+    | 'chunk-tag'
     | 'machine'
     | 'orders'
     | 'server-authority'

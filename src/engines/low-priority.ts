@@ -1,24 +1,31 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
-import { hasCode } from '../core/errors/has-code.ts';
-import { identityOf } from './process-identity.ts';
+import { errorText } from '../core/errors/kluster-error.ts';
 
 /** What the kernel answers when the process has ended, or when it has no such groups. */
 const harmless = ['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EAGAIN', 'EROFS'];
 
 /**
- * On a busy machine, each server gets about three times as much of the processor as this process. Servers have the
- * priority of the agent, which may be lower than the default.
- * @param pid this process, or one that was just started: only new threads get the priority of the first one
+ * Lowers the priority of a process by one step. On a busy machine, each server then gets about three times as much of the
+ * processor as this process, and nine times as much after two steps.
  */
 export function lowerPriority(pid: number): void {
-  const priority = Math.min(constants.priority.PRIORITY_LOW, getPriority() + 5);
-  try {
-    setPriority(pid, priority);
+  unlessEnded(() => {
+    const priority = Math.min(constants.priority.PRIORITY_LOW, getPriority(pid) + 5);
+    // On Linux, each thread has a priority of its own.
+    for (const thread of readdirSync(`/proc/${String(pid)}/task`))
+      unlessEnded(() => setPriority(Number(thread), priority));
     // Servers have sessions of their own. The kernel may schedule sessions as groups, and then compares only the
     // priorities of the groups (sched(7), "The autogroup feature").
     writeFileSync(`/proc/${String(pid)}/autogroup`, String(priority));
+  });
+}
+
+function unlessEnded(change: () => void): void {
+  try {
+    change();
   } catch (error) {
-    if (!hasCode(error, ...harmless) && identityOf(pid) !== null) throw error;
+    // The errors of node:os have a code of their own; all messages have the code of the kernel.
+    if (!harmless.some((code) => errorText(error).includes(code))) throw error;
   }
 }

@@ -121,7 +121,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
         operations: {
           ...managersSeal(secret),
           beginOperation: (key, request) => operations.begin(key, request),
-          operation: (key) => Promise.resolve(operations.view(key)),
+          operation: (key, options) => operations.view(key, options?.waitMs),
           removeOperation: (key) => operations.remove(key),
         },
         accounts: { management, monitor: monitorAccount(machineSecret) },

@@ -10,6 +10,7 @@ import {
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { freeBuffer } from './free-buffer.ts';
 
 /**
  * Format of every object of a backup: compressed, encrypted if there is a key, and with a checksum, because
@@ -64,7 +65,7 @@ export interface ObjectSeal {
 
 const checksumOf = (hash: Hash): Buffer => hash.digest().subarray(0, contentAt - checksumAt);
 
-export async function wrap(content: Uint8Array, { name, key }: ObjectSeal): Promise<Buffer> {
+export async function wrap(content: Uint8Array, seal: ObjectSeal): Promise<Buffer> {
   if (content.length > largestContent)
     throw new RangeError(`${String(content.length)} bytes are too many for one object`);
   const compressed = await compress(content, {
@@ -76,11 +77,18 @@ export async function wrap(content: Uint8Array, { name, key }: ObjectSeal): Prom
       [constants.BROTLI_PARAM_SIZE_HINT]: content.length,
     },
   });
-  const isSmaller = compressed.length < content.length;
-  const body = isSmaller ? compressed : content;
+  const object =
+    compressed.length < content.length
+      ? sealed(compressed, codecs.brotli, seal)
+      : sealed(content, codecs.plain, seal);
+  freeBuffer(compressed);
+  return object;
+}
+
+function sealed(body: Uint8Array, codec: number, { name, key }: ObjectSeal): Buffer {
   const header = Buffer.alloc(checksumAt);
   magic.copy(header);
-  header.set([version, isSmaller ? codecs.brotli : codecs.plain], magic.length);
+  header.set([version, codec], magic.length);
   if (key === null) {
     const checksum = checksumOf(createHash('sha256').update(header).update(body));
     return Buffer.concat([header, checksum, body]);
@@ -90,8 +98,11 @@ export async function wrap(content: Uint8Array, { name, key }: ObjectSeal): Prom
   const nonce = randomBytes(checksumAt - nonceAt);
   nonce.copy(header, nonceAt);
   const cipher = createCipheriv('aes-256-gcm', objectKey({ key, name }), nonce).setAAD(header);
-  const encrypted = [cipher.update(body), cipher.final()];
-  return Buffer.concat([header, cipher.getAuthTag(), ...encrypted]);
+  const encrypted = cipher.update(body);
+  const rest = cipher.final();
+  const object = Buffer.concat([header, cipher.getAuthTag(), encrypted, rest]);
+  freeBuffer(encrypted);
+  return object;
 }
 
 /**

@@ -10,7 +10,6 @@ const FetchOrder = Type.Object({
   /** Decrypts the place. */
   secret: Type.String(),
   image: Type.String(),
-  lifetime: Type.Union([Type.Literal('lasting'), Type.Literal('temporary')]),
 });
 export type FetchOrder = Static<typeof FetchOrder>;
 

@@ -10,14 +10,22 @@ import { directoryDescriptor, ImageOrder, type ImageMessage } from './image-orde
 import { storeCopy } from './store-copy.ts';
 
 const reportMs = 250;
+/** A longer transfer gets a still lower priority. Short ones would only end later, without a gain for applications. */
+const shortBytes = 128 * 1024 * 1024;
+const isPatient = process.argv.includes('--patient');
 
 const send = (message: ImageMessage, sent = (): void => undefined): void => {
   process.send?.(message, undefined, undefined, sent);
 };
 
 let reportedAt = 0;
+let isLong = false;
 
 function report(done: number, total: number): void {
+  if (isPatient && !isLong && done > shortBytes) {
+    isLong = true;
+    lowerPriority(process.pid);
+  }
   if (performance.now() - reportedAt < reportMs) return;
   reportedAt = performance.now();
   send({ type: 'progress', done, total });
@@ -26,11 +34,9 @@ function report(done: number, total: number): void {
 async function execute(order: ImageOrder): Promise<Json> {
   const { signal } = sharedAbort();
   if (order.kind === 'store') return storeCopy(order, report, signal);
-  const { place, secret, image: id, lifetime } = order;
+  const { place, secret, image: id } = order;
   const directory = `/proc/self/fd/${String(directoryDescriptor)}`;
-  await withBackupPlace(place, secret, (opened) =>
-    fetchImage(opened, { id, directory, lifetime, report }, signal),
-  );
+  await withBackupPlace(place, secret, (opened) => fetchImage(opened, { id, directory, report }, signal));
   return null;
 }
 
@@ -42,8 +48,7 @@ async function outcome(sent: unknown): Promise<ImageMessage> {
   }
 }
 
-// Before the first file is opened, because only new threads get the priority.
-if (process.argv.includes('--patient')) lowerPriority(process.pid);
+if (isPatient) lowerPriority(process.pid);
 process.once('disconnect', () => process.exit());
 process.once('message', (order) => {
   void outcome(order).then((message) => {

@@ -28,6 +28,12 @@ const environment = {
   MALLOC_TRIM_THRESHOLD_: String(64 * 1024 * 1024),
 };
 
+/**
+ * In MiB. The process has few objects, but large buffers count towards the heap: with the small initial size, a full
+ * collection would follow every few packs.
+ */
+const heapOptions = ['--max-semi-space-size=2', '--initial-old-space-size=32'];
+
 interface Conduct {
   /** True if nobody waits for it. Then it leaves most of a busy processor to the servers of the machine. */
   readonly isPatient: boolean;
@@ -70,7 +76,7 @@ async function runProcess(
 ): Promise<Json> {
   signal.throwIfAborted();
   const child = fork(program, isPatient ? ['--patient'] : [], {
-    execArgv: [],
+    execArgv: heapOptions,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc', ...descriptors],
     env: { ...process.env, ...environment },
     // Ctrl-C ends the agent, which ends this process.

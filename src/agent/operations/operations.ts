@@ -9,6 +9,7 @@ import type { Json } from '../../core/json.ts';
 import { resealed } from '../../core/reseal.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
+import { pause } from '../../core/timing.ts';
 import { replaceFile } from '../../engines/replace-file.ts';
 import type { Instances } from '../instances.ts';
 import type { OperationKind } from './operation.ts';
@@ -35,6 +36,8 @@ interface Known {
   progress: OperationProgress | null;
   readonly abort: AbortController;
   running: Promise<void>;
+  /** Aborted when `running` has ended. */
+  readonly ended: AbortController;
 }
 
 export interface OperationsOptions {
@@ -99,11 +102,15 @@ export class Operations {
     return view(meanwhile === undefined || meanwhile === there ? this.#run(stored) : meanwhile);
   }
 
-  /** @throws KlusterError operation_not_found */
-  view(key: string): OperationView {
+  /**
+   * @param waitMs how long to wait for the end of a running operation
+   * @throws KlusterError operation_not_found
+   */
+  async view(key: string, waitMs = 0): Promise<OperationView> {
     const found = this.#known.get(key);
     if (found === undefined)
       throw new KlusterError('operation_not_found', `there is no operation ${key} on this machine`);
+    if (waitMs > 0 && found.stored.state === 'running') await pause(waitMs, found.ended.signal);
     return view(found);
   }
 
@@ -127,7 +134,7 @@ export class Operations {
   #run(stored: Stored): Known {
     const running = known(stored);
     this.#known.set(stored.key, running);
-    running.running = this.#perform(running);
+    running.running = this.#perform(running).finally(() => running.ended.abort());
     return running;
   }
 
@@ -212,6 +219,7 @@ const known = (stored: Stored): Known => ({
   // Reading a backup opens many objects at the same time.
   abort: sharedAbort(),
   running: Promise.resolve(),
+  ended: sharedAbort(),
 });
 
 function view({ stored, progress }: Known): OperationView {

@@ -32,10 +32,7 @@ export const restoreImageOperation = defineOperation({
       instances.find(instanceId(id)).refill(signal, (copies, started) =>
         copies.install(
           (directory) =>
-            fetchInProcess(
-              { place, secret, image, directory, lifetime: 'lasting', isPatient: false, report: progress },
-              started,
-            ),
+            fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, started),
           async (engine) => {
             await replayArchive(engine, { place: opened, until, before, report }, started);
             found.gtids = await executedGtids(engine.session);

@@ -13,11 +13,15 @@ const Body = Type.Object({
   request: Type.Unsafe<JsonObject>(Type.Object({})),
 });
 
+const Query = Type.Object({ waitMs: Type.Optional(Type.String({ pattern: '^\\d{1,4}$' })) });
+
 export function addOperationRoutes(server: FastifyInstance, operations: Operations): void {
   server.put<WithKey>('/v1/operations/:key', async ({ params, body }) =>
     operations.begin(params.key, parseBody(Body, body)),
   );
-  server.get<WithKey>('/v1/operations/:key', ({ params }) => operations.view(params.key));
+  server.get<WithKey>('/v1/operations/:key', async ({ params, query }) =>
+    operations.view(params.key, Number(parseBody(Query, query).waitMs ?? 0)),
+  );
   server.delete<WithKey>('/v1/operations/:key', async ({ params }) => {
     await operations.remove(params.key);
     return {};

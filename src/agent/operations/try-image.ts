@@ -59,10 +59,7 @@ export const tryImageOperation = defineOperation({
       return copies.tryOut(
         {
           fill: (directory) =>
-            fetchInProcess(
-              { place, secret, image, directory, lifetime: 'temporary', isPatient: true, report: progress },
-              signal,
-            ),
+            fetchInProcess({ place, secret, image, directory, isPatient: true, report: progress }, signal),
           purpose: 'test',
           work: async (engine) => {
             const { session } = engine;

@@ -46,8 +46,7 @@ export function addFetchOldDataCommand(program: Command, context: CliContext): v
     };
     await withStoredFolder(home, source, signal, async (place) => {
       await mkdir(directory, { mode: 0o700 });
-      const order = { id: oldDataImage, directory, lifetime: 'lasting', report: () => undefined } as const;
-      await fetchImage(place, order, signal);
+      await fetchImage(place, { id: oldDataImage, directory, report: () => undefined }, signal);
     });
     const { mysqlDirectory } = (await readHomeConfig(home)) ?? {};
     const mysql = await findMysql(mysqlDirectory === undefined ? {} : { directory: mysqlDirectory });

@@ -48,11 +48,17 @@ const privateOptions: MysqlOptions = {
   innodb_flush_log_at_trx_commit: '0',
   innodb_doublewrite: 'OFF',
   auto_generate_certs: 'OFF',
+  // Generating a key takes up to a second. The second option belongs to a deprecated plugin.
   caching_sha2_password_auto_generate_rsa_keys: 'OFF',
+  loose_sha256_password_auto_generate_rsa_keys: 'OFF',
 };
 
-/** A start then takes two thirds of the time on a busy disk. The manual allows this value only for tests. */
-const temporaryOptions: MysqlOptions = { innodb_flush_method: 'nosync' };
+const temporaryOptions: MysqlOptions = {
+  // A start then takes two thirds of the time on a busy disk. The manual allows this value only for tests.
+  innodb_flush_method: 'nosync',
+  // The kernel reads and writes cached files synchronously anyway, and a shutdown would wait half a second for it.
+  innodb_use_native_aio: 'OFF',
+};
 
 const pollMs = 50;
 /** In ms; an orderly shutdown writes the whole buffer pool. */

@@ -17,6 +17,8 @@ import { seriesOf, type BackedUpCluster, type BackupPrepared } from './prepared.
 const deadlineMs = 48 * 3_600_000;
 /** In seconds; maximum lag of a replica that is copied. The binary logs contain the rest. */
 const maximumDelay = 60;
+/** In seconds. The pages of two replicas differ, so a backup from another replica would store nearly everything again. */
+const negligibleDelay = 15;
 
 /**
  * For temporary faults such as a stopped node, a failover or a storage that is unreachable for minutes. A
@@ -50,7 +52,8 @@ export function storeShard(
     async run(context) {
       const { services, signal } = context;
       const now = await readShard(services, shardId(shard.id), signal);
-      const source = await chooseSource(now, { except: [], allowPrimary: true, maximumDelay }, signal);
+      const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay };
+      const source = await chooseSource(now, wish, signal);
       const folder = folderOf(services, series, shard.name);
       return store(context, {
         host: services.agents.of(source),

@@ -15,6 +15,8 @@ export interface SourceWish {
   readonly allowPrimary: boolean;
   /** Maximum lag of a replica in seconds. */
   readonly maximumDelay: number;
+  /** In seconds; a smaller lag counts as none, so that the same replica is chosen again. Default 0. */
+  readonly negligibleDelay?: number;
 }
 
 /**
@@ -32,13 +34,10 @@ export async function chooseSource(
   const judged = await Promise.all(
     replicas.map(async (node) => ({ node, verdict: await judge(now, node, wish, signal) })),
   );
-  // The last of several without a lag: the first one stores the binary logs, which should stay fast.
-  const [best] = judged
-    .flatMap(({ node, verdict }) =>
-      typeof verdict === 'number' ? [{ node, delay: Math.round(verdict) }] : [],
-    )
-    .toReversed()
-    .toSorted((left, right) => left.delay - right.delay);
+  const suitable = judged.flatMap(({ node, verdict }) =>
+    typeof verdict === 'number' ? [{ node, delay: verdict }] : [],
+  );
+  const best = leastDelayed(suitable, wish.negligibleDelay);
   if (best !== undefined) return best.node;
   if (wish.allowPrimary) return primary;
   const reasons = judged.map(({ node, verdict }) => `${colonAddress(node)} ${String(verdict)}`);
@@ -46,6 +45,15 @@ export async function chooseSource(
     'no_clone_source',
     `no replica of ${shard.name} can be copied: ${reasons.join('; ') || 'there is no other replica'}`,
   );
+}
+
+/** The last of several with the same lag: the first one stores the binary logs, which should stay fast. */
+export function leastDelayed<Replica extends { readonly delay: number }>(
+  replicas: readonly Replica[],
+  negligibleDelay = 0,
+): Replica | undefined {
+  const counted = ({ delay }: Replica): number => Math.max(negligibleDelay, Math.round(delay));
+  return replicas.toReversed().toSorted((left, right) => counted(left) - counted(right))[0];
 }
 
 /** The lag of the replica in seconds, or why it is not suitable. */

@@ -73,10 +73,7 @@ export const readPast = defineOperation({
         {
           purpose: 'restore',
           fill: (directory) =>
-            fetchInProcess(
-              { place, secret, image, directory, lifetime: 'temporary', isPatient: false, report: progress },
-              signal,
-            ),
+            fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
           work: async (engine) => {
             await replayArchive(engine, { place: opened, until, report }, signal);
             const { session } = engine;

@@ -1,16 +1,16 @@
-import { createHash } from 'node:crypto';
-import { mkdir, open, type FileHandle } from 'node:fs/promises';
+import { mkdir, open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { groupBy } from '../../core/group-by.ts';
-import { eachAtOnce } from '../../core/worker-pool.ts';
-import type { Lifetime } from '../../engines/file-tree.ts';
+import { WorkerPool } from '../../core/worker-pool.ts';
+import { freeBuffer } from '../free-buffer.ts';
+import { hashOf } from './chunk-sums.ts';
+import { ChunkWriter, type PlacedChunk } from './chunk-writer.ts';
 import { chunkBytes, type IndexPart } from './format.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
-import { WriteBehind } from './write-behind.ts';
 
-/** Number of packs fetched in parallel; each needs about twice its size in memory. */
-const packsAtOnce = 3;
+/** Number of packs fetched in parallel; each needs about three times its size in memory. */
+const packsAtOnce = 5;
 
 interface WantedChunk {
   readonly path: string;
@@ -29,47 +29,49 @@ export interface FetchOrder {
   readonly id: string;
   /** Target directory: empty, and writable for nobody else. Nothing is written to it after the end of `fetchImage`. */
   readonly directory: string;
-  /** Most data of lasting files are flushed to disk meanwhile. The caller flushes the rest. */
-  readonly lifetime: Lifetime;
   readonly report: (done: number, total: number) => void;
 }
 
 /**
- * Writes the files of an image and checks each chunk.
+ * Writes the files of an image and checks each chunk. The caller flushes the files if they must survive a crash.
  * @throws KlusterError backup_damaged
  */
 export async function fetchImage(place: ImagePlace, order: FetchOrder, signal: AbortSignal): Promise<void> {
   const store = new ImageStore(place);
   const { parts, bytes } = await store.manifest(order.id, signal);
-  const behind = new WriteBehind((path) => withFile(join(order.directory, path), (file) => file.datasync()));
+  const writers = new WorkerPool(ChunkWriter.several(packsAtOnce));
   let done = 0;
-  const write = async (file: FileHandle, chunk: WantedChunk, { name, pack }: FetchedPack): Promise<void> => {
-    const content = pack.subarray(chunk.offset, chunk.offset + chunk.length);
-    if (content.length !== chunk.length || hashOf(content) !== chunk.hash) {
-      throw new KlusterError(
-        'backup_damaged',
-        `${place.vault.description}: ${place.folder}/packs/${name} lacks data of ${chunk.path}`,
-      );
-    }
-    await file.write(content, 0, content.length, chunk.position);
-    done += chunk.length;
-    order.report(done, bytes);
-  };
   for (let number = 0; number < parts; number += 1) {
     const part = await store.part(order.id, number, signal);
     await makeFiles(part, order.directory);
-    await eachAtOnce(chunksByPack(part), packsAtOnce, async ([name, chunks]) => {
+    await writers.each(chunksByPack(part), async (writer, [name, chunks]) => {
       signal.throwIfAborted();
       const fetched = { name, pack: await store.pack(name, signal) };
       for (const [path, own] of groupBy(chunks, (chunk) => chunk.path)) {
-        await withFile(join(order.directory, path), async (file) => {
-          for (const chunk of own) await write(file, chunk, fetched);
-        });
-        if (order.lifetime === 'lasting') await behind.wrote(path, own.length * chunkBytes);
+        const placed = own.map((chunk) => checkedChunk(place, fetched, chunk));
+        await writer.write(join(order.directory, path), placed);
       }
+      freeBuffer(fetched.pack);
+      done += chunks.reduce((sum, { length }) => sum + length, 0);
+      order.report(done, bytes);
     });
   }
   order.report(bytes, bytes);
+}
+
+/** @throws KlusterError backup_damaged */
+function checkedChunk(
+  { vault, folder }: ImagePlace,
+  { name, pack }: FetchedPack,
+  chunk: WantedChunk,
+): PlacedChunk {
+  const content = pack.subarray(chunk.offset, chunk.offset + chunk.length);
+  if (content.length === chunk.length && hashOf(content) === chunk.hash)
+    return { position: chunk.position, content };
+  throw new KlusterError(
+    'backup_damaged',
+    `${vault.description}: ${folder}/packs/${name} lacks data of ${chunk.path}`,
+  );
 }
 
 /** Creates all files with their full length. Parts that are not written are zeros. */
@@ -111,15 +113,4 @@ function chunksByPack({ packs, segments }: IndexPart): ReadonlyMap<string, reado
     }
   }
   return wanted;
-}
-
-const hashOf = (content: Buffer): string => createHash('sha256').update(content).digest('base64url');
-
-async function withFile(path: string, work: (file: FileHandle) => Promise<void>): Promise<void> {
-  const file = await open(path, 'r+');
-  try {
-    await work(file);
-  } finally {
-    await file.close();
-  }
 }

@@ -21,7 +21,7 @@ export const chunksPerPart = 16_384;
 
 const Hash = Type.String({ pattern: '^[\\w-]{43}$' });
 
-/** SHA-256, number of the pack in the list of this part, number of the chunk in the pack. 0: only zeros. */
+/** SHA-256, number of the pack in the list of this part, position of the chunk in the pack. 0: only zeros. */
 const Chunk = Type.Union([
   Type.Literal(0),
   Type.Tuple([Hash, Type.Integer({ minimum: 0 }), Type.Integer({ minimum: 0 })]),
@@ -36,6 +36,8 @@ const Segment = Type.Object({
   /** Position of the first of these chunks in the file. */
   first: Type.Integer({ minimum: 0 }),
   chunks: Type.Array(Chunk),
+  /** One for each chunk, see `fingerprintsWith`; empty for zeros. Images of earlier versions have none. */
+  fingerprints: Type.Optional(Type.Array(Type.String())),
 });
 export type Segment = Static<typeof Segment>;
 

@@ -1,8 +1,10 @@
 import type { IndexPart, Segment } from './format.ts';
 import type { ImageStore, StoredImage } from './image-store.ts';
 
-export interface FormerChunk {
+export interface StoredChunk {
   readonly hash: string;
+  /** Empty if an earlier version has stored the chunk. */
+  readonly fingerprint: string;
   readonly pack: string;
   readonly offset: number;
 }
@@ -20,7 +22,7 @@ export class FormerChunks {
   }
 
   /** Undefined if the earlier image has no such chunk, or only zeros there. */
-  async find(path: string, number: number): Promise<FormerChunk | undefined> {
+  async find(path: string, number: number): Promise<StoredChunk | undefined> {
     if (this.#at === undefined) await this.#next();
     while (this.#at !== null && this.#at !== undefined && isBefore(this.#at.segment, path, number))
       await this.#next();
@@ -30,7 +32,8 @@ export class FormerChunks {
     if (chunk === undefined || chunk === 0) return undefined;
     const [hash, pack, offset] = chunk;
     const name = part?.packs[pack];
-    return name === undefined ? undefined : { hash, pack: name, offset };
+    const fingerprint = segment.fingerprints?.[number - segment.first] ?? '';
+    return name === undefined ? undefined : { hash, fingerprint, pack: name, offset };
   }
 
   async #next(): Promise<void> {

@@ -1,16 +1,10 @@
 import type { FileHandle } from 'node:fs/promises';
-import {
-  chunkBytes,
-  chunksPerPart,
-  type Chunk,
-  type IndexPart,
-  type Manifest,
-  type Segment,
-} from './format.ts';
-import { FormerChunks } from './former-chunks.ts';
+import { ChunkReader } from './chunk-reader.ts';
+import { fingerprintsWith, hashOf } from './chunk-sums.ts';
+import { chunkBytes, chunksPerPart, type IndexPart, type Manifest, type Segment } from './format.ts';
+import { FormerChunks, type StoredChunk } from './former-chunks.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
-import { readChunks, type FileChunk } from './read-chunks.ts';
 
 export interface ImageFile {
   /** Relative to the directory, with `/`. */
@@ -28,6 +22,8 @@ export interface ImageOrder {
   /** Identifies this state of the files. A call with the id of an interrupted one continues it. */
   readonly id: string;
   readonly files: ImageFiles;
+  /** Of this machine. Unchanged chunks are recognised faster if the former image was stored with the same secret. */
+  readonly secret: string;
   readonly facts: Pick<Manifest, 'version' | 'takenAt' | 'gtids'>;
   /** Called with the bytes of finished files and of all files. */
   readonly report: (done: number, total: number) => void;
@@ -62,12 +58,15 @@ class Storing {
   readonly #store: ImageStore;
   readonly #order: ImageOrder;
   readonly #signal: AbortSignal;
+  readonly #reader = new ChunkReader();
+  readonly #fingerprintOf: (chunk: Buffer) => string;
   #part: PartWriter;
   #newBytes = 0;
 
   constructor(store: ImageStore, order: ImageOrder, signal: AbortSignal) {
     this.#store = store;
     this.#order = order;
+    this.#fingerprintOf = fingerprintsWith(order.secret);
     this.#signal = signal;
     this.#part = new PartWriter(store, order.id, 0, signal);
   }
@@ -120,30 +119,33 @@ class Storing {
     // Empty files are restored too.
     if (count === 0) this.#part.add({ path, bytes, number: 0 }, null);
     if (first >= count) return;
-    await this.#order.files.open(path, async (file) => {
-      for await (const chunk of readChunks(file, first, bytes)) {
+    await this.#order.files.open(path, (file) =>
+      this.#reader.read(file, { first, bytes }, async (chunk) => {
         this.#signal.throwIfAborted();
-        await this.#storeChunk({ path, bytes, number: chunk.number }, chunk, former);
+        await this.#storeChunk({ path, bytes, number: chunk.number }, chunk.content, former);
         report(chunk.number * chunkBytes + chunk.content.length);
-      }
-    });
+      }),
+    );
   }
 
-  async #storeChunk(at: ChunkPosition, { content, hash }: FileChunk, former: FormerChunks): Promise<void> {
+  async #storeChunk(at: ChunkPosition, content: Buffer, former: FormerChunks): Promise<void> {
     if (this.#part.isFull) this.#part = await this.#part.next();
-    if (hash === null) {
-      this.#part.add(at, 0);
-      return;
-    }
-    const known = await former.find(at.path, at.number);
-    if (known?.hash === hash) {
-      this.#part.add(at, known);
-      return;
-    }
+    const isZero = content.equals(zeros.subarray(0, content.length));
+    this.#part.add(at, isZero ? 0 : await this.#stored(content, await former.find(at.path, at.number)));
+  }
+
+  /** @param known the chunk at the same position of the former image */
+  async #stored(content: Buffer, known: StoredChunk | undefined): Promise<StoredChunk> {
+    const fingerprint = this.#fingerprintOf(content);
+    if (known?.fingerprint === fingerprint) return known;
+    const hash = hashOf(content);
+    if (known?.hash === hash) return { ...known, fingerprint };
     this.#newBytes += content.length;
-    this.#part.add(at, { hash, ...(await this.#part.packs.add(content)) });
+    return { hash, fingerprint, ...(await this.#part.packs.add(content)) };
   }
 }
+
+const zeros = Buffer.alloc(chunkBytes);
 
 interface ChunkPosition {
   readonly path: string;
@@ -160,7 +162,7 @@ class PartWriter {
   readonly #number: number;
   readonly #signal: AbortSignal;
   readonly #names = new Map<string, number>();
-  readonly #segments: (Segment & { readonly chunks: Chunk[] })[] = [];
+  readonly #segments: Required<Segment>[] = [];
   #count = 0;
 
   constructor(store: ImageStore, image: string, number: number, signal: AbortSignal) {
@@ -176,18 +178,16 @@ class PartWriter {
   }
 
   /** @param chunk null for a file without content */
-  add(
-    { path, bytes, number }: ChunkPosition,
-    chunk: 0 | null | { hash: string; pack: string; offset: number },
-  ): void {
+  add({ path, bytes, number }: ChunkPosition, chunk: 0 | null | StoredChunk): void {
     let segment = this.#segments.at(-1);
     if (segment?.path !== path) {
-      segment = { path, bytes, first: number, chunks: [] };
+      segment = { path, bytes, first: number, chunks: [], fingerprints: [] };
       this.#segments.push(segment);
     }
     if (chunk === null) return;
     this.#count += 1;
     segment.chunks.push(chunk === 0 ? 0 : [chunk.hash, this.#indexOf(chunk.pack), chunk.offset]);
+    segment.fingerprints.push(chunk === 0 ? '' : chunk.fingerprint);
   }
 
   #indexOf(pack: string): number {

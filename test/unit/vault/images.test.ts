@@ -9,7 +9,6 @@ import { ImageStore, type ImagePlace, type StoredImage } from '../../../src/vaul
 import { fetchImage, type FetchOrder } from '../../../src/vault/image/fetch-image.ts';
 import { PackWriter } from '../../../src/vault/image/pack-writer.ts';
 import { storeImage, type ImageFiles } from '../../../src/vault/image/store-image.ts';
-import { WriteBehind } from '../../../src/vault/image/write-behind.ts';
 import { openVault } from '../../../src/vault/open-vault.ts';
 import { RepeatingVault } from '../../../src/vault/repeating-vault.ts';
 import { ownDirectory } from '../../support/scratch.ts';
@@ -36,17 +35,21 @@ const filesIn = (directory: string, names: readonly string[]): ImageFiles => ({
 interface Source {
   readonly place: ImagePlace;
   readonly files: ImageFiles;
+  readonly secret?: string;
 }
 
-const store = ({ place, files }: Source, id: string, within = signal): Promise<StoredImage> => {
+const store = (
+  { place, files, secret = 'secret' }: Source,
+  id: string,
+  within = signal,
+): Promise<StoredImage> => {
   const facts = { version: '1', takenAt: new Date().toISOString(), gtids: '' };
-  return storeImage(place, { id, files, facts, report: () => undefined }, within);
+  return storeImage(place, { id, files, facts, secret, report: () => undefined }, within);
 };
 
 const orderOf = (id: string, directory: string): FetchOrder => ({
   id,
   directory,
-  lifetime: 'lasting',
   report: () => undefined,
 });
 
@@ -81,28 +84,6 @@ test('an image returns each byte, and the next one stores only what has changed'
   for (const [name, content] of contents)
     expect((await readFile(join(restored, name))).equals(content), name).toBe(true);
   vault.close();
-});
-
-test('files are written to the disk while others are fetched, and their fetching goes on', async () => {
-  const flushed: string[] = [];
-  const disk = new EventEmitter();
-  const behind = new WriteBehind(async (path) => {
-    flushed.push(path);
-    await once(disk, 'written');
-  });
-  const quarter = 16 * 1024 * 1024;
-  for (const path of ['a', 'b', 'b']) await behind.wrote(path, quarter);
-  expect(flushed).toEqual([]);
-  const waiting = behind.wrote('c', quarter);
-  await behind.wrote('d', quarter);
-  expect(flushed).toEqual(['a']);
-  while (flushed.length < 3) {
-    disk.emit('written');
-    await nextTurn();
-  }
-  disk.emit('written');
-  await waiting;
-  expect(flushed).toEqual(['a', 'b', 'c']);
 });
 
 /** Answers at once if an object is missing, otherwise a little later. */

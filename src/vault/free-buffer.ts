@@ -1,0 +1,15 @@
+import { MessageChannel } from 'node:worker_threads';
+
+const { port1: closed } = new MessageChannel();
+closed.close();
+
+/**
+ * Frees a large buffer now, and leaves it empty. Otherwise gigabytes of them make the garbage collector use a quarter of the
+ * processor time of a transfer. Node.js 20 has no `ArrayBuffer.transfer`, but a closed port discards what is transferred to it.
+ *
+ * The caller must own the whole memory, and nothing may still read or write it. A part of other memory is left as it is.
+ */
+export function freeBuffer({ buffer, byteOffset }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && byteOffset === 0 && buffer.byteLength > Buffer.poolSize)
+    closed.postMessage(null, [buffer]);
+}

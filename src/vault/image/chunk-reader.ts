@@ -1,0 +1,74 @@
+import type { FileHandle } from 'node:fs/promises';
+import { alignedBuffers, withDirectAccess } from './direct-io.ts';
+import { chunkBytes } from './format.ts';
+
+/** In bytes. Larger reads need fewer system calls. */
+const blockBytes = 8 * chunkBytes;
+/** Blocks that are read at the same time, because the system does not read ahead for direct reads. */
+const blocksAtOnce = 4;
+
+export interface FileChunk {
+  readonly number: number;
+  /** Valid until the chunk has been taken: copy what has to stay in memory. */
+  readonly content: Buffer;
+}
+
+export interface FileRange {
+  /** Number of the first chunk. */
+  readonly first: number;
+  /** Size of the whole file, which must not become smaller. */
+  readonly bytes: number;
+}
+
+interface Block {
+  readonly buffer: Buffer;
+  readonly chunks: Promise<readonly FileChunk[]>;
+}
+
+/** Reads one file at a time, always into the same memory. */
+export class ChunkReader {
+  readonly #buffers = alignedBuffers(blocksAtOnce, blockBytes);
+
+  /** Passes the chunks to `take` in their order. */
+  async read(file: FileHandle, range: FileRange, take: (chunk: FileChunk) => Promise<void>): Promise<void> {
+    await withDirectAccess(file, 'read', async (direct) => {
+      let position = range.first * chunkBytes;
+      const blocks: Block[] = [];
+      const begin = (buffer: Buffer): void => {
+        if (position >= range.bytes) return;
+        const chunks = readBlock(direct, buffer, position, Math.min(blockBytes, range.bytes - position));
+        // If an earlier block fails, nobody else handles the error of this one.
+        chunks.catch(() => undefined);
+        blocks.push({ buffer, chunks });
+        position += blockBytes;
+      };
+      for (const buffer of this.#buffers) begin(buffer);
+      try {
+        for (let block = blocks.shift(); block !== undefined; block = blocks.shift()) {
+          for (const chunk of await block.chunks) await take(chunk);
+          begin(block.buffer);
+        }
+      } finally {
+        await Promise.allSettled(blocks.map(({ chunks }) => chunks));
+      }
+    });
+  }
+}
+
+async function readBlock(
+  file: FileHandle,
+  buffer: Buffer,
+  position: number,
+  length: number,
+): Promise<readonly FileChunk[]> {
+  for (let filled = 0; filled < length;) {
+    // Also beyond the end of the file, because a direct read cannot have any length.
+    const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, position + filled);
+    if (bytesRead === 0) throw new Error('a file of the image became shorter while it was stored');
+    filled += bytesRead;
+  }
+  return Array.from({ length: Math.ceil(length / chunkBytes) }, (_, index) => ({
+    number: position / chunkBytes + index,
+    content: buffer.subarray(index * chunkBytes, Math.min(length, (index + 1) * chunkBytes)),
+  }));
+}

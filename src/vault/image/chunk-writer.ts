@@ -1,0 +1,54 @@
+import { open, type FileHandle } from 'node:fs/promises';
+import { alignedBuffers, withDirectAccess } from './direct-io.ts';
+import { chunkBytes, packBytes } from './format.ts';
+
+export interface PlacedChunk {
+  /** In bytes from the start of the file. */
+  readonly position: number;
+  readonly content: Buffer;
+}
+
+/** Writes to one file at a time, always through the same memory. */
+export class ChunkWriter {
+  readonly #buffer: Buffer;
+
+  private constructor(buffer: Buffer) {
+    this.#buffer = buffer;
+  }
+
+  static several(count: number): readonly ChunkWriter[] {
+    return alignedBuffers(count, packBytes).map((buffer) => new ChunkWriter(buffer));
+  }
+
+  /** Writes chunks into an existing file. The caller flushes it. */
+  async write(path: string, chunks: readonly PlacedChunk[]): Promise<void> {
+    const file = await open(path, 'r+');
+    try {
+      const whole = chunks.filter(({ content }) => content.length === chunkBytes);
+      if (whole.length > 0)
+        await withDirectAccess(file, 'write', (direct) => this.#writeWhole(direct, whole));
+      // The last chunk of a file can have any length, and a direct write cannot.
+      for (const chunk of chunks) if (chunk.content.length < chunkBytes) await writeAll(file, chunk);
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Joins neighbours, because each direct write waits for the disk. */
+  async #writeWhole(file: FileHandle, chunks: readonly PlacedChunk[]): Promise<void> {
+    let filled = 0;
+    for (const [index, { position, content }] of chunks.entries()) {
+      filled += content.copy(this.#buffer, filled);
+      const end = position + chunkBytes;
+      if (chunks[index + 1]?.position === end && filled < this.#buffer.length) continue;
+      await writeAll(file, { position: end - filled, content: this.#buffer.subarray(0, filled) });
+      filled = 0;
+    }
+  }
+}
+
+/** A write to a nearly full disk can be short without an error. The next one has the error. */
+async function writeAll(file: FileHandle, { position, content }: PlacedChunk): Promise<void> {
+  for (let done = 0; done < content.length;)
+    done += (await file.write(content, done, content.length - done, position + done)).bytesWritten;
+}
