@@ -1,6 +1,5 @@
-import { join } from 'node:path';
 import { withMysql } from '../src/engines/mysql/connection.ts';
-import { benchOf, vaultOf, type Size } from './backup/bench.ts';
+import { benchOf, type Size } from './backup/bench.ts';
 import { createCluster, nodeOf, statementMs } from './backup/cluster.ts';
 import { benchFull, benchRestore, benchSecond, benchWriting } from './backup/parts.ts';
 import { Report } from './backup/report.ts';
@@ -22,8 +21,8 @@ const addresses = {
 };
 /** With the time limit of all parts in seconds. */
 const sizes = {
-  full: { megabytes: 2048, writingSeconds: 8, replaySeconds: 45, longestSeconds: 3600 },
-  quick: { megabytes: 60, writingSeconds: 3, replaySeconds: 5, longestSeconds: 215 },
+  full: { megabytes: 4096, rounds: 3, writingSeconds: 20, replaySeconds: 45, longestSeconds: 7200 },
+  quick: { megabytes: 60, rounds: 1, writingSeconds: 3, replaySeconds: 5, longestSeconds: 215 },
 } as const satisfies Record<string, Size & { readonly longestSeconds: number }>;
 
 export async function benchBackup(options: BenchOptions): Promise<void> {
@@ -44,21 +43,21 @@ export async function benchBackup(options: BenchOptions): Promise<void> {
 
 async function measure(report: Report, directory: string, size: Size): Promise<void> {
   const installation = await BenchInstallation.start(directory, addresses);
-  for (const [name, path] of [
-    ['bench', vaultOf(directory)],
-    ['other', join(directory, 'other-vault')],
-  ] as const)
-    await installation.run('create_backup_storage', { name, stype: 'LOCAL', path });
   await createCluster(installation, 'rbr', 3);
   const primary = await nodeOf(installation, 1, 'source');
   await withMysql(primary, AbortSignal.timeout(4 * statementMs), async (session) => {
     const rows = new Rows(session);
-    await report.part(`create ${String(size.megabytes)} MB of rows`, () => rows.create(size.megabytes));
     const base = { report, installation, directory, size, rows, primary, session };
     const bench = await benchOf(base, addresses.machines.length);
+    await report.part(`create ${String(size.megabytes)} MB of rows`, () =>
+      bench.memory.watch('without', () => rows.create(size.megabytes)),
+    );
     await report.part('full backup', () => benchFull(bench));
     await report.part('second backup', () => benchSecond(bench));
     await report.part('writes during a backup', () => benchWriting(bench));
     await report.part('restore', () => benchRestore(bench));
+    const { manager, agent } = bench.memory.growth;
+    report.note('manager grows, MiB', manager);
+    report.note('agent with its image process grows, MiB', agent);
   });
 }

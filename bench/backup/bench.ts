@@ -8,12 +8,16 @@ import { homeAt } from '../../src/manager/home.ts';
 import { readLiveProcess } from '../../src/manager/process-file.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { nodeOf, statementMs } from './cluster.ts';
+import { TransferMemory } from './memory.ts';
 import { OtherTools } from './other-tools.ts';
 import type { Report } from './report.ts';
 import type { Rows } from './rows.ts';
 
 export interface Size {
   readonly megabytes: number;
+  /** How often the short measurements are repeated. Their median counts. */
+  readonly rounds: number;
+  /** How long clients write without a backup, before it and after it. */
   readonly writingSeconds: number;
   /** How long clients write what is replayed later. */
   readonly replaySeconds: number;
@@ -31,8 +35,9 @@ export interface Bench {
   readonly primary: SqlAddress;
   readonly session: SqlSession;
   readonly replica: SqlAddress;
-  /** Process ids: the manager, then the agents. */
-  readonly pids: readonly number[];
+  /** Their process ids. */
+  readonly agents: readonly number[];
+  readonly memory: TransferMemory;
 }
 
 const mebibyte = 1024 * 1024;
@@ -45,11 +50,13 @@ export async function benchOf(base: Base, machines: number): Promise<Bench> {
   const files = join(directory, 'others');
   await mkdir(files, { recursive: true });
   await chown(files, user.uid, user.gid);
+  const pids = await processesOf(installation, directory, machines);
   return {
     ...base,
     tools: new OtherTools(files, await findMysql(), user),
     replica: await nodeOf(installation, 1, 'replica'),
-    pids: await processesOf(installation, directory, machines),
+    agents: pids.slice(1),
+    memory: new TransferMemory(pids),
   };
 }
 
@@ -66,7 +73,12 @@ async function processesOf(
   return found.flatMap((one) => (one === undefined ? [] : [one.pid]));
 }
 
-export const vaultOf = (directory: string): string => join(directory, 'vault');
+/** The backup storage of a round. The parts after the full backups use the one of the last round. */
+export function storageOf({ directory, size }: Bench, round = size.rounds): { name: string; path: string } {
+  const name = `round${String(round)}`;
+  return { name, path: join(directory, name) };
+}
+
 export const copyIn = (directory: string): string => join(directory, 'others', 'copy');
 
 export async function seconds(work: () => Promise<unknown>): Promise<number> {
@@ -84,8 +96,8 @@ export async function clone({ replica, directory }: Bench): Promise<void> {
   );
 }
 
-export const backUp = ({ installation }: Bench): Promise<unknown> =>
-  installation.run('manual_backup_cluster', { cluster_id: '1', storage: 'bench' });
+export const backUp = (bench: Bench, round?: number): Promise<unknown> =>
+  bench.installation.run('manual_backup_cluster', { cluster_id: '1', storage: storageOf(bench, round).name });
 
 /** Size of the images in MiB, without logs. */
 export async function storedMib(directory: string): Promise<number> {

@@ -1,57 +1,55 @@
-import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode } from '../../src/core/errors/has-code.ts';
 import { meanwhile } from './meanwhile.ts';
+import { imageProcessesOf, readProcess } from './processes.ts';
 
 const intervalMs = 100;
-const storingProgram = 'image-process-main';
-
-/** Empty if the process has ended. */
-async function readProcess(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT', 'ESRCH')) return '';
-    throw error;
-  });
-}
 
 /** Without the program itself, which all processes of Node.js share. */
 async function ownMib(pid: number): Promise<number> {
-  const status = await readProcess(`/proc/${String(pid)}/status`);
+  const status = await readProcess(pid, 'status');
   return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024;
 }
 
-/** The process that stores a copy for a manager or an agent. */
-async function storingMib(pid: number): Promise<number> {
-  const children = await readProcess(`/proc/${String(pid)}/task/${String(pid)}/children`);
-  let largest = 0;
-  for (const child of children.trim().split(' ').filter(Boolean).map(Number)) {
-    const command = await readProcess(`/proc/${String(child)}/cmdline`);
-    if (command.includes(storingProgram)) largest = Math.max(largest, await ownMib(child));
+/** In MiB, of a manager or an agent. */
+interface Peak {
+  own: number;
+  /** Together with its image processes. */
+  withImages: number;
+}
+
+/**
+ * Compares the highest memory during transfers with the highest memory without. Single moments say little: the heap of
+ * Node.js shrinks by 40 MiB when a process is idle, and grows again with any work.
+ */
+export class TransferMemory {
+  readonly #processes: readonly { readonly pid: number; readonly without: Peak; readonly during: Peak }[];
+
+  /** @param pids the manager, then the agents */
+  constructor(pids: readonly number[]) {
+    const none = (): Peak => ({ own: 0, withImages: 0 });
+    this.#processes = pids.map((pid) => ({ pid, without: none(), during: none() }));
   }
-  return largest;
-}
 
-export interface Memory {
-  /** By how many MiB each process grows at most. */
-  readonly growth: readonly number[];
-  /** Memory of the largest process that stores a copy. */
-  readonly storing: number;
-}
+  /** Watches the processes while `work` runs. */
+  async watch<T>(transfer: 'without' | 'during', work: () => Promise<T>): Promise<T> {
+    return meanwhile(work, async () => {
+      for (const { pid, [transfer]: peak } of this.#processes) {
+        const own = await ownMib(pid);
+        const images = await Promise.all((await imageProcessesOf(pid)).map(ownMib));
+        peak.own = Math.max(peak.own, own);
+        peak.withImages = Math.max(
+          peak.withImages,
+          images.reduce((sum, one) => sum + one, own),
+        );
+      }
+      await sleep(intervalMs);
+    });
+  }
 
-/** Memory of managers and agents while `work` is done. */
-export async function memoryDuring<T>(
-  pids: readonly number[],
-  work: () => Promise<T>,
-): Promise<Memory & { readonly result: T }> {
-  const before = await Promise.all(pids.map(ownMib));
-  const peaks = [...before];
-  let storing = 0;
-  const result = await meanwhile(work, async () => {
-    for (const [index, pid] of pids.entries()) {
-      peaks[index] = Math.max(peaks[index] ?? 0, await ownMib(pid));
-      storing = Math.max(storing, await storingMib(pid));
-    }
-    await sleep(intervalMs);
-  });
-  return { result, storing, growth: peaks.map((peak, index) => peak - (before[index] ?? 0)) };
+  /** In MiB, for all transfers so far. The manager also counts as the agent of its metadata server. */
+  get growth(): { readonly manager: number; readonly agent: number } {
+    const [manager = 0] = this.#processes.map(({ without, during }) => during.own - without.own);
+    const agents = this.#processes.map(({ without, during }) => during.withImages - without.own);
+    return { manager, agent: Math.max(...agents) };
+  }
 }

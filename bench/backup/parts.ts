@@ -6,10 +6,10 @@ import { textOf, type SqlSession } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
 import { lagDuring } from './archive-lag.ts';
-import { backUp, clone, copyIn, seconds, storedMib, vaultOf, type Bench } from './bench.ts';
-import { whileWriting, type Writing } from './clients.ts';
+import { backUp, clone, copyIn, seconds, storageOf, storedMib, type Bench } from './bench.ts';
+import { secondsOf, whileWriting, writesDuring, writingIn, type Writing } from './clients.ts';
 import { createCluster, nodeOf, statementMs } from './cluster.ts';
-import { memoryDuring } from './memory.ts';
+import { suspendingStorage, type Turns } from './suspensions.ts';
 
 /** They write at the same time. */
 const clients = 4;
@@ -24,73 +24,97 @@ async function replicasCaughtUp({ installation, session, primary }: Bench): Prom
     );
 }
 
+const timedBackup = (bench: Bench, round?: number): Promise<number> =>
+  bench.memory.watch('during', () => seconds(() => backUp(bench, round)));
+
 export async function benchFull(bench: Bench): Promise<void> {
-  const { tools, replica, pids, directory, report } = bench;
-  const options = await tools.optionFile('replica', replica);
-  // The manager's first job of a kind needs memory that it keeps, whatever the size of the data.
-  await bench.installation.run('manual_backup_cluster', { cluster_id: '-1', storage: 'other' });
+  const { installation, tools, replica, directory, size, report } = bench;
   await replicasCaughtUp(bench);
-  const copying = await seconds(() => clone(bench));
-  report.note('copy that the server makes, s', copying);
-  const packing = await seconds(() => tools.pack(copyIn(directory)));
-  report.note('tar | zstd of this copy, s', packing);
-  const { result: backup, growth, storing } = await memoryDuring(pids, () => seconds(() => backUp(bench)));
-  const [manager = 0, ...agents] = growth;
-  report.note('full backup, s', backup);
-  report.note('full backup, MiB', await storedMib(vaultOf(directory)));
-  report.note('full backup: speed ÷ clone and tar | zstd', (copying + packing) / backup);
-  report.note('manager grows, MiB', manager);
-  report.note('agent grows, MiB', Math.max(...agents));
-  report.note('process that stores a copy, MiB', storing);
+  await report.noteRounds(size.rounds, async (round) => {
+    const storage = storageOf(bench, round);
+    await installation.run('create_backup_storage', { ...storage, stype: 'LOCAL' });
+    const copying = await seconds(() => clone(bench));
+    const packing = await seconds(() => tools.pack(copyIn(directory)));
+    const backup = await timedBackup(bench, round);
+    return {
+      'copy that the server makes, s': copying,
+      'tar | zstd of this copy, s': packing,
+      'full backup, s': backup,
+      'full backup, MiB': await storedMib(storage.path),
+      'full backup: speed ÷ clone and tar | zstd': (copying + packing) / backup,
+    };
+  });
+  // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
+  const trial = await seconds(() => installation.run('verify_backup', { cluster_id: '1' }));
+  report.note('test of the backup, s', trial);
+  const backup = report.figures['full backup, s'] ?? Number.NaN;
+  const options = await tools.optionFile('replica', replica);
   report.note('full backup: speed ÷ mysqldump | zstd', (await seconds(() => tools.dump(options))) / backup);
   report.note('full backup: speed ÷ mydumper', (await seconds(() => tools.mydumper(options))) / backup);
 }
 
+/** Each round changes other rows, and is compared with the first backup. */
 export async function benchSecond(bench: Bench): Promise<void> {
-  const { tools, rows, directory, report } = bench;
-  const first = report.figures['full backup, s'] ?? Number.NaN;
-  const vault = vaultOf(directory);
-  const repository = join(directory, 'others', 'restic');
+  const { tools, rows, directory, size, report } = bench;
+  const { 'full backup, s': firstSeconds = Number.NaN, 'full backup, MiB': firstMib = Number.NaN } =
+    report.figures;
+  const stored = async () => ({
+    vault: await storedMib(storageOf(bench).path),
+    restic: await storedMib(join(directory, 'others', 'restic')),
+  });
   const firstRestic = await seconds(() => tools.restic(copyIn(directory)));
   report.note('restic: first backup of the clone, s', firstRestic);
-  const before = { vault: await storedMib(vault), restic: await storedMib(repository) };
-  await rows.change();
-  await replicasCaughtUp(bench);
-  const copying = await seconds(() => clone(bench));
-  const restic = await seconds(() => tools.restic(copyIn(directory)));
-  const backup = await seconds(() => backUp(bench));
-  const added = {
-    vault: (await storedMib(vault)) - before.vault,
-    restic: (await storedMib(repository)) - before.restic,
-  };
-  report.note('second backup, s', backup);
-  report.note('second backup: time ÷ first backup', backup / first);
-  report.note('second backup: bytes ÷ first backup', added.vault / before.vault);
-  report.note('second backup: bytes ÷ restic', added.vault / added.restic);
-  report.note('second backup: time ÷ clone and restic', backup / (copying + restic));
+  await report.noteRounds(size.rounds, async () => {
+    const before = await stored();
+    await rows.change();
+    await replicasCaughtUp(bench);
+    const copying = await seconds(() => clone(bench));
+    const restic = await seconds(() => tools.restic(copyIn(directory)));
+    const backup = await timedBackup(bench);
+    const after = await stored();
+    const added = after.vault - before.vault;
+    return {
+      'second backup, s': backup,
+      'second backup: time ÷ first backup': backup / firstSeconds,
+      'second backup: bytes ÷ first backup': added / firstMib,
+      'second backup: bytes ÷ restic': added / (after.restic - before.restic),
+      'second backup: time ÷ clone and restic': backup / (copying + restic),
+    };
+  });
 }
 
 export async function benchWriting(bench: Bench): Promise<void> {
-  const { installation, primary, rows, size, directory, report } = bench;
+  const { installation, primary, rows, size, agents, report } = bench;
   const quiet = (): Promise<Writing> =>
     whileWriting(primary, rows.count, clients, () => sleep(size.writingSeconds * 1000));
-  const before = await quiet();
-  let during = before;
-  const lags = await lagDuring(installation, vaultOf(directory), async () => {
-    during = await whileWriting(primary, rows.count, clients, () => backUp(bench));
+  // The first writes are faster: the servers have no changed pages to write yet.
+  await quiet();
+  // Watching the storage needs processor time too, so it lasts as long as all measurements.
+  const lags = await lagDuring(installation, storageOf(bench).path, async () => {
+    const before = await quiet();
+    let turns: Turns = { running: [], suspended: [] };
+    const writes = await writesDuring(primary, rows.count, clients, async () => {
+      turns = await suspendingStorage(agents, () => backUp(bench));
+    });
+    const after = await quiet();
+    const during = writingIn(writes, turns.running);
+    // A small backup ends before its first suspension.
+    const without = turns.suspended.length === 0 ? after : writingIn(writes, turns.suspended);
+    report.note('backup while clients write, s', secondsOf(turns.running));
+    report.note('writes per second before the backup', before.perSecond);
+    report.note('writes per second during the backup', during.perSecond);
+    report.note('writes per second after the backup', after.perSecond);
+    report.note('writes during a backup ÷ without', during.perSecond / without.perSecond);
+    report.note('p99 of writes during a backup ÷ without', during.p99 / without.p99);
   });
   report.note('seconds that are not stored yet, p95', percentile(lags.all, 95));
-  const after = await quiet();
-  report.note(
-    'writes during a backup ÷ without',
-    (2 * during.perSecond) / (before.perSecond + after.perSecond),
-  );
-  report.note('p99 of writes during a backup ÷ without', (2 * during.p99) / (before.p99 + after.p99));
 }
 
 /** What other programs have loaded is deleted again, so that a restore finds empty clusters. */
 export async function benchRestore(bench: Bench): Promise<void> {
-  const { installation, tools, primary, rows, size, session, report } = bench;
+  const { installation, tools, primary, rows, size, session, memory, report } = bench;
+  const timedRestore = (target: number, time: string): Promise<number> =>
+    memory.watch('during', () => seconds(() => restoreInto(installation, target, time)));
   const targets = [2, 3] as const;
   for (const _ of targets) await createCluster(installation, 'no_rep', 1);
   const empty = await nodeOf(installation, targets[0], 'source');
@@ -109,10 +133,10 @@ export async function benchRestore(bench: Bench): Promise<void> {
   report.note('transactions replayed', perSecond * size.replaySeconds);
   const logs = await newestLogs(session);
   await replicasCaughtUp(bench);
-  const restore = await seconds(() => restoreInto(installation, targets[0], moment));
+  const restore = await timedRestore(targets[0], moment);
   report.note('restore to serving, s', restore);
   report.note('restore: speed ÷ mysql < dump', mysql / restore);
-  const later = await seconds(() => restoreInto(installation, targets[1], new Date().toISOString()));
+  const later = await timedRestore(targets[1], new Date().toISOString());
   const replay = Math.max(later - restore, 0.1);
   report.note('replay of logs, s', replay);
   const mysqlbinlog = await seconds(() => tools.replay(options, logs));

@@ -1,7 +1,7 @@
 import { loadavg } from 'node:os';
 import { isDeadlineError, withDeadline } from '../../src/core/abort.ts';
 import { errorText } from '../../src/core/errors/kluster-error.ts';
-import { rounded } from '../support/statistics.ts';
+import { medians, rounded } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
 
 /**
@@ -23,6 +23,18 @@ export class Report {
   note(name: string, value: number): void {
     this.#figures[name] = rounded(value, 2);
     console.error(`  ${name}: ${String(this.#figures[name])}`);
+  }
+
+  /** Notes the median of each figure. */
+  async noteRounds(rounds: number, round: (number: number) => Promise<Figures>): Promise<void> {
+    const all: Figures[] = [];
+    for (let number = 1; number <= rounds; number += 1) {
+      const figures = await round(number);
+      all.push(figures);
+      const values = Object.values(figures).map((value) => rounded(value, 2));
+      console.error(`  round ${String(number)}: ${values.join(', ')}`);
+    }
+    for (const [name, value] of Object.entries(medians(all))) this.note(name, value);
   }
 
   /**

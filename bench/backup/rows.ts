@@ -15,6 +15,7 @@ const rowsAtOnce = 20_000;
 export class Rows {
   readonly #session: SqlSession;
   #count = 0;
+  #changes = 0;
 
   constructor(session: SqlSession) {
     this.#session = session;
@@ -52,10 +53,11 @@ export class Rows {
     }
   }
 
-  /** Changes every hundredth row within a range, and adds the same number of rows. */
+  /** Changes a hundredth of the rows, each time in another range, and adds the same number of rows. */
   async change(): Promise<void> {
     const changed = Math.ceil(this.#count / 100);
-    const from = Math.floor(this.#count / 2);
+    this.#changes += 1;
+    const from = Math.floor(this.#count / (1 + this.#changes));
     await this.#session.execute(
       `UPDATE bench.item SET content = ${contentOf('RAND()')} WHERE id > ? AND id <= ?`,
       [from, from + changed],

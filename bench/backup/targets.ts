@@ -15,7 +15,6 @@ export const backupTargets: Targets = {
   'writes during a backup ÷ without': { atLeast: 0.9 },
   'p99 of writes during a backup ÷ without': { atMost: 1.5 },
   'manager grows, MiB': { atMost: 20 },
-  'agent grows, MiB': { atMost: 128 },
-  'process that stores a copy, MiB': { atMost: 128 },
+  'agent with its image process grows, MiB': { atMost: 128 },
   'seconds that are not stored yet, p95': { atMost: 5 },
 };
