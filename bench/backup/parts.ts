@@ -27,8 +27,12 @@ async function replicasCaughtUp({ installation, session, primary }: Bench): Prom
 const timedBackup = (bench: Bench, round?: number): Promise<number> =>
   bench.memory.watch('during', () => seconds(() => backUp(bench, round)));
 
+const verify = (installation: BenchInstallation): Promise<unknown> =>
+  installation.run('verify_backup', { cluster_id: '1' });
+
 export async function benchFull(bench: Bench): Promise<void> {
   const { installation, tools, replica, directory, size, report } = bench;
+  const options = await tools.optionFile('replica', replica);
   await replicasCaughtUp(bench);
   await report.noteRounds(size.rounds, async (round) => {
     const storage = storageOf(bench, round);
@@ -36,20 +40,19 @@ export async function benchFull(bench: Bench): Promise<void> {
     const copying = await seconds(() => clone(bench));
     const packing = await seconds(() => tools.pack(copyIn(directory)));
     const backup = await timedBackup(bench, round);
+    const dump = await seconds(() => tools.dump(options));
+    // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
+    if (round === 1) report.note('test of the backup, s', await seconds(() => verify(installation)));
     return {
       'copy that the server makes, s': copying,
       'tar | zstd of this copy, s': packing,
       'full backup, s': backup,
       'full backup, MiB': await storedMib(storage.path),
       'full backup: speed ÷ clone and tar | zstd': (copying + packing) / backup,
+      'full backup: speed ÷ mysqldump | zstd': dump / backup,
     };
   });
-  // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
-  const trial = await seconds(() => installation.run('verify_backup', { cluster_id: '1' }));
-  report.note('test of the backup, s', trial);
   const backup = report.figures['full backup, s'] ?? Number.NaN;
-  const options = await tools.optionFile('replica', replica);
-  report.note('full backup: speed ÷ mysqldump | zstd', (await seconds(() => tools.dump(options))) / backup);
   report.note('full backup: speed ÷ mydumper', (await seconds(() => tools.mydumper(options))) / backup);
 }
 

@@ -6,12 +6,12 @@ import { errorText } from '../core/errors/kluster-error.ts';
 const harmless = ['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EAGAIN', 'EROFS'];
 
 /**
- * Lowers the priority of a process by one step. On a busy machine, each server then gets about three times as much of the
- * processor as this process, and nine times as much after two steps.
+ * Lowers the priority of a process.
+ * @param steps each step gives it a fifth less of a busy processor. After five, a server gets three times as much.
  */
-export function lowerPriority(pid: number): void {
+export function lowerPriority(pid: number, steps = 5): void {
   unlessEnded(() => {
-    const priority = Math.min(constants.priority.PRIORITY_LOW, getPriority(pid) + 5);
+    const priority = Math.min(constants.priority.PRIORITY_LOW, getPriority(pid) + steps);
     // On Linux, each thread has a priority of its own.
     for (const thread of readdirSync(`/proc/${String(pid)}/task`))
       unlessEnded(() => setPriority(Number(thread), priority));

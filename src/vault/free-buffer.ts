@@ -10,6 +10,7 @@ closed.close();
  * The caller must own the whole memory, and nothing may still read or write it. A part of other memory is left as it is.
  */
 export function freeBuffer({ buffer, byteOffset }: Buffer): void {
-  if (buffer instanceof ArrayBuffer && byteOffset === 0 && buffer.byteLength > Buffer.poolSize)
-    closed.postMessage(null, [buffer]);
+  // Small buffers share the memory of a pool.
+  const isOwn = byteOffset === 0 && buffer.byteLength > 2 * Buffer.poolSize;
+  if (isOwn && buffer instanceof ArrayBuffer) closed.postMessage(null, [buffer]);
 }

@@ -26,3 +26,10 @@ export async function ownDirectory(): Promise<string> {
   await chown(directory, process.getuid?.() ?? 0, process.getgid?.() ?? 0);
   return directory;
 }
+
+/** A directory of a test that needs the file system of a disk. The other directories may be in memory. */
+export async function diskDirectory(): Promise<string> {
+  const directory = await mkdtemp('/var/tmp/kluster-test-');
+  onTestFinished(() => removeDirectory(directory));
+  return directory;
+}

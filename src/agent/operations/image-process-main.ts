@@ -12,6 +12,8 @@ import { storeCopy } from './store-copy.ts';
 const reportMs = 250;
 /** A longer transfer gets a still lower priority. Short ones would only end later, without a gain for applications. */
 const shortBytes = 128 * 1024 * 1024;
+/** With 5, clients of a fully used machine kept only 0.86 of their writes (`npm run bench -- backup`). */
+const furtherSteps = 8;
 const isPatient = process.argv.includes('--patient');
 
 const send = (message: ImageMessage, sent = (): void => undefined): void => {
@@ -24,7 +26,7 @@ let isLong = false;
 function report(done: number, total: number): void {
   if (isPatient && !isLong && done > shortBytes) {
     isLong = true;
-    lowerPriority(process.pid);
+    lowerPriority(process.pid, furtherSteps);
   }
   if (performance.now() - reportedAt < reportMs) return;
   reportedAt = performance.now();

@@ -32,11 +32,15 @@ export class DirectoryVault implements Vault {
 
   async put(name: string, content: Uint8Array): Promise<void> {
     await this.#try(`write ${name}`, async () => {
-      await makeBaseDirectory(dirname(this.#root));
-      await mkdir(await safePlace(this.#root), { recursive: true, mode: 0o700 });
-      const path = join(await ownDirectory(this.#root), name);
-      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-      await replaceFile(path, content);
+      const write = async (): Promise<void> =>
+        replaceFile(join(await ownDirectory(this.#root), name), content);
+      try {
+        await write();
+      } catch (error) {
+        if (!isMissing(error)) throw error;
+        await this.#makeFolder(dirname(name));
+        await write();
+      }
     });
   }
 
@@ -78,6 +82,12 @@ export class DirectoryVault implements Vault {
 
   close(): void {
     // Nothing to close: each call opens and closes its files.
+  }
+
+  async #makeFolder(folder: string): Promise<void> {
+    await makeBaseDirectory(dirname(this.#root));
+    await mkdir(await safePlace(this.#root), { recursive: true, mode: 0o700 });
+    await mkdir(join(await ownDirectory(this.#root), folder), { recursive: true, mode: 0o700 });
   }
 
   async #try<T>(what: string, work: () => Promise<T>): Promise<T> {

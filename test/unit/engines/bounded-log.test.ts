@@ -7,18 +7,13 @@ import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { boundLog, type LogBounds } from '../../../src/engines/bounded-log.ts';
 import { engineUser } from '../../../src/engines/installation.ts';
+import { diskDirectory } from '../../support/scratch.ts';
 
 const user = await engineUser();
 const bounds: LogBounds = { bytes: 300_000, kept: 100_000, parts: 3, days: 30 };
 
-/** The suite's usual directory may be in memory. There a log can only be emptied, which loses concurrent writes. */
-const disk = '/var/tmp';
-
-async function logIn(parent: string): Promise<string> {
-  const directory = await mkdtemp(join(parent, 'kluster-test-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
-  return join(directory, 'error.log');
-}
+/** In memory a log can only be emptied, which loses concurrent writes. */
+const logOnDisk = async (): Promise<string> => join(await diskDirectory(), 'error.log');
 
 /** The text of the log and its older parts, oldest first. */
 async function everything(log: string): Promise<string> {
@@ -57,7 +52,7 @@ async function gaps(log: string): Promise<readonly number[]> {
 }
 
 test('a log with continuous writes is shortened without losing a line', async () => {
-  const log = await logIn(disk);
+  const log = await logOnDisk();
   const writer = await startWriter(log);
   for (let rounds = 0; rounds < 30 || !existsSync(`${log}.3`); rounds += 1) {
     await boundLog(log, user, bounds);
@@ -69,7 +64,7 @@ test('a log with continuous writes is shortened without losing a line', async ()
 }, 60_000);
 
 test('a kill during the shortening of a log loses no line', async () => {
-  const log = await logIn(disk);
+  const log = await logOnDisk();
   const writer = await startWriter(log);
   const module = pathToFileURL(resolve('dist/src/engines/bounded-log.js')).href;
   const program = `const { boundLog } = await import(${JSON.stringify(module)});
@@ -89,7 +84,7 @@ test('a kill during the shortening of a log loses no line', async () => {
 }, 60_000);
 
 test('the newest lines stay in the log; of a huge one only so much is kept, and old parts go', async () => {
-  const log = await logIn(disk);
+  const log = await logOnDisk();
   const old = `${log}.2`;
   await writeFile(log, 'x'.repeat(2_000_000));
   await appendFile(log, '\nthe newest\n');
@@ -111,7 +106,9 @@ const memory = '/dev/shm';
 
 describe.runIf(existsSync(memory))('where a file can only be emptied', () => {
   test('nothing is lost while nobody writes', async () => {
-    const log = await logIn(memory);
+    const directory = await mkdtemp(join(memory, 'kluster-test-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const log = join(directory, 'error.log');
     const text = Array.from({ length: 30_000 }, (_, index) => `line ${String(index)}\n`).join('');
     await writeFile(log, text);
     await boundLog(log, user, bounds);

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { constants, getPriority } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -58,6 +58,21 @@ test('a started process gets a lower priority. Nothing happens if it has ended a
   }
   await exit;
   lowerPriority(pid);
+});
+
+test('each call lowers the priority of all threads further', async () => {
+  const child = spawn(process.execPath, ['-e', 'console.log(); setInterval(() => {}, 1000)'], {
+    detached: true,
+  });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  const { pid = 0 } = child;
+  lowerPriority(pid);
+  lowerPriority(pid, 3);
+  const threads = await readdir(`/proc/${String(pid)}/task`);
+  expect(threads.length).toBeGreaterThan(1);
+  const expected = Math.min(constants.priority.PRIORITY_LOW, getPriority() + 8);
+  expect(new Set(threads.map((thread) => getPriority(Number(thread))))).toEqual(new Set([expected]));
 });
 
 test('a lock has one owner, can be released, and is taken from a dead owner', async () => {

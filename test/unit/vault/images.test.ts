@@ -4,6 +4,7 @@ import { mkdir, open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { fingerprintsWith } from '../../../src/vault/image/chunk-sums.ts';
 import { chunkBytes, packBytes } from '../../../src/vault/image/format.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../../src/vault/image/image-store.ts';
 import { fetchImage, type FetchOrder } from '../../../src/vault/image/fetch-image.ts';
@@ -84,6 +85,33 @@ test('an image returns each byte, and the next one stores only what has changed'
   for (const [name, content] of contents)
     expect((await readFile(join(restored, name))).equals(content), name).toBe(true);
   vault.close();
+});
+
+test.each([
+  ['another secret', 'other', false],
+  ['no fingerprints, as in earlier versions', 'secret', true],
+])('chunks of an image with %s are not stored again', async (_, secret, isOld) => {
+  const data = await ownDirectory();
+  const content = randomBytes(3 * chunkBytes);
+  await writeFile(join(data, 'file'), content);
+  const place = { vault: new MemoryVault(), folder: 'shard', key: null };
+  const source = { place, files: filesIn(data, ['file']) };
+  const images = new ImageStore(place);
+  await store(source, 'first');
+  if (isOld) {
+    const part = await images.part('first', 0, signal);
+    const segments = part.segments.map(({ fingerprints: _none, ...segment }) => segment);
+    await images.putPart('first', 0, { ...part, segments }, signal);
+  }
+  await writeFile(join(data, 'file'), content.fill('changed', chunkBytes, chunkBytes + 7));
+  expect((await store({ ...source, secret }, 'second')).newBytes).toBe(chunkBytes);
+  const [segment] = (await images.part('second', 0, signal)).segments;
+  expect(segment?.fingerprints?.[0]).toBe(fingerprintsWith(secret)(content.subarray(0, chunkBytes)));
+  // Twice, because a fetch must not free the memory of the storage.
+  for (const directory of [join(data, 'one'), join(data, 'two')]) {
+    await fetchImage(place, orderOf('second', directory), signal);
+    expect((await readFile(join(directory, 'file'))).equals(content)).toBe(true);
+  }
 });
 
 /** Answers at once if an object is missing, otherwise a little later. */

@@ -1,0 +1,80 @@
+import { randomBytes } from 'node:crypto';
+import { constants } from 'node:fs';
+import { open, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { ChunkReader } from '../../../src/vault/image/chunk-reader.ts';
+import { fingerprintsWith } from '../../../src/vault/image/chunk-sums.ts';
+import { ChunkWriter } from '../../../src/vault/image/chunk-writer.ts';
+import { withDirectAccess } from '../../../src/vault/image/direct-io.ts';
+import { chunkBytes } from '../../../src/vault/image/format.ts';
+import { diskDirectory } from '../../support/scratch.ts';
+
+/** More than the memory of a reader and of a writer, with a short last chunk. */
+const content = randomBytes(40 * chunkBytes + 7);
+const chunkAt = (number: number): Buffer => content.subarray(number * chunkBytes, (number + 1) * chunkBytes);
+
+async function opened(path: string) {
+  const file = await open(path);
+  onTestFinished(() => file.close());
+  return file;
+}
+
+async function onDisk(bytes: Buffer): Promise<string> {
+  const path = join(await diskDirectory(), 'file');
+  await writeFile(path, bytes);
+  return path;
+}
+
+test('a disk is read directly, and a file system without direct access in the usual way', async () => {
+  const flags = await withDirectAccess(await opened(await onDisk(content)), 'read', async ({ fd }) =>
+    /^flags:\s+(\d+)/m.exec(await readFile(`/proc/self/fdinfo/${String(fd)}`, 'utf8')),
+  );
+  expect(Number.parseInt(flags?.[1] ?? '', 8) & constants.O_DIRECT).not.toBe(0);
+  const status = await opened('/proc/self/status');
+  expect(await withDirectAccess(status, 'read', (file) => file.readFile('utf8'))).toContain('Name:');
+});
+
+test('a reader gets what was just written, from any chunk on, and notices a file that became shorter', async () => {
+  const file = await opened(await onDisk(content));
+  const reader = new ChunkReader();
+  for (const first of [0, 3, 40]) {
+    const read: Buffer[] = [];
+    await reader.read(file, { first, bytes: content.length }, async (chunk) => {
+      expect(chunk.number).toBe(first + read.length);
+      read.push(Buffer.from(chunk.content));
+    });
+    expect(Buffer.concat(read).equals(content.subarray(first * chunkBytes))).toBe(true);
+  }
+  const longer = { first: 0, bytes: content.length + chunkBytes };
+  await expect(reader.read(file, longer, () => Promise.resolve())).rejects.toThrow('became shorter');
+});
+
+test('a writer puts each chunk at its position, and leaves the gaps between them', async () => {
+  const path = await onDisk(Buffer.alloc(content.length));
+  const gaps = new Set([1, 35, 37]);
+  const numbers = Array.from({ length: 41 }, (_, number) => number);
+  const chunks = numbers
+    .filter((number) => !gaps.has(number))
+    .map((number) => ({ position: number * chunkBytes, content: chunkAt(number) }));
+  for (const writer of ChunkWriter.several(2)) await writer.write(path, chunks);
+  const expected = numbers.map((number) => (gaps.has(number) ? Buffer.alloc(chunkBytes) : chunkAt(number)));
+  expect((await readFile(path)).equals(Buffer.concat(expected))).toBe(true);
+});
+
+test('a fingerprint depends on each bit, on the length and on the secret', () => {
+  const fingerprintOf = fingerprintsWith('secret');
+  const chunk = chunkAt(0);
+  const known = fingerprintOf(chunk);
+  expect(fingerprintsWith('secret')(Buffer.from(chunk))).toBe(known);
+  expect(fingerprintsWith('other')(chunk)).not.toBe(known);
+  expect(fingerprintOf(Buffer.from([1, 0]))).not.toBe(fingerprintOf(Buffer.from([1])));
+  fc.assert(
+    fc.property(fc.nat(chunkBytes - 1), fc.nat(7), (position, bit) => {
+      const changed = Buffer.from(chunk);
+      changed.writeUInt8(chunk.readUInt8(position) ^ (1 << bit), position);
+      return fingerprintOf(changed) !== known;
+    }),
+  );
+});
