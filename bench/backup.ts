@@ -56,8 +56,6 @@ async function measure(report: Report, directory: string, size: Size): Promise<v
     await report.part('second backup', () => benchSecond(bench));
     await report.part('writes during a backup', () => benchWriting(bench));
     await report.part('restore', () => benchRestore(bench));
-    const { manager, agent } = bench.memory.growth;
-    report.note('manager grows, MiB', manager);
-    report.note('agent with its image process grows, MiB', agent);
+    for (const [name, value] of Object.entries(bench.memory.figures)) report.note(name, value);
   });
 }

@@ -21,11 +21,13 @@ interface Lags {
 /**
  * While a shard is written to continuously, measures how many seconds of commits are missing in the backup
  * storage. Everything from before must be stored already.
+ * @param isCounted whether the present moment belongs to the result
  */
 export async function lagDuring(
   installation: BenchInstallation,
   path: string,
   work: () => Promise<unknown>,
+  isCounted = (): boolean => true,
 ): Promise<Lags> {
   const [cluster] = await installation.client.clusters();
   const [shard] = cluster?.shards ?? [];
@@ -39,7 +41,7 @@ export async function lagDuring(
   const begunAt = Date.now() * 1000;
   const note = (pieces: readonly LogPiece[], into: number[]): void => {
     const stored = Math.max(begunAt, ...pieces.map(({ committedAt }) => committedAt));
-    into.push(Date.now() / 1000 - stored / 1e6);
+    if (isCounted()) into.push(Date.now() / 1000 - stored / 1e6);
   };
   try {
     await meanwhile(work, async () => {

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Figures } from '../support/targets.ts';
 import { meanwhile } from './meanwhile.ts';
 import { imageProcessesOf, readProcess } from './processes.ts';
 
@@ -17,6 +18,8 @@ interface Peak {
   withImages: number;
 }
 
+const none = (): Peak => ({ own: 0, withImages: 0 });
+
 /**
  * Compares the highest memory during transfers with the highest memory without. Single moments say little: the heap of
  * Node.js shrinks by 40 MiB when a process is idle, and grows again with any work.
@@ -26,7 +29,6 @@ export class TransferMemory {
 
   /** @param pids the manager, then the agents */
   constructor(pids: readonly number[]) {
-    const none = (): Peak => ({ own: 0, withImages: 0 });
     this.#processes = pids.map((pid) => ({ pid, without: none(), during: none() }));
   }
 
@@ -47,9 +49,15 @@ export class TransferMemory {
   }
 
   /** In MiB, for all transfers so far. The manager also counts as the agent of its metadata server. */
-  get growth(): { readonly manager: number; readonly agent: number } {
-    const [manager = 0] = this.#processes.map(({ without, during }) => during.own - without.own);
+  get figures(): Figures {
+    const [manager] = this.#processes;
     const agents = this.#processes.map(({ without, during }) => during.withImages - without.own);
-    return { manager, agent: Math.max(...agents) };
+    const { without = none(), during = none() } = manager ?? {};
+    return {
+      'manager without transfers, MiB': without.own,
+      'manager grows, MiB': during.own - without.own,
+      'agent with its image process, MiB': Math.max(...this.#processes.map((one) => one.during.withImages)),
+      'agent with its image process grows, MiB': Math.max(...agents),
+    };
   }
 }

@@ -9,7 +9,7 @@ import { lagDuring } from './archive-lag.ts';
 import { backUp, clone, copyIn, seconds, storageOf, storedMib, type Bench } from './bench.ts';
 import { secondsOf, whileWriting, writesDuring, writingIn, type Writing } from './clients.ts';
 import { createCluster, nodeOf, statementMs } from './cluster.ts';
-import { suspendingStorage, type Turns } from './suspensions.ts';
+import { SuspendedBackup } from './suspended-backup.ts';
 
 /** They write at the same time. */
 const clients = 4;
@@ -87,30 +87,33 @@ export async function benchSecond(bench: Bench): Promise<void> {
 }
 
 export async function benchWriting(bench: Bench): Promise<void> {
-  const { installation, primary, rows, size, agents, report } = bench;
+  const { installation, primary, rows, size, agents, memory, report } = bench;
   const quiet = (): Promise<Writing> =>
     whileWriting(primary, rows.count, clients, () => sleep(size.writingSeconds * 1000));
-  // The first writes are faster: the servers have no changed pages to write yet.
-  await quiet();
-  // Watching the storage needs processor time too, so it lasts as long as all measurements.
-  const lags = await lagDuring(installation, storageOf(bench).path, async () => {
+  const backup = new SuspendedBackup(agents);
+  const measure = async (): Promise<void> => {
     const before = await quiet();
-    let turns: Turns = { running: [], suspended: [] };
-    const writes = await writesDuring(primary, rows.count, clients, async () => {
-      turns = await suspendingStorage(agents, () => backUp(bench));
-    });
+    const writes = await writesDuring(primary, rows.count, clients, () => backup.run(() => backUp(bench)));
     const after = await quiet();
-    const during = writingIn(writes, turns.running);
+    const during = writingIn(writes, backup.running);
     // A small backup ends before its first suspension.
-    const without = turns.suspended.length === 0 ? after : writingIn(writes, turns.suspended);
-    report.note('backup while clients write, s', secondsOf(turns.running));
+    const without = backup.suspended.length === 0 ? after : writingIn(writes, backup.suspended);
+    report.note('backup while clients write, s', secondsOf(backup.running));
     report.note('writes per second before the backup', before.perSecond);
+    report.note('writes per second during the copy', writingIn(writes, backup.running.slice(0, 1)).perSecond);
     report.note('writes per second during the backup', during.perSecond);
     report.note('writes per second after the backup', after.perSecond);
     report.note('writes during a backup ÷ without', during.perSecond / without.perSecond);
     report.note('p99 of writes during a backup ÷ without', during.p99 / without.p99);
-  });
+  };
+  // The first writes are faster: the servers have no changed pages to write yet.
+  await quiet();
+  // Watching needs processor time too, so it lasts as long as all measurements.
+  const lags = await memory.watch('during', () =>
+    lagDuring(installation, storageOf(bench).path, measure, () => backup.isRunning),
+  );
   report.note('seconds that are not stored yet, p95', percentile(lags.all, 95));
+  report.note('seconds that are not stored yet, at most', percentile(lags.all, 100));
 }
 
 /** What other programs have loaded is deleted again, so that a restore finds empty clusters. */

@@ -156,6 +156,14 @@ export async function makeTree<Result>(
   });
 }
 
+/** Flushes the files and directories below a directory of this process to disk. */
+export async function flushTree(root: string): Promise<void> {
+  const { directories, files } = await listTree(root);
+  await eachAtOnce([...files, ...directories, '.'], flushesAtOnce, async (path) => {
+    await closing(await open(join(root, path), O_RDONLY | O_NOFOLLOW), (entry) => entry.sync());
+  });
+}
+
 async function makeClosed<Result>(path: string, fill: (top: FileHandle) => Promise<Result>): Promise<Result> {
   return atEntry(path, async (entry) => {
     await mkdir(entry, { mode: onlyOwner });

@@ -4,38 +4,36 @@ import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { lowerPriority } from '../../engines/low-priority.ts';
+import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { directoryDescriptor, ImageOrder, type ImageMessage } from './image-order.ts';
 import { storeCopy } from './store-copy.ts';
+import { yieldToServers } from './yield-to-servers.ts';
 
 const reportMs = 250;
-/** A longer transfer gets a still lower priority. Short ones would only end later, without a gain for applications. */
-const shortBytes = 128 * 1024 * 1024;
-/** With 5, clients of a fully used machine kept only 0.86 of their writes (`npm run bench -- backup`). */
-const furtherSteps = 8;
-const isPatient = process.argv.includes('--patient');
 
 const send = (message: ImageMessage, sent = (): void => undefined): void => {
   process.send?.(message, undefined, undefined, sent);
 };
 
 let reportedAt = 0;
-let isLong = false;
 
 function report(done: number, total: number): void {
-  if (isPatient && !isLong && done > shortBytes) {
-    isLong = true;
-    lowerPriority(process.pid, furtherSteps);
-  }
   if (performance.now() - reportedAt < reportMs) return;
   reportedAt = performance.now();
   send({ type: 'progress', done, total });
 }
 
+const bytesOfCopy = async (directory: string): Promise<number> =>
+  (await filesOfCopy(directory)).reduce((sum, { bytes }) => sum + bytes, 0);
+
 async function execute(order: ImageOrder): Promise<Json> {
   const { signal } = sharedAbort();
-  if (order.kind === 'store') return storeCopy(order, report, signal);
+  if (order.kind === 'store') {
+    if (order.canWait === true) yieldToServers(process.pid, await bytesOfCopy(order.copy.directory));
+    return storeCopy(order, report, signal);
+  }
   const { place, secret, image: id } = order;
   const directory = `/proc/self/fd/${String(directoryDescriptor)}`;
   await withBackupPlace(place, secret, (opened) => fetchImage(opened, { id, directory, report }, signal));
@@ -50,7 +48,7 @@ async function outcome(sent: unknown): Promise<ImageMessage> {
   }
 }
 
-if (isPatient) lowerPriority(process.pid);
+if (process.argv.includes('--patient')) lowerPriority(process.pid);
 process.once('disconnect', () => process.exit());
 process.once('message', (order) => {
   void outcome(order).then((message) => {

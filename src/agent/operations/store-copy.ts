@@ -14,6 +14,8 @@ export const StoreOrder = Type.Object({
   retention: Retained,
   /** Images that must be kept regardless of their age. */
   needed: Type.Array(Type.String()),
+  /** True if no other work waits for the image, as a move of tables does. Then applications are disturbed still less. */
+  canWait: Type.Optional(Type.Boolean()),
 });
 
 /** See `DataCopy`. */

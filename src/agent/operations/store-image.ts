@@ -17,7 +17,7 @@ export const storeImageOperation = defineOperation({
   name: 'store-image',
   request: Type.Object({ instanceId: Type.String(), ...StoreOrder.properties }),
   subject: (request) => request.instanceId,
-  async run({ key, signal, instances, secret, report }, { instanceId, place, retention, needed }) {
+  async run({ key, signal, instances, secret, report }, { instanceId, ...order }) {
     const copies = copiesOf(instances, instanceId);
     const { datadir: directory } = instances.find(nodeId(instanceId)).engine;
     const watch = {
@@ -29,7 +29,7 @@ export const storeImageOperation = defineOperation({
     const progress = (done: number, total: number): void => {
       report({ doing: 'storing', done, total });
     };
-    const stored = await storeInProcess({ place, retention, needed, copy, secret }, progress, signal);
+    const stored = await storeInProcess({ ...order, copy, secret }, progress, signal);
     await copies.remove();
     return stored;
   },

@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { oldDataFolder, oldDataImage, parseOldDataName } from '../../core/backup/old-data.ts';
+import { flushTree } from '../../engines/file-tree.ts';
 import { findMysql, type MysqlInstallation } from '../../engines/installation.ts';
 import { readHomeConfig } from '../../manager/home-config.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
@@ -47,6 +48,7 @@ export function addFetchOldDataCommand(program: Command, context: CliContext): v
     await withStoredFolder(home, source, signal, async (place) => {
       await mkdir(directory, { mode: 0o700 });
       await fetchImage(place, { id: oldDataImage, directory, report: () => undefined }, signal);
+      await flushTree(directory);
     });
     const { mysqlDirectory } = (await readHomeConfig(home)) ?? {};
     const mysql = await findMysql(mysqlDirectory === undefined ? {} : { directory: mysqlDirectory });

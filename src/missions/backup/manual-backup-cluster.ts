@@ -82,7 +82,7 @@ export const manualBackupCluster = defineMission<Services>()({
         : [
             // At the same time: stored logs lead from each copy to the time of the last one.
             parallel('store', `store the data in ${prepared.storage}`, [
-              ...prepared.shards.map((shard) => storeShard(prepared, shard)),
+              ...prepared.shards.map((shard) => storeShard(prepared, shard, { canWait: true })),
               storeMetadata(prepared),
             ]),
             recordBackup(paras.cluster_id, prepared),

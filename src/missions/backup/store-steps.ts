@@ -40,6 +40,7 @@ const keyOf = ({ jobId }: Context, name: string): string => `backup-${String(job
 export function storeShard(
   prepared: BackedUpCluster,
   shard: BackupPrepared['shards'][number],
+  { canWait }: Pick<Storing, 'canWait'>,
 ): Step<Services> {
   const series = seriesOf(prepared);
   return {
@@ -63,6 +64,7 @@ export function storeShard(
         place: { storage: prepared.storage, folder, keyOf: series.keyOf },
         retention: prepared.retention ?? defaultRetention,
         needed: await neededImages(context, series.clusterName),
+        canWait,
       });
     },
     async undo(context) {
@@ -108,6 +110,7 @@ export function storeMetadata(prepared: BackupPrepared): Step<Services> {
         },
         retention: prepared.retention ?? defaultRetention,
         needed,
+        canWait: true,
       });
     },
     async undo(context) {
@@ -145,17 +148,20 @@ interface Storing {
   readonly retention: Retention;
   /** Images that must be kept regardless of their age. */
   readonly needed: readonly string[];
+  /** See `StoreOrder`. */
+  readonly canWait: boolean;
 }
 
 async function store(context: Context, storing: Storing): Promise<Json> {
   const { signal } = context;
-  const { host, instanceId, place, retention } = storing;
+  const { host, instanceId, place, retention, canWait } = storing;
   const key = keyOf(context, storing.name);
   const request = {
     instanceId,
     place: await sealedPlace(context, host, place),
     retention: { ...retention },
     needed: [...storing.needed],
+    canWait,
   };
   return runOperation(host, { key, kind: 'store-image', request, onProgress: context.work }, signal);
 }

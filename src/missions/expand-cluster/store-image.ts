@@ -20,7 +20,7 @@ export function storeImage(prepared: ExpandPrepared): readonly Step<Services>[] 
   const place = { clusterId: id, clusterName, storage, series, isEncrypted, retention: keepAll };
   return [
     // The id of the shard may be unknown when the plan is made.
-    { ...storeShard(place, { id: target, name: shardName }), key: 'image' },
+    { ...storeShard(place, { id: target, name: shardName }, { canWait: false }), key: 'image' },
     {
       kind: 'step',
       key: 'record_image',

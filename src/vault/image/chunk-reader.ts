@@ -1,5 +1,5 @@
 import type { FileHandle } from 'node:fs/promises';
-import { alignedBuffers, withDirectAccess } from './direct-io.ts';
+import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
 import { chunkBytes } from './format.ts';
 
 /** In bytes. Larger reads need fewer system calls. */
@@ -56,14 +56,14 @@ export class ChunkReader {
 }
 
 async function readBlock(
-  file: FileHandle,
+  file: DirectFile,
   buffer: Buffer,
   position: number,
   length: number,
 ): Promise<readonly FileChunk[]> {
   for (let filled = 0; filled < length;) {
     // Also beyond the end of the file, because a direct read cannot have any length.
-    const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, position + filled);
+    const bytesRead = await file.read(buffer.subarray(filled), position + filled);
     if (bytesRead === 0) throw new Error('a file of the image became shorter while it was stored');
     filled += bytesRead;
   }

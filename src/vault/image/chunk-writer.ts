@@ -1,5 +1,5 @@
-import { open, type FileHandle } from 'node:fs/promises';
-import { alignedBuffers, withDirectAccess } from './direct-io.ts';
+import { open } from 'node:fs/promises';
+import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
 import { chunkBytes, packBytes } from './format.ts';
 
 export interface PlacedChunk {
@@ -24,18 +24,21 @@ export class ChunkWriter {
   async write(path: string, chunks: readonly PlacedChunk[]): Promise<void> {
     const file = await open(path, 'r+');
     try {
-      const whole = chunks.filter(({ content }) => content.length === chunkBytes);
-      if (whole.length > 0)
-        await withDirectAccess(file, 'write', (direct) => this.#writeWhole(direct, whole));
-      // The last chunk of a file can have any length, and a direct write cannot.
-      for (const chunk of chunks) if (chunk.content.length < chunkBytes) await writeAll(file, chunk);
+      await withDirectAccess(file, 'write', async (direct) => {
+        await this.#writeWhole(
+          direct,
+          chunks.filter(({ content }) => content.length === chunkBytes),
+        );
+        // The last chunk of a file can have any length. Joined with others, it would send them all through the cache.
+        for (const chunk of chunks) if (chunk.content.length < chunkBytes) await writeAll(direct, chunk);
+      });
     } finally {
       await file.close();
     }
   }
 
   /** Joins neighbours, because each direct write waits for the disk. */
-  async #writeWhole(file: FileHandle, chunks: readonly PlacedChunk[]): Promise<void> {
+  async #writeWhole(file: DirectFile, chunks: readonly PlacedChunk[]): Promise<void> {
     let filled = 0;
     for (const [index, { position, content }] of chunks.entries()) {
       filled += content.copy(this.#buffer, filled);
@@ -48,7 +51,7 @@ export class ChunkWriter {
 }
 
 /** A write to a nearly full disk can be short without an error. The next one has the error. */
-async function writeAll(file: FileHandle, { position, content }: PlacedChunk): Promise<void> {
+async function writeAll(file: DirectFile, { position, content }: PlacedChunk): Promise<void> {
   for (let done = 0; done < content.length;)
-    done += (await file.write(content, done, content.length - done, position + done)).bytesWritten;
+    done += await file.write(content.subarray(done), position + done);
 }

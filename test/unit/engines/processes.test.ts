@@ -23,12 +23,12 @@ test('a command name with spaces and parentheses does not shift the fields', () 
 
 test('a process is found by its argument, and another process with the same pid is not accepted', async () => {
   const mark = `--mark=${String(process.pid)}-${String(Date.now())}`;
-  const child = spawn(process.execPath, ['-e', 'setTimeout(() => {}, 30000)', '--', mark], {
-    stdio: 'ignore',
-  });
+  const child = spawn(process.execPath, ['-e', 'console.log(); setTimeout(() => {}, 30000)', '--', mark]);
   onTestFinished(() => {
     child.kill('SIGKILL');
   });
+  // `spawn` can return before the kernel shows the arguments of the new program.
+  await once(child.stdout, 'data');
   const uid = process.getuid?.() ?? 0;
   const [found] = findByArgument(mark, uid);
   expect(found?.pid).toBe(child.pid);

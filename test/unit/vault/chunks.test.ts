@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, readFile, writeFile } from 'node:fs/promises';
+import { open, readFile, writeFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { ChunkReader } from '../../../src/vault/image/chunk-reader.ts';
 import { fingerprintsWith } from '../../../src/vault/image/chunk-sums.ts';
 import { ChunkWriter } from '../../../src/vault/image/chunk-writer.ts';
-import { withDirectAccess } from '../../../src/vault/image/direct-io.ts';
+import { alignedBuffers, withDirectAccess } from '../../../src/vault/image/direct-io.ts';
 import { chunkBytes } from '../../../src/vault/image/format.ts';
 import { diskDirectory } from '../../support/scratch.ts';
 
@@ -27,13 +27,24 @@ async function onDisk(bytes: Buffer): Promise<string> {
   return path;
 }
 
-test('a disk is read directly, and a file system without direct access in the usual way', async () => {
-  const flags = await withDirectAccess(await opened(await onDisk(content)), 'read', async ({ fd }) =>
-    /^flags:\s+(\d+)/m.exec(await readFile(`/proc/self/fdinfo/${String(fd)}`, 'utf8')),
-  );
-  expect(Number.parseInt(flags?.[1] ?? '', 8) & constants.O_DIRECT).not.toBe(0);
-  const status = await opened('/proc/self/status');
-  expect(await withDirectAccess(status, 'read', (file) => file.readFile('utf8'))).toContain('Name:');
+test('a disk accepts aligned buffers for direct reads', async () => {
+  const file = await open(await onDisk(content), constants.O_DIRECT);
+  onTestFinished(() => file.close());
+  for (const buffer of alignedBuffers(3, chunkBytes)) {
+    await file.read(buffer, 0, chunkBytes, chunkBytes);
+    expect(buffer.equals(chunkAt(1))).toBe(true);
+  }
+});
+
+test('what cannot be read directly is read in the usual way', async () => {
+  const read = (file: FileHandle, position: number): Promise<Buffer> =>
+    withDirectAccess(file, 'read', async (direct) => {
+      const buffer = Buffer.alloc(5);
+      return buffer.subarray(0, await direct.read(buffer, position));
+    });
+  expect(await read(await opened(await onDisk(content)), 3)).toEqual(content.subarray(3, 8));
+  // This file system has no direct access.
+  expect(String(await read(await opened('/proc/self/status'), 0))).toBe('Name:');
 });
 
 test('a reader gets what was just written, from any chunk on, and notices a file that became shorter', async () => {

@@ -1,0 +1,17 @@
+import { lowerPriority } from '../../engines/low-priority.ts';
+
+const mebibyte = 1024 * 1024;
+/** A smaller image would only end later, without a gain for applications. */
+const smallestBytes = 256 * mebibyte;
+/** On a fully used machine, only about 10 MB are stored per second then. A larger image could take longer than a night. */
+const largestBytes = 256 * 1024 * mebibyte;
+/** With 5, the clients of a fully used machine kept only 0.86 of their writes (`npm run bench -- backup`). */
+const furtherSteps = 8;
+
+/**
+ * Lets a process that already has a low priority leave nearly all of a busy processor to the servers, if the size of its
+ * image allows this. Only root can undo it.
+ */
+export function yieldToServers(pid: number, imageBytes: number): void {
+  if (imageBytes >= smallestBytes && imageBytes <= largestBytes) lowerPriority(pid, furtherSteps);
+}
