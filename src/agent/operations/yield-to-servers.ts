@@ -3,9 +3,9 @@ import { lowerPriority } from '../../engines/low-priority.ts';
 const mebibyte = 1024 * 1024;
 /** A smaller image would only end later, without a gain for applications. */
 const smallestBytes = 256 * mebibyte;
-/** On a fully used machine, only about 10 MB are stored per second then. A larger image could take longer than a night. */
+/** On a fully used machine, only about 20 MB are stored per second then. A larger image could take longer than a night. */
 const largestBytes = 256 * 1024 * mebibyte;
-/** With 5, the clients of a fully used machine kept only 0.86 of their writes (`npm run bench -- backup`). */
+/** Storing then gets a few percent of a busy processor. */
 const furtherSteps = 8;
 
 /**
