@@ -214,9 +214,14 @@ test('an exit is reported at once, and the node is restarted read-only', async (
 });
 
 test('a change of its replication state is reported at once', async () => {
-  const events = watchEvents(client);
-  const standing = await eventually('its standing', async () => (await client.instance(source)).standing);
+  // The agent looks once per second, and may still show the node as writable after an earlier test.
+  const standing = await eventually('that it is read-only', async () => {
+    const { standing: shown } = await client.instance(source);
+    return shown?.superReadOnly === true ? shown : undefined;
+  });
   expect(standing).toMatchObject({ superReadOnly: true, source: null, acknowledgements: 0, lingering: 0 });
+  const events = watchEvents(client);
+  await eventually('hello', () => events.find(({ type }) => type === 'hello'));
   await makeWritable(22_010);
   await eventually('that it accepts writes', () =>
     events.find((event) => event.type === 'instance' && event.instance.standing?.superReadOnly === false),
