@@ -4,8 +4,8 @@ const { port1: closed } = new MessageChannel();
 closed.close();
 
 /**
- * Frees a large buffer now, and leaves it empty. Otherwise gigabytes of them make the garbage collector use a quarter of the
- * processor time of a transfer. Node.js 20 has no `ArrayBuffer.transfer`, but a closed port discards what is transferred to it.
+ * Frees a large buffer now, and leaves it empty. Otherwise the buffers of a transfer pile up, and cause many full garbage
+ * collections. Node.js 20 has no `ArrayBuffer.transfer`, but a closed port discards what is transferred to it.
  *
  * The caller must own the whole memory, and nothing may still read or write it. A part of other memory is left as it is.
  */

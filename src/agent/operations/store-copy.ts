@@ -14,7 +14,7 @@ export const StoreOrder = Type.Object({
   retention: Retained,
   /** Images that must be kept regardless of their age. */
   needed: Type.Array(Type.String()),
-  /** True if no other work waits for the image, as a move of tables does. Then applications are disturbed still less. */
+  /** True for ordinary backups, which may get the lowest priority. False for the image that a move of tables waits for. */
   canWait: Type.Optional(Type.Boolean()),
 });
 
