@@ -102,13 +102,6 @@ export class MysqlSession implements SqlSession {
   }
 }
 
-/**
- * Number of prepared statements per connection. The driver allocates memory for its whole limit at each
- * login. With its default of 16000 this took most of the memory and a quarter of the processor time of a node
- * check.
- */
-const maxPreparedStatements = 256;
-
 /** How the driver converts values on every connection. */
 export const valueOptions = {
   charset: 'utf8mb4',
@@ -162,7 +155,6 @@ export async function openMysql(address: SqlAddress, signal: AbortSignal): Promi
         password: address.password,
         ...(address.database === undefined ? {} : { database: address.database }),
         ssl: tls ?? anyServer,
-        maxPreparedStatements,
         connectTimeout: connectTimeoutMs,
         multipleStatements: address.severalStatements === true,
         ...valueOptions,

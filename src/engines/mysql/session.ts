@@ -21,8 +21,6 @@ export async function withLocalSession<Result>(
     user: login.user,
     password: login.password,
     connectTimeout: login.connectMs,
-    // The driver allocates memory for its whole limit at each login, and no statement is prepared here.
-    maxPreparedStatements: 1,
   });
   const cut = (): void => {
     session.destroy();
