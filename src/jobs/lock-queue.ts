@@ -1,4 +1,5 @@
 import type { JobId } from '../core/ids.ts';
+import { isBackupLock } from './backup-lock.ts';
 
 /** A lock that a job waits for, and the job that must release it first. */
 export interface Waiting {
@@ -15,6 +16,9 @@ interface Entry {
  * Decides which unfinished jobs may start. A job may start if no other unfinished job with a common lock has
  * started or has a smaller id. A job takes all its locks together before it starts, so there are no
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
+ *
+ * One exception: while a job waits for the lock of a backup, later jobs may take its other locks first. Otherwise they
+ * would all wait for the backup.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
@@ -74,8 +78,14 @@ export class LockQueue {
     for (const other of this.#jobsByLock.get(lock) ?? []) {
       if (other === job) continue;
       if (this.#entries.get(other)?.begun === true) return other;
-      if (other < job && (first === undefined || other < first)) first = other;
+      if (other > job || (first !== undefined && other > first)) continue;
+      if (isBackupLock(lock) || !this.#waitsForBackup(other)) first = other;
     }
     return first;
+  }
+
+  #waitsForBackup(job: JobId): boolean {
+    const { locks = [] } = this.#entries.get(job) ?? {};
+    return locks.some((lock) => isBackupLock(lock) && this.#firstBefore(job, lock) !== undefined);
   }
 }

@@ -5,6 +5,7 @@ import { runOnce } from '../../client/agent-operation.ts';
 import { descriptionFolder } from '../../core/backup/folders.ts';
 import { leftBackups } from '../../core/backup/old-series.ts';
 import { installationName } from '../../core/seal.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import type { Services } from '../../jobs/services.ts';
 import { describeBackups } from '../../missions/backup/describe.ts';
 
@@ -53,7 +54,7 @@ async function withDays(
 async function areInUse({ catalog }: Services, sql: Sql, [first]: readonly Backup[]): Promise<boolean> {
   if (first === undefined) return false;
   const id = first.clusterId;
-  const jobs = await jobsUnderLock(sql, `backup:${String(id)}`);
+  const jobs = await jobsUnderLock(sql, backupLock(id));
   return jobs.length > 0 || (await catalog.backups.beingRestored(sql)).has(id);
 }
 

@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { newBackupKey } from '../../catalog/backup-keys.ts';
 import { clusterId } from '../../core/ids.ts';
 import { flag, identifier } from '../../core/parameters/fields.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -38,7 +39,7 @@ export const updateBackupEncrypt = defineMission<Services>()({
   async admit({ catalog }, { cluster_id: id }) {
     await catalog.database.read((sql) => requireCluster(catalog, sql, id));
     // The key must not change during a backup.
-    return { admitted: true, locks: [`backup:${String(id)}`] };
+    return { admitted: true, locks: [backupLock(id)] };
   },
 
   prepare: () => Promise.resolve({}),

@@ -1,5 +1,6 @@
 import { Check } from 'typebox/value';
 import { newMoveToken } from '../../catalog/table-moves.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -30,9 +31,8 @@ export const expandCluster = defineMission<Services>()({
 
   async admit(services, paras) {
     await chooseTables(services, paras, AbortSignal.timeout(admitMs));
-    const cluster = String(paras.cluster_id);
     // The backup that this job makes must be the newest one at the end.
-    return { admitted: true, locks: [`cluster:${cluster}`, `backup:${cluster}`] };
+    return { admitted: true, locks: [`cluster:${String(paras.cluster_id)}`, backupLock(paras.cluster_id)] };
   },
 
   async prepare({ services, signal }, paras) {

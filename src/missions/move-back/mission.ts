@@ -5,6 +5,7 @@ import { newMoveToken, setMoveStage } from '../../catalog/table-moves.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../core/ids.ts';
 import { identifier } from '../../core/parameters/fields.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -47,8 +48,7 @@ export const moveBack = defineMission<Services>()({
 
   async admit(services, given) {
     await decide(services, given);
-    const cluster = String(given.cluster_id);
-    return { admitted: true, locks: [`cluster:${cluster}`, `backup:${cluster}`] };
+    return { admitted: true, locks: [`cluster:${String(given.cluster_id)}`, backupLock(given.cluster_id)] };
   },
 
   async prepare({ services, signal }, given) {

@@ -1,6 +1,7 @@
 import { Check } from 'typebox/value';
 import { newMoveToken } from '../../catalog/table-moves.ts';
 import { isInUse } from '../../core/model.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import { addShardsRules, prepareAddShards, type NewShards } from '../add-shards/prepare.ts';
@@ -37,7 +38,7 @@ export const splitShard = defineMission<Services>()({
     const admission = await admitChange(services, { ...addShardsRules(newShard(paras, half)), others });
     if (!admission.admitted) return admission;
     // The backup that this job makes must be the newest one at the end.
-    return { admitted: true, locks: [...admission.locks, `backup:${String(paras.cluster_id)}`] };
+    return { admitted: true, locks: [...admission.locks, backupLock(paras.cluster_id)] };
   },
 
   // Two jobs that prepare in parallel could both reserve the same memory.

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobId, type JobId } from '../../../src/core/ids.ts';
+import { backupLock } from '../../../src/jobs/backup-lock.ts';
 import { LockQueue } from '../../../src/jobs/lock-queue.ts';
 
 interface ModelJob {
@@ -9,13 +10,16 @@ interface ModelJob {
   begun: boolean;
 }
 
+const backup = backupLock(7);
+
 /** The rule in its simplest form, without optimization. */
 function mayBegin(job: ModelJob, all: readonly ModelJob[]): boolean {
-  return all.every(
-    (other) =>
-      other === job ||
-      !(other.begun || other.id < job.id) ||
-      [...other.locks].every((lock) => !job.locks.has(lock)),
+  const before = (one: ModelJob, lock: string): readonly ModelJob[] =>
+    all.filter((other) => other !== one && other.locks.has(lock) && (other.begun || other.id < one.id));
+  const waitsForBackup = (one: ModelJob): boolean =>
+    !one.begun && one.locks.has(backup) && before(one, backup).length > 0;
+  return [...job.locks].every((lock) =>
+    before(job, lock).every((other) => lock !== backup && waitsForBackup(other)),
   );
 }
 
@@ -26,7 +30,7 @@ type Action =
 const action: fc.Arbitrary<Action> = fc.oneof(
   fc.record({
     do: fc.constant('add' as const),
-    locks: fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { maxLength: 3 }),
+    locks: fc.uniqueArray(fc.constantFrom('a', 'b', 'c', backup), { maxLength: 3 }),
     skip: fc.integer({ min: 0, max: 2 }),
   }),
   fc.record({ do: fc.constantFrom('begin' as const, 'end' as const), choice: fc.nat(20) }),
@@ -105,6 +109,20 @@ describe('LockQueue', () => {
       }),
       { numRuns: 300 },
     );
+  });
+
+  it('lets jobs pass a job that waits for a backup, but only until the backup has ended', () => {
+    const queue = new LockQueue();
+    queue.add(jobId(1), [backup], true);
+    queue.add(jobId(2), ['cluster:7', backup], false);
+    queue.add(jobId(3), ['cluster:7'], false);
+    expect(queue.waitingFor(jobId(3))).toEqual([]);
+    queue.begin(jobId(3));
+    queue.add(jobId(4), ['cluster:7'], false);
+    queue.remove(jobId(1));
+    expect(queue.remove(jobId(3))).toEqual([2, 4]);
+    expect(queue.waitingFor(jobId(2))).toEqual([]);
+    expect(queue.waitingFor(jobId(4))).toEqual([{ lock: 'cluster:7', job: 2 }]);
   });
 
   it('names the lock and its holder, and the next in line once the holder has ended', () => {
