@@ -8,7 +8,10 @@ export interface LogFile {
 export interface LogContent {
   /** Number of bytes that survive a crash of the machine; null if the server has deleted the file. */
   durableBytes(file: LogFile): Promise<number | null>;
-  /** Returns fewer bytes at the end of the file; null if the server has deleted the file. */
+  /**
+   * Returns fewer bytes at the end of the file; null if the server has deleted the file. The caller owns the buffer, and
+   * may free it.
+   */
   read(file: LogFile, offset: number, length: number): Promise<Buffer | null>;
 }
 

@@ -7,8 +7,9 @@ import {
   randomBytes,
   type Hash,
 } from 'node:crypto';
+import { finished } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
+import { brotliDecompress, constants, createBrotliCompress } from 'node:zlib';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { freeBuffer } from './free-buffer.ts';
 
@@ -33,12 +34,9 @@ const largestContent = 256 * 1024 * 1024;
 
 /** 256 KiB: compresses data of servers as well as the default (4 MiB), and needs a third less processor time. */
 const windowBits = 18;
-/** In bytes; the least that zlib accepts for its output. */
-const smallestPiece = 64;
-/** In bytes; a whole pack of an image fits, so that its pieces need not be joined. */
-const decompressedPiece = 4 * 1024 * 1024 + smallestPiece;
+/** In bytes. zlib writes its output in pieces. With this reserve, one buffer is enough for all. */
+const reserve = 1024;
 
-const compress = promisify(brotliCompress);
 const decompress = promisify(brotliDecompress);
 
 /** Identifies the key without revealing anything about it. */
@@ -68,49 +66,62 @@ const checksumOf = (hash: Hash): Buffer => hash.digest().subarray(0, contentAt -
 export async function wrap(content: Uint8Array, seal: ObjectSeal): Promise<Buffer> {
   if (content.length > largestContent)
     throw new RangeError(`${String(content.length)} bytes are too many for one object`);
-  const compressed = await compress(content, {
-    // In one piece if possible, because each further one costs a call from another thread. Usually half is enough.
-    chunkSize: Math.max(smallestPiece, Math.ceil(content.length / 2)),
+  const pieces = await compressed(content);
+  const object =
+    pieces.reduce((sum, { length }) => sum + length, 0) < content.length
+      ? sealed(pieces, codecs.brotli, seal)
+      : sealed([content], codecs.plain, seal);
+  for (const piece of pieces) freeBuffer(piece);
+  return object;
+}
+
+/** Not `brotliCompress`: it returns a copy of the pieces, and leaves their buffer to the garbage collection. */
+async function compressed(content: Uint8Array): Promise<readonly Buffer[]> {
+  const pieces: Buffer[] = [];
+  const stream = createBrotliCompress({
+    chunkSize: content.length + reserve,
     params: {
       [constants.BROTLI_PARAM_QUALITY]: 1,
       [constants.BROTLI_PARAM_LGWIN]: windowBits,
       [constants.BROTLI_PARAM_SIZE_HINT]: content.length,
     },
   });
-  const object =
-    compressed.length < content.length
-      ? sealed(compressed, codecs.brotli, seal)
-      : sealed(content, codecs.plain, seal);
-  freeBuffer(compressed);
-  return object;
+  await finished(stream.on('data', (piece: Buffer) => pieces.push(piece)).end(content));
+  return pieces;
 }
 
-function sealed(body: Uint8Array, codec: number, { name, key }: ObjectSeal): Buffer {
+function sealed(body: readonly Uint8Array[], codec: number, { name, key }: ObjectSeal): Buffer {
   const header = Buffer.alloc(checksumAt);
   magic.copy(header);
   header.set([version, codec], magic.length);
   if (key === null) {
-    const checksum = checksumOf(createHash('sha256').update(header).update(body));
-    return Buffer.concat([header, checksum, body]);
+    const hash = createHash('sha256').update(header);
+    for (const piece of body) hash.update(piece);
+    return Buffer.concat([header, checksumOf(hash), ...body]);
   }
   header.writeUInt8(ciphers.aes256gcm, 6);
   fingerprintOf(key).copy(header, fingerprintAt);
   const nonce = randomBytes(checksumAt - nonceAt);
   nonce.copy(header, nonceAt);
   const cipher = createCipheriv('aes-256-gcm', objectKey({ key, name }), nonce).setAAD(header);
-  const encrypted = cipher.update(body);
-  const rest = cipher.final();
-  const object = Buffer.concat([header, cipher.getAuthTag(), encrypted, rest]);
-  freeBuffer(encrypted);
+  const encrypted = [...body.map((piece) => cipher.update(piece)), cipher.final()];
+  const object = Buffer.concat([header, cipher.getAuthTag(), ...encrypted]);
+  for (const piece of encrypted) freeBuffer(piece);
   return object;
 }
 
 /**
  * Decodes an object that `wrap` has encoded with the same name and key.
  * @param where the place of the object, for messages
+ * @param expectedBytes usual size of the content; only saves memory
  * @throws KlusterError backup_damaged, backup_key_wrong
  */
-export async function unwrap(object: Buffer, seal: ObjectSeal, where: string): Promise<Buffer> {
+export async function unwrap(
+  object: Buffer,
+  seal: ObjectSeal,
+  where: string,
+  expectedBytes = object.length,
+): Promise<Buffer> {
   const { name, key } = seal;
   const damaged = (why: string, cause?: unknown): KlusterError =>
     new KlusterError('backup_damaged', `${where}: the stored object ${name} ${why}`, { cause });
@@ -127,10 +138,10 @@ export async function unwrap(object: Buffer, seal: ObjectSeal, where: string): P
   if (body === null) throw damaged('is damaged: its checksum is wrong');
   if (codec === codecs.plain) return body;
   try {
-    return await decompress(body, {
-      chunkSize: Math.min(decompressedPiece, Math.max(smallestPiece, 8 * body.length)),
-      maxOutputLength: largestContent,
-    });
+    const chunkSize = Math.min(expectedBytes, largestContent) + reserve;
+    const content = await decompress(body, { chunkSize, maxOutputLength: largestContent });
+    if (body.buffer !== object.buffer) freeBuffer(body);
+    return content;
   } catch (error) {
     throw damaged('is damaged: it cannot be decompressed', error);
   }
@@ -161,7 +172,9 @@ function decrypted(object: Buffer, { name, key }: ObjectSeal, where: string): Bu
   decipher.setAAD(object.subarray(0, checksumAt)).setAuthTag(object.subarray(checksumAt, contentAt));
   const body = decipher.update(object.subarray(contentAt));
   try {
-    return Buffer.concat([body, decipher.final()]);
+    // GCM keeps no bytes back: this only checks the tag.
+    decipher.final();
+    return body;
   } catch {
     return null;
   }

@@ -1,4 +1,5 @@
 import { unwrap, wrap } from './envelope.ts';
+import { freeBuffer } from './free-buffer.ts';
 import type { Vault } from './vault.ts';
 
 /** A folder of a vault in which either all objects are encrypted or none. */
@@ -33,20 +34,34 @@ export async function putSealed(
   content: Uint8Array,
   signal: AbortSignal,
 ): Promise<void> {
-  const sealed = await seal(place, name, content);
-  await place.vault.put(sealed.path, sealed.content, signal);
+  await putAndFree(place.vault, await seal(place, name, content), signal);
+}
+
+/** Afterwards the content is empty. */
+export async function putAndFree(
+  vault: Vault,
+  { path, content }: SealedObject,
+  signal: AbortSignal,
+): Promise<void> {
+  await vault.put(path, content, signal);
+  freeBuffer(content);
 }
 
 /**
  * Null if there is no such object.
+ * @param expectedBytes usual size of the content; only saves memory
  * @throws KlusterError backup_damaged, backup_key_wrong
  */
 export async function getSealed(
   { vault, folder, key }: SealedFolder,
   name: string,
   signal: AbortSignal,
+  expectedBytes?: number,
 ): Promise<Buffer | null> {
   const path = `${folder}/${name}`;
   const object = await vault.get(path, signal);
-  return object === null ? null : unwrap(object, { name: path, key }, vault.description);
+  if (object === null) return null;
+  const content = await unwrap(object, { name: path, key }, vault.description, expectedBytes);
+  if (content.buffer !== object.buffer) freeBuffer(object);
+  return content;
 }

@@ -27,9 +27,11 @@ export interface Vault {
   /**
    * Resolves when the object is stored durably. It replaces an older object atomically: readers never see a
    * partial object.
+   * @param content the caller may free it when this call or a repetition has succeeded. So a call that may continue after
+   * an abort must copy it at once, unless the vault has `holdsProcess`.
    */
   put(name: string, content: Uint8Array, signal: AbortSignal): Promise<void>;
-  /** Null if there is no such object. A range beyond the end gives the bytes up to the end. */
+  /** Null if there is no such object. A range beyond the end gives the bytes up to the end. The caller owns them. */
   get(name: string, signal: AbortSignal, range?: ByteRange): Promise<Buffer | null>;
   /** All objects whose name begins with `<folder>/`, sorted by name. */
   list(folder: string, signal: AbortSignal): Promise<readonly StoredObject[]>;

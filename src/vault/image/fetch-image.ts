@@ -10,7 +10,7 @@ import { chunkBytes, type IndexPart } from './format.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
 
 /** Number of packs fetched in parallel; each needs about three times its size in memory. */
-const packsAtOnce = 5;
+const packsAtOnce = 4;
 
 interface WantedChunk {
   readonly path: string;

@@ -1,8 +1,14 @@
-import type { Static, TSchema } from 'typebox';
-import Value from 'typebox/value';
+import { Compile } from 'typebox/compile';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { getSealed, putSealed, seal, type SealedFolder, type SealedObject } from '../sealed-folder.ts';
-import { IndexPart, Manifest } from './format.ts';
+import {
+  getSealed,
+  putAndFree,
+  putSealed,
+  seal,
+  type SealedFolder,
+  type SealedObject,
+} from '../sealed-folder.ts';
+import { IndexPart, Manifest, packBytes } from './format.ts';
 
 /** Place of the images of one shard. Only one process at a time may write there. */
 export type ImagePlace = SealedFolder;
@@ -10,6 +16,13 @@ export type ImagePlace = SealedFolder;
 export interface StoredImage extends Manifest {
   readonly id: string;
 }
+
+interface Format<Content> {
+  Check(content: unknown): content is Content;
+}
+
+/** Compiled, because checking a part of the index would otherwise take as long as reading a gigabyte. */
+const formats = { part: Compile(IndexPart), manifest: Compile(Manifest) };
 
 const partNumber = (number: number): string => String(number).padStart(6, '0');
 
@@ -26,13 +39,13 @@ export class ImageStore {
     return seal(this.#place, `packs/${name}`, chunks);
   }
 
-  async putPack({ path, content }: SealedObject, signal: AbortSignal): Promise<void> {
-    await this.#place.vault.put(path, content, signal);
+  async putPack(pack: SealedObject, signal: AbortSignal): Promise<void> {
+    await putAndFree(this.#place.vault, pack, signal);
   }
 
   /** @throws KlusterError backup_damaged when the pack is missing or was changed */
   async pack(name: string, signal: AbortSignal): Promise<Buffer> {
-    return this.#get(`packs/${name}`, signal);
+    return this.#get(`packs/${name}`, signal, packBytes);
   }
 
   async putPart(image: string, number: number, part: IndexPart, signal: AbortSignal): Promise<void> {
@@ -40,7 +53,7 @@ export class ImageStore {
   }
 
   async part(image: string, number: number, signal: AbortSignal): Promise<IndexPart> {
-    return this.#parsed(IndexPart, `images/${image}/index/${partNumber(number)}`, signal);
+    return this.#parsed(formats.part, `images/${image}/index/${partNumber(number)}`, signal);
   }
 
   /** Number of stored objects of the index. In a complete image these are all. */
@@ -54,7 +67,7 @@ export class ImageStore {
   }
 
   async manifest(image: string, signal: AbortSignal): Promise<StoredImage> {
-    return { id: image, ...(await this.#parsed(Manifest, `images/${image}/manifest`, signal)) };
+    return { id: image, ...(await this.#parsed(formats.manifest, `images/${image}/manifest`, signal)) };
   }
 
   /** Complete images, oldest first. */
@@ -94,20 +107,16 @@ export class ImageStore {
     await putSealed(this.#place, name, content, signal);
   }
 
-  async #get(name: string, signal: AbortSignal): Promise<Buffer> {
-    const content = await getSealed(this.#place, name, signal);
+  async #get(name: string, signal: AbortSignal, expectedBytes?: number): Promise<Buffer> {
+    const content = await getSealed(this.#place, name, signal, expectedBytes);
     if (content !== null) return content;
     const { vault, folder } = this.#place;
     throw new KlusterError('backup_damaged', `${vault.description} lacks ${folder}/${name}`);
   }
 
-  async #parsed<Schema extends TSchema>(
-    schema: Schema,
-    name: string,
-    signal: AbortSignal,
-  ): Promise<Static<Schema>> {
+  async #parsed<Content>(format: Format<Content>, name: string, signal: AbortSignal): Promise<Content> {
     const content: unknown = JSON.parse((await this.#get(name, signal)).toString('utf8'));
-    if (Value.Check(schema, content)) return content;
+    if (format.Check(content)) return content;
     const { vault, folder } = this.#place;
     throw new KlusterError(
       'backup_damaged',

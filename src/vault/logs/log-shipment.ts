@@ -1,5 +1,6 @@
 import { LogReader, type LogHead } from '../../core/binary-log/log-reader.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
+import { freeBuffer } from '../free-buffer.ts';
 import type { ArchivedLog } from './archived-log.ts';
 import { joinedPiece, piecesToJoin, type LogPiece } from './log-piece.ts';
 import type { LogStore } from './log-store.ts';
@@ -89,6 +90,7 @@ export class LogShipment {
       if (bytes === null || bytes.length === 0) return false;
       this.#read += bytes.length;
       this.#ready = this.#reader.push(bytes).flatMap((transaction) => this.#cutter.add(transaction));
+      freeBuffer(bytes);
     }
     return false;
   }
@@ -100,6 +102,7 @@ export class LogShipment {
       const content = await this.#contentOf(piece);
       if (content === null) return false;
       await store.put(piece, content, signal);
+      freeBuffer(content);
       this.#ready = this.#ready.slice(1);
       this.#stored = [...this.#stored, piece];
       note(piece);
@@ -136,6 +139,7 @@ export class LogShipment {
     const content = await this.#contentOf(joined);
     if (content === null) return false;
     await store.put(joined, content, signal);
+    freeBuffer(content);
     // Meanwhile there may be further pieces at the end.
     this.#stored = this.#stored.toSpliced(this.#stored.indexOf(first), 1 + others.length, joined);
     for (const piece of [first, ...others]) await store.remove(piece, signal);

@@ -6,11 +6,11 @@ import { logsOfPieces, type ArchivedLog } from './archived-log.ts';
 import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
 
 const headsAtOnce = 8;
-const defaultPieceBytes = 16 * 1024 * 1024;
+const defaultPieceBytes = 8 * 1024 * 1024;
 
 /** Place of the logs of one shard. */
 export interface LogPlace extends SealedFolder {
-  /** Maximum size of an object in bytes of the log; default 16 MiB. */
+  /** Maximum size of an object in bytes of the log; default 8 MiB. Earlier versions stored up to 16 MiB. */
   readonly pieceBytes?: number;
 }
 
@@ -82,8 +82,9 @@ export class LogStore {
    * @throws KlusterError backup_damaged
    */
   async get(piece: LogPiece, signal: AbortSignal): Promise<Buffer | null> {
-    const content = await getSealed(this.#place, nameOf(piece), signal);
-    if (content === null || content.length === piece.end - piece.start) return content;
+    const bytes = piece.end - piece.start;
+    const content = await getSealed(this.#place, nameOf(piece), signal, bytes);
+    if (content === null || content.length === bytes) return content;
     throw new KlusterError('backup_damaged', `${this.#shown(piece)} is not what its name says`);
   }
 

@@ -1,4 +1,5 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { freeBuffer } from '../free-buffer.ts';
 import { isOfLog, type ArchivedLog } from './archived-log.ts';
 import type { LogStore } from './log-store.ts';
 
@@ -6,7 +7,7 @@ const attempts = 5;
 
 /**
  * Reads the bytes of a log from `start` to `end` (exclusive). The log may be archived further meanwhile: then
- * a missing piece is part of a larger one.
+ * a missing piece is part of a larger one. Each buffer is valid until the next one is requested.
  * @throws KlusterError backup_damaged
  */
 export async function* readLog(
@@ -23,6 +24,7 @@ export async function* readLog(
     const content = piece === undefined ? null : await store.get(piece, signal);
     if (piece !== undefined && content !== null) {
       yield content.subarray(position - piece.start, end - piece.start);
+      freeBuffer(content);
       position = piece.end;
       continue;
     }

@@ -35,7 +35,7 @@ export async function relayPart(relay: LogSource, file: LogFile, known: GtidSet)
     },
     async read(_file, offset, length) {
       const own = beginning.subarray(offset, offset + length);
-      if (own.length === length) return own;
+      if (own.length === length) return Buffer.from(own);
       const bytes = await relay.read(file, offset + own.length + shift, length - own.length);
       if (bytes === null || !(await isSame())) return null;
       return own.length === 0 ? bytes : Buffer.concat([own, bytes]);

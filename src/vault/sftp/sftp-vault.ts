@@ -3,6 +3,7 @@ import { promisify } from 'node:util';
 import { Client, type SFTPWrapper } from 'ssh2';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { describeSftp, type SftpAddress } from './address.ts';
+import { freeBuffer } from '../free-buffer.ts';
 import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 
 const readyMs = 20_000;
@@ -27,18 +28,20 @@ export class SftpVault implements Vault {
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
+    const own = Buffer.from(content);
     await this.#try(`write ${name}`, async (files) => {
       const path = this.#pathOf(name);
       const temporary = `${path}.${randomUUID()}.tmp`;
       await files.makeParents(path, this.#address.path);
       try {
-        await files.write(temporary, Buffer.from(content));
+        await files.write(temporary, own);
         await files.replace(temporary, path);
       } catch (error) {
         await files.remove(temporary).catch(() => undefined);
         throw error;
       }
     });
+    freeBuffer(own);
   }
 
   async get(name: string, _signal: AbortSignal, range?: ByteRange): Promise<Buffer | null> {

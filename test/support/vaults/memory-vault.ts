@@ -27,7 +27,8 @@ export class MemoryVault implements Vault {
   }
 
   async get(name: string): Promise<Buffer | null> {
-    return this.objects.get(name) ?? null;
+    const object = this.objects.get(name);
+    return object === undefined ? null : Buffer.from(object);
   }
 
   async list(folder: string): Promise<readonly StoredObject[]> {
