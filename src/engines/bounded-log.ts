@@ -110,7 +110,7 @@ async function emptyAllBut(
   await file.truncate(0);
   const end = await openLog(log, owner);
   try {
-    await end.write(buffer, 0, bytesRead);
+    await end.appendFile(buffer.subarray(0, bytesRead));
   } finally {
     await end.close();
   }
