@@ -1,7 +1,7 @@
 import { withMysql } from '../src/engines/mysql/connection.ts';
 import { benchOf, type Size } from './backup/bench.ts';
 import { createCluster, nodeOf, statementMs } from './backup/cluster.ts';
-import { benchFull, benchRestore, benchSecond, benchWriting } from './backup/parts.ts';
+import { benchBackups, benchRestore, benchWriting } from './backup/parts.ts';
 import { Report } from './backup/report.ts';
 import { Rows } from './backup/rows.ts';
 import { backupTargets } from './backup/targets.ts';
@@ -52,8 +52,7 @@ async function measure(report: Report, directory: string, size: Size): Promise<v
     await report.part(`create ${String(size.megabytes)} MB of rows`, () =>
       bench.memory.watch('without', () => rows.create(size.megabytes)),
     );
-    await report.part('full backup', () => benchFull(bench));
-    await report.part('second backup', () => benchSecond(bench));
+    await report.part('first and second backup', () => benchBackups(bench));
     await report.part('writes during a backup', () => benchWriting(bench));
     await report.part('restore', () => benchRestore(bench));
     for (const [name, value] of Object.entries(bench.memory.figures)) report.note(name, value);

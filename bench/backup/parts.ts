@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
@@ -5,6 +6,7 @@ import { executedGtids } from '../../src/engines/mysql/gtid.ts';
 import { textOf, type SqlSession } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
+import type { Figures } from '../support/targets.ts';
 import { lagDuring } from './archive-lag.ts';
 import { backUp, clone, copyIn, seconds, storageOf, storedMib, type Bench } from './bench.ts';
 import { secondsOf, whileWriting, writesDuring, writingIn, type Writing } from './clients.ts';
@@ -27,63 +29,67 @@ async function replicasCaughtUp({ installation, session, primary }: Bench): Prom
 const timedBackup = (bench: Bench, round?: number): Promise<number> =>
   bench.memory.watch('during', () => seconds(() => backUp(bench, round)));
 
-const verify = (installation: BenchInstallation): Promise<unknown> =>
-  installation.run('verify_backup', { cluster_id: '1' });
-
-export async function benchFull(bench: Bench): Promise<void> {
-  const { installation, tools, replica, directory, size, report } = bench;
+/** Each round has a new storage. Both of its backups follow each other closely, because the speed of a machine changes. */
+export async function benchBackups(bench: Bench): Promise<void> {
+  const { installation, tools, replica, size, report } = bench;
   const options = await tools.optionFile('replica', replica);
   await replicasCaughtUp(bench);
   await report.noteRounds(size.rounds, async (round) => {
-    const storage = storageOf(bench, round);
-    await installation.run('create_backup_storage', { ...storage, stype: 'LOCAL' });
-    const copying = await seconds(() => clone(bench));
-    const packing = await seconds(() => tools.pack(copyIn(directory)));
-    const backup = await timedBackup(bench, round);
-    const dump = await seconds(() => tools.dump(options));
-    // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
-    if (round === 1) report.note('test of the backup, s', await seconds(() => verify(installation)));
-    return {
-      'copy that the server makes, s': copying,
-      'tar | zstd of this copy, s': packing,
-      'full backup, s': backup,
-      'full backup, MiB': await storedMib(storage.path),
-      'full backup: speed ÷ clone and tar | zstd': (copying + packing) / backup,
-      'full backup: speed ÷ mysqldump | zstd': dump / backup,
-    };
+    await installation.run('create_backup_storage', { ...storageOf(bench, round), stype: 'LOCAL' });
+    const first = await firstBackup(bench, round, options);
+    return { ...first, ...(await secondBackup(bench, round, first['full backup, s'])) };
   });
+  // The restores need the disk space.
+  await rm(copyIn(bench.directory), { recursive: true });
   const backup = report.figures['full backup, s'] ?? Number.NaN;
   report.note('full backup: speed ÷ mydumper', (await seconds(() => tools.mydumper(options))) / backup);
 }
 
-/** Each round changes other rows, and is compared with the first backup. */
-export async function benchSecond(bench: Bench): Promise<void> {
-  const { tools, rows, directory, size, report } = bench;
-  const { 'full backup, s': firstSeconds = Number.NaN, 'full backup, MiB': firstMib = Number.NaN } =
-    report.figures;
+async function firstBackup(bench: Bench, round: number, options: string) {
+  const { installation, tools, directory, memory, report } = bench;
+  const copying = await seconds(() => clone(bench));
+  const packing = await seconds(() => tools.pack(copyIn(directory)));
+  // Later rounds begin with the rows of restic's latest backup.
+  if (round === 1)
+    report.note('restic: first backup of the clone, s', await seconds(() => tools.restic(copyIn(directory))));
+  const dump = await seconds(() => tools.dump(options));
+  const backup = await timedBackup(bench, round);
+  // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
+  if (round === 1) {
+    const verify = (): Promise<unknown> => installation.run('verify_backup', { cluster_id: '1' });
+    report.note('test of the backup, s', await memory.watch('during', () => seconds(verify)));
+  }
+  return {
+    'copy that the server makes, s': copying,
+    'tar | zstd of this copy, s': packing,
+    'full backup, s': backup,
+    'full backup, MiB': await storedMib(storageOf(bench, round).path),
+    'full backup: speed ÷ clone and tar | zstd': (copying + packing) / backup,
+    'full backup: speed ÷ mysqldump | zstd': dump / backup,
+  };
+}
+
+async function secondBackup(bench: Bench, round: number, firstSeconds: number): Promise<Figures> {
+  const { tools, rows, directory } = bench;
   const stored = async () => ({
-    vault: await storedMib(storageOf(bench).path),
+    vault: await storedMib(storageOf(bench, round).path),
     restic: await storedMib(join(directory, 'others', 'restic')),
   });
-  const firstRestic = await seconds(() => tools.restic(copyIn(directory)));
-  report.note('restic: first backup of the clone, s', firstRestic);
-  await report.noteRounds(size.rounds, async () => {
-    const before = await stored();
-    await rows.change();
-    await replicasCaughtUp(bench);
-    const copying = await seconds(() => clone(bench));
-    const restic = await seconds(() => tools.restic(copyIn(directory)));
-    const backup = await timedBackup(bench);
-    const after = await stored();
-    const added = after.vault - before.vault;
-    return {
-      'second backup, s': backup,
-      'second backup: time ÷ first backup': backup / firstSeconds,
-      'second backup: bytes ÷ first backup': added / firstMib,
-      'second backup: bytes ÷ restic': added / (after.restic - before.restic),
-      'second backup: time ÷ clone and restic': backup / (copying + restic),
-    };
-  });
+  const before = await stored();
+  await rows.change();
+  await replicasCaughtUp(bench);
+  const backup = await timedBackup(bench, round);
+  const copying = await seconds(() => clone(bench));
+  const restic = await seconds(() => tools.restic(copyIn(directory)));
+  const after = await stored();
+  const added = after.vault - before.vault;
+  return {
+    'second backup, s': backup,
+    'second backup: time ÷ first backup': backup / firstSeconds,
+    'second backup: bytes ÷ first backup': added / before.vault,
+    'second backup: bytes ÷ restic': added / (after.restic - before.restic),
+    'second backup: time ÷ clone and restic': backup / (copying + restic),
+  };
 }
 
 export async function benchWriting(bench: Bench): Promise<void> {
