@@ -101,6 +101,8 @@ export interface DataFile {
 
 /** What happens to a copy while it is made. */
 export interface CopyWatch {
+  /** True if the copy may be slow while applications write. */
+  readonly canWait: boolean;
   /** Called with the size of the data before a new copy. Its error prevents the copy. */
   readonly begins: (bytes: number) => Promise<void>;
   /** Receives copied and expected bytes. */

@@ -14,7 +14,7 @@ export const StoreOrder = Type.Object({
   retention: Retained,
   /** Images that must be kept regardless of their age. */
   needed: Type.Array(Type.String()),
-  /** True for ordinary backups, which may get the lowest priority. False for the image that a move of tables waits for. */
+  /** True for ordinary backups, which give way to applications. False for urgent ones, and for the image of a move of tables. */
   canWait: Type.Optional(Type.Boolean()),
 });
 

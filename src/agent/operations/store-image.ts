@@ -21,6 +21,7 @@ export const storeImageOperation = defineOperation({
     const copies = copiesOf(instances, instanceId);
     const { datadir: directory } = instances.find(nodeId(instanceId)).engine;
     const watch = {
+      canWait: order.canWait === true,
       // A full disk would stop the server.
       begins: (bytes: number) => requireRoom({ directory, bytes, spareMb, error: 'no_room_for_copy' }),
       report: (done: number, total: number) => report({ doing: 'copying', done, total }),

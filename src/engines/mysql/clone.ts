@@ -59,19 +59,6 @@ export async function stopClone(session: SqlSession, { session: id }: CloneStatu
 }
 
 /**
- * Copies the data of this server into a new directory. By default one thread begins, which waits for the disk whenever it
- * reads and whenever it writes. The setting lasts until the next `cloneFrom` or restart.
- */
-export async function cloneLocally(session: SqlSession, directory: string, timeoutMs: number): Promise<void> {
-  await session.query('SET GLOBAL clone_autotune_concurrency = OFF');
-  await session.query(`SET GLOBAL clone_max_concurrency = ${String(localThreads)}`);
-  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(directory)}`, { timeoutMs });
-}
-
-/** More would disturb the commits of applications, which also wait for the disk. */
-const localThreads = 2;
-
-/**
  * Replaces all data of this server by the donor's. The server restarts at the end, so the statement ends with
  * a lost connection; `readCloneStatus` then gives the result. The settings changed here end with the restart,
  * and are reset if the clone fails.

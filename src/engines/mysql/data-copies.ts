@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
 import Value from 'typebox/value';
 import type { Account } from '../../core/agent-protocol.ts';
@@ -13,7 +12,6 @@ import { bootId } from '../boot-id.ts';
 import { copyTree, filesBelow, makeOwnDirectory, makeTree, removeTree } from '../file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../installation.ts';
 import { readPlainFile } from '../plain-file.ts';
-import { until } from '../../core/timing.ts';
 import { replaceFile } from '../replace-file.ts';
 import { numberOf, type SqlSession } from '../sql.ts';
 import {
@@ -23,12 +21,13 @@ import {
   privateAccountStatements,
 } from './accounts.ts';
 import { dropForeignChannels, replicationChannel } from './channel.ts';
-import { cloneLocally, readCloneProgress, readCloneStatus, stopClone } from './clone.ts';
+import { ClonePace } from './clone-pace.ts';
 import { requireSoundPages } from './damaged-pages.ts';
 import { mysqlDialect } from './dialect.ts';
 import { groupChannel } from './group.ts';
 import { executedGtids } from './gtid.ts';
 import { layoutBelow, makePlaces, type MysqlLayout } from './layout.ts';
+import { cloneLocally, endLocalClone } from './local-clone.ts';
 import { logsOnDisk, relayLogsOnDisk } from './logs-on-disk.ts';
 import { withLocalMysql } from './local-session.ts';
 import { withPrivateServer, type PrivateServer } from './private-server.ts';
@@ -58,11 +57,6 @@ const Facts = Type.Object({
 
 type Conduct = Pick<PrivateServer, 'lifetime' | 'endsInOrder' | 'isPatient'>;
 
-const progressMs = 500;
-const endCloneMs = 60_000;
-/** Time limit of the copy statement, for data of any size. */
-const copyMs = 48 * 3_600_000;
-
 /** Copies of a storage node's data, made by the server itself (MySQL manual, "Cloning Data Locally"). */
 export class MysqlCopies implements DataCopies {
   readonly logs: LogSource;
@@ -79,16 +73,18 @@ export class MysqlCopies implements DataCopies {
     this.#directory = join(input.layout.directories[0], 'copy');
   }
 
-  async take(key: string, { begins, report }: CopyWatch, signal: AbortSignal): Promise<DataCopy> {
+  async take(key: string, { canWait, begins, report }: CopyWatch, signal: AbortSignal): Promise<DataCopy> {
     const found = await this.#found(key);
     if (found !== null) return found;
     const { user } = this.#input;
     const layout = layoutBelow(this.#directory);
-    await this.#onServer(signal, endClone);
+    await this.#onServer(signal, endLocalClone);
     await this.remove();
-    await begins(await this.#onServer(signal, dataBytes));
+    const bytes = await this.#onServer(signal, dataBytes);
+    await begins(bytes);
     await makeOwnDirectory(this.#directory, user);
-    await this.#clone(layout.data, signal, report);
+    const pace = canWait ? new ClonePace(bytes) : null;
+    await cloneLocally({ onServer: this.#onServer.bind(this), directory: layout.data, pace, report }, signal);
     const takenAt = new Date().toISOString();
     await makePlaces(layout, user);
     const server = {
@@ -228,37 +224,6 @@ export class MysqlCopies implements DataCopies {
     return isUsable ? { ...facts, directory: layoutBelow(this.#directory).data } : null;
   }
 
-  async #clone(
-    directory: string,
-    signal: AbortSignal,
-    report: (done: number, total: number) => void,
-  ): Promise<void> {
-    const ended = new AbortController();
-    const watch = this.#watch(ended.signal, report);
-    try {
-      await this.#onServer(signal, (session) => cloneLocally(session, directory, copyMs));
-    } catch (error) {
-      // The server would continue the copy without its client.
-      await this.#onServer(new AbortController().signal, endClone).catch(() => undefined);
-      throw error;
-    } finally {
-      ended.abort(new Error('the copy has ended'));
-      await watch;
-    }
-  }
-
-  async #watch(signal: AbortSignal, report: (done: number, total: number) => void): Promise<void> {
-    const look = async (session: SqlSession): Promise<void> => {
-      for (;;) {
-        const { transferred, expected } = await readCloneProgress(session);
-        report(transferred, expected);
-        await sleep(progressMs, undefined, { signal });
-      }
-    };
-    // Errors are ignored, because they only affect the progress report.
-    await this.#onServer(signal, look).catch(() => undefined);
-  }
-
   async #onServer<T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>): Promise<T> {
     const { socket } = this.#input.layout;
     return withLocalMysql({ socket, ...this.#management }, signal, work);
@@ -271,22 +236,6 @@ async function dataBytes(session: SqlSession): Promise<number> {
     'SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES',
   );
   return row === undefined ? 0 : numberOf(row, 'bytes');
-}
-
-/**
- * Stops a copy that is no longer needed, but not before it has copied something. If it is killed while its second thread
- * starts, this thread waits for the first one, and the server refuses further copies meanwhile (MySQL 9.7).
- * @throws KlusterError step_deadline
- */
-async function endClone(session: SqlSession): Promise<void> {
-  await until(new AbortController().signal, endCloneMs, 'an earlier copy of the data to end', async () => {
-    const status = await readCloneStatus(session);
-    if (status?.state !== 'In Progress') return true;
-    if ((await readCloneProgress(session)).transferred === 0) return 'it has not copied anything yet';
-    // The session may have ended meanwhile.
-    await stopClone(session, status).catch(() => undefined);
-    return `session ${String(status.session)} still runs; if this lasts, restart the node`;
-  });
 }
 
 /**

@@ -3,7 +3,8 @@ import type { Backup } from '../../catalog/backups.ts';
 import { jobsUnderLock } from '../../catalog/jobs.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { JobId } from '../../core/ids.ts';
-import { identifierOrMetadata } from '../../core/parameters/fields.ts';
+import { flag, identifierOrMetadata } from '../../core/parameters/fields.ts';
+import { backupLock } from '../../jobs/backup-lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { parallel, serial } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -29,6 +30,14 @@ export const manualBackupCluster = defineMission<Services>()({
       example: '1',
     }),
     storage: Type.Optional(storageName),
+    urgent: Type.Optional(
+      flag({
+        description:
+          '1: as fast as possible, also if this slows applications down; 0: applications come first. Default: 0.',
+        codes: { missing: 70_503, invalid: 70_503 },
+        example: '0',
+      }),
+    ),
   }),
   prepared: backupPrepared,
   example: { cluster_id: '1' },
@@ -36,7 +45,7 @@ export const manualBackupCluster = defineMission<Services>()({
 
   async admit(services, paras) {
     const { catalog } = services;
-    const lock = `backup:${String(paras.cluster_id)}`;
+    const lock = backupLock(paras.cluster_id);
     await catalog.database.read(async (sql) => {
       const name =
         paras.cluster_id === metadataOnly
@@ -73,21 +82,23 @@ export const manualBackupCluster = defineMission<Services>()({
     }, signal);
   },
 
-  plan: (paras, prepared) =>
-    serial(
+  plan(paras, prepared) {
+    const haste = { canWait: paras.urgent !== true };
+    return serial(
       'manual_backup_cluster',
       `back up ${prepared.clusterName}`,
       paras.cluster_id === metadataOnly
-        ? [storeMetadata(prepared)]
+        ? [storeMetadata(prepared, haste)]
         : [
             // At the same time: stored logs lead from each copy to the time of the last one.
             parallel('store', `store the data in ${prepared.storage}`, [
-              ...prepared.shards.map((shard) => storeShard(prepared, shard, { canWait: true })),
-              storeMetadata(prepared),
+              ...prepared.shards.map((shard) => storeShard(prepared, shard, haste)),
+              storeMetadata(prepared, haste),
             ]),
             recordBackup(paras.cluster_id, prepared),
           ],
-    ),
+    );
+  },
 
   attachment: ({ prepared }) => (prepared === undefined ? null : {}),
 });

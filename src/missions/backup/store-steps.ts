@@ -80,7 +80,10 @@ export function storeShard(
  * Stores the metadata of the cluster: definitions, sequences, and commit decisions of transactions over
  * several shards.
  */
-export function storeMetadata(prepared: BackupPrepared): Step<Services> {
+export function storeMetadata(
+  prepared: BackupPrepared,
+  { canWait }: Pick<Storing, 'canWait'>,
+): Step<Services> {
   const series = seriesOf(prepared);
   return {
     kind: 'step',
@@ -110,7 +113,7 @@ export function storeMetadata(prepared: BackupPrepared): Step<Services> {
         },
         retention: prepared.retention ?? defaultRetention,
         needed,
-        canWait: true,
+        canWait,
       });
     },
     async undo(context) {

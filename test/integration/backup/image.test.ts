@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { RowDataPacket } from 'mysql2';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
@@ -221,4 +222,46 @@ test('logs of a replica that does not apply are not called complete', async () =
     'the time advances again',
     async () => (await completeUntil()) > committed + 1000 || undefined,
   );
+});
+
+test.each([
+  { canWait: true, lowest: 32 },
+  { canWait: false, lowest: 40 },
+])(
+  'while applications write, a copy with canWait $canWait is limited to $lowest MiB/s',
+  async ({ canWait, lowest }) => {
+    const session = await management(22_510);
+    const limit = async (): Promise<number> => {
+      const [rows] = await session.query<RowDataPacket[]>('SELECT @@clone_max_data_bandwidth AS value');
+      return Number(rows[0]?.['value']);
+    };
+    // The limit of an operator. It also makes the copy of these small data last long enough.
+    await session.query('SET PERSIST clone_max_data_bandwidth = 40');
+    await session.query('SET GLOBAL clone_buffer_size = 1048576');
+    await session.query('CREATE TABLE IF NOT EXISTS shop.writes (n INT PRIMARY KEY) AUTOEXTEND_SIZE = 64M');
+    await client.beginOperation('paced', {
+      kind: 'store-image',
+      request: { ...(await refusedOrder()), canWait },
+    });
+    const seen = new Set<number>();
+    for (let n = 0; (await client.operation('paced')).state === 'running'; n += 1) {
+      // Many transactions for each round trip, so that a slow machine has enough per second too.
+      await Promise.all(
+        Array.from({ length: 20 }, () => session.query('REPLACE shop.writes VALUES (?)', [n])),
+      );
+      seen.add(await limit());
+    }
+    expect(Math.min(...seen)).toBe(lowest);
+    expect(await limit()).toBe(40);
+    await client.removeOperation('paced');
+  },
+);
+
+test('an agent delays its answer about a running operation, if the caller wants to wait', async () => {
+  await client.beginOperation('awaited', { kind: 'store-image', request: await refusedOrder() });
+  const begun = performance.now();
+  const { state } = await client.operation('awaited', { waitMs: 300 });
+  expect(state).toBe('running');
+  expect(performance.now() - begun).toBeGreaterThan(290);
+  await client.removeOperation('awaited');
 });

@@ -103,7 +103,10 @@ test('a cluster is backed up while it is used', async () => {
   const paras = { cluster_id: String(source), days: '30' };
   const kept = await installation.emit({ version: '1.0', job_type: 'update_backup_retention', paras });
   expect(kept).toMatchObject({ status: 'done', attachment: { days: '30', backups: '2' } });
-  const backup = await installation.done('manual_backup_cluster', { cluster_id: String(source) });
+  const backup = await installation.done('manual_backup_cluster', {
+    cluster_id: String(source),
+    urgent: '1',
+  });
   expect(backup.prepared).toMatchObject({ retention: { days: 30, images: 2 } });
   const shown = 'SELECT job_type, status FROM cluster_general_job_log WHERE related_id = ? ORDER BY id';
   expect(await probe.rows(shown, [String(backup.job_id)])).toEqual([

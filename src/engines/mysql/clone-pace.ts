@@ -1,0 +1,36 @@
+const mebibyte = 1024 * 1024;
+/** In MiB per second. On two busy cores, twice as much took 15 % of the writes of applications. */
+const gentleLimit = 32;
+/** Large data get a higher limit, so that their copy needs no longer than this. */
+const longestSeconds = 1800;
+/** With fewer transactions per second, a server has enough time left for a copy. */
+const busyPerSecond = 20;
+/** In ms; a shorter pause of the applications does not end the limit. */
+const quietMs = 5000;
+
+export interface ServerActivity {
+  /** Number of all transactions that the server has executed. */
+  readonly transactions: number;
+  /** In ms, on a clock that never goes back. */
+  readonly at: number;
+}
+
+/** Decides how fast a server may copy its own data: slowly while applications write, otherwise without a limit. */
+export class ClonePace {
+  readonly #limit: number;
+  #before: ServerActivity | null = null;
+  #busyAt = Number.NEGATIVE_INFINITY;
+
+  /** @param bytes size of the data */
+  constructor(bytes: number) {
+    this.#limit = Math.max(gentleLimit, Math.ceil(bytes / mebibyte / longestSeconds));
+  }
+
+  /** @returns in MiB per second, or Infinity */
+  limit(now: ServerActivity): number {
+    const { transactions, at } = this.#before ?? now;
+    this.#before = now;
+    if (now.transactions - transactions > (busyPerSecond * (now.at - at)) / 1000) this.#busyAt = now.at;
+    return now.at - this.#busyAt < quietMs ? this.#limit : Infinity;
+  }
+}

@@ -1,0 +1,113 @@
+import { GtidSet } from '../../core/gtid-set.ts';
+import { pause, until } from '../../core/timing.ts';
+import { numberOf, type SqlSession } from '../sql.ts';
+import type { ClonePace } from './clone-pace.ts';
+import { readCloneProgress, readCloneStatus, stopClone } from './clone.ts';
+import { executedGtids } from './gtid.ts';
+import { quoteText } from './quote.ts';
+
+/** Runs `work` in a new session on the server. Aborting closes the session. */
+type OnServer = <T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>) => Promise<T>;
+
+export interface LocalClone {
+  readonly onServer: OnServer;
+  /** Must not exist yet. */
+  readonly directory: string;
+  /** Null: as fast as possible. */
+  readonly pace: ClonePace | null;
+  /** Receives copied and expected bytes. */
+  readonly report: (done: number, total: number) => void;
+}
+
+/** More would disturb the commits of applications, which also wait for the disk. */
+const threads = 2;
+const lookMs = 500;
+const endMs = 60_000;
+/** Time limit of the statement, for data of any size. */
+const cloneMs = 48 * 3_600_000;
+
+/** Lets a server copy its data into a new directory (MySQL manual, "Cloning Data Locally"). */
+export async function cloneLocally(clone: LocalClone, signal: AbortSignal): Promise<void> {
+  const { onServer, directory } = clone;
+  const ended = new AbortController();
+  // An error only ends the reports, and leaves the limit as it is until the next copy.
+  const watching = onServer(signal, (session) => watch(session, clone, ended.signal)).catch(() => undefined);
+  const endWatch = async (): Promise<void> => {
+    ended.abort();
+    await watching;
+  };
+  try {
+    await onServer(signal, (session) => cloneInto(session, directory));
+    await endWatch();
+  } catch (error) {
+    await endWatch();
+    // The server would continue the copy without its client.
+    await onServer(AbortSignal.timeout(endMs), endLocalClone).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function cloneInto(session: SqlSession, directory: string): Promise<void> {
+  // By default one thread begins, which waits for the disk whenever it reads and whenever it writes.
+  await session.query('SET GLOBAL clone_autotune_concurrency = OFF');
+  await session.query(`SET GLOBAL clone_max_concurrency = ${String(threads)}`);
+  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(directory)}`, { timeoutMs: cloneMs });
+}
+
+async function watch(session: SqlSession, { pace, report }: LocalClone, ended: AbortSignal): Promise<void> {
+  const usual = await operatorsLimit(session);
+  let limit = usual;
+  while (!ended.aborted) {
+    const { transferred, expected } = await readCloneProgress(session);
+    report(transferred, expected);
+    const wanted = Math.min(usual, pace === null ? Infinity : await pacedLimit(session, pace));
+    if (wanted !== limit) await setLimit(session, wanted);
+    limit = wanted;
+    await pause(lookMs, ended);
+  }
+  if (limit !== usual) await setLimit(session, usual);
+}
+
+async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number> {
+  const [copied] = await session.rows(
+    "SELECT 1 FROM performance_schema.clone_progress WHERE STAGE = 'FILE COPY' AND STATE = 'Completed'",
+  );
+  // In the later stages, the server keeps all its redo log on the disk, so they must be short.
+  if (copied !== undefined) return Infinity;
+  return pace.limit({
+    transactions: GtidSet.parse(await executedGtids(session)).size,
+    at: performance.now(),
+  });
+}
+
+/** What `set_variable` has set. The current value may be the rest of an interrupted copy. */
+async function operatorsLimit(session: SqlSession): Promise<number> {
+  const [row] = await session.rows(
+    `SELECT VARIABLE_VALUE AS value FROM performance_schema.persisted_variables
+      WHERE VARIABLE_NAME = 'clone_max_data_bandwidth' AND VARIABLE_VALUE > 0`,
+  );
+  return row === undefined ? Infinity : numberOf(row, 'value');
+}
+
+/** @param limit in MiB per second, or Infinity. A running clone follows it after a second. */
+async function setLimit(session: SqlSession, limit: number): Promise<void> {
+  await session.query(`SET GLOBAL clone_max_data_bandwidth = ${String(limit === Infinity ? 0 : limit)}`);
+}
+
+/**
+ * Stops a copy that is no longer needed, and takes back its limit.
+ * @throws KlusterError step_deadline
+ */
+export async function endLocalClone(session: SqlSession): Promise<void> {
+  await setLimit(session, await operatorsLimit(session));
+  await until(new AbortController().signal, endMs, 'an earlier copy of the data to end', async () => {
+    const status = await readCloneStatus(session);
+    if (status?.state !== 'In Progress') return true;
+    // If the copy is killed while its second thread starts, this thread waits for the first one, and the server refuses
+    // further copies meanwhile (MySQL 9.7).
+    if ((await readCloneProgress(session)).transferred === 0) return 'it has not copied anything yet';
+    // The session may have ended meanwhile.
+    await stopClone(session, status).catch(() => undefined);
+    return `session ${String(status.session)} still runs; if this lasts, restart the node`;
+  });
+}

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { ClonePace } from '../../../src/engines/mysql/clone-pace.ts';
+
+const gibibyte = 1024 ** 3;
+
+/** The limits after each second with so many transactions. */
+function limitsAfter(perSecond: readonly number[], bytes = gibibyte): readonly number[] {
+  const pace = new ClonePace(bytes);
+  let transactions = 1_000_000;
+  expect(pace.limit({ transactions, at: 0 })).toBe(Infinity);
+  return perSecond.map((added, second) => {
+    transactions += added;
+    return pace.limit({ transactions, at: 1000 * (second + 1) });
+  });
+}
+
+test('a few transactions do not slow a copy down', () => {
+  expect(limitsAfter([0, 5, 20])).toEqual([Infinity, Infinity, Infinity]);
+});
+
+test('a copy is slow while applications write, and during their short pauses', () => {
+  expect(limitsAfter([300, 0, 0, 0, 0, 0, 21])).toEqual([32, 32, 32, 32, 32, Infinity, 32]);
+});
+
+test('large data are copied within half an hour', () => {
+  expect(limitsAfter([300], 900 * gibibyte)).toEqual([512]);
+});
