@@ -254,10 +254,19 @@ export async function unfinishedRequests(
   );
 }
 
-/** Unfinished jobs that hold the lock or wait for it. */
+/**
+ * Unfinished jobs that hold the lock or wait for it. As in `LockQueue`, a job that waits for the lock of a backup does not
+ * count for its other locks.
+ */
 export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly JobId[]> {
   return await sql.rows(
-    'SELECT job_id FROM kluster_job_locks WHERE lock_name = ? ORDER BY job_id',
+    `SELECT own.job_id FROM kluster_job_locks AS own
+      WHERE own.lock_name = ? AND NOT EXISTS (
+              SELECT 1 FROM kluster_job_locks AS wanted
+                JOIN kluster_jobs AS job ON job.job_id = wanted.job_id AND job.phase = 'queued'
+                JOIN kluster_job_locks AS earlier ON earlier.lock_name = wanted.lock_name AND earlier.job_id < wanted.job_id
+               WHERE wanted.job_id = own.job_id AND wanted.lock_name LIKE 'backup:%' AND wanted.lock_name <> own.lock_name)
+      ORDER BY own.job_id`,
     [lock],
     parseJobId,
   );

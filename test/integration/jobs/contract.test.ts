@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { jobsUnderLock } from '../../../src/catalog/jobs.ts';
 import { textOf } from '../../../src/catalog/sql.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { jobId } from '../../../src/core/ids.ts';
@@ -294,6 +295,21 @@ describe('locks', () => {
     expect(ends.map(({ steps }) => steps[0]?.output)).toEqual([2, 3]);
     const listed = await scripted.engine.list({ limit: 2, lock: 'machine:m' });
     expect(listed.map(({ id }) => id)).toEqual([third, second]);
+  });
+
+  it('let jobs and repairs pass a job that waits for a backup', async () => {
+    const gate = new Gate();
+    const scripted = await suite.start({
+      slow: { plan: () => step('wait', { run: ({ signal }) => gate.pass(signal).then(() => null) }) },
+      quick: { plan: () => step('nothing') },
+    });
+    const backup = await scripted.submit('slow', { locks: ['backup:1'] });
+    const move = await scripted.submit('quick', { locks: ['cluster:1', 'backup:1'] });
+    const under = (lock: string) => suite.database.read((sql) => jobsUnderLock(sql, lock));
+    expect([await under('cluster:1'), await under('backup:1')]).toEqual([[], [backup, move]]);
+    expect((await scripted.run('quick', { locks: ['cluster:1'] })).status).toBe('done');
+    gate.open();
+    expect((await scripted.ended(move)).status).toBe('done');
   });
 
   it('limit the number of parallel jobs', async () => {
