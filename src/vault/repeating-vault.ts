@@ -1,4 +1,4 @@
-import { isDeadlineError, withDeadline } from '../core/abort.ts';
+import { isDeadlineError, linkedSignal, withDeadline } from '../core/abort.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { doubledDelayMs, sleep, type Doubling } from '../core/timing.ts';
 import { checkedName } from './object-name.ts';
@@ -75,7 +75,7 @@ export class RepeatingVault implements Vault {
     const allowedMs = deadlineMs + (bytes / leastBytesPerSecond) * 1000;
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await withDeadline(allowedMs, signal, work);
+        return await withDeadline(allowedMs, signal, (within) => abortedAfterwards(within, work));
       } catch (error) {
         signal.throwIfAborted();
         const failure = this.#named(error);
@@ -91,5 +91,19 @@ export class RepeatingVault implements Vault {
     const kind = isDeadlineError(error) ? 'vault_unreachable' : 'internal';
     const text = error instanceof Error ? error.message : String(error);
     return new KlusterError(kind, `${this.description}: ${text}`, { cause: error });
+  }
+}
+
+/** A storage can answer before it has read the request. Then the rest must not be sent later, from memory that was freed. */
+async function abortedAfterwards<T>(
+  parent: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const linked = linkedSignal(parent);
+  try {
+    return await work(linked.signal);
+  } finally {
+    linked.release();
+    linked.abort(new Error('the call has ended'));
   }
 }

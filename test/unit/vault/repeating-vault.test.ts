@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { sharedAbort } from '../../../src/core/shared-abort.ts';
+import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { RepeatingVault } from '../../../src/vault/repeating-vault.ts';
 import type { Vault } from '../../../src/vault/vault.ts';
+import { MemoryVault } from '../../support/vaults/memory-vault.ts';
 
 const policy = {
   attempts: 3,
@@ -37,4 +39,19 @@ it('asks a silent place again', async () => {
 
 it('does not, if an unanswered call blocks the process', async () => {
   expect(await attemptsAt({ holdsProcess: true })).toBe(1);
+});
+
+it('aborts each attempt when it has ended, because the caller frees the content', async () => {
+  const signals: AbortSignal[] = [];
+  const early = Object.assign(new MemoryVault(), {
+    async put(_name: string, _content: Uint8Array, signal: AbortSignal) {
+      if (signals.push(signal) === 1) throw new KlusterError('vault_unreachable', 'an early answer');
+    },
+  });
+  await new RepeatingVault(early, { ...policy, deadlineMs: 60_000 }).put(
+    'pack',
+    Buffer.alloc(1),
+    sharedAbort().signal,
+  );
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
 });
