@@ -30,8 +30,7 @@ const cloneMs = 48 * 3_600_000;
 export async function cloneLocally(clone: LocalClone, signal: AbortSignal): Promise<void> {
   const { onServer, directory } = clone;
   const ended = new AbortController();
-  // An error only ends the reports, and leaves the limit as it is until the next copy.
-  const watching = onServer(signal, (session) => watch(session, clone, ended.signal)).catch(() => undefined);
+  const watching = watchUntil(ended.signal, clone, signal);
   const endWatch = async (): Promise<void> => {
     ended.abort();
     await watching;
@@ -54,18 +53,33 @@ async function cloneInto(session: SqlSession, directory: string): Promise<void> 
   await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(directory)}`, { timeoutMs: cloneMs });
 }
 
+/** Errors are ignored: they only interrupt the reports and the changes of the limit. */
+async function watchUntil(ended: AbortSignal, clone: LocalClone, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const isLast = ended.aborted;
+    const isDone = await clone
+      .onServer(signal, (session) => watch(session, clone, ended))
+      .then(
+        () => true,
+        () => false,
+      );
+    if (isDone || isLast) return;
+    await pause(lookMs, ended);
+  }
+}
+
 async function watch(session: SqlSession, { pace, report }: LocalClone, ended: AbortSignal): Promise<void> {
-  const usual = await operatorsLimit(session);
-  let limit = usual;
+  let limit: number | undefined;
   while (!ended.aborted) {
     const { transferred, expected } = await readCloneProgress(session);
     report(transferred, expected);
-    const wanted = Math.min(usual, pace === null ? Infinity : await pacedLimit(session, pace));
-    if (wanted !== limit) await setLimit(session, wanted);
-    limit = wanted;
+    const paced = pace === null ? Infinity : await pacedLimit(session, pace);
+    // Only changes are written, so that the effect of `unpaceLocalClone` lasts.
+    if (paced !== limit) await setLimit(session, paced);
+    limit = paced;
     await pause(lookMs, ended);
   }
-  if (limit !== usual) await setLimit(session, usual);
+  await unpaceLocalClone(session);
 }
 
 async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number> {
@@ -89,9 +103,15 @@ async function operatorsLimit(session: SqlSession): Promise<number> {
   return row === undefined ? Infinity : numberOf(row, 'value');
 }
 
-/** @param limit in MiB per second, or Infinity. A running clone follows it after a second. */
-async function setLimit(session: SqlSession, limit: number): Promise<void> {
+/** @param paced in MiB per second, or Infinity. A running clone follows it after a second. */
+async function setLimit(session: SqlSession, paced: number): Promise<void> {
+  const limit = Math.min(paced, await operatorsLimit(session));
   await session.query(`SET GLOBAL clone_max_data_bandwidth = ${String(limit === Infinity ? 0 : limit)}`);
+}
+
+/** Lets a copy run as fast as the operator allows. */
+export async function unpaceLocalClone(session: SqlSession): Promise<void> {
+  await setLimit(session, Infinity);
 }
 
 /**
@@ -99,7 +119,7 @@ async function setLimit(session: SqlSession, limit: number): Promise<void> {
  * @throws KlusterError step_deadline
  */
 export async function endLocalClone(session: SqlSession): Promise<void> {
-  await setLimit(session, await operatorsLimit(session));
+  await unpaceLocalClone(session);
   await until(new AbortController().signal, endMs, 'an earlier copy of the data to end', async () => {
     const status = await readCloneStatus(session);
     if (status?.state !== 'In Progress') return true;

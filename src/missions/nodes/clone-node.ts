@@ -10,6 +10,7 @@ import {
   stopClone,
   type CloneStatus,
 } from '../../engines/mysql/clone.ts';
+import { unpaceLocalClone } from '../../engines/mysql/local-clone.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -49,13 +50,17 @@ export async function cloneNode(context: Context, now: ShardNow, into: CloneInto
   const before = await settledStatus(context, now, target);
   if (before?.state === 'Completed') return;
   await endHungCommits(context, now, into.source);
-  for (;;) {
+  for (let attempt = 1; ; attempt += 1) {
     const failure = await attemptClone(context, now, into);
     if (failure === null) return;
     if (!busyDonor.test(failure)) {
       const pair = `${colonAddress(into.source)} into ${colonAddress(target)}`;
       throw new KlusterError('storage_install_failed', `the clone of ${pair} failed: ${failure}`);
     }
+    if (attempt === 1)
+      await context.note(`waiting until ${colonAddress(into.source)} has ended another copy`);
+    // If the other copy belongs to a backup, it must not be slow now: the shard may lack a replica.
+    await now.access.mysql(into.source, context.signal, unpaceLocalClone);
     await sleep(busyDonorMs, context.signal);
   }
 }

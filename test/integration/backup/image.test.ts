@@ -238,17 +238,14 @@ test.each([
     // The limit of an operator. It also makes the copy of these small data last long enough.
     await session.query('SET PERSIST clone_max_data_bandwidth = 40');
     await session.query('SET GLOBAL clone_buffer_size = 1048576');
-    await session.query('CREATE TABLE IF NOT EXISTS shop.writes (n INT PRIMARY KEY) AUTOEXTEND_SIZE = 64M');
+    await session.query('CREATE TABLE IF NOT EXISTS shop.writes (n SERIAL) AUTOEXTEND_SIZE = 64M');
     await client.beginOperation('paced', {
       kind: 'store-image',
       request: { ...(await refusedOrder()), canWait },
     });
     const seen = new Set<number>();
-    for (let n = 0; (await client.operation('paced')).state === 'running'; n += 1) {
-      // Many transactions for each round trip, so that a slow machine has enough per second too.
-      await Promise.all(
-        Array.from({ length: 20 }, () => session.query('REPLACE shop.writes VALUES (?)', [n])),
-      );
+    while ((await client.operation('paced')).state === 'running') {
+      await Promise.all(Array.from({ length: 20 }, () => session.query('INSERT INTO shop.writes VALUES ()')));
       seen.add(await limit());
     }
     expect(Math.min(...seen)).toBe(lowest);
