@@ -36,8 +36,6 @@ export function derivedKey(
     | 'local-account'
     | 'installation-name'
     | 'audit'
-    | 'chunk-fingerprint'
-    | 'chunk-tag'
     | 'machine'
     | 'orders'
     | 'server-authority'

@@ -32,8 +32,8 @@ const contentAt = 44;
 /** In bytes; far larger than any real object. Protects the memory against forged objects. */
 const largestContent = 256 * 1024 * 1024;
 
-/** 256 KiB: compresses data of servers as well as the default (4 MiB), and needs a third less processor time. */
-const windowBits = 18;
+/** 128 KiB: compresses tables about as well as the default (4 MiB), in much less time. Smaller windows compress worse. */
+const windowBits = 17;
 /** In bytes. zlib writes its output in pieces. With this reserve, one buffer is enough for all. */
 const reserve = 1024;
 

@@ -43,7 +43,7 @@ export async function storeCopy(
 ): Promise<Json> {
   const { id, directory, ...facts } = copy;
   return withBackupPlace(place, secret, async (opened) => {
-    const image = await storeImage(opened, { id, files: filesIn(directory), facts, secret, report }, signal);
+    const image = await storeImage(opened, { id, files: filesIn(directory), facts, report }, signal);
     const store = new ImageStore(opened);
     const images = await store.images(signal);
     const kept = new Set(keptImages(images, retention, new Date()));

@@ -22,7 +22,6 @@ export const storeOldDataOperation = defineOperation({
     return withBackupPlace(place, secret, async (opened) => {
       const order = {
         id: oldDataImage,
-        secret,
         files: imageFiles(() => copies.files()),
         facts: { version: engineVersion, takenAt: new Date().toISOString(), gtids: '' },
         report: (done: number, total: number) => {

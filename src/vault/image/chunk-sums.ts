@@ -1,25 +1,20 @@
-import { createCipheriv, createHash, createHmac } from 'node:crypto';
-import { derivedKey } from '../../core/seal.ts';
+import { createCipheriv, createHash, randomBytes } from 'node:crypto';
 
-/** Checked by every restore. */
-export const hashOf = (chunk: Buffer): string => createHash('sha256').update(chunk).digest('base64url');
-
-/** The same for all chunks, so that equal ones get equal tags. Safe, because no tag leaves the function. */
+/** The same for all chunks, so that equal ones get equal checksums. Safe, because nothing is encrypted with the key. */
 const nonce = Buffer.alloc(12);
-const fingerprintBytes = 16;
+
+/** In base64url. */
+export const newChecksumKey = (): string => randomBytes(32).toString('base64url');
 
 /**
- * Returns a function that recognises unchanged chunks, in less than half the time of `hashOf`. A fingerprint is the HMAC of
- * the chunk's GMAC (NIST SP 800-38D). Two different chunks have the same one with a probability below 2⁻¹¹³, also if
- * somebody who lacks the secret has chosen them.
- * @param secret with another secret, all fingerprints differ. Then the caller has to compare the hashes.
+ * Recognises an unchanged chunk, and is checked by every restore. It is the chunk's GMAC (NIST SP 800-38D), which needs a
+ * third of the time of SHA-256. Two different chunks have the same one with a probability below 2⁻¹¹³, unless somebody
+ * has chosen them who knows the key.
+ * @param key of the part of the index. Parts of earlier versions have none, and use SHA-256.
  */
-export function fingerprintsWith(secret: string): (chunk: Buffer) => string {
-  const [tagKey, hidingKey] = [derivedKey(secret, 'chunk-tag'), derivedKey(secret, 'chunk-fingerprint')];
-  return (chunk) => {
-    const gmac = createCipheriv('aes-256-gcm', tagKey, nonce).setAAD(chunk);
-    gmac.final();
-    const hidden = createHmac('sha256', hidingKey).update(gmac.getAuthTag()).digest();
-    return hidden.toString('base64url', 0, fingerprintBytes);
-  };
+export function checksumOf(chunk: Buffer, key: string | undefined): string {
+  if (key === undefined) return createHash('sha256').update(chunk).digest('base64url');
+  const gmac = createCipheriv('aes-256-gcm', Buffer.from(key, 'base64url'), nonce).setAAD(chunk);
+  gmac.final();
+  return gmac.getAuthTag().toString('base64url');
 }

@@ -4,7 +4,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { WorkerPool } from '../../core/worker-pool.ts';
 import { freeBuffer } from '../free-buffer.ts';
-import { hashOf } from './chunk-sums.ts';
+import { checksumOf } from './chunk-sums.ts';
 import { ChunkWriter, type PlacedChunk } from './chunk-writer.ts';
 import { chunkBytes, type IndexPart } from './format.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
@@ -16,7 +16,8 @@ interface WantedChunk {
   readonly path: string;
   readonly position: number;
   readonly length: number;
-  readonly hash: string;
+  readonly checksum: string;
+  readonly checksumKey: string | undefined;
   readonly offset: number;
 }
 
@@ -66,7 +67,7 @@ function checkedChunk(
   chunk: WantedChunk,
 ): PlacedChunk {
   const content = pack.subarray(chunk.offset, chunk.offset + chunk.length);
-  if (content.length === chunk.length && hashOf(content) === chunk.hash)
+  if (content.length === chunk.length && checksumOf(content, chunk.checksumKey) === chunk.checksum)
     return { position: chunk.position, content };
   throw new KlusterError(
     'backup_damaged',
@@ -97,18 +98,22 @@ async function makeFiles({ segments }: IndexPart, directory: string): Promise<vo
 const isInside = (path: string): boolean =>
   path !== '' && !path.includes('\0') && path.split('/').every((name) => !['', '.', '..'].includes(name));
 
-function chunksByPack({ packs, segments }: IndexPart): ReadonlyMap<string, readonly WantedChunk[]> {
+function chunksByPack({
+  checksumKey,
+  packs,
+  segments,
+}: IndexPart): ReadonlyMap<string, readonly WantedChunk[]> {
   const wanted = new Map<string, WantedChunk[]>();
   for (const { path, bytes, first, chunks } of segments) {
     for (const [index, chunk] of chunks.entries()) {
       if (chunk === 0) continue;
-      const [hash, pack, offset] = chunk;
+      const [checksum, pack, offset] = chunk;
       const name = packs[pack];
       if (name === undefined) throw new KlusterError('backup_damaged', `${path} names no pack`);
       const position = (first + index) * chunkBytes;
       const length = Math.min(chunkBytes, bytes - position);
       const others = wanted.get(name) ?? [];
-      others.push({ path, position, length, hash, offset });
+      others.push({ path, position, length, checksum, checksumKey, offset });
       wanted.set(name, others);
     }
   }

@@ -19,12 +19,13 @@ export const packBytes = 4 * 1024 * 1024;
  */
 export const chunksPerPart = 16_384;
 
-const Hash = Type.String({ pattern: '^[\\w-]{43}$' });
+/** See `checksumOf`. */
+const Checksum = Type.String({ pattern: '^([\\w-]{22}|[\\w-]{43})$' });
 
-/** SHA-256, number of the pack in the list of this part, position of the chunk in the pack. 0: only zeros. */
+/** Checksum, number of the pack in the list of this part, position of the chunk in the pack. 0: only zeros. */
 const Chunk = Type.Union([
   Type.Literal(0),
-  Type.Tuple([Hash, Type.Integer({ minimum: 0 }), Type.Integer({ minimum: 0 })]),
+  Type.Tuple([Checksum, Type.Integer({ minimum: 0 }), Type.Integer({ minimum: 0 })]),
 ]);
 export type Chunk = Static<typeof Chunk>;
 
@@ -36,12 +37,15 @@ const Segment = Type.Object({
   /** Position of the first of these chunks in the file. */
   first: Type.Integer({ minimum: 0 }),
   chunks: Type.Array(Chunk),
-  /** One for each chunk, see `fingerprintsWith`; empty for zeros. Images of earlier versions have none. */
-  fingerprints: Type.Optional(Type.Array(Type.String())),
 });
 export type Segment = Static<typeof Segment>;
 
-export const IndexPart = Type.Object({ packs: Type.Array(Type.String()), segments: Type.Array(Segment) });
+export const IndexPart = Type.Object({
+  /** Of its checksums. Images of earlier versions have none. */
+  checksumKey: Type.Optional(Type.String({ pattern: '^[\\w-]{43}$' })),
+  packs: Type.Array(Type.String()),
+  segments: Type.Array(Segment),
+});
 export type IndexPart = Static<typeof IndexPart>;
 
 export const Manifest = Type.Object({

@@ -2,11 +2,13 @@ import type { IndexPart, Segment } from './format.ts';
 import type { ImageStore, StoredImage } from './image-store.ts';
 
 export interface StoredChunk {
-  readonly hash: string;
-  /** Empty if an earlier version has stored the chunk. */
-  readonly fingerprint: string;
+  readonly checksum: string;
   readonly pack: string;
   readonly offset: number;
+}
+
+export interface FormerChunk extends StoredChunk {
+  readonly checksumKey: string | undefined;
 }
 
 /**
@@ -21,8 +23,14 @@ export class FormerChunks {
     this.#segments = segmentsOf(store, image, signal);
   }
 
+  /** The key of the first checksums, if there is one. Call it before `find`. */
+  async checksumKey(): Promise<string | undefined> {
+    if (this.#at === undefined) await this.#next();
+    return this.#at?.part.checksumKey;
+  }
+
   /** Undefined if the earlier image has no such chunk, or only zeros there. */
-  async find(path: string, number: number): Promise<StoredChunk | undefined> {
+  async find(path: string, number: number): Promise<FormerChunk | undefined> {
     if (this.#at === undefined) await this.#next();
     while (this.#at !== null && this.#at !== undefined && isBefore(this.#at.segment, path, number))
       await this.#next();
@@ -30,10 +38,9 @@ export class FormerChunks {
     if (segment?.path !== path || number < segment.first) return undefined;
     const chunk = segment.chunks[number - segment.first];
     if (chunk === undefined || chunk === 0) return undefined;
-    const [hash, pack, offset] = chunk;
+    const [checksum, pack, offset] = chunk;
     const name = part?.packs[pack];
-    const fingerprint = segment.fingerprints?.[number - segment.first] ?? '';
-    return name === undefined ? undefined : { hash, fingerprint, pack: name, offset };
+    return name === undefined ? undefined : { checksum, checksumKey: part?.checksumKey, pack: name, offset };
   }
 
   async #next(): Promise<void> {

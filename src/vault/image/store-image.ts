@@ -1,8 +1,8 @@
 import type { FileHandle } from 'node:fs/promises';
 import { ChunkReader } from './chunk-reader.ts';
-import { fingerprintsWith, hashOf } from './chunk-sums.ts';
+import { checksumOf, newChecksumKey } from './chunk-sums.ts';
 import { chunkBytes, chunksPerPart, type IndexPart, type Manifest, type Segment } from './format.ts';
-import { FormerChunks, type StoredChunk } from './former-chunks.ts';
+import { FormerChunks, type FormerChunk, type StoredChunk } from './former-chunks.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
 
@@ -22,8 +22,6 @@ export interface ImageOrder {
   /** Identifies this state of the files. A call with the id of an interrupted one continues it. */
   readonly id: string;
   readonly files: ImageFiles;
-  /** Of this machine. Unchanged chunks are recognised faster if the former image was stored with the same secret. */
-  readonly secret: string;
   readonly facts: Pick<Manifest, 'version' | 'takenAt' | 'gtids'>;
   /** Called with the bytes of finished files and of all files. */
   readonly report: (done: number, total: number) => void;
@@ -39,9 +37,12 @@ export async function storeImage(
   const earlier = await store.images(signal);
   const known = earlier.find(({ id }) => id === order.id);
   if (known !== undefined) return known;
-  const storing = new Storing(store, order, signal);
+  const former = new FormerChunks(store, earlier.at(-1), signal);
+  // With the same key, one checksum of each chunk is enough.
+  const checksumKey = (await former.checksumKey()) ?? newChecksumKey();
+  const storing = new Storing({ store, id: order.id, checksumKey, signal }, order);
   try {
-    return await storing.run(earlier.at(-1));
+    return await storing.run(former);
   } finally {
     // After an error, the caller may delete the files or close the vault.
     await storing.settled();
@@ -54,26 +55,30 @@ interface Position {
   readonly chunk: number;
 }
 
+/** What all parts of a new image have in common. */
+interface NewImage {
+  readonly store: ImageStore;
+  readonly id: string;
+  readonly checksumKey: string;
+  readonly signal: AbortSignal;
+}
+
 class Storing {
-  readonly #store: ImageStore;
+  readonly #image: NewImage;
   readonly #order: ImageOrder;
-  readonly #signal: AbortSignal;
   readonly #reader = new ChunkReader();
-  readonly #fingerprintOf: (chunk: Buffer) => string;
   #part: PartWriter;
   #newBytes = 0;
 
-  constructor(store: ImageStore, order: ImageOrder, signal: AbortSignal) {
-    this.#store = store;
+  constructor(image: NewImage, order: ImageOrder) {
+    this.#image = image;
     this.#order = order;
-    this.#fingerprintOf = fingerprintsWith(order.secret);
-    this.#signal = signal;
-    this.#part = new PartWriter(store, order.id, 0, signal);
+    this.#part = new PartWriter(image, 0);
   }
 
-  async run(former: StoredImage | undefined): Promise<StoredImage> {
+  async run(former: FormerChunks): Promise<StoredImage> {
     const { id, files, facts, report } = this.#order;
-    const chunks = new FormerChunks(this.#store, former, this.#signal);
+    const { store, signal } = this.#image;
     const begin = await this.#resume();
     const all = (await files.list()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
     const total = all.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -82,14 +87,14 @@ class Storing {
       if (file.path >= begin.path) {
         const before = done;
         const first = file.path === begin.path ? begin.chunk : 0;
-        await this.#storeFile(file, first, chunks, (bytes) => report(before + bytes, total));
+        await this.#storeFile(file, first, former, (bytes) => report(before + bytes, total));
       }
       done += file.bytes;
     }
     report(total, total);
     const parts = await this.#part.finish();
     const manifest: Manifest = { format: 1, ...facts, parts, bytes: total, newBytes: this.#newBytes };
-    await this.#store.putManifest(id, manifest, this.#signal);
+    await store.putManifest(id, manifest, signal);
     return { id, ...manifest };
   }
 
@@ -99,11 +104,11 @@ class Storing {
 
   /** Continues after the last index part that an interrupted call has stored. */
   async #resume(): Promise<Position> {
-    const { id } = this.#order;
-    const count = await this.#store.storedParts(id, this.#signal);
+    const { store, id, signal } = this.#image;
+    const count = await store.storedParts(id, signal);
     if (count === 0) return { path: '', chunk: 0 };
-    this.#part = new PartWriter(this.#store, id, count, this.#signal);
-    const last = (await this.#store.part(id, count - 1, this.#signal)).segments.at(-1);
+    this.#part = new PartWriter(this.#image, count);
+    const last = (await store.part(id, count - 1, signal)).segments.at(-1);
     return last === undefined
       ? { path: '', chunk: 0 }
       : { path: last.path, chunk: last.first + last.chunks.length };
@@ -121,7 +126,7 @@ class Storing {
     if (first >= count) return;
     await this.#order.files.open(path, (file) =>
       this.#reader.read(file, { first, bytes }, async (chunk) => {
-        this.#signal.throwIfAborted();
+        this.#image.signal.throwIfAborted();
         await this.#storeChunk({ path, bytes, number: chunk.number }, chunk.content, former);
         report(chunk.number * chunkBytes + chunk.content.length);
       }),
@@ -135,13 +140,16 @@ class Storing {
   }
 
   /** @param known the chunk at the same position of the former image */
-  async #stored(content: Buffer, known: StoredChunk | undefined): Promise<StoredChunk> {
-    const fingerprint = this.#fingerprintOf(content);
-    if (known?.fingerprint === fingerprint) return known;
-    const hash = hashOf(content);
-    if (known?.hash === hash) return { ...known, fingerprint };
+  async #stored(content: Buffer, known: FormerChunk | undefined): Promise<StoredChunk> {
+    const { checksumKey } = this.#image;
+    const checksum = checksumOf(content, checksumKey);
+    if (known !== undefined) {
+      const comparable =
+        known.checksumKey === checksumKey ? checksum : checksumOf(content, known.checksumKey);
+      if (comparable === known.checksum) return { checksum, pack: known.pack, offset: known.offset };
+    }
     this.#newBytes += content.length;
-    return { hash, fingerprint, ...(await this.#part.packs.add(content)) };
+    return { checksum, ...(await this.#part.packs.add(content)) };
   }
 }
 
@@ -157,20 +165,16 @@ interface ChunkPosition {
 /** Writes one object of the index and its new packs. */
 class PartWriter {
   readonly packs: PackWriter;
-  readonly #store: ImageStore;
-  readonly #image: string;
+  readonly #image: NewImage;
   readonly #number: number;
-  readonly #signal: AbortSignal;
   readonly #names = new Map<string, number>();
-  readonly #segments: Required<Segment>[] = [];
+  readonly #segments: Segment[] = [];
   #count = 0;
 
-  constructor(store: ImageStore, image: string, number: number, signal: AbortSignal) {
-    this.#store = store;
+  constructor(image: NewImage, number: number) {
     this.#image = image;
     this.#number = number;
-    this.#signal = signal;
-    this.packs = new PackWriter(store, `${image}/${String(number)}`, signal);
+    this.packs = new PackWriter(image.store, `${image.id}/${String(number)}`, image.signal);
   }
 
   get isFull(): boolean {
@@ -181,13 +185,12 @@ class PartWriter {
   add({ path, bytes, number }: ChunkPosition, chunk: 0 | null | StoredChunk): void {
     let segment = this.#segments.at(-1);
     if (segment?.path !== path) {
-      segment = { path, bytes, first: number, chunks: [], fingerprints: [] };
+      segment = { path, bytes, first: number, chunks: [] };
       this.#segments.push(segment);
     }
     if (chunk === null) return;
     this.#count += 1;
-    segment.chunks.push(chunk === 0 ? 0 : [chunk.hash, this.#indexOf(chunk.pack), chunk.offset]);
-    segment.fingerprints.push(chunk === 0 ? '' : chunk.fingerprint);
+    segment.chunks.push(chunk === 0 ? 0 : [chunk.checksum, this.#indexOf(chunk.pack), chunk.offset]);
   }
 
   #indexOf(pack: string): number {
@@ -197,7 +200,7 @@ class PartWriter {
   }
 
   async next(): Promise<PartWriter> {
-    return new PartWriter(this.#store, this.#image, await this.finish(), this.#signal);
+    return new PartWriter(this.#image, await this.finish());
   }
 
   /**
@@ -206,8 +209,9 @@ class PartWriter {
    */
   async finish(): Promise<number> {
     await this.packs.finish();
-    const part: IndexPart = { packs: [...this.#names.keys()], segments: this.#segments };
-    await this.#store.putPart(this.#image, this.#number, part, this.#signal);
+    const { store, id, checksumKey, signal } = this.#image;
+    const part: IndexPart = { checksumKey, packs: [...this.#names.keys()], segments: this.#segments };
+    await store.putPart(id, this.#number, part, signal);
     return this.#number + 1;
   }
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { ChunkReader } from '../../../src/vault/image/chunk-reader.ts';
-import { fingerprintsWith } from '../../../src/vault/image/chunk-sums.ts';
+import { checksumOf, newChecksumKey } from '../../../src/vault/image/chunk-sums.ts';
 import { ChunkWriter } from '../../../src/vault/image/chunk-writer.ts';
 import { alignedBuffers, withDirectAccess } from '../../../src/vault/image/direct-io.ts';
 import { chunkBytes } from '../../../src/vault/image/format.ts';
@@ -74,18 +74,18 @@ test('a writer puts each chunk at its position, and leaves the gaps between them
   expect((await readFile(path)).equals(Buffer.concat(expected))).toBe(true);
 });
 
-test('a fingerprint depends on each bit, on the length and on the secret', () => {
-  const fingerprintOf = fingerprintsWith('secret');
+test('a checksum depends on each bit, on the length and on the key', () => {
+  const key = newChecksumKey();
   const chunk = chunkAt(0);
-  const known = fingerprintOf(chunk);
-  expect(fingerprintsWith('secret')(Buffer.from(chunk))).toBe(known);
-  expect(fingerprintsWith('other')(chunk)).not.toBe(known);
-  expect(fingerprintOf(Buffer.from([1, 0]))).not.toBe(fingerprintOf(Buffer.from([1])));
+  const known = checksumOf(chunk, key);
+  expect(checksumOf(Buffer.from(chunk), key)).toBe(known);
+  expect(checksumOf(chunk, newChecksumKey())).not.toBe(known);
+  expect(checksumOf(Buffer.from([1, 0]), key)).not.toBe(checksumOf(Buffer.from([1]), key));
   fc.assert(
     fc.property(fc.nat(chunkBytes - 1), fc.nat(7), (position, bit) => {
       const changed = Buffer.from(chunk);
       changed.writeUInt8(chunk.readUInt8(position) ^ (1 << bit), position);
-      return fingerprintOf(changed) !== known;
+      return checksumOf(changed, key) !== known;
     }),
   );
 });

@@ -1,10 +1,9 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { mkdir, open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { fingerprintsWith } from '../../../src/vault/image/chunk-sums.ts';
 import { chunkBytes, packBytes } from '../../../src/vault/image/format.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../../src/vault/image/image-store.ts';
 import { fetchImage, type FetchOrder } from '../../../src/vault/image/fetch-image.ts';
@@ -36,16 +35,11 @@ const filesIn = (directory: string, names: readonly string[]): ImageFiles => ({
 interface Source {
   readonly place: ImagePlace;
   readonly files: ImageFiles;
-  readonly secret?: string;
 }
 
-const store = (
-  { place, files, secret = 'secret' }: Source,
-  id: string,
-  within = signal,
-): Promise<StoredImage> => {
+const store = ({ place, files }: Source, id: string, within = signal): Promise<StoredImage> => {
   const facts = { version: '1', takenAt: new Date().toISOString(), gtids: '' };
-  return storeImage(place, { id, files, facts, secret, report: () => undefined }, within);
+  return storeImage(place, { id, files, facts, report: () => undefined }, within);
 };
 
 const orderOf = (id: string, directory: string): FetchOrder => ({
@@ -87,31 +81,46 @@ test('an image returns each byte, and the next one stores only what has changed'
   vault.close();
 });
 
-test.each([
-  ['another secret', 'other', false],
-  ['no fingerprints, as in earlier versions', 'secret', true],
-])('chunks of an image with %s are not stored again', async (_, secret, isOld) => {
+/** An image of one file with three chunks. */
+async function smallImage() {
   const data = await ownDirectory();
   const content = randomBytes(3 * chunkBytes);
   await writeFile(join(data, 'file'), content);
   const place = { vault: new MemoryVault(), folder: 'shard', key: null };
   const source = { place, files: filesIn(data, ['file']) };
-  const images = new ImageStore(place);
   await store(source, 'first');
-  if (isOld) {
-    const part = await images.part('first', 0, signal);
-    const segments = part.segments.map(({ fingerprints: _none, ...segment }) => segment);
-    await images.putPart('first', 0, { ...part, segments }, signal);
-  }
-  await writeFile(join(data, 'file'), content.fill('changed', chunkBytes, chunkBytes + 7));
-  expect((await store({ ...source, secret }, 'second')).newBytes).toBe(chunkBytes);
-  const [segment] = (await images.part('second', 0, signal)).segments;
-  expect(segment?.fingerprints?.[0]).toBe(fingerprintsWith(secret)(content.subarray(0, chunkBytes)));
-  // Twice, because a fetch must not free the memory of the storage.
-  for (const directory of [join(data, 'one'), join(data, 'two')]) {
-    await fetchImage(place, orderOf('second', directory), signal);
-    expect((await readFile(join(directory, 'file'))).equals(content)).toBe(true);
-  }
+  const restored = async (id: string): Promise<Buffer> => {
+    const directory = await ownDirectory();
+    await fetchImage(place, orderOf(id, directory), signal);
+    return readFile(join(directory, 'file'));
+  };
+  return { file: join(data, 'file'), content, source, images: new ImageStore(place), restored };
+}
+
+test('an image of an earlier version is restored, and its chunks are not stored again', async () => {
+  const { file, content, source, images, restored } = await smallImage();
+  const chunks = [0, chunkBytes, 2 * chunkBytes].map((offset): [string, number, number] => {
+    const hash = createHash('sha256').update(content.subarray(offset, offset + chunkBytes));
+    return [hash.digest('base64url'), 0, offset];
+  });
+  const segment = { path: 'file', bytes: content.length, first: 0, chunks, fingerprints: ['a', 'b', 'c'] };
+  await images.putPart('first', 0, { packs: ['first/0-0'], segments: [segment] }, signal);
+  expect((await restored('first')).equals(content)).toBe(true);
+  await writeFile(file, content.fill('changed', chunkBytes, chunkBytes + 7));
+  expect((await store(source, 'second')).newBytes).toBe(chunkBytes);
+  expect((await restored('second')).equals(content)).toBe(true);
+});
+
+test('the next image takes over the key of the checksums', async () => {
+  const { source, images } = await smallImage();
+  await store(source, 'second');
+  expect(await images.part('second', 0, signal)).toEqual(await images.part('first', 0, signal));
+});
+
+test('a sound pack with other content is not restored', async () => {
+  const { content, images, restored } = await smallImage();
+  await images.putPack(await images.sealPack('first/0-0', content.fill('other', 9, 14)), signal);
+  await expect(restored('first')).rejects.toMatchObject({ kind: 'backup_damaged' });
 });
 
 /** Answers at once if an object is missing, otherwise a little later. */
