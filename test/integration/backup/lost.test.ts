@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { textOf } from '../../../src/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
@@ -76,6 +77,8 @@ test('when everything is lost, the place and the key bring a cluster back', asyn
     backup_encrypt_key: key,
   });
   await query(Number(id), "INSERT INTO orders (v) VALUES ('after the backup')");
+  // Commit times have microseconds. A date has none, so it could be before a commit of the same millisecond.
+  await pause(2);
   const lastMoment = new Date().toISOString();
   const [tried] = await Promise.all([
     installation.done('verify_backup', { cluster_id: id }),

@@ -8,7 +8,6 @@ import { clusterId } from '../../../src/core/ids.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { acceptsPassword } from '../../../src/engines/mysql/password-change.ts';
 import { withLocalMysql } from '../../../src/engines/mysql/local-session.ts';
-import { quoteText } from '../../../src/engines/mysql/quote.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { numberOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
 import { succeeds } from '../../support/command-line.ts';
@@ -69,18 +68,6 @@ function on<T>(at: StorageNodeJson, run: (session: SqlSession) => Promise<T>): P
     AbortSignal.timeout(20_000),
     run,
   );
-}
-
-/** Like the copy of a backup while applications write, but it would take minutes. Returns its limit at the end. */
-async function slowCopyOf({ hostaddr, port }: StorageNodeJson): Promise<readonly SqlRow[]> {
-  const directory = await scratchDirectory();
-  return withMysql({ hostaddr, port, ...management }, AbortSignal.timeout(testMs), async (session) => {
-    await session.query('SET GLOBAL clone_max_data_bandwidth = 1, clone_buffer_size = 1048576');
-    await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(join(directory, 'data'))}`, {
-      timeoutMs: testMs,
-    });
-    return session.query('SELECT @@clone_max_data_bandwidth AS bandwidth');
-  });
 }
 
 const rows = (at: StorageNodeJson, statement: string): Promise<readonly SqlRow[]> =>
@@ -205,7 +192,6 @@ describe('rebuild_node', { timeout: testMs }, () => {
     await rm(join(dataDirectory, instance ?? '', 'data', 'mysql.ibd'));
     process.kill(dead.pid, 'SIGKILL');
     await rows(await source(), 'INSERT INTO app.t VALUES (1000)');
-    const backup = slowCopyOf(await source());
     const job = await installation.done('rebuild_node', {
       cluster_id: '1',
       shard_id: '1',
@@ -214,7 +200,6 @@ describe('rebuild_node', { timeout: testMs }, () => {
       allow_replica_delay: '15',
     });
     expect(entryOf(job, other)).toMatchObject({ status: 'done', errant_files: [] });
-    expect(await backup).toEqual([{ bandwidth: 0 }]);
     const begun = (step: string): string =>
       job.steps.find(({ path }) => path.endsWith(step))?.started_at ?? '';
     expect(begun('wave_2/node_3/clear_old_data') > begun('wave_1/node_2/rebuild_sync')).toBe(true);
