@@ -1,6 +1,5 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { textOf } from '../../../src/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
@@ -8,6 +7,7 @@ import { expectHealthy } from '../../support/healthy.ts';
 import { Metrics } from '../../support/metrics.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { timeAfterCommits } from '../../support/time-after-commits.ts';
 
 const layout = { network: '127.0.71', machines: 1 };
 const cluster = { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '1', dbcfg: '1', max_connections: '50' };
@@ -77,9 +77,7 @@ test('when everything is lost, the place and the key bring a cluster back', asyn
     backup_encrypt_key: key,
   });
   await query(Number(id), "INSERT INTO orders (v) VALUES ('after the backup')");
-  // Commit times have microseconds. A date has none, so it could be before a commit of the same millisecond.
-  await pause(2);
-  const lastMoment = new Date().toISOString();
+  const lastMoment = await timeAfterCommits();
   const [tried] = await Promise.all([
     installation.done('verify_backup', { cluster_id: id }),
     // `kluster status` shows this time.

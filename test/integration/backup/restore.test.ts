@@ -7,6 +7,7 @@ import { succeeds } from '../../support/command-line.ts';
 import { askDoctor, expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { timeAfterCommits } from '../../support/time-after-commits.ts';
 
 const network = '127.0.54';
 const backupMs = 300_000;
@@ -268,7 +269,7 @@ test('single tables return, also beside the existing ones', async () => {
     ]),
   );
   // After the damaged backup: if the newer one used anything of it, this would fail.
-  const moment = new Date().toISOString();
+  const moment = await timeAfterCommits();
   await query(source, 'DROP TABLE orders, secured, audited', 'DROP ROLE auditor');
   // The sequence of the existing table must not go back to its old value.
   await query(source, "INSERT INTO others (v) SELECT 'new' FROM generate_series(1, 50)");
