@@ -1,10 +1,11 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { pause, until } from '../../core/timing.ts';
-import { numberOf, type SqlSession } from '../sql.ts';
+import type { SqlSession } from '../sql.ts';
 import type { ClonePace } from './clone-pace.ts';
 import { readCloneProgress, readCloneStatus, stopClone } from './clone.ts';
 import { executedGtids } from './gtid.ts';
 import { quoteText } from './quote.ts';
+import { persistedVariables } from './variables.ts';
 
 /** Runs `work` in a new session on the server. Aborting closes the session. */
 type OnServer = <T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>) => Promise<T>;
@@ -96,11 +97,8 @@ async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number>
 
 /** What `set_variable` has set. The current value may be the rest of an interrupted copy. */
 async function operatorsLimit(session: SqlSession): Promise<number> {
-  const [row] = await session.rows(
-    `SELECT VARIABLE_VALUE AS value FROM performance_schema.persisted_variables
-      WHERE VARIABLE_NAME = 'clone_max_data_bandwidth' AND VARIABLE_VALUE > 0`,
-  );
-  return row === undefined ? Infinity : numberOf(row, 'value');
+  const limit = Number((await persistedVariables(session)).get('clone_max_data_bandwidth'));
+  return limit > 0 ? limit : Infinity;
 }
 
 /** @param paced in MiB per second, or Infinity. A running clone follows it after a second. */
