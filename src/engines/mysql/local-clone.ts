@@ -75,12 +75,12 @@ async function watch(session: SqlSession, { pace, report }: LocalClone, ended: A
     const { transferred, expected } = await readCloneProgress(session);
     report(transferred, expected);
     const paced = pace === null ? Infinity : await pacedLimit(session, pace);
-    // Only changes are written, so that the effect of `unpaceLocalClone` lasts.
+    // Only changes are written, so that the effect of `liftCloneLimit` lasts.
     if (paced !== limit) await setLimit(session, paced);
     limit = paced;
     await pause(lookMs, ended);
   }
-  await unpaceLocalClone(session);
+  await liftCloneLimit(session);
 }
 
 async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number> {
@@ -108,7 +108,7 @@ async function setLimit(session: SqlSession, paced: number): Promise<void> {
 }
 
 /** Lets a copy run as fast as the operator allows. */
-export async function unpaceLocalClone(session: SqlSession): Promise<void> {
+export async function liftCloneLimit(session: SqlSession): Promise<void> {
   await setLimit(session, Infinity);
 }
 
@@ -117,7 +117,7 @@ export async function unpaceLocalClone(session: SqlSession): Promise<void> {
  * @throws KlusterError step_deadline
  */
 export async function endLocalClone(session: SqlSession): Promise<void> {
-  await unpaceLocalClone(session);
+  await liftCloneLimit(session);
   await until(new AbortController().signal, endMs, 'an earlier copy of the data to end', async () => {
     const status = await readCloneStatus(session);
     if (status?.state !== 'In Progress') return true;

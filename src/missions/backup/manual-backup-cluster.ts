@@ -83,17 +83,17 @@ export const manualBackupCluster = defineMission<Services>()({
   },
 
   plan(paras, prepared) {
-    const haste = { canWait: paras.urgent !== true };
+    const priority = { canWait: paras.urgent !== true };
     return serial(
       'manual_backup_cluster',
       `back up ${prepared.clusterName}`,
       paras.cluster_id === metadataOnly
-        ? [storeMetadata(prepared, haste)]
+        ? [storeMetadata(prepared, priority)]
         : [
             // At the same time: stored logs lead from each copy to the time of the last one.
             parallel('store', `store the data in ${prepared.storage}`, [
-              ...prepared.shards.map((shard) => storeShard(prepared, shard, haste)),
-              storeMetadata(prepared, haste),
+              ...prepared.shards.map((shard) => storeShard(prepared, shard, priority)),
+              storeMetadata(prepared, priority),
             ]),
             recordBackup(paras.cluster_id, prepared),
           ],

@@ -10,7 +10,7 @@ import {
   stopClone,
   type CloneStatus,
 } from '../../engines/mysql/clone.ts';
-import { unpaceLocalClone } from '../../engines/mysql/local-clone.ts';
+import { liftCloneLimit } from '../../engines/mysql/local-clone.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -60,7 +60,7 @@ export async function cloneNode(context: Context, now: ShardNow, into: CloneInto
     if (attempt === 1)
       await context.note(`waiting until ${colonAddress(into.source)} has ended another copy`);
     // If the other copy belongs to a backup, it must not be slow now: the shard may lack a replica.
-    await now.access.mysql(into.source, context.signal, unpaceLocalClone);
+    await now.access.mysql(into.source, context.signal, liftCloneLimit);
     await sleep(busyDonorMs, context.signal);
   }
 }
