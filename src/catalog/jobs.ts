@@ -1,3 +1,4 @@
+import { backupLockPrefix } from '../core/backup/lock.ts';
 import { shownBackupJobs } from '../core/backup/shown-jobs.ts';
 import { jobId, type JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
@@ -265,9 +266,9 @@ export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly Jo
               SELECT 1 FROM kluster_job_locks AS wanted
                 JOIN kluster_jobs AS job ON job.job_id = wanted.job_id AND job.phase = 'queued'
                 JOIN kluster_job_locks AS earlier ON earlier.lock_name = wanted.lock_name AND earlier.job_id < wanted.job_id
-               WHERE wanted.job_id = own.job_id AND wanted.lock_name LIKE 'backup:%' AND wanted.lock_name <> own.lock_name)
+               WHERE wanted.job_id = own.job_id AND wanted.lock_name LIKE ? AND wanted.lock_name <> own.lock_name)
       ORDER BY own.job_id`,
-    [lock],
+    [lock, `${backupLockPrefix}%`],
     parseJobId,
   );
 }

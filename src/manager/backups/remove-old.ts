@@ -5,7 +5,7 @@ import { runOnce } from '../../client/agent-operation.ts';
 import { descriptionFolder } from '../../core/backup/folders.ts';
 import { leftBackups } from '../../core/backup/old-series.ts';
 import { installationName } from '../../core/seal.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import type { Services } from '../../jobs/services.ts';
 import { describeBackups } from '../../missions/backup/describe.ts';
 

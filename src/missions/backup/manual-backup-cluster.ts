@@ -4,7 +4,7 @@ import { jobsUnderLock } from '../../catalog/jobs.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { JobId } from '../../core/ids.ts';
 import { flag, identifierOrMetadata } from '../../core/parameters/fields.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { parallel, serial } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -2,7 +2,7 @@ import Type from 'typebox';
 import { newBackupKey } from '../../catalog/backup-keys.ts';
 import { clusterId } from '../../core/ids.ts';
 import { flag, identifier } from '../../core/parameters/fields.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

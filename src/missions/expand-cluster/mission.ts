@@ -1,6 +1,6 @@
 import { Check } from 'typebox/value';
 import { newMoveToken } from '../../catalog/table-moves.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

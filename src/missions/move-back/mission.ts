@@ -5,7 +5,7 @@ import { newMoveToken, setMoveStage } from '../../catalog/table-moves.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../core/ids.ts';
 import { identifier } from '../../core/parameters/fields.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -1,7 +1,7 @@
 import { Check } from 'typebox/value';
 import { newMoveToken } from '../../catalog/table-moves.ts';
 import { isInUse } from '../../core/model.ts';
-import { backupLock } from '../../jobs/backup-lock.ts';
+import { backupLock } from '../../core/backup/lock.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import { addShardsRules, prepareAddShards, type NewShards } from '../add-shards/prepare.ts';
