@@ -3,13 +3,15 @@ import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
 import type { AgentClient } from '../../../src/client/agent.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
 import { instanceId } from '../../../src/core/ids.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
+import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { liftCloneLimit } from '../../../src/engines/mysql/local-clone.ts';
 import type { Manifest } from '../../../src/vault/image/format.ts';
 import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { mysqlSession } from '../../support/engine-sessions.ts';
@@ -224,35 +226,48 @@ test('logs of a replica that does not apply are not called complete', async () =
   );
 });
 
-test.each([
-  { canWait: true, lowest: 32 },
-  { canWait: false, lowest: 40 },
-])(
-  'while applications write, a copy with canWait $canWait is limited to $lowest MiB/s',
-  async ({ canWait, lowest }) => {
-    const session = await management(22_510);
-    const limit = async (): Promise<number> => {
-      const [rows] = await session.query<RowDataPacket[]>('SELECT @@clone_max_data_bandwidth AS value');
-      return Number(rows[0]?.['value']);
-    };
-    // The limit of an operator. It also makes the copy of these small data last long enough.
-    await session.query('SET PERSIST clone_max_data_bandwidth = 40');
-    await session.query('SET GLOBAL clone_buffer_size = 1048576');
-    await session.query('CREATE TABLE IF NOT EXISTS shop.writes (n SERIAL) AUTOEXTEND_SIZE = 64M');
-    await client.beginOperation('paced', {
-      kind: 'store-image',
-      request: { ...(await refusedOrder()), canWait },
-    });
-    const seen = new Set<number>();
-    while ((await client.operation('paced')).state === 'running') {
-      await Promise.all(Array.from({ length: 20 }, () => session.query('INSERT INTO shop.writes VALUES ()')));
-      seen.add(await limit());
-    }
-    expect(Math.min(...seen)).toBe(lowest);
-    expect(await limit()).toBe(40);
-    await client.removeOperation('paced');
-  },
-);
+/** Begins a copy that an operator has limited to 40 MiB/s. Each call of `limitAfterWrites` commits 20 transactions. */
+async function limitedCopy(canWait: boolean) {
+  const session = await management(22_510);
+  await session.query('SET PERSIST clone_max_data_bandwidth = 40');
+  // The server copies a tenth of a second at full speed before it keeps a limit. In memory, this is much.
+  await session.query('CREATE TABLE shop.writes (n SERIAL) AUTOEXTEND_SIZE = 1G');
+  onTestFinished(async () => {
+    await client.removeOperation('limited');
+    await session.query('DROP TABLE shop.writes');
+  });
+  const request = { ...(await refusedOrder()), canWait };
+  await client.beginOperation('limited', { kind: 'store-image', request });
+  const limitAfterWrites = async (): Promise<number> => {
+    await Promise.all(Array.from({ length: 20 }, () => session.query('INSERT INTO shop.writes VALUES ()')));
+    const [rows] = await session.query<RowDataPacket[]>('SELECT @@clone_max_data_bandwidth AS value');
+    return Number(rows[0]?.['value']);
+  };
+  return { limitAfterWrites };
+}
+
+test('a copy is slower while applications write, and leaves no limit behind when it is cancelled', async () => {
+  const { limitAfterWrites } = await limitedCopy(true);
+  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(32);
+  await client.removeOperation('limited');
+  expect(await limitAfterWrites()).toBe(40);
+});
+
+test('a limit that was lifted for a new replica does not return', async () => {
+  const { limitAfterWrites } = await limitedCopy(true);
+  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(32);
+  const { user, password } = accountFor('management');
+  await withMysql({ hostaddr, port: 22_510, user, password }, signal, liftCloneLimit);
+  for (const end = performance.now() + 1200; performance.now() < end;)
+    expect(await limitAfterWrites()).toBe(40);
+});
+
+test("a copy that cannot wait has only the operator's limit", async () => {
+  const { limitAfterWrites } = await limitedCopy(false);
+  await eventually('the copy', async () => (await client.operation('limited')).progress ?? undefined);
+  for (const end = performance.now() + 1500; performance.now() < end;)
+    expect(await limitAfterWrites()).toBe(40);
+});
 
 test('an agent delays its answer about a running operation, if the caller wants to wait', async () => {
   await client.beginOperation('awaited', { kind: 'store-image', request: await refusedOrder() });

@@ -109,6 +109,9 @@ test('a cluster is backed up while it is used', async () => {
     urgent: '1',
   });
   expect(backup.prepared).toMatchObject({ retention: { days: 30, images: 2 } });
+  const operation = `backup-${String(backup.job_id)}-metadata.json`;
+  const record = await readFile(join(installation.home.metadataDirectory, 'operations', operation), 'utf8');
+  expect(JSON.parse(record)).toMatchObject({ request: { canWait: false } });
   const shown = 'SELECT job_type, status FROM cluster_general_job_log WHERE related_id = ? ORDER BY id';
   expect(await probe.rows(shown, [String(backup.job_id)])).toEqual([
     { job_type: 'shard_coldbackup', status: 'done' },
