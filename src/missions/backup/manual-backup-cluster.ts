@@ -33,7 +33,7 @@ export const manualBackupCluster = defineMission<Services>()({
     urgent: Type.Optional(
       flag({
         description:
-          '1: as fast as possible, also if this slows applications down; 0: applications come first. Default: 0.',
+          '1: end sooner on a busy machine, also if this slows applications down; 0: applications come first. Default: 0.',
         codes: { missing: 70_503, invalid: 70_503 },
         example: '0',
       }),
