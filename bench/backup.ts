@@ -21,8 +21,22 @@ const addresses = {
 };
 /** With the time limit of all parts in seconds. */
 const sizes = {
-  full: { megabytes: 4096, rounds: 3, writingSeconds: 20, replaySeconds: 45, longestSeconds: 7200 },
-  quick: { megabytes: 60, rounds: 1, writingSeconds: 3, replaySeconds: 5, longestSeconds: 215 },
+  full: {
+    megabytes: 4096,
+    rounds: 3,
+    restSeconds: 15,
+    writingSeconds: 20,
+    replaySeconds: 45,
+    longestSeconds: 7200,
+  },
+  quick: {
+    megabytes: 60,
+    rounds: 1,
+    restSeconds: 0,
+    writingSeconds: 3,
+    replaySeconds: 5,
+    longestSeconds: 215,
+  },
 } as const satisfies Record<string, Size & { readonly longestSeconds: number }>;
 
 export async function benchBackup(options: BenchOptions): Promise<void> {

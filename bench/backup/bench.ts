@@ -1,5 +1,8 @@
+import { execFile } from 'node:child_process';
 import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { engineUser, findMysql } from '../../src/engines/installation.ts';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
 import { quoteText } from '../../src/engines/mysql/quote.ts';
@@ -17,6 +20,8 @@ export interface Size {
   readonly megabytes: number;
   /** How often the short measurements are repeated. Their median counts. */
   readonly rounds: number;
+  /** The pause before each measurement of a copy or a backup on an idle machine. */
+  readonly restSeconds: number;
   /** How long clients write without a backup, before it and after it. */
   readonly writingSeconds: number;
   /** How long clients write what is replayed later. */
@@ -87,12 +92,25 @@ export async function seconds(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - begun) / 1000;
 }
 
-/** Other programs store a copy of the replica's data, which the server itself has made. */
-export async function clone({ replica, directory }: Bench): Promise<void> {
-  const copy = copyIn(directory);
+/**
+ * Lets the disk finish the writes of the previous measurement. A virtual disk still works on them for seconds after it
+ * has confirmed them, and a copy then takes up to twice as long.
+ */
+export async function rest({ size }: Bench): Promise<void> {
+  await promisify(execFile)('sync', [], { timeout: statementMs });
+  await sleep(size.restSeconds * 1000);
+}
+
+/**
+ * Other programs store a copy of the replica's data, which the server itself has made.
+ * @returns the seconds that the server needs
+ */
+export async function timedClone(bench: Bench): Promise<number> {
+  const copy = copyIn(bench.directory);
   await rm(copy, { recursive: true, force: true });
-  await withMysql(replica, AbortSignal.timeout(statementMs), (session) =>
-    session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(copy)}`),
+  await rest(bench);
+  return withMysql(bench.replica, AbortSignal.timeout(statementMs), (session) =>
+    seconds(() => session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(copy)}`)),
   );
 }
 

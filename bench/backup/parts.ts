@@ -8,7 +8,7 @@ import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
 import { lagDuring } from './archive-lag.ts';
-import { backUp, clone, copyIn, seconds, storageOf, storedMib, type Bench } from './bench.ts';
+import { backUp, copyIn, rest, seconds, storageOf, storedMib, timedClone, type Bench } from './bench.ts';
 import { secondsOf, whileWriting, writesDuring, writingIn, type Writing } from './clients.ts';
 import { createCluster, nodeOf, statementMs } from './cluster.ts';
 import { SuspendedBackup } from './suspended-backup.ts';
@@ -26,8 +26,10 @@ async function replicasCaughtUp({ installation, session, primary }: Bench): Prom
     );
 }
 
-const timedBackup = (bench: Bench, round?: number): Promise<number> =>
-  bench.memory.watch('during', () => seconds(() => backUp(bench, round)));
+async function timedBackup(bench: Bench, round: number): Promise<number> {
+  await rest(bench);
+  return bench.memory.watch('during', () => seconds(() => backUp(bench, round)));
+}
 
 /** Each round has a new storage. Both of its backups follow each other closely, because the speed of a machine changes. */
 export async function benchBackups(bench: Bench): Promise<void> {
@@ -42,16 +44,18 @@ export async function benchBackups(bench: Bench): Promise<void> {
   // The restores need the disk space.
   await rm(copyIn(bench.directory), { recursive: true });
   const backup = report.figures['full backup, s'] ?? Number.NaN;
+  await rest(bench);
   report.note('full backup: speed ÷ mydumper', (await seconds(() => tools.mydumper(options))) / backup);
 }
 
 async function firstBackup(bench: Bench, round: number, options: string) {
   const { installation, tools, directory, memory, report } = bench;
-  const copying = await seconds(() => clone(bench));
+  const copying = await timedClone(bench);
   const packing = await seconds(() => tools.pack(copyIn(directory)));
   // Later rounds begin with the rows of restic's latest backup.
   if (round === 1)
     report.note('restic: first backup of the clone, s', await seconds(() => tools.restic(copyIn(directory))));
+  await rest(bench);
   const dump = await seconds(() => tools.dump(options));
   const backup = await timedBackup(bench, round);
   // Otherwise the manager starts this test at some time, and disturbs a measurement. It starts none for hours afterwards.
@@ -79,7 +83,7 @@ async function secondBackup(bench: Bench, round: number, firstSeconds: number): 
   await rows.change();
   await replicasCaughtUp(bench);
   const backup = await timedBackup(bench, round);
-  const copying = await seconds(() => clone(bench));
+  const copying = await timedClone(bench);
   const restic = await seconds(() => tools.restic(copyIn(directory)));
   const after = await stored();
   const added = after.vault - before.vault;

@@ -31,8 +31,11 @@ export interface OperationKind {
    * continue.
    */
   run(context: OperationContext, request: unknown): Promise<Json>;
-  /** Removes what an operation without a result has left for its next run. */
-  discard(instances: Instances, request: unknown): Promise<void>;
+  /**
+   * Removes what the operation keeps for a repeated run. It is called after the result has been answered, and when an
+   * operation without a result is deleted. Null if the kind keeps nothing.
+   */
+  readonly cleanUp: ((instances: Instances, request: unknown) => Promise<void>) | null;
 }
 
 export function defineOperation<Request extends TSchema>(kind: {
@@ -40,14 +43,15 @@ export function defineOperation<Request extends TSchema>(kind: {
   readonly request: Request;
   subject(request: Static<Request>): string | null;
   run(context: OperationContext, request: Static<Request>): Promise<Json>;
-  discard?(instances: Instances, request: Static<Request>): Promise<void>;
+  readonly cleanUp?: (instances: Instances, request: Static<Request>) => Promise<void>;
 }): OperationKind {
-  const { name, request: schema } = kind;
+  const { name, request: schema, cleanUp } = kind;
   return {
     name,
     check: (request) => void parseBody(schema, request),
     subject: (request) => kind.subject(parseBody(schema, request)),
     run: (context, request) => kind.run(context, parseBody(schema, request)),
-    discard: async (instances, request) => kind.discard?.(instances, parseBody(schema, request)),
+    cleanUp:
+      cleanUp === undefined ? null : (instances, request) => cleanUp(instances, parseBody(schema, request)),
   };
 }

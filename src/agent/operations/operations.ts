@@ -12,7 +12,7 @@ import { sharedAbort } from '../../core/shared-abort.ts';
 import { pause } from '../../core/timing.ts';
 import { replaceFile } from '../../engines/replace-file.ts';
 import type { Instances } from '../instances.ts';
-import type { OperationKind } from './operation.ts';
+import type { OperationContext, OperationKind } from './operation.ts';
 
 const Stored = Type.Object({
   key: Type.String(),
@@ -28,6 +28,8 @@ const Stored = Type.Object({
   notes: Type.Optional(Type.Unknown()),
   /** In ms since 1970; 0 while it runs. */
   endedAt: Type.Number(),
+  /** True from the result until the `cleanUp` of its kind has ended. */
+  needsCleanUp: Type.Optional(Type.Boolean()),
 });
 type Stored = Static<typeof Stored>;
 
@@ -36,7 +38,7 @@ interface Known {
   progress: OperationProgress | null;
   readonly abort: AbortController;
   running: Promise<void>;
-  /** Aborted when `running` has ended. */
+  /** Aborted when the operation has its result or error, or was interrupted. */
   readonly ended: AbortController;
 }
 
@@ -78,7 +80,7 @@ export class Operations {
       const readable = formerSecret === undefined ? found : resealed(found, formerSecret, secret);
       const stored = Value.Parse(Stored, readable);
       if (JSON.stringify(readable) !== JSON.stringify(found)) await operations.#save(stored);
-      if (stored.state === 'running') operations.#run(stored);
+      if (stored.state === 'running' || stored.needsCleanUp === true) operations.#run(stored);
       else operations.#known.set(stored.key, known(stored));
     }
     return operations;
@@ -138,59 +140,106 @@ export class Operations {
     return running;
   }
 
+  /** The next operation of the subject also waits for the clean-up, because it may need the disk space. */
   async #perform(operation: Known): Promise<void> {
+    const work = async (): Promise<void> => {
+      if (operation.stored.state === 'running' && !(await this.#execute(operation))) return;
+      operation.ended.abort();
+      if (operation.stored.needsCleanUp === true) await this.#cleanUp(operation);
+    };
+    const turns = this.#turnsFor(operation.stored);
+    await (turns === null ? work() : turns.take(work));
+  }
+
+  /** @returns whether the end is on the disk. If not, the next agent runs the operation again. */
+  async #execute(operation: Known): Promise<boolean> {
     const { stored, abort } = operation;
-    const { instances, secret, logger } = this.#options;
+    const { logger } = this.#options;
     const { key, kind, request } = stored;
-    let end: Pick<Stored, 'state' | 'result' | 'error'>;
+    let end: Pick<Stored, 'state' | 'result' | 'error' | 'needsCleanUp'>;
     try {
-      const report = (progress: OperationProgress): void => {
-        operation.progress = progress;
-      };
-      const keep = async (notes: Json): Promise<void> => {
-        operation.stored = { ...operation.stored, notes };
-        await this.#save(operation.stored);
-      };
-      const notes = (stored.notes ?? null) as Json;
-      const context = { key, signal: abort.signal, instances, secret, report, notes, keep };
+      abort.signal.throwIfAborted();
       const found = this.#kind(kind);
-      const work = async (): Promise<Json> => {
-        abort.signal.throwIfAborted();
-        return found.run(context, request);
-      };
-      const subject = found.subject(request);
-      const result = await (subject === null ? work() : this.#turnsOf(subject).take(work));
-      end = { state: 'done', result, error: null };
+      const result = await found.run(this.#contextOf(operation), request);
+      end = { state: 'done', result, error: null, needsCleanUp: found.cleanUp !== null };
     } catch (thrown) {
-      if (abort.signal.aborted) return;
+      if (abort.signal.aborted) return false;
       const error = toKlusterError(thrown);
       logger.warn({ operation: key, kind, reason: errorText(thrown) }, 'operation failed');
       end = { state: 'failed', result: null, error: { kind: error.kind, message: error.message } };
     }
     operation.stored = { ...stored, ...end, endedAt: Date.now() };
-    if (this.#closing) return;
-    await this.#save(operation.stored).catch((error: unknown) => {
-      // Not fatal: the next agent runs the operation again.
+    if (this.#closing) return false;
+    try {
+      await this.#save(operation.stored);
+      return true;
+    } catch (error) {
       logger.error(
         { operation: key, reason: errorText(error) },
         'the end of an operation could not be stored',
       );
-    });
+      return false;
+    }
   }
 
-  async #discard({ kind, request }: Stored): Promise<void> {
-    const found = this.#options.kinds.find(({ name }) => name === kind);
-    const subject = found?.subject(request) ?? null;
-    if (found === undefined || subject === null) return;
-    const turns = this.#turnsOf(subject);
+  #contextOf(operation: Known): OperationContext {
+    const { instances, secret } = this.#options;
+    const { key, notes = null } = operation.stored;
+    return {
+      key,
+      signal: operation.abort.signal,
+      instances,
+      secret,
+      notes: notes as Json,
+      report: (progress) => {
+        operation.progress = progress;
+      },
+      keep: async (kept) => {
+        operation.stored = { ...operation.stored, notes: kept };
+        await this.#save(operation.stored);
+      },
+    };
+  }
+
+  /** After an error, the next agent tries again. */
+  async #cleanUp(operation: Known): Promise<void> {
+    const { instances, logger } = this.#options;
+    const { key, kind, request } = operation.stored;
+    try {
+      await this.#kind(kind).cleanUp?.(instances, request);
+      operation.stored = { ...operation.stored, needsCleanUp: false };
+      await this.#save(operation.stored);
+    } catch (error) {
+      logger.error(
+        { operation: key, reason: errorText(error) },
+        'the temporary data of an operation could not be removed',
+      );
+    }
+  }
+
+  async #discard(stored: Stored): Promise<void> {
+    const turns = this.#turnsFor(stored);
     // Another operation of the subject may take hours. Then the rest stays until the next one of this kind.
-    if (!turns.isTaken) await turns.take(() => found.discard(this.#options.instances, request));
+    if (turns === null || turns.isTaken) return;
+    await turns.take(async () => this.#kind(stored.kind).cleanUp?.(this.#options.instances, stored.request));
   }
 
-  #turnsOf(subject: string): SerialQueue {
+  /** Null if the operation never waits for others. */
+  #turnsFor(stored: Stored): SerialQueue | null {
+    const subject = this.#subjectOf(stored);
+    if (subject === null) return null;
     const turns = this.#turns.get(subject) ?? new SerialQueue();
     this.#turns.set(subject, turns);
     return turns;
+  }
+
+  #subjectOf({ kind, request }: Stored): string | null {
+    try {
+      return this.#kind(kind).subject(request);
+    } catch {
+      // A request that another version has stored. Running it fails with the same error.
+      return null;
+    }
   }
 
   #kind(name: string): OperationKind {

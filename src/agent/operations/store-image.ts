@@ -30,12 +30,10 @@ export const storeImageOperation = defineOperation({
     const progress = (done: number, total: number): void => {
       report({ doing: 'storing', done, total });
     };
-    const stored = await storeInProcess({ ...order, copy, secret }, progress, signal);
-    await copies.remove();
-    return stored;
+    return storeInProcess({ ...order, copy, secret }, progress, signal);
   },
-  // The copy is as large as the data. A failed operation keeps it, because it may be started again.
-  async discard(instances, { instanceId }) {
+  // The copy is as large as the data, and deleting it takes a while. A failed operation keeps it for its next run.
+  async cleanUp(instances, { instanceId }) {
     const isThere = instances.list().some((instance) => instance.instanceId === instanceId);
     if (isThere) await copiesOf(instances, instanceId).remove();
   },

@@ -30,6 +30,8 @@ let directory = '';
 
 const management = (port: number) => mysqlSession({ hostaddr, port }, accountFor('management'));
 
+const copyDirectory = (): string => join(directory, 'data', source, 'copy');
+
 beforeAll(async () => {
   directory = await scratchDirectory();
   options = await agentOptions(directory, { hostaddr, port: 22_500 });
@@ -86,6 +88,9 @@ test('the first image is stored completely, the next one only with changes', asy
   const second = await stored('second');
   expect(second.gtids).toMatch(/:1-5$/);
   expect(second.newBytes).toBeLessThan(first.newBytes / 2);
+  await eventually('the removal of the copy', () =>
+    Promise.resolve(existsSync(copyDirectory()) ? undefined : true),
+  );
 });
 
 /** A place that refuses everything. */
@@ -101,7 +106,7 @@ async function copied(key: string): Promise<string> {
   await expect(operation('store-image', key, await refusedOrder())).rejects.toMatchObject({
     kind: 'vault_refused',
   });
-  return join(directory, 'data', source, 'copy');
+  return copyDirectory();
 }
 
 test('a restarted agent continues. A copy that could not be stored is removed with the operation', async () => {
