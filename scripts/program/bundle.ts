@@ -22,8 +22,15 @@ export async function joinModules(input: Record<string, string>, output: string)
   });
   const next = `${output}.new`;
   await rm(next, { recursive: true, force: true });
-  // Names of classes appear in logs.
-  const { output: files } = await bundle.write({ dir: next, format: 'esm', keepNames: true });
+  const { output: files } = await bundle.write({
+    dir: next,
+    format: 'esm',
+    // Names of classes appear in logs.
+    keepNames: true,
+    // V8 keeps each file in memory, with two bytes for every character if a single one is not ASCII.
+    charset: 'ascii',
+    comments: false,
+  });
   await bundle.close();
   const modules = files.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
   await writeFile(join(next, 'licences.txt'), await licencesOf(modules));

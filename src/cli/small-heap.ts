@@ -5,7 +5,7 @@ const lookMs = 5000;
 const busyShare = 0.5;
 const idleShare = 0.1;
 
-const smallHeap = ['--semi-space-growth-factor=1', '--heap-growing-percent=30'];
+const smallHeap = ['--semi-space-growth-factor=1', '--heap-growing-percent=20'];
 /** The defaults of V8. */
 const fastHeap = ['--semi-space-growth-factor=2', '--heap-growing-percent=0'];
 

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
+import { Budget } from '../budget.ts';
 import type { SealedObject } from '../sealed-folder.ts';
-import { Budget } from './budget.ts';
 import { packBytes } from './format.ts';
 import type { ImageStore } from './image-store.ts';
 

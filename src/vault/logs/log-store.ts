@@ -1,11 +1,14 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { LogReader, type LogHead } from '../../core/binary-log/log-reader.ts';
+import { Budget } from '../budget.ts';
+import { freeBuffer } from '../free-buffer.ts';
 import { getSealed, putSealed, type SealedFolder } from '../sealed-folder.ts';
 import type { LogInHistory } from './replay-plan.ts';
 import { logsOfPieces, type ArchivedLog } from './archived-log.ts';
 import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
 
 const headsAtOnce = 8;
+const usualHeadBytes = 4096;
 const defaultPieceBytes = 8 * 1024 * 1024;
 
 /** Place of the logs of one shard. */
@@ -45,8 +48,12 @@ export class LogStore {
     const logs = await this.logs(signal);
     const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
     const found: LogInHistory[] = [];
+    // A head is only checked together with its whole piece, so large pieces are read one by one.
+    const memory = new Budget(this.pieceBytes);
     const withHead = async (log: ArchivedLog): Promise<LogInHistory> => {
-      const head = await this.#head(log, signal);
+      const bytes = log.pieces[0]?.end ?? 0;
+      await memory.take(bytes);
+      const head = await this.#head(log, signal).finally(() => memory.give(bytes));
       return { ...log, head, isCurrent: log.server === current, isCurrentRelay: log.server === relay };
     };
     for (let first = 0; first < logs.length; first += headsAtOnce)
@@ -100,7 +107,10 @@ export class LogStore {
   async #head({ pieces: [first] }: ArchivedLog, signal: AbortSignal): Promise<LogHead> {
     if (first === undefined) throw new RangeError('a log without pieces');
     const reader = new LogReader(this.#shown(first));
-    reader.push((await this.get(first, signal)) ?? Buffer.alloc(0));
+    const content = (await this.get(first, signal)) ?? Buffer.alloc(0);
+    for (let at = 0; reader.head === null && at < content.length; at += usualHeadBytes)
+      reader.push(content.subarray(at, at + usualHeadBytes));
+    freeBuffer(content);
     if (reader.head !== null) return reader.head;
     throw new KlusterError(
       'backup_damaged',

@@ -7,7 +7,7 @@ const attempts = 5;
 
 /**
  * Reads the bytes of a log from `start` to `end` (exclusive). The log may be archived further meanwhile: then
- * a missing piece is part of a larger one. Each buffer is valid until the next one is requested.
+ * a missing piece is part of a larger one. Each buffer is valid until the next one is requested, or the reading ends.
  * @throws KlusterError backup_damaged
  */
 export async function* readLog(
@@ -23,8 +23,11 @@ export async function* readLog(
     const piece = pieces.find((candidate) => candidate.start <= at && at < candidate.end);
     const content = piece === undefined ? null : await store.get(piece, signal);
     if (piece !== undefined && content !== null) {
-      yield content.subarray(position - piece.start, end - piece.start);
-      freeBuffer(content);
+      try {
+        yield content.subarray(position - piece.start, end - piece.start);
+      } finally {
+        freeBuffer(content);
+      }
       position = piece.end;
       continue;
     }
