@@ -15,7 +15,17 @@ const packageOf = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 export async function licencesOf(modules: readonly string[]): Promise<string> {
   const directories = new Set(modules.flatMap((module) => packageOf.exec(module)?.[1] ?? []));
   const texts = await Promise.all([...directories].map(licenceOf));
-  return `The program includes these packages:\n\n${texts.toSorted().join('\n')}`;
+  const notices = new Set(
+    (await Promise.all(modules.filter((one) => packageOf.test(one)).map(noticesIn))).flat(),
+  );
+  const inFiles = ['## Notices in the files of these packages', ...[...notices].toSorted()].join('\n\n');
+  return `The program includes these packages:\n\n${texts.toSorted().join('\n')}\n${inFiles}\n`;
+}
+
+/** The program has no comments, and some packages include the work of others. */
+async function noticesIn(module: string): Promise<readonly string[]> {
+  const comments = (await readFile(module, 'utf8')).match(/\/\*[!*][^]*?\*\/|^\/\/[! ].*$/gm) ?? [];
+  return comments.filter((comment) => /^..!|@license|@preserve|copyright/i.test(comment));
 }
 
 async function licenceOf(directory: string): Promise<string> {

@@ -68,6 +68,13 @@ export interface DataCopy {
   readonly gtids: string;
 }
 
+/** A copy whose files may still change. */
+export interface UntestedCopy {
+  readonly directory: string;
+  /** Starts a server on the copy once, which recovers it and may write to any file. */
+  test(): Promise<DataCopy>;
+}
+
 /** An engine that runs on the files of a copy and that only the caller can use. */
 export interface OpenedCopy {
   readonly session: SqlSession;
@@ -115,11 +122,8 @@ export interface DataCopies {
   readonly logs: LogSource;
   /** What a replica has received from its source, and may not have executed yet. */
   readonly relayLogs: LogSource;
-  /**
-   * Copies the data while the engine runs, and starts the copy once as a test. A repeated call with the same
-   * key returns the existing copy.
-   */
-  take(key: string, watch: CopyWatch, signal: AbortSignal): Promise<DataCopy>;
+  /** Copies the data while the engine runs. A repeated call with the same key returns the copy, if it was tested. */
+  take(key: string, watch: CopyWatch, signal: AbortSignal): Promise<UntestedCopy>;
   /** Deletes the copy, also an incomplete one. */
   remove(): Promise<void>;
   /** A session on the engine that serves. */

@@ -1,6 +1,6 @@
 import type { DataFile } from '../../engines/engine.ts';
 import { withPlainFile } from '../../engines/plain-file.ts';
-import type { ImageFiles } from '../../vault/image/store-image.ts';
+import type { ImageFiles } from '../../vault/image/image-files.ts';
 
 /** Files of an engine's user, as an image stores them. */
 export function imageFiles(list: () => Promise<readonly DataFile[]>): ImageFiles {

@@ -13,7 +13,7 @@ const FetchOrder = Type.Object({
 });
 export type FetchOrder = Static<typeof FetchOrder>;
 
-/** What an agent asks of its image process. */
+/** What an agent asks of its image process. An order to store is followed by a second message, the `TestedCopy`. */
 export const ImageOrder = Type.Union([
   Type.Object({ kind: Type.Literal('store'), ...CopyOrder.properties }),
   Type.Object({ kind: Type.Literal('fetch'), ...FetchOrder.properties }),

@@ -4,11 +4,10 @@ import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { lowerPriority } from '../../engines/low-priority.ts';
-import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { directoryDescriptor, ImageOrder, type ImageMessage } from './image-order.ts';
-import { storeCopy } from './store-copy.ts';
+import { storeCopy, TestedCopy } from './store-copy.ts';
 import { yieldToServers } from './yield-to-servers.ts';
 
 const reportMs = 250;
@@ -25,14 +24,12 @@ function report(done: number, total: number): void {
   send({ type: 'progress', done, total });
 }
 
-const bytesOfCopy = async (directory: string): Promise<number> =>
-  (await filesOfCopy(directory)).reduce((sum, { bytes }) => sum + bytes, 0);
-
-async function execute(order: ImageOrder): Promise<Json> {
+async function execute(order: ImageOrder, second: Promise<unknown>): Promise<Json> {
   const { signal } = sharedAbort();
   if (order.kind === 'store') {
-    if (order.canWait === true) yieldToServers(process.pid, await bytesOfCopy(order.copy.directory));
-    return storeCopy(order, report, signal);
+    if (order.canWait === true) yieldToServers(process.pid, order.bytes);
+    const testing = second.then((sent) => Parse(TestedCopy, sent));
+    return storeCopy(order, testing, report, signal);
   }
   const { place, secret, image: id } = order;
   const directory = `/proc/self/fd/${String(directoryDescriptor)}`;
@@ -40,9 +37,9 @@ async function execute(order: ImageOrder): Promise<Json> {
   return null;
 }
 
-async function outcome(sent: unknown): Promise<ImageMessage> {
+async function outcome(sent: unknown, second: Promise<unknown>): Promise<ImageMessage> {
   try {
-    return { type: 'done', result: await execute(Parse(ImageOrder, sent)) };
+    return { type: 'done', result: await execute(Parse(ImageOrder, sent), second) };
   } catch (error) {
     return { type: 'failed', kind: toKlusterError(error).kind, message: errorText(error) };
   }
@@ -51,7 +48,8 @@ async function outcome(sent: unknown): Promise<ImageMessage> {
 if (process.argv.includes('--patient')) lowerPriority(process.pid);
 process.once('disconnect', () => process.exit());
 process.once('message', (order) => {
-  void outcome(order).then((message) => {
+  const second = new Promise<unknown>((resolve) => process.once('message', resolve));
+  void outcome(order, second).then((message) => {
     send(message, () => process.exit());
   });
 });

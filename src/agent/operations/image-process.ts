@@ -9,7 +9,7 @@ import type { Json } from '../../core/json.ts';
 import { whenAborted } from '../../core/timing.ts';
 import { packageRoot } from '../../engines/package-root.ts';
 import { ImageMessage, type FetchOrder, type ImageOrder } from './image-order.ts';
-import type { CopyOrder } from './store-copy.ts';
+import type { CopyOrder, TestedCopy } from './store-copy.ts';
 
 const programName = 'image-process-main.js';
 /** Beside this file; tests run the sources, which have only a TypeScript file there. */
@@ -40,13 +40,21 @@ interface Conduct {
   readonly report: (done: number, total: number) => void;
 }
 
-/** Stores a copy of a server's data with a low priority, and returns the description of its image. */
+/**
+ * Stores a copy of a server's data with a low priority, and returns the description of its image.
+ * @param test runs while the process starts and compares. It also runs to its end if the process fails, so that a
+ * repeated operation finds the copy.
+ */
 export function storeInProcess(
   order: CopyOrder,
-  report: Conduct['report'],
+  { test, report }: Pick<Conduct, 'report'> & { readonly test: () => Promise<TestedCopy> },
   signal: AbortSignal,
 ): Promise<Json> {
-  return runProcess({ kind: 'store', ...order }, { isPatient: true, report, descriptors: [] }, signal);
+  return runProcess(
+    { kind: 'store', ...order },
+    { isPatient: true, report, descriptors: [], second: test },
+    signal,
+  );
 }
 
 /**
@@ -65,13 +73,19 @@ export async function fetchInProcess(
   }
 }
 
+interface ProcessSetting extends Conduct {
+  readonly descriptors: readonly number[];
+  /** Makes the message that follows the order. */
+  readonly second?: () => Promise<TestedCopy>;
+}
+
 /**
  * Gigabytes pass through short-lived buffers. In a process of its own, collecting them is cheap and delays no heartbeat, and
  * the memory is free afterwards. The process ends together with this one.
  */
 async function runProcess(
   order: ImageOrder,
-  { isPatient, report, descriptors }: Conduct & { readonly descriptors: readonly number[] },
+  { isPatient, report, descriptors, second }: ProcessSetting,
   signal: AbortSignal,
 ): Promise<Json> {
   signal.throwIfAborted();
@@ -88,7 +102,7 @@ async function runProcess(
   });
   let stopListening = (): void => undefined;
   try {
-    return await new Promise<Json>((resolve, reject) => {
+    const result = new Promise<Json>((resolve, reject) => {
       stopListening = whenAborted(signal, () => {
         reject(toError(signal.reason));
       });
@@ -103,6 +117,11 @@ async function runProcess(
       });
       child.send(order);
     });
+    // Its error is thrown below, or replaced by the one of `second`.
+    result.catch(() => undefined);
+    // If the process has ended, `result` says why.
+    if (second !== undefined) child.send(await second(), () => undefined);
+    return await result;
   } finally {
     stopListening();
     child.kill('SIGKILL');

@@ -17,6 +17,8 @@ export interface OperationContext {
   readonly notes: Json;
   /** Stores data on disk with which a later run can continue. */
   readonly keep: (notes: Json) => Promise<void>;
+  /** Resolves when the running clean-ups of other operations have freed their disk space. */
+  readonly cleanedUp: () => Promise<void>;
 }
 
 /** A kind of work that takes longer than a request. */

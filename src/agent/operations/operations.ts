@@ -65,6 +65,7 @@ export class Operations {
   readonly #options: OperationsOptions;
   readonly #known = new Map<string, Known>();
   readonly #turns = new Map<string, SerialQueue>();
+  readonly #cleanUps = new Set<Promise<void>>();
   #closing = false;
 
   private constructor(options: OperationsOptions) {
@@ -75,14 +76,18 @@ export class Operations {
     const operations = new Operations(options);
     const { directory, secret, formerSecret } = options;
     await mkdir(directory, { recursive: true, mode: 0o700 });
+    const interrupted: Stored[] = [];
     for (const name of (await readdir(directory)).filter((file) => file.endsWith('.json'))) {
       const found = JSON.parse(await readFile(join(directory, name), 'utf8')) as Json;
       const readable = formerSecret === undefined ? found : resealed(found, formerSecret, secret);
       const stored = Value.Parse(Stored, readable);
       if (JSON.stringify(readable) !== JSON.stringify(found)) await operations.#save(stored);
-      if (stored.state === 'running' || stored.needsCleanUp === true) operations.#run(stored);
+      if (stored.state === 'running') interrupted.push(stored);
+      else if (stored.needsCleanUp === true) operations.#run(stored);
       else operations.#known.set(stored.key, known(stored));
     }
+    // After the clean-ups, which would otherwise wait for hours.
+    for (const stored of interrupted) operations.#run(stored);
     return operations;
   }
 
@@ -121,7 +126,7 @@ export class Operations {
     const found = this.#known.get(key);
     found?.abort.abort(new KlusterError('job_cancelled', `the operation ${key} was ended`));
     await found?.running;
-    if (found !== undefined && found.stored.state !== 'done') await this.#discard(found.stored);
+    if (found !== undefined && hasLeftovers(found.stored)) await this.#discard(found.stored);
     this.#known.delete(key);
     await rm(this.#path(key), { force: true });
   }
@@ -143,16 +148,19 @@ export class Operations {
   /** The next operation of the subject also waits for the clean-up, because it may need the disk space. */
   async #perform(operation: Known): Promise<void> {
     const work = async (): Promise<void> => {
-      if (operation.stored.state === 'running' && !(await this.#execute(operation))) return;
+      if (operation.stored.state === 'running') await this.#execute(operation);
+      // An agent that is closing has not stored the result, so the next one needs the temporary data.
+      if (operation.stored.needsCleanUp !== true || this.#closing) return;
+      const cleaning = this.#cleanUp(operation).finally(() => this.#cleanUps.delete(cleaning));
+      this.#cleanUps.add(cleaning);
       operation.ended.abort();
-      if (operation.stored.needsCleanUp === true) await this.#cleanUp(operation);
+      await cleaning;
     };
     const turns = this.#turnsFor(operation.stored);
     await (turns === null ? work() : turns.take(work));
   }
 
-  /** @returns whether the end is on the disk. If not, the next agent runs the operation again. */
-  async #execute(operation: Known): Promise<boolean> {
+  async #execute(operation: Known): Promise<void> {
     const { stored, abort } = operation;
     const { logger } = this.#options;
     const { key, kind, request } = stored;
@@ -163,23 +171,20 @@ export class Operations {
       const result = await found.run(this.#contextOf(operation), request);
       end = { state: 'done', result, error: null, needsCleanUp: found.cleanUp !== null };
     } catch (thrown) {
-      if (abort.signal.aborted) return false;
+      if (abort.signal.aborted) return;
       const error = toKlusterError(thrown);
       logger.warn({ operation: key, kind, reason: errorText(thrown) }, 'operation failed');
       end = { state: 'failed', result: null, error: { kind: error.kind, message: error.message } };
     }
     operation.stored = { ...stored, ...end, endedAt: Date.now() };
-    if (this.#closing) return false;
-    try {
-      await this.#save(operation.stored);
-      return true;
-    } catch (error) {
+    if (this.#closing) return;
+    await this.#save(operation.stored).catch((error: unknown) => {
+      // Not fatal: the next agent runs the operation again.
       logger.error(
         { operation: key, reason: errorText(error) },
         'the end of an operation could not be stored',
       );
-      return false;
-    }
+    });
   }
 
   #contextOf(operation: Known): OperationContext {
@@ -194,6 +199,7 @@ export class Operations {
       report: (progress) => {
         operation.progress = progress;
       },
+      cleanedUp: async () => void (await Promise.all(this.#cleanUps)),
       keep: async (kept) => {
         operation.stored = { ...operation.stored, notes: kept };
         await this.#save(operation.stored);
@@ -261,6 +267,8 @@ export class Operations {
     await replaceFile(this.#path(stored.key), JSON.stringify(stored));
   }
 }
+
+const hasLeftovers = ({ state, needsCleanUp }: Stored): boolean => state !== 'done' || needsCleanUp === true;
 
 const known = (stored: Stored): Known => ({
   stored,

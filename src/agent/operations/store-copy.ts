@@ -2,9 +2,12 @@ import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import { keptImages } from '../../core/backup/retention.ts';
 import type { Json } from '../../core/json.ts';
+import { sharedAbort } from '../../core/shared-abort.ts';
 import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
+import { EarlyComparison, markAsUnwritten } from '../../vault/image/early-comparison.ts';
+import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
-import { storeImage, type ImageFiles } from '../../vault/image/store-image.ts';
+import { storeImage } from '../../vault/image/store-image.ts';
 import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
 import { imageFiles } from './image-files.ts';
 
@@ -18,32 +21,60 @@ export const StoreOrder = Type.Object({
   canWait: Type.Optional(Type.Boolean()),
 });
 
-/** See `DataCopy`. */
-const Copy = Type.Object({
-  id: Type.String(),
-  directory: Type.String(),
-  version: Type.String(),
-  takenAt: Type.String(),
-  gtids: Type.String(),
-});
-
 export const CopyOrder = Type.Object({
   ...StoreOrder.properties,
-  copy: Copy,
+  /** Of the copy, which may still be tested. */
+  directory: Type.String(),
+  /** Size of its files before the test. */
+  bytes: Type.Number(),
   /** Decrypts the place. */
   secret: Type.String(),
 });
 export type CopyOrder = Static<typeof CopyOrder>;
 
-/** Stores a copy of a server's data as an image, and deletes images that are too old. */
+/** See `DataCopy`. */
+export const TestedCopy = Type.Object({
+  id: Type.String(),
+  version: Type.String(),
+  takenAt: Type.String(),
+  gtids: Type.String(),
+});
+export type TestedCopy = Static<typeof TestedCopy>;
+
+/** In bytes. Marking and comparing a smaller file early would not save time. */
+const smallestComparedBytes = 4 * 1024 * 1024;
+
+/** The files of a server's own tables are in no folder, and each start writes to them. */
+const isLargeTable = ({ path, bytes }: ImageFile): boolean =>
+  path.includes('/') && path.endsWith('.ibd') && bytes >= smallestComparedBytes;
+
+/** Lets `storeCopy` begin while the copy is tested. Call it before the test. */
+export async function prepareCopy(directory: string): Promise<Pick<CopyOrder, 'directory' | 'bytes'>> {
+  const files = filesIn(directory);
+  const all = await files.list();
+  for (const { path } of all.filter(isLargeTable)) await files.open(path, markAsUnwritten);
+  return { directory, bytes: all.reduce((sum, { bytes }) => sum + bytes, 0) };
+}
+
+/**
+ * Stores a copy of a server's data as an image, and deletes images that are too old.
+ * @param testing resolves when the files of the copy no longer change
+ */
 export async function storeCopy(
-  { place, retention, needed, copy, secret }: CopyOrder,
+  { place, retention, needed, directory, secret }: CopyOrder,
+  testing: Promise<TestedCopy>,
   report: (done: number, total: number) => void,
   signal: AbortSignal,
 ): Promise<Json> {
-  const { id, directory, ...facts } = copy;
   return withBackupPlace(place, secret, async (opened) => {
-    const image = await storeImage(opened, { id, files: filesIn(directory), facts, report }, signal);
+    const compared = new EarlyComparison();
+    const stop = sharedAbort();
+    const [{ id, version, takenAt, gtids }] = await Promise.all([
+      testing.finally(() => stop.abort()),
+      compared.run(opened, filesIn(directory, isLargeTable), stop.signal),
+    ]);
+    const order = { id, files: filesIn(directory), facts: { version, takenAt, gtids }, compared, report };
+    const image = await storeImage(opened, order, signal);
     const store = new ImageStore(opened);
     const images = await store.images(signal);
     const kept = new Set(keptImages(images, retention, new Date()));
@@ -53,7 +84,9 @@ export async function storeCopy(
   });
 }
 
-const filesIn = (directory: string): ImageFiles =>
+const filesIn = (directory: string, isWanted: (file: ImageFile) => boolean = () => true): ImageFiles =>
   imageFiles(async () =>
-    (await filesOfCopy(directory)).map((one) => ({ ...one, file: join(directory, one.path) })),
+    (await filesOfCopy(directory))
+      .filter(isWanted)
+      .map((one) => ({ ...one, file: join(directory, one.path) })),
   );

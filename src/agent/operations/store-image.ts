@@ -4,7 +4,7 @@ import { copiesOf } from './copies.ts';
 import { storeInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { requireRoom } from './require-room.ts';
-import { StoreOrder } from './store-copy.ts';
+import { prepareCopy, StoreOrder } from './store-copy.ts';
 
 /** In MB; the server keeps writing while its copy is stored. */
 const spareMb = 512;
@@ -17,7 +17,8 @@ export const storeImageOperation = defineOperation({
   name: 'store-image',
   request: Type.Object({ instanceId: Type.String(), ...StoreOrder.properties }),
   subject: (request) => request.instanceId,
-  async run({ key, signal, instances, secret, report }, { instanceId, ...order }) {
+  async run({ key, signal, instances, secret, report, cleanedUp }, { instanceId, ...order }) {
+    await cleanedUp();
     const copies = copiesOf(instances, instanceId);
     const { datadir: directory } = instances.find(nodeId(instanceId)).engine;
     const watch = {
@@ -30,7 +31,12 @@ export const storeImageOperation = defineOperation({
     const progress = (done: number, total: number): void => {
       report({ doing: 'storing', done, total });
     };
-    return storeInProcess({ ...order, copy, secret }, progress, signal);
+    const prepared = await prepareCopy(copy.directory);
+    return storeInProcess(
+      { ...order, ...prepared, secret },
+      { test: () => copy.test(), report: progress },
+      signal,
+    );
   },
   // The copy is as large as the data, and deleting it takes a while. A failed operation keeps it for its next run.
   async cleanUp(instances, { instanceId }) {

@@ -46,7 +46,11 @@ export const tryImageOperation = defineOperation({
     until: Type.Integer(),
   }),
   subject: (request) => request.instanceId,
-  async run({ signal, instances, secret, report }, { instanceId: id, place, image, until, isOfShard }) {
+  async run(
+    { signal, instances, secret, report, cleanedUp },
+    { instanceId: id, place, image, until, isOfShard },
+  ) {
+    await cleanedUp();
     const started = performance.now();
     const { datadir } = instances.find(instanceId(id)).engine;
     const found = await withBackupPlace(place, secret, async (opened) => {

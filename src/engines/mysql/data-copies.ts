@@ -7,7 +7,15 @@ import type { MysqlInstanceSpec } from './spec.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { generatePassword } from '../../core/seal.ts';
-import type { CopyTrial, CopyWatch, DataCopies, DataCopy, DataFile, OpenedCopy } from '../engine.ts';
+import type {
+  CopyTrial,
+  CopyWatch,
+  DataCopies,
+  DataCopy,
+  DataFile,
+  OpenedCopy,
+  UntestedCopy,
+} from '../engine.ts';
 import { bootId } from '../boot-id.ts';
 import { copyTree, filesBelow, makeOwnDirectory, makeTree, removeTree } from '../file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../installation.ts';
@@ -73,9 +81,13 @@ export class MysqlCopies implements DataCopies {
     this.#directory = join(input.layout.directories[0], 'copy');
   }
 
-  async take(key: string, { canWait, begins, report }: CopyWatch, signal: AbortSignal): Promise<DataCopy> {
+  async take(
+    key: string,
+    { canWait, begins, report }: CopyWatch,
+    signal: AbortSignal,
+  ): Promise<UntestedCopy> {
     const found = await this.#found(key);
-    if (found !== null) return found;
+    if (found !== null) return { directory: found.directory, test: () => Promise.resolve(found) };
     const { user } = this.#input;
     const layout = layoutBelow(this.#directory);
     await this.#onServer(signal, endLocalClone);
@@ -87,6 +99,14 @@ export class MysqlCopies implements DataCopies {
     await cloneLocally({ onServer: this.#onServer.bind(this), directory: layout.data, pace, report }, signal);
     const takenAt = new Date().toISOString();
     await makePlaces(layout, user);
+    return { directory: layout.data, test: () => this.#test({ key, takenAt }, signal) };
+  }
+
+  async #test(
+    taken: { readonly key: string; readonly takenAt: string },
+    signal: AbortSignal,
+  ): Promise<DataCopy> {
+    const layout = layoutBelow(this.#directory);
     const server = {
       ...(await this.#privateServer(layout, { lifetime: 'temporary', endsInOrder: true, isPatient: false })),
       statements: [],
@@ -94,7 +114,7 @@ export class MysqlCopies implements DataCopies {
     };
     const gtids = await withPrivateServer(server, signal, executedGtids);
     const { version } = server.installation;
-    const facts = { key, id: randomUUID(), version, takenAt, gtids };
+    const facts = { ...taken, id: randomUUID(), version, gtids };
     await replaceFile(this.#factsFile, JSON.stringify({ ...facts, boot: await bootId() }));
     return { ...facts, directory: layout.data };
   }

@@ -18,6 +18,8 @@ export interface FileRange {
   readonly first: number;
   /** Size of the whole file, which must not become smaller. */
   readonly bytes: number;
+  /** Such chunks are left out, unless they share a read with others. */
+  readonly isKnown?: (chunk: number) => boolean;
 }
 
 interface Block {
@@ -32,15 +34,15 @@ export class ChunkReader {
   /** Passes the chunks to `take` in their order. */
   async read(file: FileHandle, range: FileRange, take: (chunk: FileChunk) => Promise<void>): Promise<void> {
     await withDirectAccess(file, 'read', async (direct) => {
-      let position = range.first * chunkBytes;
+      const positions = blockPositions(range);
       const blocks: Block[] = [];
       const begin = (buffer: Buffer): void => {
-        if (position >= range.bytes) return;
+        const { value: position } = positions.next();
+        if (position === undefined) return;
         const chunks = readBlock(direct, buffer, position, Math.min(blockBytes, range.bytes - position));
         // If an earlier block fails, nobody else handles the error of this one.
         chunks.catch(() => undefined);
         blocks.push({ buffer, chunks });
-        position += blockBytes;
       };
       for (const buffer of this.#buffers) begin(buffer);
       try {
@@ -52,6 +54,14 @@ export class ChunkReader {
         await Promise.allSettled(blocks.map(({ chunks }) => chunks));
       }
     });
+  }
+}
+
+function* blockPositions({ first, bytes, isKnown }: FileRange): Generator<number, undefined> {
+  for (let position = first * chunkBytes; position < bytes;) {
+    const isNeeded = isKnown?.(position / chunkBytes) !== true;
+    if (isNeeded) yield position;
+    position += isNeeded ? blockBytes : chunkBytes;
   }
 }
 

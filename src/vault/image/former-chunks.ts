@@ -16,10 +16,12 @@ export interface FormerChunk extends StoredChunk {
  * is read only once and in parts.
  */
 export class FormerChunks {
+  readonly imageId: string | undefined;
   readonly #segments: AsyncGenerator<{ readonly part: IndexPart; readonly segment: Segment }>;
   #at: { readonly part: IndexPart; readonly segment: Segment } | null | undefined;
 
   constructor(store: ImageStore, image: StoredImage | undefined, signal: AbortSignal) {
+    this.imageId = image?.id;
     this.#segments = segmentsOf(store, image, signal);
   }
 

@@ -1,27 +1,18 @@
-import type { FileHandle } from 'node:fs/promises';
-import { ChunkReader } from './chunk-reader.ts';
 import { checksumOf, newChecksumKey } from './chunk-sums.ts';
+import { EarlyComparison } from './early-comparison.ts';
 import { chunkBytes, chunksPerPart, type IndexPart, type Manifest, type Segment } from './format.ts';
 import { FormerChunks, type FormerChunk, type StoredChunk } from './former-chunks.ts';
+import { sortedFiles, type ImageFile, type ImageFiles } from './image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
-
-export interface ImageFile {
-  /** Relative to the directory, with `/`. */
-  readonly path: string;
-  readonly bytes: number;
-}
-
-/** The files of a directory that does not change any more. */
-export interface ImageFiles {
-  list(): Promise<readonly ImageFile[]>;
-  open<T>(path: string, work: (file: FileHandle) => Promise<T>): Promise<T>;
-}
 
 export interface ImageOrder {
   /** Identifies this state of the files. A call with the id of an interrupted one continues it. */
   readonly id: string;
+  /** They do not change any more. */
   readonly files: ImageFiles;
+  /** It must have ended. */
+  readonly compared?: EarlyComparison;
   readonly facts: Pick<Manifest, 'version' | 'takenAt' | 'gtids'>;
   /** Called with the bytes of finished files and of all files. */
   readonly report: (done: number, total: number) => void;
@@ -66,13 +57,14 @@ interface NewImage {
 class Storing {
   readonly #image: NewImage;
   readonly #order: ImageOrder;
-  readonly #reader = new ChunkReader();
+  readonly #compared: EarlyComparison;
   #part: PartWriter;
   #newBytes = 0;
 
   constructor(image: NewImage, order: ImageOrder) {
     this.#image = image;
     this.#order = order;
+    this.#compared = order.compared ?? new EarlyComparison();
     this.#part = new PartWriter(image, 0);
   }
 
@@ -80,7 +72,7 @@ class Storing {
     const { id, files, facts, report } = this.#order;
     const { store, signal } = this.#image;
     const begin = await this.#resume();
-    const all = (await files.list()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
+    const all = await sortedFiles(files);
     const total = all.reduce((sum, { bytes }) => sum + bytes, 0);
     let done = 0;
     for (const file of all) {
@@ -124,13 +116,30 @@ class Storing {
     // Empty files are restored too.
     if (count === 0) this.#part.add({ path, bytes, number: 0 }, null);
     if (first >= count) return;
-    await this.#order.files.open(path, (file) =>
-      this.#reader.read(file, { first, bytes }, async (chunk) => {
+    await this.#order.files.open(path, async (file) => {
+      const isKnown = await this.#compared.sameChunks(former.imageId, path, file);
+      let next = first;
+      const keepUntil = async (end: number): Promise<void> => {
+        for (; next < end; next += 1) await this.#keepChunk({ path, bytes, number: next }, former);
+      };
+      await this.#compared.reader.read(file, { first, bytes, isKnown }, async ({ number, content }) => {
         this.#image.signal.throwIfAborted();
-        await this.#storeChunk({ path, bytes, number: chunk.number }, chunk.content, former);
-        report(chunk.number * chunkBytes + chunk.content.length);
-      }),
-    );
+        await keepUntil(number);
+        await this.#storeChunk({ path, bytes, number }, content, former);
+        next += 1;
+        report(number * chunkBytes + content.length);
+      });
+      await keepUntil(count);
+    });
+  }
+
+  /** Adds a chunk that was not read, because it is known to be the same as in the former image. */
+  async #keepChunk(at: ChunkPosition, former: FormerChunks): Promise<void> {
+    if (this.#part.isFull) this.#part = await this.#part.next();
+    const known = await former.find(at.path, at.number);
+    if (known?.checksumKey !== this.#image.checksumKey)
+      throw new Error(`the former image lacks the compared chunk ${String(at.number)} of ${at.path}`);
+    this.#part.add(at, known);
   }
 
   async #storeChunk(at: ChunkPosition, content: Buffer, former: FormerChunks): Promise<void> {

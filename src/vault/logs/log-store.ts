@@ -25,6 +25,8 @@ const nameOf = (piece: LogPiece): string => `logs/${pieceName(piece)}`;
 /** Reads and writes pieces of logs. */
 export class LogStore {
   readonly #place: LogPlace;
+  /** From the last `history`, by name of the first piece. */
+  #heads = new Map<string, LogHead>();
 
   constructor(place: LogPlace) {
     this.#place = place;
@@ -50,14 +52,17 @@ export class LogStore {
     const found: LogInHistory[] = [];
     // A head is only checked together with its whole piece, so large pieces are read one by one.
     const memory = new Budget(this.pieceBytes);
+    const heads = new Map<string, LogHead>();
     const withHead = async (log: ArchivedLog): Promise<LogInHistory> => {
-      const bytes = log.pieces[0]?.end ?? 0;
-      await memory.take(bytes);
-      const head = await this.#head(log, signal).finally(() => memory.give(bytes));
+      const [piece] = log.pieces;
+      if (piece === undefined) throw new RangeError('a log without pieces');
+      const head = this.#heads.get(nameOf(piece)) ?? (await this.#head(piece, memory, signal));
+      heads.set(nameOf(piece), head);
       return { ...log, head, isCurrent: log.server === current, isCurrentRelay: log.server === relay };
     };
     for (let first = 0; first < logs.length; first += headsAtOnce)
       found.push(...(await Promise.all(logs.slice(first, first + headsAtOnce).map(withHead))));
+    this.#heads = heads;
     return found;
   }
 
@@ -104,13 +109,17 @@ export class LogStore {
   }
 
   /** @throws KlusterError backup_damaged */
-  async #head({ pieces: [first] }: ArchivedLog, signal: AbortSignal): Promise<LogHead> {
-    if (first === undefined) throw new RangeError('a log without pieces');
+  async #head(first: LogPiece, memory: Budget, signal: AbortSignal): Promise<LogHead> {
     const reader = new LogReader(this.#shown(first));
-    const content = (await this.get(first, signal)) ?? Buffer.alloc(0);
-    for (let at = 0; reader.head === null && at < content.length; at += usualHeadBytes)
-      reader.push(content.subarray(at, at + usualHeadBytes));
-    freeBuffer(content);
+    await memory.take(first.end);
+    try {
+      const content = (await this.get(first, signal)) ?? Buffer.alloc(0);
+      for (let at = 0; reader.head === null && at < content.length; at += usualHeadBytes)
+        reader.push(content.subarray(at, at + usualHeadBytes));
+      freeBuffer(content);
+    } finally {
+      memory.give(first.end);
+    }
     if (reader.head !== null) return reader.head;
     throw new KlusterError(
       'backup_damaged',

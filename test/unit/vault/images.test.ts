@@ -1,14 +1,16 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
-import { mkdir, open, readFile, stat, writeFile } from 'node:fs/promises';
+import { mkdir, open, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { EarlyComparison, markAsUnwritten } from '../../../src/vault/image/early-comparison.ts';
 import { chunkBytes, packBytes } from '../../../src/vault/image/format.ts';
+import type { ImageFiles } from '../../../src/vault/image/image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../../src/vault/image/image-store.ts';
 import { fetchImage, type FetchOrder } from '../../../src/vault/image/fetch-image.ts';
 import { PackWriter } from '../../../src/vault/image/pack-writer.ts';
-import { storeImage, type ImageFiles } from '../../../src/vault/image/store-image.ts';
+import { storeImage } from '../../../src/vault/image/store-image.ts';
 import { openVault } from '../../../src/vault/open-vault.ts';
 import { RepeatingVault } from '../../../src/vault/repeating-vault.ts';
 import { ownDirectory } from '../../support/scratch.ts';
@@ -35,11 +37,12 @@ const filesIn = (directory: string, names: readonly string[]): ImageFiles => ({
 interface Source {
   readonly place: ImagePlace;
   readonly files: ImageFiles;
+  readonly compared?: EarlyComparison;
 }
 
-const store = ({ place, files }: Source, id: string, within = signal): Promise<StoredImage> => {
+const store = ({ place, ...source }: Source, id: string, within = signal): Promise<StoredImage> => {
   const facts = { version: '1', takenAt: new Date().toISOString(), gtids: '' };
-  return storeImage(place, { id, files, facts, report: () => undefined }, within);
+  return storeImage(place, { id, ...source, facts, report: () => undefined }, within);
 };
 
 const orderOf = (id: string, directory: string): FetchOrder => ({
@@ -52,9 +55,9 @@ test('an image returns each byte, and the next one stores only what has changed'
   const root = await ownDirectory();
   const [data, restored] = [join(root, 'data'), join(root, 'restored')];
   await mkdir(data);
-  // One random byte could be a zero, which is not stored.
+  // A last chunk of one random byte could be a zero, which is not stored.
   const contents = new Map(
-    sizes.map((size, index) => [`file${String(index)}`, randomBytes(size).fill(1, 0, Math.min(1, size))]),
+    sizes.map((size, index) => [`file${String(index)}`, randomBytes(size).fill(1, Math.max(0, size - 1))]),
   );
   contents.set('zeros', Buffer.alloc(3 * chunkBytes));
   const write = (): Promise<unknown> =>
@@ -217,4 +220,57 @@ test('an image whose storing has failed or was cancelled is continued', async ()
   await store(source, 'one');
   await fetchImage(place, orderOf('one', join(data, 'restored')), signal);
   expect((await readFile(join(data, 'restored', 'file'))).equals(content)).toBe(true);
+});
+
+/** A stored file that has changed in two chunks since, and has been compared early. */
+async function comparedEarly() {
+  const data = await ownDirectory();
+  const file = join(data, 'file');
+  const content = randomBytes(40 * chunkBytes - 3).fill(0, 30 * chunkBytes, 31 * chunkBytes);
+  await writeFile(file, content);
+  const place = { vault: new MemoryVault(), folder: 'shard', key: null };
+  const files = filesIn(data, ['file']);
+  await store({ place, files }, 'first');
+  for (const chunk of [3, 20]) content.fill('x', chunk * chunkBytes, chunk * chunkBytes + 9);
+  await writeFile(file, content);
+  await files.open('file', markAsUnwritten);
+  const compared = new EarlyComparison();
+  await compared.run(place, files, signal);
+  const isStored = async (expected: Buffer): Promise<boolean> => {
+    await store({ place, files, compared }, 'new');
+    const restored = await ownDirectory();
+    await fetchImage(place, orderOf('new', restored), signal);
+    return (await readFile(join(restored, 'file'))).equals(expected);
+  };
+  return { file, content, place, files, isStored, other: Buffer.from(content).fill('y', 0, 9) };
+}
+
+test('chunks that an early comparison has found unchanged are not read again', async () => {
+  const { file, content, files, isStored, other } = await comparedEarly();
+  // A change that no server could hide in this way.
+  await writeFile(file, other);
+  await files.open('file', markAsUnwritten);
+  expect(await isStored(content)).toBe(true);
+});
+
+test('a file that is written to after an early comparison is read again', async () => {
+  const { file, isStored, other } = await comparedEarly();
+  await writeFile(file, other);
+  expect(await isStored(other)).toBe(true);
+});
+
+test('a marked file that replaces a compared one is read', async () => {
+  const { file, files, isStored, other } = await comparedEarly();
+  await writeFile(`${file}.new`, other);
+  await rename(`${file}.new`, file);
+  await files.open('file', markAsUnwritten);
+  expect(await isStored(other)).toBe(true);
+});
+
+test('an early comparison with an image that is no longer the newest one is not used', async () => {
+  const { content, place, isStored, other } = await comparedEarly();
+  const elsewhere = await ownDirectory();
+  await writeFile(join(elsewhere, 'file'), other);
+  await store({ place, files: filesIn(elsewhere, ['file']) }, 'second');
+  expect(await isStored(content)).toBe(true);
 });

@@ -29,5 +29,8 @@ it.for([1, 3])(
     });
     expect(await store.history(never)).toHaveLength(6);
     expect(reading.most).toBe(logs);
+    const read = vi.spyOn(store, 'get');
+    expect(await store.history(never)).toHaveLength(6);
+    expect(read).not.toHaveBeenCalled();
   },
 );
