@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
 import { executedGtids } from '../../src/engines/mysql/gtid.ts';
-import { textOf, type SqlSession } from '../../src/engines/sql.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
@@ -16,12 +16,16 @@ import { SuspendedBackup } from './suspended-backup.ts';
 /** They write at the same time. */
 const clients = 4;
 
-/** Replicas that still execute rows would take processor time and the disk from whatever is measured first. */
-async function replicasCaughtUp({ installation, session, primary }: Bench): Promise<void> {
-  const gtids = await executedGtids(session);
+async function serversOf({ installation, primary }: Bench): Promise<readonly SqlAddress[]> {
   const { shards } = await installation.client.cluster('1');
-  for (const { hostaddr, port } of shards[0]?.nodes ?? [])
-    await withMysql({ ...primary, hostaddr, port }, AbortSignal.timeout(statementMs), (node) =>
+  return (shards[0]?.nodes ?? []).map(({ hostaddr, port }) => ({ ...primary, hostaddr, port }));
+}
+
+/** Replicas that still execute rows would take processor time and the disk from whatever is measured first. */
+async function replicasCaughtUp(bench: Bench): Promise<void> {
+  const gtids = await executedGtids(bench.session);
+  for (const server of await serversOf(bench))
+    await withMysql(server, AbortSignal.timeout(statementMs), (node) =>
       node.execute('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [gtids]),
     );
 }
@@ -96,11 +100,26 @@ async function secondBackup(bench: Bench, round: number, firstSeconds: number): 
   };
 }
 
+/** Runs `work` with a session on each of the servers. */
+async function withSessions(
+  [first, ...others]: readonly SqlAddress[],
+  work: (sessions: readonly SqlSession[]) => Promise<void>,
+): Promise<void> {
+  if (first === undefined) return work([]);
+  await withMysql(first, AbortSignal.timeout(statementMs), (session) =>
+    withSessions(others, (sessions) => work([session, ...sessions])),
+  );
+}
+
 export async function benchWriting(bench: Bench): Promise<void> {
+  await withSessions(await serversOf(bench), (servers) => measureWriting(bench, servers));
+}
+
+async function measureWriting(bench: Bench, servers: readonly SqlSession[]): Promise<void> {
   const { installation, primary, rows, size, agents, memory, report } = bench;
   const quiet = (): Promise<Writing> =>
     whileWriting(primary, rows.count, clients, () => sleep(size.writingSeconds * 1000));
-  const backup = new SuspendedBackup(agents);
+  const backup = new SuspendedBackup(agents, servers);
   const measure = async (): Promise<void> => {
     const before = await quiet();
     const writes = await writesDuring(primary, rows.count, clients, () => backup.run(() => backUp(bench)));
@@ -110,7 +129,7 @@ export async function benchWriting(bench: Bench): Promise<void> {
     const without = backup.suspended.length === 0 ? after : writingIn(writes, backup.suspended);
     report.note('backup while clients write, s', secondsOf(backup.running));
     report.note('writes per second before the backup', before.perSecond);
-    report.note('writes per second during the copy', writingIn(writes, backup.running.slice(0, 1)).perSecond);
+    report.note('writes per second while the backup is suspended', without.perSecond);
     report.note('writes per second during the backup', during.perSecond);
     report.note('writes per second after the backup', after.perSecond);
     report.note('writes during a backup ÷ without', during.perSecond / without.perSecond);

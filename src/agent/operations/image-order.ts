@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox';
 import { BackupPlace } from './backup-place.ts';
-import { CopyOrder } from './store-copy.ts';
+import { CopyOrder, TestedCopy } from './store-copy.ts';
 
 /** The image process gets the target of a fetch as an open directory, so that it follows no path. */
 export const directoryDescriptor = 4;
@@ -13,12 +13,20 @@ const FetchOrder = Type.Object({
 });
 export type FetchOrder = Static<typeof FetchOrder>;
 
-/** What an agent asks of its image process. An order to store is followed by a second message, the `TestedCopy`. */
+/** What an agent asks of its image process. */
 export const ImageOrder = Type.Union([
   Type.Object({ kind: Type.Literal('store'), ...CopyOrder.properties }),
   Type.Object({ kind: Type.Literal('fetch'), ...FetchOrder.properties }),
 ]);
 export type ImageOrder = Static<typeof ImageOrder>;
+
+/** What follows an order to store. */
+export const StoreNews = Type.Union([
+  Type.Object({ type: Type.Literal('tested'), copy: TestedCopy }),
+  /** Null: no limit. */
+  Type.Object({ type: Type.Literal('limit'), mibPerSecond: Type.Union([Type.Number(), Type.Null()]) }),
+]);
+export type StoreNews = Static<typeof StoreNews>;
 
 /** What the process answers. */
 export const ImageMessage = Type.Union([

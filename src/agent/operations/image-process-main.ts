@@ -5,9 +5,10 @@ import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { lowerPriority } from '../../engines/low-priority.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
+import { RateLimit } from '../../vault/image/rate-limit.ts';
 import { withBackupPlace } from './backup-place.ts';
-import { directoryDescriptor, ImageOrder, type ImageMessage } from './image-order.ts';
-import { storeCopy, TestedCopy } from './store-copy.ts';
+import { directoryDescriptor, ImageOrder, StoreNews, type ImageMessage } from './image-order.ts';
+import { storeCopy, type TestedCopy } from './store-copy.ts';
 import { yieldToServers } from './yield-to-servers.ts';
 
 const reportMs = 250;
@@ -24,12 +25,24 @@ function report(done: number, total: number): void {
   send({ type: 'progress', done, total });
 }
 
-async function execute(order: ImageOrder, second: Promise<unknown>): Promise<Json> {
+/** Must be called in the same turn in which the order arrives, or a message could be lost. */
+function followNews(): { readonly testing: Promise<TestedCopy>; readonly limit: RateLimit } {
+  const limit = new RateLimit();
+  const testing = new Promise<TestedCopy>((resolve) => {
+    process.on('message', (sent) => {
+      const news = Parse(StoreNews, sent);
+      if (news.type === 'tested') resolve(news.copy);
+      else limit.mibPerSecond = news.mibPerSecond ?? Infinity;
+    });
+  });
+  return { testing, limit };
+}
+
+async function execute(order: ImageOrder): Promise<Json> {
   const { signal } = sharedAbort();
   if (order.kind === 'store') {
     if (order.canWait === true) yieldToServers(process.pid, order.bytes);
-    const testing = second.then((sent) => Parse(TestedCopy, sent));
-    return storeCopy(order, testing, report, signal);
+    return storeCopy(order, { ...followNews(), report }, signal);
   }
   const { place, secret, image: id } = order;
   const directory = `/proc/self/fd/${String(directoryDescriptor)}`;
@@ -37,9 +50,9 @@ async function execute(order: ImageOrder, second: Promise<unknown>): Promise<Jso
   return null;
 }
 
-async function outcome(sent: unknown, second: Promise<unknown>): Promise<ImageMessage> {
+async function outcome(sent: unknown): Promise<ImageMessage> {
   try {
-    return { type: 'done', result: await execute(Parse(ImageOrder, sent), second) };
+    return { type: 'done', result: await execute(Parse(ImageOrder, sent)) };
   } catch (error) {
     return { type: 'failed', kind: toKlusterError(error).kind, message: errorText(error) };
   }
@@ -48,8 +61,7 @@ async function outcome(sent: unknown, second: Promise<unknown>): Promise<ImageMe
 if (process.argv.includes('--patient')) lowerPriority(process.pid);
 process.once('disconnect', () => process.exit());
 process.once('message', (order) => {
-  const second = new Promise<unknown>((resolve) => process.once('message', resolve));
-  void outcome(order, second).then((message) => {
+  void outcome(order).then((message) => {
     send(message, () => process.exit());
   });
 });

@@ -6,10 +6,11 @@ import { Parse } from 'typebox/value';
 import { isErrorName } from '../../client/agent.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
+import { sharedAbort } from '../../core/shared-abort.ts';
 import { whenAborted } from '../../core/timing.ts';
 import { packageRoot } from '../../engines/package-root.ts';
-import { ImageMessage, type FetchOrder, type ImageOrder } from './image-order.ts';
-import type { CopyOrder, TestedCopy } from './store-copy.ts';
+import { ImageMessage, type FetchOrder, type ImageOrder, type StoreNews } from './image-order.ts';
+import type { CopyOrder } from './store-copy.ts';
 
 const programName = 'image-process-main.js';
 /** Beside this file; tests run the sources, which have only a TypeScript file there. */
@@ -41,20 +42,18 @@ interface Conduct {
 }
 
 /**
- * Stores a copy of a server's data with a low priority, and returns the description of its image.
- * @param test runs while the process starts and compares. It also runs to its end if the process fails, so that a
- * repeated operation finds the copy.
+ * Runs beside the process, and informs it. It is awaited also if the process fails.
+ * @param ended aborted when the process has its result or error
  */
+export type Companion = (tell: (news: StoreNews) => void, ended: AbortSignal) => Promise<void>;
+
+/** Stores a copy of a server's data with a low priority, and returns the description of its image. */
 export function storeInProcess(
   order: CopyOrder,
-  { test, report }: Pick<Conduct, 'report'> & { readonly test: () => Promise<TestedCopy> },
+  conduct: Pick<Conduct, 'report'> & { readonly companion: Companion },
   signal: AbortSignal,
 ): Promise<Json> {
-  return runProcess(
-    { kind: 'store', ...order },
-    { isPatient: true, report, descriptors: [], second: test },
-    signal,
-  );
+  return runProcess({ kind: 'store', ...order }, { ...conduct, isPatient: true, descriptors: [] }, signal);
 }
 
 /**
@@ -75,8 +74,7 @@ export async function fetchInProcess(
 
 interface ProcessSetting extends Conduct {
   readonly descriptors: readonly number[];
-  /** Makes the message that follows the order. */
-  readonly second?: () => Promise<TestedCopy>;
+  readonly companion?: Companion;
 }
 
 /**
@@ -85,7 +83,7 @@ interface ProcessSetting extends Conduct {
  */
 async function runProcess(
   order: ImageOrder,
-  { isPatient, report, descriptors, second }: ProcessSetting,
+  { isPatient, report, descriptors, companion }: ProcessSetting,
   signal: AbortSignal,
 ): Promise<Json> {
   signal.throwIfAborted();
@@ -100,6 +98,7 @@ async function runProcess(
     child.once('exit', (code, killedBy) => resolve(killedBy ?? `exit code ${String(code)}`));
     child.once('error', (error) => resolve(error.message));
   });
+  const ended = sharedAbort();
   let stopListening = (): void => undefined;
   try {
     const result = new Promise<Json>((resolve, reject) => {
@@ -117,13 +116,14 @@ async function runProcess(
       });
       child.send(order);
     });
-    // Its error is thrown below, or replaced by the one of `second`.
-    result.catch(() => undefined);
-    // If the process has ended, `result` says why.
-    if (second !== undefined) child.send(await second(), () => undefined);
+    const end = (): void => ended.abort();
+    result.then(end, end);
+    // Errors of sending are ignored: if the process has ended, `result` says why.
+    await companion?.((news) => child.send(news, () => undefined), ended.signal);
     return await result;
   } finally {
     stopListening();
+    ended.abort();
     child.kill('SIGKILL');
     await exited;
   }

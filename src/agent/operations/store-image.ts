@@ -1,8 +1,9 @@
 import Type from 'typebox';
 import { instanceId as nodeId } from '../../core/ids.ts';
 import { copiesOf } from './copies.ts';
-import { storeInProcess } from './image-process.ts';
+import { storeInProcess, type Companion } from './image-process.ts';
 import { defineOperation } from './operation.ts';
+import { paceStoring } from './pace-storing.ts';
 import { requireRoom } from './require-room.ts';
 import { prepareCopy, StoreOrder } from './store-copy.ts';
 
@@ -32,11 +33,12 @@ export const storeImageOperation = defineOperation({
       report({ doing: 'storing', done, total });
     };
     const prepared = await prepareCopy(copy.directory);
-    return storeInProcess(
-      { ...order, ...prepared, secret },
-      { test: () => copy.test(), report: progress },
-      signal,
-    );
+    const companion: Companion = async (tell, ended) => {
+      if (watch.canWait) void paceStoring({ copies, bytes: prepared.bytes, tell }, ended);
+      // Also if storing has failed, so that a repeated operation finds the copy.
+      tell({ type: 'tested', copy: await copy.test() });
+    };
+    return storeInProcess({ ...order, ...prepared, secret }, { companion, report: progress }, signal);
   },
   // The copy is as large as the data, and deleting it takes a while. A failed operation keeps it for its next run.
   async cleanUp(instances, { instanceId }) {

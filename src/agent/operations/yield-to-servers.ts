@@ -2,7 +2,7 @@ import { lowerPriority } from '../../engines/low-priority.ts';
 
 const mebibyte = 1024 * 1024;
 /** A smaller image would only end later, without a gain for applications. */
-const smallestBytes = 256 * mebibyte;
+export const smallestYieldingBytes = 256 * mebibyte;
 /** On a fully used machine, only about 20 MB are stored per second then. A larger image could take longer than a night. */
 const largestBytes = 256 * 1024 * mebibyte;
 /** Storing then gets a few percent of a busy processor. */
@@ -13,5 +13,5 @@ const furtherSteps = 8;
  * image allows this. Only root can undo it.
  */
 export function yieldToServers(pid: number, imageBytes: number): void {
-  if (imageBytes >= smallestBytes && imageBytes <= largestBytes) lowerPriority(pid, furtherSteps);
+  if (imageBytes >= smallestYieldingBytes && imageBytes <= largestBytes) lowerPriority(pid, furtherSteps);
 }

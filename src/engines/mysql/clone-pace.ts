@@ -1,6 +1,10 @@
+import { GtidSet } from '../../core/gtid-set.ts';
+import type { SqlSession } from '../sql.ts';
+import { executedGtids } from './gtid.ts';
+
 const mebibyte = 1024 * 1024;
-/** In MiB per second. On two busy cores, twice as much took 15 % of the writes of applications. */
-const gentleLimit = 32;
+/** In MiB per second. On two busy cores, storing 60 MiB/s took a tenth of the writes of applications. */
+const gentleLimit = 24;
 /** Large data get a higher limit, so that their copy needs no longer than this. */
 const longestSeconds = 1800;
 /** With fewer transactions per second, a server has enough time left for a copy. */
@@ -15,7 +19,12 @@ export interface ServerActivity {
   readonly at: number;
 }
 
-/** Decides how fast a server may copy its own data: slowly while applications write, otherwise without a limit. */
+export const activityOf = async (session: SqlSession): Promise<ServerActivity> => ({
+  transactions: GtidSet.parse(await executedGtids(session)).size,
+  at: performance.now(),
+});
+
+/** Decides how fast the data of a server may be copied or stored: slowly while applications write, otherwise without a limit. */
 export class ClonePace {
   readonly #limit: number;
   #before: ServerActivity | null = null;

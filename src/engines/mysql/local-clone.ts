@@ -1,9 +1,7 @@
-import { GtidSet } from '../../core/gtid-set.ts';
 import { pause, until } from '../../core/timing.ts';
-import type { SqlSession } from '../sql.ts';
-import type { ClonePace } from './clone-pace.ts';
+import { numberOf, type SqlSession } from '../sql.ts';
+import { activityOf, type ClonePace } from './clone-pace.ts';
 import { readCloneProgress, readCloneStatus, stopClone } from './clone.ts';
-import { executedGtids } from './gtid.ts';
 import { quoteText } from './quote.ts';
 import { persistedVariables } from './variables.ts';
 
@@ -22,6 +20,15 @@ export interface LocalClone {
 
 /** More would disturb the commits of applications, which also wait for the disk. */
 const threads = 2;
+/** The smallest that the server allows; the default of 4 MiB is not faster. */
+const bufferBytes = 1024 * 1024;
+/**
+ * A limited clone alternates between full speed and pauses of up to a second. It halves its bursts until they fit the
+ * limit, and never lengthens them (MySQL 9.7). After this time with the lowest limit, it pauses after every buffer.
+ */
+const smoothingMs = 8000;
+/** In MiB per second. */
+const lowestLimit = 1;
 const lookMs = 500;
 const endMs = 60_000;
 /** Time limit of the statement, for data of any size. */
@@ -51,6 +58,7 @@ async function cloneInto(session: SqlSession, directory: string): Promise<void> 
   // By default one thread begins, which waits for the disk whenever it reads and whenever it writes.
   await session.query('SET GLOBAL clone_autotune_concurrency = OFF');
   await session.query(`SET GLOBAL clone_max_concurrency = ${String(threads)}`);
+  await session.query(`SET GLOBAL clone_buffer_size = ${String(bufferBytes)}`);
   await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(directory)}`, { timeoutMs: cloneMs });
 }
 
@@ -71,16 +79,25 @@ async function watchUntil(ended: AbortSignal, clone: LocalClone, signal: AbortSi
 
 async function watch(session: SqlSession, { pace, report }: LocalClone, ended: AbortSignal): Promise<void> {
   let limit: number | undefined;
+  let smoothAt: number | undefined;
   while (!ended.aborted) {
     const { transferred, expected } = await readCloneProgress(session);
     report(transferred, expected);
     const paced = pace === null ? Infinity : await pacedLimit(session, pace);
+    if (paced !== Infinity) smoothAt ??= performance.now() + smoothingMs;
+    const wanted = paced !== Infinity && performance.now() < (smoothAt ?? 0) ? lowestLimit : paced;
     // Only changes are written, so that the effect of `liftCloneLimit` lasts.
-    if (paced !== limit) await setLimit(session, paced);
-    limit = paced;
+    if (wanted !== limit && (limit !== lowestLimit || (await hasLowestLimit(session))))
+      await setLimit(session, wanted);
+    limit = wanted;
     await pause(lookMs, ended);
   }
   await liftCloneLimit(session);
+}
+
+async function hasLowestLimit(session: SqlSession): Promise<boolean> {
+  const [row] = await session.rows('SELECT @@clone_max_data_bandwidth AS value');
+  return row !== undefined && numberOf(row, 'value') === lowestLimit;
 }
 
 async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number> {
@@ -89,10 +106,7 @@ async function pacedLimit(session: SqlSession, pace: ClonePace): Promise<number>
   );
   // In the later stages, the server keeps all its redo log on the disk, so they must be short.
   if (copied !== undefined) return Infinity;
-  return pace.limit({
-    transactions: GtidSet.parse(await executedGtids(session)).size,
-    at: performance.now(),
-  });
+  return pace.limit(await activityOf(session));
 }
 
 /** What `set_variable` has set. The current value may be the rest of an interrupted copy. */

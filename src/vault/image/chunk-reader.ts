@@ -1,6 +1,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
 import { chunkBytes } from './format.ts';
+import { RateLimit } from './rate-limit.ts';
 
 /** In bytes. Larger reads need fewer system calls. */
 const blockBytes = 8 * chunkBytes;
@@ -30,6 +31,11 @@ interface Block {
 /** Reads one file at a time, always into the same memory. */
 export class ChunkReader {
   readonly #buffers = alignedBuffers(blocksAtOnce, blockBytes);
+  readonly #limit: RateLimit;
+
+  constructor(limit = new RateLimit()) {
+    this.#limit = limit;
+  }
 
   /** Passes the chunks to `take` in their order. */
   async read(file: FileHandle, range: FileRange, take: (chunk: FileChunk) => Promise<void>): Promise<void> {
@@ -47,7 +53,9 @@ export class ChunkReader {
       for (const buffer of this.#buffers) begin(buffer);
       try {
         for (let block = blocks.shift(); block !== undefined; block = blocks.shift()) {
-          for (const chunk of await block.chunks) await take(chunk);
+          const chunks = await block.chunks;
+          for (const chunk of chunks) await take(chunk);
+          await this.#limit.pass(chunks.reduce((sum, { content }) => sum + content.length, 0));
           begin(block.buffer);
         }
       } finally {

@@ -38,8 +38,12 @@ interface Comparing {
 export class EarlyComparison {
   readonly #files = new Map<string, ComparedFile>();
   /** Storing uses it again, so that the comparison needs no further memory. */
-  readonly reader = new ChunkReader();
+  readonly reader: ChunkReader;
   #image: string | undefined;
+
+  constructor(reader = new ChunkReader()) {
+    this.reader = reader;
+  }
 
   /** Compares until `stop` is aborted. Never fails: the comparison only saves time, and storing meets the same faults. */
   async run(place: ImagePlace, files: ImageFiles, stop: AbortSignal): Promise<void> {

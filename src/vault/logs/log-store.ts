@@ -9,11 +9,12 @@ import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
 
 const headsAtOnce = 8;
 const usualHeadBytes = 4096;
-const defaultPieceBytes = 8 * 1024 * 1024;
+/** A restore reads pieces in the manager, which needs a little more memory than this. */
+const defaultPieceBytes = 4 * 1024 * 1024;
 
 /** Place of the logs of one shard. */
 export interface LogPlace extends SealedFolder {
-  /** Maximum size of an object in bytes of the log; default 8 MiB. Earlier versions stored up to 16 MiB. */
+  /** Maximum size of an object in bytes of the log; default 4 MiB. Earlier versions stored up to 16 MiB. */
   readonly pieceBytes?: number;
 }
 

@@ -253,14 +253,14 @@ async function limitedCopy(canWait: boolean) {
 
 test('a copy is slower while applications write, and leaves no limit behind when it is cancelled', async () => {
   const { limitAfterWrites } = await limitedCopy(true);
-  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(32);
+  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(24);
   await client.removeOperation('limited');
   expect(await limitAfterWrites()).toBe(40);
 });
 
 test('a limit that was lifted for a new replica does not return', async () => {
   const { limitAfterWrites } = await limitedCopy(true);
-  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(32);
+  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(24);
   const { user, password } = accountFor('management');
   await withMysql({ hostaddr, port: 22_510, user, password }, signal, liftCloneLimit);
   for (const end = performance.now() + 1200; performance.now() < end;)

@@ -19,7 +19,7 @@ test('a few transactions do not slow a copy down', () => {
 });
 
 test('a copy is slow while applications write, and during their short pauses', () => {
-  expect(limitsAfter([300, 0, 0, 0, 0, 0, 21])).toEqual([32, 32, 32, 32, 32, Infinity, 32]);
+  expect(limitsAfter([300, 0, 0, 0, 0, 0, 21])).toEqual([24, 24, 24, 24, 24, Infinity, 24]);
 });
 
 test('large data are copied within half an hour', () => {

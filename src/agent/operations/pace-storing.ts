@@ -1,0 +1,34 @@
+import { withDeadline } from '../../core/abort.ts';
+import { pause } from '../../core/timing.ts';
+import type { DataCopies } from '../../engines/engine.ts';
+import { activityOf, ClonePace } from '../../engines/mysql/clone-pace.ts';
+import type { StoreNews } from './image-order.ts';
+import { smallestYieldingBytes } from './yield-to-servers.ts';
+
+const lookMs = 1000;
+const answerMs = 10_000;
+
+interface PacedStoring {
+  readonly copies: Pick<DataCopies, 'ask'>;
+  /** Size of the copy. */
+  readonly bytes: number;
+  readonly tell: (news: StoreNews) => void;
+}
+
+/**
+ * Limits the storing of a copy like the copying, while applications write to its server. A low priority alone is not
+ * enough: the process then fills every short pause of the servers, and delays them. Never fails.
+ */
+export async function paceStoring({ copies, bytes, tell }: PacedStoring, ended: AbortSignal): Promise<void> {
+  if (bytes < smallestYieldingBytes) return;
+  const pace = new ClonePace(bytes);
+  while (!ended.aborted) {
+    const limit = await withDeadline(answerMs, ended, (signal) => copies.ask(activityOf, signal)).then(
+      (activity) => pace.limit(activity),
+      // A server that does not answer serves no applications.
+      () => Infinity,
+    );
+    tell({ type: 'limit', mibPerSecond: limit === Infinity ? null : limit });
+    await pause(lookMs, ended);
+  }
+}
