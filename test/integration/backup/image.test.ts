@@ -5,11 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
+import type { StoreNews } from '../../../src/agent/operations/image-order.ts';
+import { paceStoring } from '../../../src/agent/operations/pace-storing.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
 import type { AgentClient } from '../../../src/client/agent.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
 import { instanceId } from '../../../src/core/ids.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
+import type { DataCopies } from '../../../src/engines/engine.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { liftCloneLimit } from '../../../src/engines/mysql/local-clone.ts';
 import type { Manifest } from '../../../src/vault/image/format.ts';
@@ -163,6 +166,34 @@ test('a test restore compares the rows with those of the server', async () => {
   await session.query('SET SESSION sql_log_bin = ON');
 });
 
+test('an image has what the test of its copy has written to a large table', async () => {
+  const session = await management(22_510);
+  await session.query('SET SESSION sql_log_bin = OFF');
+  await session.query('CREATE TABLE shop.large (id SERIAL, text VARCHAR(400))');
+  onTestFinished(async () => void (await session.query('DROP TABLE shop.large')));
+  await session.query(
+    'INSERT INTO shop.large (text) SELECT a.text FROM shop.t a, shop.t b WHERE a.id <= 1000 AND b.id <= 20',
+  );
+  const request = {
+    instanceId: source,
+    place: { ...place, folder: 'cluster_1/large' },
+    retention,
+    needed: [],
+  };
+  await operation('store-image', 'large', request);
+  // The changed pages are still in memory, so the copy has them only in its redo log.
+  await session.query("UPDATE shop.large SET text = 'changed' WHERE id % 1000 = 0");
+  const { id } = (await operation('store-image', 'changed', request)) as { readonly id: string };
+  const trial = {
+    instanceId: source,
+    isOfShard: true,
+    place: request.place,
+    image: id,
+    until: Date.now() * 1000,
+  };
+  expect(await operation('try-image', 'tried', trial)).toMatchObject({ tables: 2, compared: 2 });
+});
+
 test('a node gets the data of an image and keeps its own accounts', async () => {
   const { id } = await stored('first');
   const until = Date.now() * 1000;
@@ -272,6 +303,26 @@ test("a copy that cannot wait has only the operator's limit", async () => {
   await eventually('the copy', async () => (await client.operation('limited')).progress ?? undefined);
   for (const end = performance.now() + 1500; performance.now() < end;)
     expect(await limitAfterWrites()).toBe(40);
+});
+
+test('storing is slower while applications write', async () => {
+  const session = await management(22_510);
+  await session.query('CREATE TABLE shop.writes (n SERIAL)');
+  onTestFinished(async () => void (await session.query('DROP TABLE shop.writes')));
+  const { user, password } = accountFor('management');
+  const copies: Pick<DataCopies, 'ask'> = {
+    ask: (work, within) => withMysql({ hostaddr, port: 22_510, user, password }, within, work),
+  };
+  const told: StoreNews[] = [];
+  const ended = new AbortController();
+  const pacing = paceStoring({ copies, bytes: 2 ** 30, tell: (news) => told.push(news) }, ended.signal);
+  await eventually('a limit', async () => {
+    await Promise.all(Array.from({ length: 20 }, () => session.query('INSERT INTO shop.writes VALUES ()')));
+    return told.find((news) => news.type === 'limit' && news.mibPerSecond === 24);
+  });
+  ended.abort();
+  await pacing;
+  expect(told[0]).toEqual({ type: 'limit', mibPerSecond: null });
 });
 
 test('an agent delays its answer about a running operation, if the caller wants to wait', async () => {

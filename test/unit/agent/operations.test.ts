@@ -14,8 +14,11 @@ function agentIn(directory: string, calls: string[], cleanUp: () => Promise<void
   const kind = defineOperation({
     name: 'work',
     request: Type.Object({ name: Type.String() }),
-    subject: () => 'one node',
-    run: (_, { name }) => Promise.resolve(calls.push(`run ${name}`)),
+    subject: ({ name }) => (name === 'elsewhere' ? 'another node' : 'one node'),
+    async run({ cleanedUp }, { name }) {
+      if (name === 'elsewhere') await cleanedUp();
+      return calls.push(`run ${name}`);
+    },
     async cleanUp(_, { name }) {
       await cleanUp();
       calls.push(`clean up ${name}`);
@@ -25,19 +28,22 @@ function agentIn(directory: string, calls: string[], cleanUp: () => Promise<void
   return Operations.open({ directory, kinds: [kind], instances: {} as Instances, secret: 'secret', logger });
 }
 
-test('the result does not wait for the clean-up, but the next operation of the subject does', async () => {
-  const calls: string[] = [];
-  const cleaned = new AbortController();
-  const operations = await agentIn(await scratchDirectory(), calls, () => pause(60_000, cleaned.signal));
-  await operations.begin('a', order('a'));
-  expect(await operations.view('a', 60_000)).toMatchObject({ state: 'done' });
-  await operations.begin('b', order('b'));
-  expect(await operations.view('b', 50)).toMatchObject({ state: 'running' });
-  cleaned.abort();
-  await operations.view('b', 60_000);
-  await operations.remove('b');
-  expect(calls).toEqual(['run a', 'clean up a', 'run b', 'clean up b']);
-});
+test.for(['b', 'elsewhere'])(
+  'the result does not wait for the clean-up, but the operation %s does',
+  async (next) => {
+    const calls: string[] = [];
+    const cleaned = new AbortController();
+    const operations = await agentIn(await scratchDirectory(), calls, () => pause(60_000, cleaned.signal));
+    await operations.begin('a', order('a'));
+    expect(await operations.view('a', 60_000)).toMatchObject({ state: 'done' });
+    await operations.begin('b', order(next));
+    expect(await operations.view('b', 50)).toMatchObject({ state: 'running' });
+    cleaned.abort();
+    await operations.view('b', 60_000);
+    await operations.remove('b');
+    expect(calls).toEqual(['run a', 'clean up a', `run ${next}`, `clean up ${next}`]);
+  },
+);
 
 test('the next agent repeats a clean-up that has not ended, without running the operation again', async () => {
   const directory = await scratchDirectory();

@@ -17,8 +17,8 @@ import { LoggingShard } from '../../../support/logging-shard.ts';
 import { MemoryVault } from '../../../support/vaults/memory-vault.ts';
 
 const never = sharedAbort().signal;
-/** After a change of the source, the relay logs are stored by a later call. */
-const rounds = 1000;
+/** After a search without a result, the archiver of relay logs pauses for a multiple of the time that it took. */
+const storedWithinMs = 10_000;
 
 /** Events during the archiving of a shard; the numbers select servers and amounts. */
 const happening = fc.record({
@@ -104,7 +104,7 @@ class ArchivedShard {
   async shipReceived(): Promise<GtidSet> {
     this.shard.receive(this.#node);
     const all = this.shard.executedAfter(this.shard.history.length);
-    for (let round = 0; round < rounds; round += 1) {
+    for (const end = performance.now() + storedWithinMs; performance.now() < end;) {
       const progress = await this.#archiver.ship(never);
       if (progress === null) throw new Error('the server has no logs');
       const isStored = await this.#relay.ship(progress.executed, never);
