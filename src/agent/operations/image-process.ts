@@ -118,8 +118,11 @@ async function runProcess(
     });
     const end = (): void => ended.abort();
     result.then(end, end);
-    // Errors of sending are ignored: if the process has ended, `result` says why.
-    await companion?.((news) => child.send(news, () => undefined), ended.signal);
+    // If the process has ended or did not start, `result` says why.
+    const tell = (news: StoreNews): void => {
+      if (child.connected) child.send(news, () => undefined);
+    };
+    await companion?.(tell, ended.signal);
     return await result;
   } finally {
     stopListening();

@@ -17,7 +17,7 @@ export interface OperationContext {
   readonly notes: Json;
   /** Stores data on disk with which a later run can continue. */
   readonly keep: (notes: Json) => Promise<void>;
-  /** Resolves when the running clean-ups of other operations have freed their disk space. */
+  /** Resolves when the running clean-ups of other operations have freed their disk space, or after ten minutes. */
   readonly cleanedUp: () => Promise<void>;
 }
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
+import { isDeadlineError, withDeadline } from '../../core/abort.ts';
 import type { OperationProgress, OperationRequest, OperationView } from '../../core/agent-protocol.ts';
 import { KlusterError, errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
@@ -55,6 +56,8 @@ export interface OperationsOptions {
 
 /** In ms; how long the result of an operation is kept for its caller. */
 const keptMs = 3 * 86_400_000;
+/** In ms. A clean-up that takes longer probably hangs on a broken disk. */
+const cleanUpWaitMs = 600_000;
 const keyPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,150}$/;
 
 /**
@@ -199,12 +202,18 @@ export class Operations {
       report: (progress) => {
         operation.progress = progress;
       },
-      cleanedUp: async () => void (await Promise.all(this.#cleanUps)),
+      cleanedUp: () => this.#cleanedUp(operation.abort.signal),
       keep: async (kept) => {
         operation.stored = { ...operation.stored, notes: kept };
         await this.#save(operation.stored);
       },
     };
+  }
+
+  async #cleanedUp(signal: AbortSignal): Promise<void> {
+    await withDeadline(cleanUpWaitMs, signal, () => Promise.all(this.#cleanUps)).catch((error: unknown) => {
+      if (!isDeadlineError(error)) throw error;
+    });
   }
 
   /** After an error, the next agent tries again. */
@@ -255,8 +264,16 @@ export class Operations {
   }
 
   async #forgetOld(): Promise<void> {
-    for (const { stored } of this.#known.values())
-      if (stored.state !== 'running' && Date.now() - stored.endedAt > keptMs) await this.remove(stored.key);
+    for (const { stored } of this.#known.values()) {
+      if (stored.state === 'running' || Date.now() - stored.endedAt <= keptMs) continue;
+      // One broken disk must not prevent the operations of all other nodes.
+      await this.remove(stored.key).catch((error: unknown) => {
+        this.#options.logger.error(
+          { operation: stored.key, reason: errorText(error) },
+          'an old operation could not be removed',
+        );
+      });
+    }
   }
 
   #path(key: string): string {

@@ -23,12 +23,14 @@ export async function paceStoring({ copies, bytes, tell }: PacedStoring, ended: 
   if (bytes < smallestYieldingBytes) return;
   const pace = new ClonePace(bytes);
   while (!ended.aborted) {
-    const limit = await withDeadline(answerMs, ended, (signal) => copies.ask(activityOf, signal)).then(
-      (activity) => pace.limit(activity),
-      // A server that does not answer serves no applications.
-      () => Infinity,
+    // An overloaded server may not answer in time. Then the former limit stays.
+    const activity = await withDeadline(answerMs, ended, (signal) => copies.ask(activityOf, signal)).catch(
+      () => null,
     );
-    tell({ type: 'limit', mibPerSecond: limit === Infinity ? null : limit });
+    if (activity !== null) {
+      const limit = pace.limit(activity);
+      tell({ type: 'limit', mibPerSecond: limit === Infinity ? null : limit });
+    }
     await pause(lookMs, ended);
   }
 }

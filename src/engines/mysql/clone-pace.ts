@@ -3,7 +3,10 @@ import type { SqlSession } from '../sql.ts';
 import { executedGtids } from './gtid.ts';
 
 const mebibyte = 1024 * 1024;
-/** In MiB per second. On two busy cores, storing 60 MiB/s took a tenth of the writes of applications. */
+/**
+ * In MiB per second. On two busy cores, storing 60 MiB/s took a tenth of the writes of applications. A clone with two threads
+ * reaches up to twice its limit (MySQL 9.7).
+ */
 const gentleLimit = 24;
 /** Large data get a higher limit, so that their copy needs no longer than this. */
 const longestSeconds = 1800;

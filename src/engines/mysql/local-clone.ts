@@ -24,9 +24,11 @@ const threads = 2;
 const bufferBytes = 1024 * 1024;
 /**
  * A limited clone alternates between full speed and pauses of up to a second. It halves its bursts until they fit the
- * limit, and never lengthens them (MySQL 9.7). After this time with the lowest limit, it pauses after every buffer.
+ * limit (MySQL 9.7). After this time with the lowest limit, it pauses after every buffer. A stalled disk may undo this.
  */
 const smoothingMs = 8000;
+/** A smaller copy would hardly last longer than the smoothing. */
+const smallestSmoothedBytes = 256 * 1024 * 1024;
 /** In MiB per second. */
 const lowestLimit = 1;
 const lookMs = 500;
@@ -64,10 +66,12 @@ async function cloneInto(session: SqlSession, directory: string): Promise<void> 
 
 /** Errors are ignored: they only interrupt the reports and the changes of the limit. */
 async function watchUntil(ended: AbortSignal, clone: LocalClone, signal: AbortSignal): Promise<void> {
+  // It outlasts the sessions.
+  const state: LimitState = {};
   for (;;) {
     const isLast = ended.aborted;
     const isDone = await clone
-      .onServer(signal, (session) => watch(session, clone, ended))
+      .onServer(signal, (session) => watch(session, clone, state, ended))
       .then(
         () => true,
         () => false,
@@ -77,22 +81,37 @@ async function watchUntil(ended: AbortSignal, clone: LocalClone, signal: AbortSi
   }
 }
 
-async function watch(session: SqlSession, { pace, report }: LocalClone, ended: AbortSignal): Promise<void> {
-  let limit: number | undefined;
-  let smoothAt: number | undefined;
+interface LimitState {
+  /** The last limit that was chosen, in MiB per second. */
+  limit?: number;
+  /** In ms of `performance.now`; the end of the smoothing. */
+  smoothAt?: number;
+}
+
+async function watch(
+  session: SqlSession,
+  { pace, report }: LocalClone,
+  state: LimitState,
+  ended: AbortSignal,
+): Promise<void> {
   while (!ended.aborted) {
     const { transferred, expected } = await readCloneProgress(session);
     report(transferred, expected);
     const paced = pace === null ? Infinity : await pacedLimit(session, pace);
-    if (paced !== Infinity) smoothAt ??= performance.now() + smoothingMs;
-    const wanted = paced !== Infinity && performance.now() < (smoothAt ?? 0) ? lowestLimit : paced;
-    // Only changes are written, so that the effect of `liftCloneLimit` lasts.
-    if (wanted !== limit && (limit !== lowestLimit || (await hasLowestLimit(session))))
-      await setLimit(session, wanted);
-    limit = wanted;
+    const needsSmoothing = paced !== Infinity && expected >= smallestSmoothedBytes;
+    if (needsSmoothing) state.smoothAt ??= performance.now() + smoothingMs;
+    const isSmoothing = needsSmoothing && performance.now() < (state.smoothAt ?? 0);
+    await changeLimit(session, state, isSmoothing ? lowestLimit : paced);
     await pause(lookMs, ended);
   }
   await liftCloneLimit(session);
+}
+
+/** Writes only changes, and no end of a smoothing that was lifted, so that the effect of `liftCloneLimit` lasts. */
+async function changeLimit(session: SqlSession, state: LimitState, wanted: number): Promise<void> {
+  if (wanted === state.limit) return;
+  if (state.limit !== lowestLimit || (await hasLowestLimit(session))) await setLimit(session, wanted);
+  state.limit = wanted;
 }
 
 async function hasLowestLimit(session: SqlSession): Promise<boolean> {

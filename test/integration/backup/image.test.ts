@@ -289,12 +289,12 @@ test('a copy is slower while applications write, and leaves no limit behind when
   expect(await limitAfterWrites()).toBe(40);
 });
 
-test('a limit that was lifted for a new replica does not return', async () => {
+test('a limit that was lifted for a new replica does not return, also not after the smoothing', async () => {
   const { limitAfterWrites } = await limitedCopy(true);
-  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(24);
+  await expect.poll(limitAfterWrites, { interval: 10, timeout: 30_000 }).toBe(1);
   const { user, password } = accountFor('management');
   await withMysql({ hostaddr, port: 22_510, user, password }, signal, liftCloneLimit);
-  for (const end = performance.now() + 1200; performance.now() < end;)
+  for (const end = performance.now() + 9000; performance.now() < end;)
     expect(await limitAfterWrites()).toBe(40);
 });
 
