@@ -3,12 +3,13 @@ import { Parse } from 'typebox/value';
 import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
+import { pause } from '../../core/timing.ts';
 import { lowerPriority } from '../../engines/low-priority.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
-import { RateLimit } from '../../vault/image/rate-limit.ts';
 import { withBackupPlace } from './backup-place.ts';
+import { restMs } from './copy-pace.ts';
 import { directoryDescriptor, ImageOrder, StoreNews, type ImageMessage } from './image-order.ts';
-import { storeCopy, type TestedCopy } from './store-copy.ts';
+import { storeCopy, type CopyStoring, type TestedCopy } from './store-copy.ts';
 import { yieldToServers } from './yield-to-servers.ts';
 
 const reportMs = 250;
@@ -26,16 +27,22 @@ function report(done: number, total: number): void {
 }
 
 /** Must be called in the same turn in which the order arrives, or a message could be lost. */
-function followNews(): { readonly testing: Promise<TestedCopy>; readonly limit: RateLimit } {
-  const limit = new RateLimit();
+function followNews(): Pick<CopyStoring, 'testing' | 'rest'> {
+  let bytesPerSecond: number | null = null;
   const testing = new Promise<TestedCopy>((resolve) => {
     process.on('message', (sent) => {
       const news = Parse(StoreNews, sent);
       if (news.type === 'tested') resolve(news.copy);
-      else limit.mibPerSecond = news.mibPerSecond ?? Infinity;
+      else bytesPerSecond = news.mibPerSecond === null ? null : news.mibPerSecond * 1024 * 1024;
     });
   });
-  return { testing, limit };
+  let restedAt = performance.now();
+  const rest = async (pieceBytes: number): Promise<void> => {
+    const pauseMs = restMs({ bytesPerSecond, pieceBytes, pieceMs: performance.now() - restedAt, lag: 0 });
+    if (pauseMs > 0) await pause(pauseMs);
+    restedAt = performance.now();
+  };
+  return { testing, rest };
 }
 
 async function execute(order: ImageOrder): Promise<Json> {

@@ -4,11 +4,10 @@ import { keptImages } from '../../core/backup/retention.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
-import { ChunkReader } from '../../vault/image/chunk-reader.ts';
+import { ChunkReader, type Rest } from '../../vault/image/chunk-reader.ts';
 import { EarlyComparison, markAsUnwritten } from '../../vault/image/early-comparison.ts';
 import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
-import type { RateLimit } from '../../vault/image/rate-limit.ts';
 import { storeImage } from '../../vault/image/store-image.ts';
 import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
 import { imageFiles } from './image-files.ts';
@@ -58,22 +57,21 @@ export async function prepareCopy(directory: string): Promise<Pick<CopyOrder, 'd
   return { directory, bytes: all.reduce((sum, { bytes }) => sum + bytes, 0) };
 }
 
-interface CopyStoring {
+export interface CopyStoring {
   /** Resolves when the files of the copy no longer change. */
   readonly testing: Promise<TestedCopy>;
-  /** For reading the copy. */
-  readonly limit: RateLimit;
+  readonly rest: Rest;
   readonly report: (done: number, total: number) => void;
 }
 
 /** Stores a copy of a server's data as an image, and deletes images that are too old. */
 export async function storeCopy(
   { place, retention, needed, directory, secret }: CopyOrder,
-  { testing, limit, report }: CopyStoring,
+  { testing, rest, report }: CopyStoring,
   signal: AbortSignal,
 ): Promise<Json> {
   return withBackupPlace(place, secret, async (opened) => {
-    const compared = new EarlyComparison(new ChunkReader(limit));
+    const compared = new EarlyComparison(new ChunkReader(rest));
     const stop = sharedAbort();
     const [{ id, version, takenAt, gtids }] = await Promise.all([
       testing.finally(() => stop.abort()),

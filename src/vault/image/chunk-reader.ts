@@ -1,7 +1,6 @@
 import type { FileHandle } from 'node:fs/promises';
 import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
 import { chunkBytes } from './format.ts';
-import { RateLimit } from './rate-limit.ts';
 
 /** In bytes. Larger reads need fewer system calls. */
 const blockBytes = 8 * chunkBytes;
@@ -28,13 +27,16 @@ interface Block {
   readonly chunks: Promise<readonly FileChunk[]>;
 }
 
+/** Called with the size of each read, and delays the next one. */
+export type Rest = (bytes: number) => Promise<void>;
+
 /** Reads one file at a time, always into the same memory. */
 export class ChunkReader {
   readonly #buffers = alignedBuffers(blocksAtOnce, blockBytes);
-  readonly #limit: RateLimit;
+  readonly #rest: Rest;
 
-  constructor(limit = new RateLimit()) {
-    this.#limit = limit;
+  constructor(rest: Rest = () => Promise.resolve()) {
+    this.#rest = rest;
   }
 
   /** Passes the chunks to `take` in their order. */
@@ -55,7 +57,7 @@ export class ChunkReader {
         for (let block = blocks.shift(); block !== undefined; block = blocks.shift()) {
           const chunks = await block.chunks;
           for (const chunk of chunks) await take(chunk);
-          await this.#limit.pass(chunks.reduce((sum, { content }) => sum + content.length, 0));
+          await this.#rest(chunks.reduce((sum, { content }) => sum + content.length, 0));
           begin(block.buffer);
         }
       } finally {

@@ -3,10 +3,14 @@ import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2';
+import { Parse } from 'typebox/value';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
+import { BackupPlace } from '../../../src/agent/operations/backup-place.ts';
+import { storeInProcess, type Companion } from '../../../src/agent/operations/image-process.ts';
 import type { StoreNews } from '../../../src/agent/operations/image-order.ts';
 import { paceStoring } from '../../../src/agent/operations/pace-storing.ts';
+import { readKeys } from '../../../src/agent/read-keys.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
 import type { AgentClient } from '../../../src/client/agent.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
@@ -323,6 +327,25 @@ test('storing is slower while applications write', async () => {
   ended.abort();
   await pacing;
   expect(told[0]).toEqual({ type: 'limit', mibPerSecond: null });
+});
+
+test('the image process keeps the limit that it is told', async () => {
+  const [copy, bytes] = [await ownDirectory(), 12 * 2 ** 20];
+  await writeFile(join(copy, 'file'), Buffer.alloc(bytes, 1));
+  const { keys } = await readKeys(options.secretFile, hostaddr);
+  const limited = Parse(BackupPlace, { ...place, folder: 'cluster_1/limited' });
+  const order = { place: limited, retention, needed: [], directory: copy, bytes, secret: keys.storage };
+  const companion: Companion = (tell) => {
+    tell({ type: 'limit', mibPerSecond: 4 });
+    tell({
+      type: 'tested',
+      copy: { id: 'limited', version: '1', takenAt: new Date().toISOString(), gtids: '' },
+    });
+    return Promise.resolve();
+  };
+  const begunAt = performance.now();
+  await storeInProcess(order, { companion, report: () => undefined }, signal);
+  expect(performance.now() - begunAt).toBeGreaterThan(2900);
 });
 
 test('an agent delays its answer about a running operation, if the caller wants to wait', async () => {
