@@ -21,12 +21,12 @@ export const ImageOrder = Type.Union([
 export type ImageOrder = Static<typeof ImageOrder>;
 
 /** What follows an order to store. */
-export const StoreNews = Type.Union([
+export const StoreUpdate = Type.Union([
   Type.Object({ type: Type.Literal('tested'), copy: TestedCopy }),
   /** Null: no limit. */
   Type.Object({ type: Type.Literal('limit'), mibPerSecond: Type.Union([Type.Number(), Type.Null()]) }),
 ]);
-export type StoreNews = Static<typeof StoreNews>;
+export type StoreUpdate = Static<typeof StoreUpdate>;
 
 /** What the process answers. */
 export const ImageMessage = Type.Union([

@@ -8,7 +8,7 @@ import { lowerPriority } from '../../engines/low-priority.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { restMs } from './copy-pace.ts';
-import { directoryDescriptor, ImageOrder, StoreNews, type ImageMessage } from './image-order.ts';
+import { directoryDescriptor, ImageOrder, StoreUpdate, type ImageMessage } from './image-order.ts';
 import { storeCopy, type CopyStoring, type TestedCopy } from './store-copy.ts';
 import { yieldToServers } from './yield-to-servers.ts';
 
@@ -27,13 +27,13 @@ function report(done: number, total: number): void {
 }
 
 /** Must be called in the same turn in which the order arrives, or a message could be lost. */
-function followNews(): Pick<CopyStoring, 'testing' | 'rest'> {
+function followUpdates(): Pick<CopyStoring, 'testing' | 'rest'> {
   let bytesPerSecond: number | null = null;
   const testing = new Promise<TestedCopy>((resolve) => {
     process.on('message', (sent) => {
-      const news = Parse(StoreNews, sent);
-      if (news.type === 'tested') resolve(news.copy);
-      else bytesPerSecond = news.mibPerSecond === null ? null : news.mibPerSecond * 1024 * 1024;
+      const update = Parse(StoreUpdate, sent);
+      if (update.type === 'tested') resolve(update.copy);
+      else bytesPerSecond = update.mibPerSecond === null ? null : update.mibPerSecond * 1024 * 1024;
     });
   });
   let restedAt = performance.now();
@@ -49,7 +49,7 @@ async function execute(order: ImageOrder): Promise<Json> {
   const { signal } = sharedAbort();
   if (order.kind === 'store') {
     if (order.canWait === true) yieldToServers(process.pid, order.bytes);
-    return storeCopy(order, { ...followNews(), report }, signal);
+    return storeCopy(order, { ...followUpdates(), report }, signal);
   }
   const { place, secret, image: id } = order;
   const directory = `/proc/self/fd/${String(directoryDescriptor)}`;

@@ -9,7 +9,7 @@ import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { whenAborted } from '../../core/timing.ts';
 import { packageRoot } from '../../engines/package-root.ts';
-import { ImageMessage, type FetchOrder, type ImageOrder, type StoreNews } from './image-order.ts';
+import { ImageMessage, type FetchOrder, type ImageOrder, type StoreUpdate } from './image-order.ts';
 import type { CopyOrder } from './store-copy.ts';
 
 const programName = 'image-process-main.js';
@@ -45,7 +45,7 @@ interface Conduct {
  * Runs beside the process, and informs it. It is awaited also if the process fails.
  * @param ended aborted when the process has its result or error
  */
-export type Companion = (tell: (news: StoreNews) => void, ended: AbortSignal) => Promise<void>;
+export type Companion = (tell: (update: StoreUpdate) => void, ended: AbortSignal) => Promise<void>;
 
 /** Stores a copy of a server's data with a low priority, and returns the description of its image. */
 export function storeInProcess(
@@ -119,8 +119,8 @@ async function runProcess(
     const end = (): void => ended.abort();
     result.then(end, end);
     // If the process has ended or did not start, `result` says why.
-    const tell = (news: StoreNews): void => {
-      if (child.connected) child.send(news, () => undefined);
+    const tell = (update: StoreUpdate): void => {
+      if (child.connected) child.send(update, () => undefined);
     };
     await companion?.(tell, ended.signal);
     return await result;

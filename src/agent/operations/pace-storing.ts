@@ -2,7 +2,7 @@ import { withDeadline } from '../../core/abort.ts';
 import { pause } from '../../core/timing.ts';
 import type { DataCopies } from '../../engines/engine.ts';
 import { activityOf, ClonePace } from '../../engines/mysql/clone-pace.ts';
-import type { StoreNews } from './image-order.ts';
+import type { StoreUpdate } from './image-order.ts';
 import { smallestYieldingBytes } from './yield-to-servers.ts';
 
 const lookMs = 1000;
@@ -12,7 +12,7 @@ interface PacedStoring {
   readonly copies: Pick<DataCopies, 'ask'>;
   /** Size of the copy. */
   readonly bytes: number;
-  readonly tell: (news: StoreNews) => void;
+  readonly tell: (update: StoreUpdate) => void;
 }
 
 /**

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
 import { BackupPlace } from '../../../src/agent/operations/backup-place.ts';
 import { storeInProcess, type Companion } from '../../../src/agent/operations/image-process.ts';
-import type { StoreNews } from '../../../src/agent/operations/image-order.ts';
+import type { StoreUpdate } from '../../../src/agent/operations/image-order.ts';
 import { paceStoring } from '../../../src/agent/operations/pace-storing.ts';
 import { readKeys } from '../../../src/agent/read-keys.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
@@ -317,12 +317,12 @@ test('storing is slower while applications write', async () => {
   const copies: Pick<DataCopies, 'ask'> = {
     ask: (work, within) => withMysql({ hostaddr, port: 22_510, user, password }, within, work),
   };
-  const told: StoreNews[] = [];
+  const told: StoreUpdate[] = [];
   const ended = new AbortController();
-  const pacing = paceStoring({ copies, bytes: 2 ** 30, tell: (news) => told.push(news) }, ended.signal);
+  const pacing = paceStoring({ copies, bytes: 2 ** 30, tell: (update) => told.push(update) }, ended.signal);
   await eventually('a limit', async () => {
     await Promise.all(Array.from({ length: 20 }, () => session.query('INSERT INTO shop.writes VALUES ()')));
-    return told.find((news) => news.type === 'limit' && news.mibPerSecond === 24);
+    return told.find((update) => update.type === 'limit' && update.mibPerSecond === 24);
   });
   ended.abort();
   await pacing;
