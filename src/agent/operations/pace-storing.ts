@@ -16,8 +16,8 @@ interface PacedStoring {
 }
 
 /**
- * Limits the storing of a copy like the copying, while applications write to its server. A low priority alone is not
- * enough: the process then fills every short pause of the servers, and delays them. Never fails.
+ * Limits the storing of a copy like the copying, while applications write to its server. With a low priority alone, they
+ * lost about a tenth of their writes on two cores. Never fails.
  */
 export async function paceStoring({ copies, bytes, tell }: PacedStoring, ended: AbortSignal): Promise<void> {
   if (bytes < smallestYieldingBytes) return;

@@ -4,8 +4,8 @@ import { executedGtids } from './gtid.ts';
 
 const mebibyte = 1024 * 1024;
 /**
- * In MiB per second. On two busy cores, storing 60 MiB/s took a tenth of the writes of applications. A clone with two threads
- * reaches up to twice its limit (MySQL 9.7).
+ * In MiB per second. On two busy cores, applications lose about 7 % of their writes with it (docs/benchmarks.md). A clone
+ * may reach twice its limit (MySQL 9.7).
  */
 const gentleLimit = 24;
 /** Large data get a higher limit, so that their copy needs no longer than this. */
