@@ -334,7 +334,7 @@ test('the image process keeps the limit that it is told', async () => {
   await writeFile(join(copy, 'file'), Buffer.alloc(bytes, 1));
   const { keys } = await readKeys(options.secretFile, hostaddr);
   const limited = Parse(BackupPlace, { ...place, folder: 'cluster_1/limited' });
-  const order = { place: limited, retention, needed: [], directory: copy, bytes, secret: keys.storage };
+  const order = { place: limited, retention, needed: [], directory: copy, bytes, secret: keys.own };
   const companion: Companion = (tell) => {
     tell({ type: 'limit', mibPerSecond: 4 });
     tell({
