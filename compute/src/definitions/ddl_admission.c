@@ -40,10 +40,12 @@ static void
 admit(Port *port, int status)
 {
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_admission_timeout * 1000L);
+	KlusterDdlProgress progress = kluster_ddl_progress();
 
 	if (previous_authentication)
 		previous_authentication(port, status);
-	if (kluster_ddl_progress().following)
+	/* The entry that creates the user may have been applied during the login. */
+	if (progress.following && progress.following_since < MyStartTimestamp)
 		return;
 	if (status != STATUS_OK && kluster_can_follow())
 		refuse();

@@ -23,8 +23,7 @@ session_now(void)
 void
 kluster_right_take(void)
 {
-	kluster_store_lock();
-	right.session = session_now();
+	right.session = kluster_store_lock();
 	right.token = 0;
 }
 
@@ -44,12 +43,13 @@ kluster_right_is_lost(void)
 bool
 kluster_right_keep(int intents)
 {
+	uint64 session;
 	bool committed;
 
 	if (!kluster_right_is_lost())
 		return false;
 	/* When this returns, the statements of the lost session have ended. */
-	kluster_store_lock();
+	session = kluster_store_lock();
 	kluster_store_lock_older();
 	committed = kluster_store_has(right.token);
 	if (!committed &&
@@ -57,7 +57,7 @@ kluster_right_keep(int intents)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("the DDL was not executed: another session has run DDL meanwhile"),
 						errdetail("The connection to the metadata server was lost."), errhint("Try again.")));
-	right.session = session_now();
+	right.session = session;
 	return committed;
 }
 

@@ -89,7 +89,11 @@ kluster_ddl_note_newest(uint64 newest)
 static void
 set_following(bool following)
 {
+	TimestampTz now = GetCurrentTimestamp();
+
 	SpinLockAcquire(&shared->mutex);
+	if (!shared->progress.following)
+		shared->progress.following_since = now;
 	shared->progress.following = following;
 	SpinLockRelease(&shared->mutex);
 	ConditionVariableBroadcast(&shared->changed);

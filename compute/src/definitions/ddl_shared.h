@@ -6,11 +6,14 @@
 
 #include "postgres.h"
 
+#include "datatype/timestamp.h"
+
 typedef struct KlusterDdlProgress
 {
 	uint64 applied; /* id of the last entry of the log that this node has */
 	uint64 newest;	/* id of the last entry that was seen in the log */
 	bool following; /* the log was read and applied completely */
+	TimestampTz following_since;
 } KlusterDdlProgress;
 
 extern KlusterDdlProgress kluster_ddl_progress(void);

@@ -102,14 +102,17 @@ typedef struct Question
 {
 	const char *sql;
 	char *answer;
+	uint64 session; /* number of the connection that has answered */
 } Question;
 
 static void
 attempt_question(void *argument)
 {
 	Question *question = argument;
+	KlusterConnection *connection = kluster_metadata_connection();
 
-	question->answer = query_value(kluster_metadata_connection(), question->sql);
+	question->session = kluster_connection_number(connection);
+	question->answer = query_value(connection, question->sql);
 }
 
 static char *
@@ -173,13 +176,14 @@ lock_seconds(void)
 	return is_restore ? SECS_PER_DAY : kluster_ddl_lock_timeout;
 }
 
-/* If the connection breaks, the server releases the lock. */
-static void
+/* Returns the number of the connection that has the lock. If it breaks, the server releases the lock. */
+static uint64
 lock_or_fail(const char *name)
 {
-	char *answer = ask(psprintf("SELECT GET_LOCK(%s, %d)", literal(name), lock_seconds()));
+	Question question = {.sql = psprintf("SELECT GET_LOCK(%s, %d)", literal(name), lock_seconds())};
 
-	if (answer == NULL || strcmp(answer, "1") != 0)
+	kluster_insist(attempt_question, &question);
+	if (number_of(question.answer) != 1)
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -187,6 +191,7 @@ lock_or_fail(const char *name)
 					lock_seconds()),
 			 errhint(
 				 "Only one transaction of the cluster can run DDL at a time. Try again, or raise kluster.ddl_lock_timeout.")));
+	return question.session;
 }
 
 /*
@@ -202,7 +207,7 @@ kluster_store_prepare(void)
 		return;
 	if (!has_private_tables())
 	{
-		lock_or_fail(TABLES_LOCK);
+		(void) lock_or_fail(TABLES_LOCK);
 		PG_TRY();
 		{
 			create_private_tables();
@@ -255,17 +260,17 @@ lock_name(void)
 	return psprintf("DDL %.40s", TextDatumGetCString(hash));
 }
 
-void
+uint64
 kluster_store_lock(void)
 {
-	lock_or_fail(lock_name());
+	return lock_or_fail(lock_name());
 }
 
 void
 kluster_store_lock_older(void)
 {
 	if (query_number(psprintf("SELECT %s", has_older_nodes())) > 0)
-		lock_or_fail(OLDER_LOCK);
+		(void) lock_or_fail(OLDER_LOCK);
 	kluster_store_prepare();
 }
 

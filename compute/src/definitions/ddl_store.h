@@ -11,8 +11,11 @@
 
 #include "definitions/ddl_work.h"
 
-/* Takes the definitions lock of the cluster; raises an error after a timeout. */
-extern void kluster_store_lock(void);
+/*
+ * Takes the definitions lock of the cluster; raises an error after a timeout. Returns the number of the
+ * connection that has it.
+ */
+extern uint64 kluster_store_lock(void);
 
 /*
  * Takes an additional lock for compute nodes of version 1.0, and creates missing private tables. Requires the
@@ -52,7 +55,7 @@ extern int kluster_store_count_intents(uint64 token);
 extern char *kluster_store_put_off_text(uint64 id, const char *at_commit);
 extern void kluster_store_forget_intent(uint64 id);
 
-/* All intents of this cluster, oldest first. */
+/* All intents of this cluster, oldest first. It is not repeated after a lost connection. */
 extern List *kluster_store_intents(void);
 
 /*

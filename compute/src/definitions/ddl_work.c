@@ -97,15 +97,40 @@ refuse_blocked(uint32 shard)
 			 errhint("Try again when the shard is available.")));
 }
 
+/* The lock was lost between two statements; the next attempt takes it again. */
+static void
+fail_without_right(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_CONNECTION_FAILURE), errmsg("the connection to the metadata server was lost")));
+}
+
+/* Without the lock, the intents could be those of a running transaction, whose work must not be undone. */
+static void
+attempt_left_behind(void *argument)
+{
+	List **intents = argument;
+
+	if (kluster_right_is_lost())
+	{
+		kluster_right_take();
+		kluster_store_lock_older();
+	}
+	*intents = kluster_store_intents();
+	if (kluster_right_is_lost())
+		fail_without_right();
+}
+
 /*
  * Completes or undoes the work of a dead lock holder. The intents of unreachable shards are kept for later.
  */
 static void
 end_left_behind(void)
 {
-	List *intents = kluster_store_intents();
+	List *intents;
 	ListCell *cell;
 
+	kluster_insist(attempt_left_behind, &intents);
 	/* In reverse order. */
 	for (int i = list_length(intents) - 1; i >= 0; i--)
 	{
@@ -206,14 +231,6 @@ take_back_cancelled(void)
 		kluster_store_forget_intent(step->intent.id);
 		work.steps = list_delete_nth_cell(work.steps, i);
 	}
-}
-
-/* The lock was lost between two statements; the next attempt takes it again. */
-static void
-fail_without_right(void)
-{
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_FAILURE), errmsg("the connection to the metadata server was lost")));
 }
 
 static void

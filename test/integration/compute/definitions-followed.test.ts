@@ -383,6 +383,31 @@ test('DDL is tried again after a deadlock on the metadata server', async () => {
   await rowsAt(node, 'metadata', 'DROP TABLE weight');
 });
 
+test('DDL that loses its lock at its start waits for the next holder, and leaves its work alone', async () => {
+  const [session, two] = [await node.session(), await other.session()];
+  const waiting = async (state: string): Promise<readonly string[]> => {
+    const question = `SELECT id AS id FROM information_schema.PROCESSLIST WHERE state = '${state}'`;
+    return (await rowsAt(node, 'metadata', question)).map(({ id }) => String(id));
+  };
+  let definitions: Promise<unknown>[] = [];
+  await inTheWay(async (blocker) => {
+    await blocker.query('LOCK TABLES kluster_all_ddl_intents WRITE');
+    const interrupted = session.query('CREATE TABLE interrupted (id int PRIMARY KEY)');
+    await expect.poll(() => waiting('Waiting for table metadata lock')).toHaveLength(1);
+    const [reader] = await waiting('Waiting for table metadata lock');
+    definitions = [interrupted, two.query('BEGIN; CREATE TABLE running (id int PRIMARY KEY)')];
+    await expect.poll(() => waiting('User lock')).toHaveLength(1);
+    await blocker.query(`KILL ${String(reader)}`);
+  });
+  await definitions[1];
+  await expect.poll(() => waiting('User lock')).toHaveLength(1);
+  await two.query('COMMIT');
+  await definitions[0];
+  await two.query('INSERT INTO running VALUES (1); INSERT INTO interrupted VALUES (1)');
+  await two.query('DROP TABLE running, interrupted');
+  expect(await openIntents(node)).toBe(0);
+});
+
 test('DDL waits for that of older compute nodes, but not for other clusters', async () => {
   const session = await node.session();
   await session.query('SET kluster.ddl_lock_timeout = 1');
