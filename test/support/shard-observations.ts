@@ -103,6 +103,7 @@ export const primary: NodeAnswer = {
 };
 export const following = {
   source: at(1),
+  autoPosition: true,
   receiverRunning: true,
   connecting: false,
   silentMs: 200,

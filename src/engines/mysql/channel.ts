@@ -16,6 +16,8 @@ export interface ReplicationAccount {
 
 export interface ChannelState {
   readonly source: HostPort;
+  /** Whether it asks the source for the GTIDs that it lacks. False only after `skipInterruptedBranch`. */
+  readonly autoPosition: boolean;
   /** True only with an open connection to the source. */
   readonly receiverRunning: boolean;
   /** The receiver is started but has no connection. It tries again every second. */
@@ -46,7 +48,8 @@ const contactColumns = (status: string): string => `
 
 /** Columns for `parseChannel`; the FROM clause is `channelTables`. */
 export const channelColumns = `
-  c.HOST AS hostaddr, c.PORT AS port, r.SERVICE_STATE AS receiver, a.SERVICE_STATE AS applier,
+  c.HOST AS hostaddr, c.PORT AS port, c.AUTO_POSITION AS auto_position,
+  r.SERVICE_STATE AS receiver, a.SERVICE_STATE AS applier,
   r.LAST_ERROR_MESSAGE AS receiver_error,
   ${contactColumns('r')},
   COALESCE((SELECT MAX(TIMESTAMPDIFF(MICROSECOND, w.APPLYING_TRANSACTION_START_APPLY_TIMESTAMP, NOW(6))) DIV 1000
@@ -79,6 +82,7 @@ export function parseChannel(row: SqlRow): ChannelState | null {
   const receiverError = textOf(row, 'receiver_error');
   return {
     source: { hostaddr: textOf(row, 'hostaddr'), port: numberOf(row, 'port') },
+    autoPosition: textOf(row, 'auto_position') === '1',
     receiverRunning: textOf(row, 'receiver') === 'ON',
     connecting: textOf(row, 'receiver') === 'CONNECTING',
     ...parseContact(row),

@@ -2,7 +2,8 @@ import { withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { readChannel, startApplier } from '../../engines/mysql/channel.ts';
-import { serverUuid, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { serverUuid } from '../../engines/mysql/gtid.ts';
+import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { closeFirst } from './close-first.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
@@ -101,7 +102,7 @@ async function applyAll(
   return access.mysql(node, signal, async (session) => {
     // The applier does not start by itself after a restart of the replica.
     if ((await readChannel(session)) !== null) await startApplier(session);
-    const wait = (): Promise<boolean> => waitForGtids(session, gtids.toString(), applyWaitSeconds);
+    const wait = (): Promise<boolean> => applyReceived(session, gtids.toString(), applyWaitSeconds);
     if (await freeingApplier({ access, node, told }, wait, signal)) return goOn(session);
     throw new KlusterError(
       'engine_sql',

@@ -8,7 +8,8 @@ import {
   stopReceiver,
   type ReplicationAccount,
 } from '../../engines/mysql/channel.ts';
-import { receivedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { receivedGtids } from '../../engines/mysql/gtid.ts';
+import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
 import { makeReadOnly, closeAndDisconnect } from '../../engines/mysql/read-only.ts';
 import { readSemiSync } from '../../engines/mysql/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -62,7 +63,7 @@ async function leave(session: SqlSession, at: string): Promise<void> {
   await stopReceiver(session);
   const received = await receivedGtids(session);
   await startApplier(session);
-  if (!(await waitForGtids(session, received, applyWaitSeconds))) {
+  if (!(await applyReceived(session, received, applyWaitSeconds))) {
     throw new KlusterError(
       'engine_sql',
       `${at} has not applied what it received from its former source within ${String(applyWaitSeconds)} s`,

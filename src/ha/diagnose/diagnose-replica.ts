@@ -1,5 +1,6 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
+import { stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
 import type { Diagnosis, RebuildAction } from './diagnosis.ts';
 import { type NodeObservation, type ShardObservation } from '../observe/shard-observation.ts';
@@ -52,6 +53,7 @@ function channelFault(replica: Replica, primary: Answered): Diagnosis | null {
   const { channel } = answer;
   if (channel === null) return astray(replica, primary);
   const follows = sameAddress(channel.source, primary.node);
+  if (isInterrupted(replica)) return follows ? interrupted(replica, primary) : astray(replica, primary);
   const receives = channel.receiverRunning || channel.connecting;
   if (follows && receives && channel.applierRunning) {
     const own = ownTransactions(replica, primary);
@@ -75,6 +77,26 @@ function channelFault(replica: Replica, primary: Answered): Diagnosis | null {
       state: 'replica_stopped',
       reason: `replication on ${at} does not run, as after a restart: starting it`,
       action: { kind: 'start_replica', node },
+    }
+  );
+}
+
+/** Whether it has stopped at an interrupted XA branch, or the repair of this is not complete yet. */
+function isInterrupted({ answer, brokenMs }: Replica): boolean {
+  if (brokenMs >= rebuildAfterMs) return false;
+  return isBroken(answer)
+    ? stoppedAtInterruptedBranch(answer.channel)
+    : answer.channel?.autoPosition === false;
+}
+
+function interrupted(replica: Answered, primary: Answered): Diagnosis {
+  return (
+    behind(replica, primary) ?? {
+      state: 'replica_stopped',
+      reason:
+        `${colonAddress(replica.node)} has lost its connection within a transaction over several shards, which stops ` +
+        'its replication: applying what it has received, and starting it again',
+      action: { kind: 'follow', node: replica.node, primary: primary.node },
     }
   );
 }

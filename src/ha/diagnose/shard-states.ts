@@ -106,7 +106,11 @@ export const shardStates = {
     meaning: 'replication of a replica has stopped with an error',
     action: 'after a minute a `rebuild_node` job copies it again',
   },
-  replica_stopped: { meaning: 'replication does not run, as after a restart', action: 'it is started' },
+  replica_stopped: {
+    meaning:
+      'replication does not run, as after a restart, or after a connection that ended within an XA branch',
+    action: 'it is started',
+  },
   replica_behind: {
     meaning: '(rbr) a replica lacks transactions that the primary has already deleted from its binary logs',
     action: 'a `rebuild_node` job copies it again',

@@ -1,9 +1,12 @@
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { shardId } from '../../core/ids.ts';
-import { colonAddress } from '../../core/model.ts';
+import { colonAddress, type HostPort } from '../../core/model.ts';
 import { until } from '../../core/timing.ts';
 import { logInToSourceAs, readChannel } from '../../engines/mysql/channel.ts';
 import { logInToDonorsAs } from '../../engines/mysql/group.ts';
+import { executedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
 import { endOldPassword } from '../../engines/mysql/password-change.ts';
+import type { SqlSession } from '../../engines/sql.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
@@ -13,6 +16,7 @@ import { accountsOf, storagePurposes } from './accounts.ts';
 import type { RotatePasswordsPrepared } from './parameters.ts';
 
 const connectMs = 30_000;
+const applySeconds = 30;
 
 /** Ends the old passwords of a shard after its replicas use the new one. */
 export function endOnShard(
@@ -31,12 +35,27 @@ export function endOnShard(
       // One after the other, because a replica acknowledges nothing while it connects again.
       for (const node of now.nodes) await logInAnew(context, now, node);
       const accounts = await accountsOf(context, prepared, 'next');
-      await now.access.mysql(now.primary, signal, async (session) => {
+      const ended = await now.access.mysql(now.primary, signal, async (session) => {
         for (const purpose of storagePurposes) await endOldPassword(session, accounts[purpose]);
+        return executedGtids(session);
       });
+      for (const node of now.nodes)
+        await now.access.mysql(node, signal, (session) => requireEnded(session, node, ended));
       return null;
     },
   };
+}
+
+/**
+ * A replica accepts the old passwords until it has applied their end.
+ * @throws KlusterError step_deadline
+ */
+export async function requireEnded(session: SqlSession, node: HostPort, gtids: string): Promise<void> {
+  if (await waitForGtids(session, gtids, applySeconds)) return;
+  throw new KlusterError(
+    'step_deadline',
+    `${colonAddress(node)} still accepts the old passwords: it has not applied their end within ${String(applySeconds)} s`,
+  );
 }
 
 /** Lets a replica log in to its source with the present password. */

@@ -1,19 +1,17 @@
 import type { MetadataAccounts } from '../../catalog/metadata-cluster.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { metadataShardId } from '../../core/ids.ts';
-import { colonAddress, type HostPort } from '../../core/model.ts';
+import type { HostPort } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
 import { disconnectOlder } from '../../engines/mysql/clients.ts';
 import { withMysql } from '../../engines/mysql/connection.ts';
-import { executedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { executedGtids } from '../../engines/mysql/gtid.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
-import { logInAnew } from '../rotate-passwords/end-old.ts';
+import { logInAnew, requireEnded } from '../rotate-passwords/end-old.ts';
 
 /** In ms; transactions of managers are shorter. */
 const transactionMs = 500;
-const applySeconds = 30;
 
 /**
  * Ends the sessions with the metadata servers that somebody has opened with an old password: they stay open when the password
@@ -40,10 +38,8 @@ export async function endOldSessions(
     return executedGtids(session);
   });
   for (const replica of replicas) {
-    // Until then it accepts the old passwords.
-    if (!(await on(replica, (session) => waitForGtids(session, executed, applySeconds))))
-      throw new KlusterError('step_deadline', `${colonAddress(replica)} does not apply changes in time`);
     await on(replica, async (session) => {
+      await requireEnded(session, replica, executed);
       await sleep(transactionMs, signal);
       await disconnectOlder(session, users);
     });

@@ -12,6 +12,8 @@ import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const password = 'An0ther-Secret';
+/** ER_SERVER_NET_PACKET_TOO_LARGE */
+const packetTooLarge = 13_125;
 
 /** Writes numbers through a compute node in sequence, and records the acknowledged ones. */
 class Writer {
@@ -162,7 +164,47 @@ describe('an rbr shard that loses its primary', () => {
     return { ends };
   }
 
-  it('promotes a replica when the machine is lost, although clients lock it; open sessions continue, and the old primary becomes a replica', async () => {
+  /** Commits an XA branch. The connections of both replicas end within it, twice. */
+  async function commitInterruptedBranch(id: number): Promise<void> {
+    const primary = await source();
+    const replicas = (await nodes()).filter(({ node_id: nodeId }) => nodeId !== primary.node_id);
+    const onReplicas = (statement: string) => Promise.all(replicas.map((node) => onNode(node, statement)));
+    // A receiver stops at a larger row.
+    await onReplicas('SET GLOBAL replica_max_allowed_packet = 16384');
+    await onReplicas('STOP REPLICA IO_THREAD');
+    const { hostaddr, port } = primary;
+    const committed = withMysql(
+      { hostaddr, port, ...management },
+      AbortSignal.timeout(60_000),
+      async (mysql) => {
+        await mysql.query("XA START 'interrupted'");
+        await mysql.execute('INSERT INTO `postgres_$$_public`.audit VALUES (?, ?)', [id, 'x'.repeat(60_000)]);
+        for (const verb of ['END', 'PREPARE', 'COMMIT']) await mysql.query(`XA ${verb} 'interrupted'`);
+      },
+    );
+    const errors = async (): Promise<readonly unknown[]> =>
+      (await onReplicas('SHOW REPLICA STATUS')).map(([status]) => status?.['Last_IO_Errno']);
+    for (let time = 0; time < 2; time += 1) {
+      await onReplicas('START REPLICA IO_THREAD');
+      await expect.poll(errors, { timeout: 20_000 }).toEqual([packetTooLarge, packetTooLarge]);
+    }
+    await onReplicas('SET GLOBAL replica_max_allowed_packet = DEFAULT');
+    await onReplicas('START REPLICA IO_THREAD');
+    await committed;
+  }
+
+  const rebuilds = (): Promise<readonly SqlRow[]> =>
+    onMetadata(installation, (metadata) =>
+      metadata.query("SELECT id FROM cluster_general_job_log WHERE job_type = 'rebuild_node'"),
+    );
+
+  it('repairs replicas whose connections have ended within an XA branch, without a rebuild', async () => {
+    await commitInterruptedBranch(-2);
+    await expectWholeAgain();
+    expect(await rebuilds()).toEqual([]);
+  });
+
+  it('promotes a replica when the machine is lost, although clients lock it and its relay logs have an interrupted branch; open sessions continue, and the old primary becomes a replica', async () => {
     const old = await source();
     if (old.pid === null) throw new Error('the primary has no process');
     const writer = new Writer();
@@ -170,6 +212,8 @@ describe('an rbr shard that loses its primary', () => {
     await expect.poll(() => writer.acknowledged.length, { timeout: 10_000 }).toBeGreaterThan(10);
 
     const { ends } = await lockReplicas(old);
+    await commitInterruptedBranch(-3);
+    writer.acknowledged.push(-3);
     const locked = writer.acknowledged.length;
     await expect.poll(() => writer.acknowledged.length, { timeout: 10_000 }).toBeGreaterThan(locked + 5);
     await installation.stopAgent(old.hostaddr);

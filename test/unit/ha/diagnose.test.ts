@@ -204,6 +204,20 @@ describe('rbr', () => {
     });
   });
 
+  it('a replica that has stopped at an interrupted XA branch follows again, and is rebuilt if this does not help', () => {
+    const applierError = "Error 'XAER_RMFAIL: The command cannot be executed' on query. Query: 'ROLLBACK'";
+    const stopped = { ...following, applierRunning: false, applierError };
+    const halfRepaired = { ...following, receiverRunning: false, autoPosition: false };
+    const actionFor = (channel: NodeAnswer['channel'], brokenMs: number) => {
+      // It was asked after the primary.
+      const second = { ...seen(2, { ...replica, gtids: `${uuid}:1-12`, channel }), brokenMs };
+      return diagnose({ ...shard, nodes: [seen(1, primary), second, seen(3, replica)] }).action?.kind;
+    };
+    expect(actionFor(stopped, 0)).toBe('follow');
+    expect(actionFor(halfRepaired, 0)).toBe('follow');
+    expect(actionFor(stopped, 61_000)).toBe('rebuild');
+  });
+
   it('a broken replica is rebuilt after all quick repairs', () => {
     const broken = {
       ...replica,

@@ -288,6 +288,7 @@ export const cases: readonly DoctorCase[] = [
       answer: {
         channel: {
           source: elsewhere,
+          autoPosition: true,
           receiverRunning: true,
           connecting: false,
           applierRunning: true,
@@ -308,6 +309,7 @@ export const cases: readonly DoctorCase[] = [
       answer: {
         channel: {
           source: { ...elsewhere, hostaddr: '10.0.0.1' },
+          autoPosition: true,
           receiverRunning: true,
           connecting: false,
           applierRunning: false,

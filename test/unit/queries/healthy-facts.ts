@@ -78,6 +78,7 @@ const answer = (source: boolean): NodeAnswer => ({
     ? null
     : {
         source: primary,
+        autoPosition: true,
         receiverRunning: true,
         connecting: false,
         applierRunning: true,
