@@ -6,7 +6,14 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { textOf, type SqlRow, type SqlSession } from '../sql.ts';
-import { readChannel, replicationChannel, startApplier, stopChannel, type ChannelState } from './channel.ts';
+import {
+  readChannel,
+  replicationChannel,
+  startApplier,
+  startChannel,
+  stopChannel,
+  type ChannelState,
+} from './channel.ts';
 import { executedGtids, waitForGtids } from './gtid.ts';
 import { quoteText } from './quote.ts';
 
@@ -17,8 +24,8 @@ const checkSeconds = 0.2;
 const noSuchLog = 1220;
 /** Events at the start of a relay log that belong to no transaction. */
 const headEvents = new Set(['Format_desc', 'Previous_gtids', 'Rotate']);
-/** More than any relay log has of these. */
-const longestHead = 10;
+/** In events. A head has a further event for each heartbeat that came while the source searched its logs. */
+const shortestHead = 4;
 
 export function stoppedAtInterruptedBranch(channel: ChannelState | null): boolean {
   return channel?.applierRunning === false && /XAER_RMFAIL.*'ROLLBACK'/su.test(channel.applierError ?? '');
@@ -35,6 +42,13 @@ export async function applyReceived(session: SqlSession, gtids: string, seconds:
     if (stoppedAtInterruptedBranch(await readChannel(session))) await skipInterruptedBranch(session);
   }
   return true;
+}
+
+/** The repair for a node that has acknowledged nothing: it deletes its relay logs, and receives their content again. */
+export async function receiveAgain(session: SqlSession): Promise<void> {
+  await stopChannel(session);
+  await session.query(`RESET REPLICA ${forChannel}`);
+  await startChannel(session);
 }
 
 /**
@@ -64,23 +78,27 @@ async function logToContinueWith(session: SqlSession): Promise<string | null> {
   const executed = GtidSet.parse(await executedGtids(session));
   let found: string | null = null;
   for (let log = nextLog(textOf(status, 'Relay_Log_File')); ; log = nextLog(log)) {
-    const events = await firstEvents(session, log);
-    const previous = events.find((event) => textOf(event, 'Event_type') === 'Previous_gtids');
+    const head = await headOf(session, log);
+    const previous = head.find((event) => typeOf(event) === 'Previous_gtids');
     if (previous === undefined || !executed.contains(GtidSet.parse(textOf(previous, 'Info')))) return found;
-    const types = events.map((event) => textOf(event, 'Event_type'));
-    if (types.find((type) => !headEvents.has(type)) === 'Gtid') found = log;
+    if (head.map(typeOf).find((type) => !headEvents.has(type)) === 'Gtid') found = log;
   }
 }
+
+const typeOf = (event: SqlRow): string => textOf(event, 'Event_type');
 
 const nextLog = (name: string): string =>
   name.replace(/\d+$/u, (number) => String(Number(number) + 1).padStart(number.length, '0'));
 
-/** Empty if there is no such log. */
-async function firstEvents(session: SqlSession, log: string): Promise<readonly SqlRow[]> {
+/** The first events of a log, at least until its first transaction. Empty if there is no such log. */
+async function headOf(session: SqlSession, log: string): Promise<readonly SqlRow[]> {
   try {
-    return await session.query(
-      `SHOW RELAYLOG EVENTS IN ${quoteText(log)} LIMIT ${String(longestHead)} ${forChannel}`,
-    );
+    for (let count = shortestHead; ; count *= 2) {
+      const events = await session.query(
+        `SHOW RELAYLOG EVENTS IN ${quoteText(log)} LIMIT ${String(count)} ${forChannel}`,
+      );
+      if (events.length < count || events.some((event) => !headEvents.has(typeOf(event)))) return events;
+    }
   } catch (error) {
     if (error instanceof EngineSqlError && error.errno === noSuchLog) return [];
     throw error;

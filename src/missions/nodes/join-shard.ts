@@ -17,7 +17,7 @@ import {
   prepareMember,
   setGroupAddresses,
 } from '../../engines/mysql/group.ts';
-import { stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
+import { receiveAgain, stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { acknowledgesSource, commitEmptyTransaction, readSemiSync } from '../../engines/mysql/semi-sync.ts';
 import { makeReadOnly } from '../../engines/mysql/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -50,11 +50,6 @@ export async function followPrimary(
 ): Promise<void> {
   const { primary, access, shard } = now;
   const wanted = GtidSet.parse(await now.access.mysql(primary, signal, executedGtids));
-  // The node has acknowledged nothing, so its relay logs may be deleted.
-  const followAnew = async (session: SqlSession): Promise<void> => {
-    await dropForeignChannels(session);
-    await followQuietly(session, primary, access.account('replication'));
-  };
   await now.access.mysql(target, signal, async (session) => {
     await makeReadOnly(session);
     const channel = await readChannel(session);
@@ -62,7 +57,9 @@ export async function followPrimary(
       channel !== null &&
       sameAddress(channel.source, primary) &&
       (channel.receiverRunning || channel.applierRunning);
-    if (!isOurs) await followAnew(session);
+    if (isOurs) return;
+    await dropForeignChannels(session);
+    await followQuietly(session, primary, access.account('replication'));
   });
   const goal = `${colonAddress(target)} to catch up with the primary of ${shard.name}`;
   await now.access.mysql(target, signal, (session) =>
@@ -70,7 +67,7 @@ export async function followPrimary(
       const missing = wanted.subtract(GtidSet.parse(await executedGtids(session)));
       if (missing.isEmpty) return true;
       const channel = await readChannel(session);
-      if (stoppedAtInterruptedBranch(channel)) await followAnew(session);
+      if (stoppedAtInterruptedBranch(channel)) await receiveAgain(session);
       else if (channel !== null && channel.applierError !== null && !channel.applierRunning) {
         throw new KlusterError('storage_install_failed', `replication stopped: ${channel.applierError}`);
       }

@@ -64,7 +64,11 @@ async function serve(context: Context, now: ShardNow, target: NodePlace): Promis
     await setNodeStatus(context, now, target, 'active');
     return;
   }
-  await followPrimary(context, now, target);
+  // In a repeated step, the node may have acknowledged commits already. Then its relay logs must not be deleted.
+  const isActive = now.nodes.some(
+    (node) => node.instanceId === target.instanceId && node.status === 'active',
+  );
+  if (!isActive) await followPrimary(context, now, target);
   // The node must be recorded as active before it acknowledges, so that a failover asks it.
   await setNodeStatus(context, now, target, 'active');
   await acknowledge(now, target, signal);

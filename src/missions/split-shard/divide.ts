@@ -1,6 +1,7 @@
 import { readCloneProgress } from '../../engines/mysql/clone.ts';
 import { dropForeignChannels, readChannel, startApplier, stopApplier } from '../../engines/mysql/channel.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
+import { receiveAgain, stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { dropUserDatabases } from '../../engines/mysql/mirrors.ts';
 import { makeReadOnly, makeWritable } from '../../engines/mysql/read-only.ts';
 import { storePosition } from '../../engines/mysql/row-applier.ts';
@@ -66,6 +67,7 @@ async function stopBetweenBranches(
   // An earlier attempt has ended the replication already.
   if ((await readChannel(session)) === null) return;
   await until(signal, settleMs, 'a moment without undecided transactions on the tables', async () => {
+    if (stoppedAtInterruptedBranch(await readChannel(session))) await receiveAgain(session);
     await stopApplier(session);
     if (await areDecided(session, tables)) return true;
     await startApplier(session);
