@@ -2,10 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { definitionLogTable } from '../../../src/catalog/cluster-logs.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { dieAt } from '../../support/dying-session.ts';
+import { inTheWay, sessionsIn, someoneWaits } from '../../support/lock-waits.ts';
 import {
   loggedSources,
   misplacedTables,
@@ -264,12 +263,6 @@ test('DDL that cannot be applied is reported, tried again, or skipped with a rec
   await one.query('DROP TABLE obstacle, clash, after_clash');
 });
 
-/** Waits until a session waits for a lock. */
-async function someoneWaits(server: number | 'metadata' = 'metadata'): Promise<void> {
-  const question = 'SELECT 1 FROM performance_schema.data_lock_waits';
-  while ((await rowsAt(node, server, question)).length === 0) await sleep(20);
-}
-
 test('rows written during a TRUNCATE of referenced tables do not refer to deleted rows', async () => {
   await one.query('CREATE TABLE emptied (id int PRIMARY KEY) WITH (shard = 1)');
   await one.query('CREATE TABLE linked (e int REFERENCES emptied)');
@@ -278,7 +271,7 @@ test('rows written during a TRUNCATE of referenced tables do not refer to delete
   await two.query('BEGIN; SELECT id FROM emptied WHERE id = 1 FOR UPDATE');
   // TRUNCATE has emptied the first table, and waits for a row lock in the second.
   const truncated = one.query('TRUNCATE linked, emptied');
-  await someoneWaits(1);
+  await someoneWaits(node, 1);
   await three.query('INSERT INTO linked VALUES (7)');
   await two.query('ROLLBACK');
   await truncated;
@@ -318,32 +311,14 @@ test.each([
   await after.query(`DROP TABLE afterwards, holder, ${happens ? 'made' : 'doomed'}`);
 });
 
-/** Runs `work` on the metadata server in a session that stays open until the test commits it. */
-async function inTheWay(work: (session: SqlSession) => Promise<void>): Promise<void> {
-  const { metadata, account } = node.topology;
-  if (metadata === null) throw new Error('no metadata server');
-  const address = { hostaddr: metadata.host, port: metadata.port, ...account };
-  await rowsAt(node, 'metadata', 'SET GLOBAL innodb_lock_wait_timeout = 1');
-  try {
-    await withMysql(address, AbortSignal.timeout(60_000), async (session) => {
-      await session.query(`USE \`${metadata.database}\``);
-      await session.query('START TRANSACTION');
-      await work(session);
-      await session.query('COMMIT');
-    });
-  } finally {
-    await rowsAt(node, 'metadata', 'SET GLOBAL innodb_lock_wait_timeout = DEFAULT');
-  }
-}
-
 test('DDL is tried again if it gets no lock on the metadata server in time', async () => {
   const session = await node.session();
   let made: Promise<unknown> | undefined;
-  await inTheWay(async (blocker) => {
+  await inTheWay(node, async (blocker) => {
     // No session can append a row after the last one now.
     await blocker.rows(`SELECT id FROM ${definitionLogTable(node.topology.cluster_name)} FOR UPDATE`, []);
     made = session.query('CREATE TABLE patient (id int PRIMARY KEY)');
-    await someoneWaits();
+    await someoneWaits(node);
     // In ms; longer than the server allows sessions to wait.
     await sleep(2500);
   });
@@ -360,13 +335,13 @@ test('DDL is tried again after a deadlock on the metadata server', async () => {
   await session.query("SET kluster.fault_point = 'ddl_before_log:pause'");
   const made = session.query('CREATE TABLE victim (id int PRIMARY KEY)');
   while ((await openIntents(node)) === 0) await sleep(20);
-  await inTheWay(async (blocker) => {
+  await inTheWay(node, async (blocker) => {
     // The server ends the transaction with fewer changes.
     await blocker.query(
       `INSERT INTO weight VALUES ${Array.from({ length: 500 }, () => '(NULL)').join(', ')}`,
     );
     await blocker.rows('SELECT id FROM kluster_all_ddl_intents FOR UPDATE', []);
-    await someoneWaits();
+    await someoneWaits(node);
     await blocker.rows(`SELECT id FROM ${definitionLogTable(node.topology.cluster_name)} FOR UPDATE`, []);
   });
   await made;
@@ -385,12 +360,9 @@ test('DDL is tried again after a deadlock on the metadata server', async () => {
 
 test('DDL that loses its lock at its start waits for the next holder, and leaves its work alone', async () => {
   const [session, two] = [await node.session(), await other.session()];
-  const waiting = async (state: string): Promise<readonly string[]> => {
-    const question = `SELECT id AS id FROM information_schema.PROCESSLIST WHERE state = '${state}'`;
-    return (await rowsAt(node, 'metadata', question)).map(({ id }) => String(id));
-  };
+  const waiting = (state: string): Promise<readonly string[]> => sessionsIn(node, state);
   let definitions: Promise<unknown>[] = [];
-  await inTheWay(async (blocker) => {
+  await inTheWay(node, async (blocker) => {
     await blocker.query('LOCK TABLES kluster_all_ddl_intents WRITE');
     const interrupted = session.query('CREATE TABLE interrupted (id int PRIMARY KEY)');
     await expect.poll(() => waiting('Waiting for table metadata lock')).toHaveLength(1);
@@ -412,7 +384,7 @@ test('DDL waits for that of older compute nodes, but not for other clusters', as
   const session = await node.session();
   await session.query('SET kluster.ddl_lock_timeout = 1');
   const olderNode = 'kluster_all_ddl_progress (cluster_id, comp_id, op_id) VALUES (1, 9, 0)';
-  await inTheWay(async (blocker) => {
+  await inTheWay(node, async (blocker) => {
     await blocker.query("DO GET_LOCK('DDL', 5)");
     await session.query('CREATE TABLE quick (id int PRIMARY KEY)');
     await rowsAt(node, 'metadata', `INSERT INTO ${olderNode}`);
