@@ -23,7 +23,7 @@ const addresses = {
 const sizes = {
   full: {
     megabytes: 4096,
-    rounds: 3,
+    rounds: 5,
     restSeconds: 15,
     writingSeconds: 20,
     replaySeconds: 45,

@@ -5,9 +5,9 @@ import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
 import { ChunkReader, type Rest } from '../../vault/image/chunk-reader.ts';
-import { EarlyComparison, markAsUnwritten } from '../../vault/image/early-comparison.ts';
+import { EarlyPass, markAsUnwritten } from '../../vault/image/early-pass.ts';
 import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
-import { ImageStore } from '../../vault/image/image-store.ts';
+import { ImageStore, type ImagePlace, type StoredImage } from '../../vault/image/image-store.ts';
 import { storeImage } from '../../vault/image/store-image.ts';
 import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
 import { imageFiles } from './image-files.ts';
@@ -42,12 +42,12 @@ export const TestedCopy = Type.Object({
 });
 export type TestedCopy = Static<typeof TestedCopy>;
 
-/** In bytes. Marking and comparing a smaller file early would not save time. */
-const smallestComparedBytes = 4 * 1024 * 1024;
+/** In bytes. Marking and reading a smaller file early would not save time. */
+const smallestEarlyBytes = 4 * 1024 * 1024;
 
 /** The files of a server's own tables are in no folder, and each start writes to them. */
 const isLargeTable = ({ path, bytes }: ImageFile): boolean =>
-  path.includes('/') && path.endsWith('.ibd') && bytes >= smallestComparedBytes;
+  path.includes('/') && path.endsWith('.ibd') && bytes >= smallestEarlyBytes;
 
 /** Lets `storeCopy` begin while the copy is tested. Call it before the test. */
 export async function prepareCopy(directory: string): Promise<Pick<CopyOrder, 'directory' | 'bytes'>> {
@@ -67,18 +67,11 @@ export interface CopyStoring {
 /** Stores a copy of a server's data as an image, and deletes images that are too old. */
 export async function storeCopy(
   { place, retention, needed, directory, secret }: CopyOrder,
-  { testing, rest, report }: CopyStoring,
+  storing: CopyStoring,
   signal: AbortSignal,
 ): Promise<Json> {
   return withBackupPlace(place, secret, async (opened) => {
-    const compared = new EarlyComparison(new ChunkReader(rest));
-    const stop = sharedAbort();
-    const [{ id, version, takenAt, gtids }] = await Promise.all([
-      testing.finally(() => stop.abort()),
-      compared.run(opened, filesIn(directory, isLargeTable), stop.signal),
-    ]);
-    const order = { id, files: filesIn(directory), facts: { version, takenAt, gtids }, compared, report };
-    const image = await storeImage(opened, order, signal);
+    const image = await storeFiles(opened, directory, storing, signal);
     const store = new ImageStore(opened);
     const images = await store.images(signal);
     const kept = new Set(keptImages(images, retention, new Date()));
@@ -86,6 +79,26 @@ export async function storeCopy(
     await store.removeOthers([...kept], signal);
     return { ...image, kept: [...kept].map((one) => one.id) };
   });
+}
+
+async function storeFiles(
+  place: ImagePlace,
+  directory: string,
+  { testing, rest, report }: CopyStoring,
+  signal: AbortSignal,
+): Promise<StoredImage> {
+  const early = new EarlyPass(new ChunkReader(rest));
+  const stop = sharedAbort();
+  try {
+    const [{ id, version, takenAt, gtids }] = await Promise.all([
+      testing.finally(() => stop.abort()),
+      early.run(place, filesIn(directory, isLargeTable), { stop: stop.signal, signal }),
+    ]);
+    const order = { id, files: filesIn(directory), facts: { version, takenAt, gtids }, early, report };
+    return await storeImage(place, order, signal);
+  } finally {
+    await early.settled();
+  }
 }
 
 const filesIn = (directory: string, isWanted: (file: ImageFile) => boolean = () => true): ImageFiles =>

@@ -2,8 +2,8 @@ import type { FileHandle } from 'node:fs/promises';
 import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
 import { chunkBytes } from './format.ts';
 
-/** In bytes. Larger reads need fewer system calls. */
-const blockBytes = 8 * chunkBytes;
+/** In bytes. On a fast virtual disk, four times as much was a third slower, and half as much not faster. */
+const blockBytes = 2 * chunkBytes;
 /** Blocks that are read at the same time, because the system does not read ahead for direct reads. */
 const blocksAtOnce = 4;
 

@@ -1,4 +1,5 @@
 import { createCipheriv, createHash, randomBytes } from 'node:crypto';
+import { chunkBytes } from './format.ts';
 
 /** The same for all chunks, so that equal ones get equal checksums. Safe, because nothing is encrypted with the key. */
 const nonce = Buffer.alloc(12);
@@ -18,3 +19,8 @@ export function checksumOf(chunk: Buffer, key: string | undefined): string {
   gmac.final();
   return gmac.getAuthTag().toString('base64url');
 }
+
+const zeros = Buffer.alloc(chunkBytes);
+
+/** Such a chunk needs no checksum, and is not stored. */
+export const isZero = (chunk: Buffer): boolean => chunk.equals(zeros.subarray(0, chunk.length));

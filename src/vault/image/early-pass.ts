@@ -1,10 +1,12 @@
+import { randomUUID } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { ChunkReader } from './chunk-reader.ts';
-import { checksumOf } from './chunk-sums.ts';
-import { chunkBytes } from './format.ts';
-import { FormerChunks } from './former-chunks.ts';
+import { checksumOf, isZero, newChecksumKey } from './chunk-sums.ts';
+import { chunkBytes, chunksPerPart } from './format.ts';
+import { FormerChunks, type StoredChunk } from './former-chunks.ts';
 import { sortedFiles, type ImageFile, type ImageFiles } from './image-files.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
+import { PackWriter } from './pack-writer.ts';
 
 /**
  * Sets the modification time to 1970, so that any later write shows. Two recent times could not be told apart on a file
@@ -18,81 +20,132 @@ async function identityIfUnwritten(file: FileHandle): Promise<string | null> {
   return mtimeNs === 0n ? `${String(ino)} ${String(size)}` : null;
 }
 
-interface ComparedFile {
+interface ReadFile {
   readonly identity: string;
   /** By number of the chunk; 1 if the former image has the same content there. */
   readonly isSame: Uint8Array;
+  /** The other chunks that were read, except those with only zeros. */
+  readonly stored: Map<number, StoredChunk>;
 }
 
-interface Comparing {
+/** What an early pass has begun, and the storing continues. */
+export interface BegunImage {
+  /** Id of the image that was compared; undefined if there was none. */
+  readonly formerId: string | undefined;
+  readonly checksumKey: string;
+  /** The stored chunks are in the storage only after its `finish`. */
+  readonly packs: PackWriter;
+}
+
+export interface EarlySignals {
+  /** Ends the reading. */
+  readonly stop: AbortSignal;
+  /** Also cancels the packs on their way to the storage. */
+  readonly signal: AbortSignal;
+}
+
+interface Reading extends BegunImage {
   readonly former: FormerChunks;
-  /** Of the checksums of the new image. */
-  readonly key: string;
   readonly stop: AbortSignal;
 }
 
+/** Limits the memory for their places, and the space that is wasted if the server changes them all. */
+const mostStoredChunks = chunksPerPart;
+
 /**
- * Compares marked files with the newest image while a server still works on their directory. Afterwards, only the other
- * chunks have to be read. What the server has written to meanwhile is read completely.
+ * Reads marked files while a server still works on their directory, and stores the chunks that the newest image lacks.
+ * Afterwards, only the rest has to be read. What the server has written to meanwhile is read completely.
  */
-export class EarlyComparison {
-  readonly #files = new Map<string, ComparedFile>();
-  /** Storing uses it again, so that the comparison needs no further memory. */
+export class EarlyPass {
+  readonly #files = new Map<string, ReadFile>();
+  /** Storing uses it again, so that this pass needs no further memory. */
   readonly reader: ChunkReader;
-  #image: string | undefined;
+  #begun: BegunImage | undefined;
+  /** Number of chunks that may still be stored. */
+  #room = 0;
 
   constructor(reader = new ChunkReader()) {
     this.reader = reader;
   }
 
-  /** Compares until `stop` is aborted. Never fails: the comparison only saves time, and storing meets the same faults. */
-  async run(place: ImagePlace, files: ImageFiles, stop: AbortSignal): Promise<void> {
+  /** Undefined if nothing was read. */
+  get begun(): BegunImage | undefined {
+    return this.#files.size === 0 ? undefined : this.#begun;
+  }
+
+  /** Reads until `stop` is aborted. Never fails: this pass only saves time, and storing meets the same faults. */
+  async run(place: ImagePlace, files: ImageFiles, { stop, signal }: EarlySignals): Promise<void> {
     try {
+      const all = await sortedFiles(files);
+      if (all.length === 0) return;
       const store = new ImageStore(place);
       const image = (await store.images(stop)).at(-1);
-      this.#image = image?.id;
       const former = new FormerChunks(store, image, stop);
-      const key = await former.checksumKey();
+      const checksumKey = image === undefined ? newChecksumKey() : await former.checksumKey();
       // The chunks of an image without a key need new checksums.
-      if (key === undefined) return;
-      for (const listed of await sortedFiles(files)) {
+      if (checksumKey === undefined) return;
+      this.#begun = { formerId: image?.id, checksumKey, packs: await this.#beginPacks(store, signal) };
+      const reading = { ...this.#begun, former, stop };
+      for (const listed of all) {
         stop.throwIfAborted();
-        if ((await former.find(listed.path, 0)) === undefined) continue;
-        await files.open(listed.path, (file) => this.#compare(listed, file, { former, key, stop }));
+        await files.open(listed.path, (file) => this.#read(listed, file, reading));
       }
     } catch {
       // Stopped, or the server has deleted or shortened a file. The results so far are valid.
     }
   }
 
-  /**
-   * Call it when nothing writes to the file any more.
-   * @param image id of the former image
-   * @returns whether a chunk is known to be the same as in this image
-   */
-  async sameChunks(
-    image: string | undefined,
-    path: string,
-    file: FileHandle,
-  ): Promise<(chunk: number) => boolean> {
-    const compared = image === this.#image ? this.#files.get(path) : undefined;
-    if (compared === undefined || compared.identity !== (await identityIfUnwritten(file))) return () => false;
-    return (chunk) => compared.isSame[chunk] === 1;
+  /** Resolves when nothing is being stored any more. */
+  async settled(): Promise<void> {
+    await this.#begun?.packs.settled();
   }
 
-  async #compare(
+  /**
+   * Call it when nothing writes to the file any more.
+   * @returns whether a chunk is known to be the one of `storedChunk`, or else the one of the former image
+   */
+  async knownChunks(path: string, file: FileHandle): Promise<(chunk: number) => boolean> {
+    const read = this.#files.get(path);
+    if (read === undefined || read.identity !== (await identityIfUnwritten(file))) return () => false;
+    return (chunk) => read.isSame[chunk] === 1 || read.stored.has(chunk);
+  }
+
+  /** What this pass has stored for a position. The file may have changed since. */
+  storedChunk(path: string, number: number): StoredChunk | undefined {
+    return this.#files.get(path)?.stored.get(number);
+  }
+
+  async #beginPacks(store: ImageStore, signal: AbortSignal): Promise<PackWriter> {
+    // Not the id of the image: a repeated pass would overwrite packs that a stored part of its index refers to.
+    const id = randomUUID();
+    // Only a complete backup deletes unused packs. So backups that fail again and again must not add some each time.
+    if (!(await store.hasIncomplete(signal))) {
+      await store.putBegun(id, signal);
+      this.#room = mostStoredChunks;
+    }
+    return new PackWriter(store, `${id}/0`, signal);
+  }
+
+  async #read(
     { path, bytes }: ImageFile,
     file: FileHandle,
-    { former, key, stop }: Comparing,
+    { former, checksumKey, packs, stop }: Reading,
   ): Promise<void> {
     const identity = await identityIfUnwritten(file);
     if (identity === null) return;
     const isSame = new Uint8Array(Math.ceil(bytes / chunkBytes));
-    this.#files.set(path, { identity, isSame });
+    const stored = new Map<number, StoredChunk>();
+    this.#files.set(path, { identity, isSame, stored });
     await this.reader.read(file, { first: 0, bytes }, async ({ number, content }) => {
       stop.throwIfAborted();
       const known = await former.find(path, number);
-      if (known?.checksumKey === key && known.checksum === checksumOf(content, key)) isSame[number] = 1;
+      if (isZero(content) || (known !== undefined && known.checksumKey !== checksumKey)) return;
+      const checksum = checksumOf(content, checksumKey);
+      if (known?.checksum === checksum) isSame[number] = 1;
+      else if (this.#room > 0) {
+        this.#room -= 1;
+        stored.set(number, { checksum, ...(await packs.add(content)) });
+      }
     });
   }
 }

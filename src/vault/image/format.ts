@@ -5,6 +5,7 @@ import Type, { type Static } from 'typebox';
  *
  *   images/<id>/manifest       description; written last, so that an image without it is incomplete
  *   images/<id>/index/<n>      places of all chunks, in the order of the file names
+ *   images/<id>/begun          empty; an `EarlyPass` has stored packs, for which it uses an id of its own
  *   packs/<id>/<part>-<n>      chunks
  *
  * Files are split into chunks of equal size. A chunk that is equal to the one in an earlier image is not

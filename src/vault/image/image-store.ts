@@ -1,5 +1,6 @@
 import { Compile } from 'typebox/compile';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { groupBy } from '../../core/group-by.ts';
 import {
   getSealed,
   putAndFree,
@@ -79,6 +80,18 @@ export class ImageStore {
     return images.toSorted((a, b) => (a.takenAt < b.takenAt ? -1 : 1));
   }
 
+  /** Makes `hasIncomplete` true until the next `removeOthers`. */
+  async putBegun(id: string, signal: AbortSignal): Promise<void> {
+    await this.#put(`images/${id}/begun`, Buffer.alloc(0), signal);
+  }
+
+  /** Whether an interrupted storing has left objects behind. */
+  async hasIncomplete(signal: AbortSignal): Promise<boolean> {
+    const objects = await this.#place.vault.list(`${this.#place.folder}/images`, signal);
+    const images = groupBy(objects, ({ name }) => imageOf(name));
+    return [...images.values()].some((own) => !own.some(({ name }) => name.endsWith('/manifest')));
+  }
+
   /**
    * Deletes all other images, the rest of incomplete ones, and the packs that are no longer needed. The
    * manifest is deleted first, so that a partially deleted image does not count as complete.
@@ -93,7 +106,7 @@ export class ImageStore {
     }
     const ids = new Set(kept.map(({ id }) => id));
     const others = (await vault.list(`${folder}/images`, signal)).filter(
-      ({ name }) => !ids.has(/\/images\/([^/]+)\//.exec(name)?.[1] ?? ''),
+      ({ name }) => !ids.has(imageOf(name)),
     );
     const manifestsFirst = others.toSorted(
       (a, b) => Number(b.name.endsWith('/manifest')) - Number(a.name.endsWith('/manifest')),
@@ -124,5 +137,7 @@ export class ImageStore {
     );
   }
 }
+
+const imageOf = (objectName: string): string => /\/images\/([^/]+)\//.exec(objectName)?.[1] ?? '';
 
 const jsonOf = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));

@@ -1,7 +1,7 @@
-import { checksumOf, newChecksumKey } from './chunk-sums.ts';
-import { EarlyComparison } from './early-comparison.ts';
+import { checksumOf, isZero, newChecksumKey } from './chunk-sums.ts';
+import { EarlyPass } from './early-pass.ts';
 import { chunkBytes, chunksPerPart, type IndexPart, type Manifest, type Segment } from './format.ts';
-import { FormerChunks, type FormerChunk, type StoredChunk } from './former-chunks.ts';
+import { FormerChunks, type StoredChunk } from './former-chunks.ts';
 import { sortedFiles, type ImageFile, type ImageFiles } from './image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
@@ -11,8 +11,8 @@ export interface ImageOrder {
   readonly id: string;
   /** They do not change any more. */
   readonly files: ImageFiles;
-  /** It must have ended. */
-  readonly compared?: EarlyComparison;
+  /** Its `run` must have ended. */
+  readonly early?: EarlyPass;
   readonly facts: Pick<Manifest, 'version' | 'takenAt' | 'gtids'>;
   /** Called with the bytes of finished files and of all files. */
   readonly report: (done: number, total: number) => void;
@@ -29,9 +29,10 @@ export async function storeImage(
   const known = earlier.find(({ id }) => id === order.id);
   if (known !== undefined) return known;
   const former = new FormerChunks(store, earlier.at(-1), signal);
+  const early = usablePass(order.early, former);
   // With the same key, one checksum of each chunk is enough.
-  const checksumKey = (await former.checksumKey()) ?? newChecksumKey();
-  const storing = new Storing({ store, id: order.id, checksumKey, signal }, order);
+  const checksumKey = early.begun?.checksumKey ?? (await former.checksumKey()) ?? newChecksumKey();
+  const storing = new Storing({ store, id: order.id, checksumKey, signal }, order, early);
   try {
     return await storing.run(former);
   } finally {
@@ -39,6 +40,12 @@ export async function storeImage(
     await storing.settled();
   }
 }
+
+/** A pass that has compared another image is of no use. */
+const usablePass = (early: EarlyPass | undefined, former: FormerChunks): EarlyPass =>
+  early?.begun !== undefined && early.begun.formerId === former.imageId
+    ? early
+    : new EarlyPass(early?.reader);
 
 /** A position in the sequence of all files. */
 interface Position {
@@ -57,15 +64,15 @@ interface NewImage {
 class Storing {
   readonly #image: NewImage;
   readonly #order: ImageOrder;
-  readonly #compared: EarlyComparison;
+  readonly #early: EarlyPass;
   #part: PartWriter;
   #newBytes = 0;
 
-  constructor(image: NewImage, order: ImageOrder) {
+  constructor(image: NewImage, order: ImageOrder, early: EarlyPass) {
     this.#image = image;
     this.#order = order;
-    this.#compared = order.compared ?? new EarlyComparison();
-    this.#part = new PartWriter(image, 0);
+    this.#early = early;
+    this.#part = new PartWriter(image, 0, early.begun?.packs);
   }
 
   async run(former: FormerChunks): Promise<StoredImage> {
@@ -99,7 +106,7 @@ class Storing {
     const { store, id, signal } = this.#image;
     const count = await store.storedParts(id, signal);
     if (count === 0) return { path: '', chunk: 0 };
-    this.#part = new PartWriter(this.#image, count);
+    this.#part = new PartWriter(this.#image, count, this.#early.begun?.packs);
     const last = (await store.part(id, count - 1, signal)).segments.at(-1);
     return last === undefined
       ? { path: '', chunk: 0 }
@@ -117,12 +124,12 @@ class Storing {
     if (count === 0) this.#part.add({ path, bytes, number: 0 }, null);
     if (first >= count) return;
     await this.#order.files.open(path, async (file) => {
-      const isKnown = await this.#compared.sameChunks(former.imageId, path, file);
+      const isKnown = await this.#early.knownChunks(path, file);
       let next = first;
       const keepUntil = async (end: number): Promise<void> => {
         for (; next < end; next += 1) await this.#keepChunk({ path, bytes, number: next }, former);
       };
-      await this.#compared.reader.read(file, { first, bytes, isKnown }, async ({ number, content }) => {
+      await this.#early.reader.read(file, { first, bytes, isKnown }, async ({ number, content }) => {
         this.#image.signal.throwIfAborted();
         await keepUntil(number);
         await this.#storeChunk({ path, bytes, number }, content, former);
@@ -133,9 +140,14 @@ class Storing {
     });
   }
 
-  /** Adds a chunk that was not read, because it is known to be the same as in the former image. */
+  /** Adds a chunk that only the early pass has read. */
   async #keepChunk(at: ChunkPosition, former: FormerChunks): Promise<void> {
     if (this.#part.isFull) this.#part = await this.#part.next();
+    const stored = this.#early.storedChunk(at.path, at.number);
+    if (stored !== undefined) {
+      this.#newBytes += Math.min(chunkBytes, at.bytes - at.number * chunkBytes);
+      return this.#part.add(at, stored);
+    }
     const known = await former.find(at.path, at.number);
     if (known?.checksumKey !== this.#image.checksumKey)
       throw new Error(`the former image lacks the compared chunk ${String(at.number)} of ${at.path}`);
@@ -144,25 +156,27 @@ class Storing {
 
   async #storeChunk(at: ChunkPosition, content: Buffer, former: FormerChunks): Promise<void> {
     if (this.#part.isFull) this.#part = await this.#part.next();
-    const isZero = content.equals(zeros.subarray(0, content.length));
-    this.#part.add(at, isZero ? 0 : await this.#stored(content, await former.find(at.path, at.number)));
+    this.#part.add(at, isZero(content) ? 0 : await this.#stored(at, content, former));
   }
 
-  /** @param known the chunk at the same position of the former image */
-  async #stored(content: Buffer, known: FormerChunk | undefined): Promise<StoredChunk> {
+  async #stored(
+    { path, number }: ChunkPosition,
+    content: Buffer,
+    former: FormerChunks,
+  ): Promise<StoredChunk> {
     const { checksumKey } = this.#image;
     const checksum = checksumOf(content, checksumKey);
+    const known = await former.find(path, number);
     if (known !== undefined) {
       const comparable =
         known.checksumKey === checksumKey ? checksum : checksumOf(content, known.checksumKey);
       if (comparable === known.checksum) return { checksum, pack: known.pack, offset: known.offset };
     }
     this.#newBytes += content.length;
-    return { checksum, ...(await this.#part.packs.add(content)) };
+    const stored = this.#early.storedChunk(path, number);
+    return stored?.checksum === checksum ? stored : { checksum, ...(await this.#part.packs.add(content)) };
   }
 }
-
-const zeros = Buffer.alloc(chunkBytes);
 
 interface ChunkPosition {
   readonly path: string;
@@ -180,10 +194,11 @@ class PartWriter {
   readonly #segments: Segment[] = [];
   #count = 0;
 
-  constructor(image: NewImage, number: number) {
+  /** @param begun has packs that this part or later ones refer to */
+  constructor(image: NewImage, number: number, begun?: PackWriter) {
     this.#image = image;
     this.#number = number;
-    this.packs = new PackWriter(image.store, `${image.id}/${String(number)}`, image.signal);
+    this.packs = begun ?? new PackWriter(image.store, `${image.id}/${String(number)}`, image.signal);
   }
 
   get isFull(): boolean {

@@ -4,7 +4,7 @@ import { mkdir, open, readFile, rename, stat, writeFile } from 'node:fs/promises
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { EarlyComparison, markAsUnwritten } from '../../../src/vault/image/early-comparison.ts';
+import { EarlyPass, markAsUnwritten } from '../../../src/vault/image/early-pass.ts';
 import { chunkBytes, packBytes } from '../../../src/vault/image/format.ts';
 import type { ImageFiles } from '../../../src/vault/image/image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../../src/vault/image/image-store.ts';
@@ -37,7 +37,7 @@ const filesIn = (directory: string, names: readonly string[]): ImageFiles => ({
 interface Source {
   readonly place: ImagePlace;
   readonly files: ImageFiles;
-  readonly compared?: EarlyComparison;
+  readonly early?: EarlyPass;
 }
 
 const store = ({ place, ...source }: Source, id: string, within = signal): Promise<StoredImage> => {
@@ -222,53 +222,80 @@ test('an image whose storing has failed or was cancelled is continued', async ()
   expect((await readFile(join(data, 'restored', 'file'))).equals(content)).toBe(true);
 });
 
-/** A stored file that has changed in two chunks since, and has been compared early. */
-async function comparedEarly() {
+/** A file that has been read early. It has changed in two chunks since its former image, if there is one. */
+async function readEarly({ hasFormer } = { hasFormer: true }) {
   const data = await ownDirectory();
   const file = join(data, 'file');
   const content = randomBytes(40 * chunkBytes - 3).fill(0, 30 * chunkBytes, 31 * chunkBytes);
   await writeFile(file, content);
   const place = { vault: new MemoryVault(), folder: 'shard', key: null };
   const files = filesIn(data, ['file']);
-  await store({ place, files }, 'first');
+  if (hasFormer) await store({ place, files }, 'first');
   for (const chunk of [3, 20]) content.fill('x', chunk * chunkBytes, chunk * chunkBytes + 9);
   await writeFile(file, content);
   await files.open('file', markAsUnwritten);
-  const compared = new EarlyComparison();
-  await compared.run(place, files, signal);
+  const early = new EarlyPass();
+  await early.run(place, files, { stop: signal, signal });
   const isStored = async (expected: Buffer): Promise<boolean> => {
-    await store({ place, files, compared }, 'new');
+    await store({ place, files, early }, 'new');
     const restored = await ownDirectory();
     await fetchImage(place, orderOf('new', restored), signal);
     return (await readFile(join(restored, 'file'))).equals(expected);
   };
-  return { file, content, place, files, isStored, other: Buffer.from(content).fill('y', 0, 9) };
+  return { file, content, place, files, early, isStored, other: Buffer.from(content).fill('y', 0, 9) };
 }
 
-test('chunks that an early comparison has found unchanged are not read again', async () => {
-  const { file, content, files, isStored, other } = await comparedEarly();
+test('chunks that an early pass has read are not read again', async () => {
+  const { file, content, place, files, isStored, other } = await readEarly();
   // A change that no server could hide in this way.
   await writeFile(file, other);
   await files.open('file', markAsUnwritten);
   expect(await isStored(content)).toBe(true);
+  expect((await new ImageStore(place).manifest('new', signal)).newBytes).toBe(2 * chunkBytes);
 });
 
-test('a file that is written to after an early comparison is read again', async () => {
-  const { file, isStored, other } = await comparedEarly();
+test('a file that is written to after an early pass is read again', async () => {
+  const { file, isStored, other } = await readEarly();
   await writeFile(file, other);
   expect(await isStored(other)).toBe(true);
 });
 
+test('chunks that an early pass has stored are not stored again, also if their file is written to', async () => {
+  const { file, place, isStored, other } = await readEarly({ hasFormer: false });
+  await writeFile(file, other);
+  expect(await isStored(other)).toBe(true);
+  const packs = await place.vault.list('shard/packs');
+  // Without the chunk of zeros, and with the changed one twice.
+  expect(Math.round(packs.reduce((sum, { size }) => sum + size, 0) / chunkBytes)).toBe(40);
+});
+
+test('backups that fail after their early pass leave its packs behind only once', async () => {
+  const { place, files, early } = await readEarly({ hasFormer: false });
+  const pass = async (): Promise<readonly string[]> => {
+    const again = new EarlyPass();
+    await again.run(place, files, { stop: signal, signal });
+    await again.settled();
+    return [...place.vault.objects.keys()];
+  };
+  await early.settled();
+  const left = [...place.vault.objects.keys()];
+  expect(await pass()).toEqual(left);
+  const images = new ImageStore(place);
+  await images.removeOthers([await store({ place, files }, 'complete')], signal);
+  expect(left.filter((name) => place.vault.objects.has(name))).toEqual([]);
+  expect(await images.hasIncomplete(signal)).toBe(false);
+});
+
 test('a marked file that replaces a compared one is read', async () => {
-  const { file, files, isStored, other } = await comparedEarly();
+  const { file, files, isStored, other } = await readEarly();
   await writeFile(`${file}.new`, other);
   await rename(`${file}.new`, file);
   await files.open('file', markAsUnwritten);
   expect(await isStored(other)).toBe(true);
 });
 
-test('an early comparison with an image that is no longer the newest one is not used', async () => {
-  const { content, place, isStored, other } = await comparedEarly();
+test('an early pass with an image that is no longer the newest one is not used', async () => {
+  const { content, place, isStored, other } = await readEarly();
   const elsewhere = await ownDirectory();
   await writeFile(join(elsewhere, 'file'), other);
   await store({ place, files: filesIn(elsewhere, ['file']) }, 'second');
