@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { vi } from 'vitest';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
 import type { ComputeNode } from './compute-node.ts';
@@ -13,10 +14,15 @@ export async function someoneWaits(
   while ((await rowsAt(node, server, question)).length === 0) await sleep(20);
 }
 
-/** The ids of the metadata server's sessions that have this state in its list of processes. */
-export async function sessionsIn(node: ComputeNode, state: string): Promise<readonly string[]> {
-  const sessions = await rowsAt(node, 'metadata', 'SELECT ID, STATE FROM information_schema.PROCESSLIST');
-  return sessions.filter((session) => session['STATE'] === state).map((session) => String(session['ID']));
+/** Waits until a session of the metadata server has this state in the list of processes, and returns its id. */
+export function sessionIn(node: ComputeNode, state: string): Promise<string> {
+  const find = async (): Promise<string> => {
+    const sessions = await rowsAt(node, 'metadata', 'SELECT ID, STATE FROM information_schema.PROCESSLIST');
+    const found = sessions.find((session) => session['STATE'] === state);
+    if (found === undefined) throw new Error(`no session has the state ${state}`);
+    return String(found['ID']);
+  };
+  return vi.waitFor(find, { timeout: 30_000 });
 }
 
 /** Runs `work` on the metadata server in a session that stays open until the test commits it. */

@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { definitionLogTable } from '../../../src/catalog/cluster-logs.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { dieAt } from '../../support/dying-session.ts';
-import { inTheWay, sessionsIn, someoneWaits } from '../../support/lock-waits.ts';
+import { inTheWay, sessionIn, someoneWaits } from '../../support/lock-waits.ts';
 import {
   loggedSources,
   misplacedTables,
@@ -360,19 +360,17 @@ test('DDL is tried again after a deadlock on the metadata server', async () => {
 
 test('DDL that loses its lock at its start waits for the next holder, and leaves its work alone', async () => {
   const [session, two] = [await node.session(), await other.session()];
-  const waiting = (state: string): Promise<readonly string[]> => sessionsIn(node, state);
   let definitions: Promise<unknown>[] = [];
   await inTheWay(node, async (blocker) => {
     await blocker.query('LOCK TABLES kluster_all_ddl_intents WRITE');
     const interrupted = session.query('CREATE TABLE interrupted (id int PRIMARY KEY)');
-    await expect.poll(() => waiting('Waiting for table metadata lock')).toHaveLength(1);
-    const [reader] = await waiting('Waiting for table metadata lock');
+    const reader = await sessionIn(node, 'Waiting for table metadata lock');
     definitions = [interrupted, two.query('BEGIN; CREATE TABLE running (id int PRIMARY KEY)')];
-    await expect.poll(() => waiting('User lock')).toHaveLength(1);
-    await blocker.query(`KILL ${String(reader)}`);
+    await sessionIn(node, 'User lock');
+    await blocker.query(`KILL ${reader}`);
   });
   await definitions[1];
-  await expect.poll(() => waiting('User lock')).toHaveLength(1);
+  await sessionIn(node, 'User lock');
   await two.query('COMMIT');
   await definitions[0];
   await two.query('INSERT INTO running VALUES (1); INSERT INTO interrupted VALUES (1)');

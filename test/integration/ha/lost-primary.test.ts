@@ -14,6 +14,13 @@ import { scratchDirectory } from '../../support/scratch.ts';
 const password = 'An0ther-Secret';
 /** ER_SERVER_NET_PACKET_TOO_LARGE */
 const packetTooLarge = 13_125;
+const patient = { timeout: 20_000 };
+
+interface Locks {
+  /** How their clients ended. */
+  readonly ends: readonly Promise<string>[];
+  readonly unlock: () => Promise<unknown>;
+}
 
 /** Writes numbers through a compute node in sequence, and records the acknowledged ones. */
 class Writer {
@@ -140,20 +147,17 @@ describe('an rbr shard that loses its primary', () => {
     }
   }
 
-  /**
-   * Clients lock the replicas, so that these cannot apply changes.
-   * @returns how the clients ended
-   */
-  async function lockReplicas(
-    primary: StorageNodeJson,
-  ): Promise<{ readonly ends: readonly Promise<string>[] }> {
+  /** Clients lock the replicas, so that these cannot apply changes. */
+  async function lockReplicas(): Promise<Locks> {
     const statements = ['FLUSH TABLES WITH READ LOCK', 'LOCK TABLES `postgres_$$_public`.audit READ'];
-    const replicas = (await nodes()).filter(({ node_id: id }) => id !== primary.node_id);
     const ends: Promise<string>[] = [];
-    for (const [index, { hostaddr, port }] of replicas.entries()) {
+    const kills: (() => Promise<unknown>)[] = [];
+    for (const [index, node] of (await replicas()).entries()) {
+      const { hostaddr, port } = node;
       const client = await mysql2.createConnection({ host: hostaddr, port, ...management });
       client.on('error', () => undefined);
       await client.query(statements[index] ?? 'DO 1');
+      kills.push(() => onNode(node, `KILL ${String(client.threadId)}`));
       ends.push(
         client.query('SELECT SLEEP(600)').then(
           () => 'kept its lock',
@@ -161,36 +165,46 @@ describe('an rbr shard that loses its primary', () => {
         ),
       );
     }
-    return { ends };
+    return { ends, unlock: () => Promise.all(kills.map((kill) => kill())) };
   }
 
-  /** Commits an XA branch. The connections of both replicas end within it, twice. */
-  async function commitInterruptedBranch(id: number): Promise<void> {
-    const primary = await source();
-    const replicas = (await nodes()).filter(({ node_id: nodeId }) => nodeId !== primary.node_id);
-    const onReplicas = (statement: string) => Promise.all(replicas.map((node) => onNode(node, statement)));
-    // A receiver stops at a larger row.
-    await onReplicas('SET GLOBAL replica_max_allowed_packet = 16384');
-    await onReplicas('STOP REPLICA IO_THREAD');
-    const { hostaddr, port } = primary;
-    const committed = withMysql(
-      { hostaddr, port, ...management },
-      AbortSignal.timeout(60_000),
-      async (mysql) => {
-        await mysql.query("XA START 'interrupted'");
-        await mysql.execute('INSERT INTO `postgres_$$_public`.audit VALUES (?, ?)', [id, 'x'.repeat(60_000)]);
-        for (const verb of ['END', 'PREPARE', 'COMMIT']) await mysql.query(`XA ${verb} 'interrupted'`);
-      },
-    );
-    const errors = async (): Promise<readonly unknown[]> =>
-      (await onReplicas('SHOW REPLICA STATUS')).map(([status]) => status?.['Last_IO_Errno']);
+  const replicas = async (): Promise<readonly StorageNodeJson[]> =>
+    (await nodes()).filter(({ role }) => role !== 'source');
+
+  const statusOf = async (node: StorageNodeJson): Promise<SqlRow | undefined> =>
+    (await onNode(node, 'SHOW REPLICA STATUS'))[0];
+
+  /** The replica must be locked, or its applier would start again with the low limit. */
+  async function interruptTwice(replica: StorageNodeJson): Promise<void> {
     for (let time = 0; time < 2; time += 1) {
-      await onReplicas('START REPLICA IO_THREAD');
-      await expect.poll(errors, { timeout: 20_000 }).toEqual([packetTooLarge, packetTooLarge]);
+      await onNode(replica, 'START REPLICA IO_THREAD');
+      await expect.poll(() => statusOf(replica), patient).toMatchObject({ Last_IO_Errno: packetTooLarge });
     }
-    await onReplicas('SET GLOBAL replica_max_allowed_packet = DEFAULT');
-    await onReplicas('START REPLICA IO_THREAD');
-    await committed;
+    await onNode(replica, 'SET GLOBAL replica_max_allowed_packet = DEFAULT');
+    await onNode(replica, 'START REPLICA IO_THREAD');
+  }
+
+  /** Commits an XA branch with a row. The connections of the locked replicas end within it. */
+  async function commitInterruptedBranch(id: number): Promise<void> {
+    const insert = 'INSERT INTO `postgres_$$_public`.audit VALUES (?, ?)';
+    const { hostaddr, port } = await source();
+    const address = { hostaddr, port, ...management, statementTimeoutMs: 60_000 };
+    await withMysql(address, AbortSignal.timeout(90_000), async (mysql) => {
+      // All workers of the appliers wait for the locks, so they do not reach the branch.
+      for (let row = 1; row <= 5; row += 1) await mysql.execute(insert, [id - row, 'x']);
+      const locked = await replicas();
+      for (const replica of locked) {
+        // The next connection of a receiver ends at a larger row.
+        await onNode(replica, 'SET GLOBAL replica_max_allowed_packet = 16384');
+        await onNode(replica, 'STOP REPLICA IO_THREAD');
+      }
+      const xa = (verb: string): Promise<unknown> => mysql.query(`XA ${verb} 'branch${String(id)}'`);
+      await xa('START');
+      await mysql.execute(insert, [id, 'x'.repeat(60_000)]);
+      await xa('END');
+      await Promise.all([xa('PREPARE'), ...locked.map(interruptTwice)]);
+      await xa('COMMIT');
+    });
   }
 
   const rebuilds = (): Promise<readonly SqlRow[]> =>
@@ -199,8 +213,13 @@ describe('an rbr shard that loses its primary', () => {
     );
 
   it('repairs replicas whose connections have ended within an XA branch, without a rebuild', async () => {
-    await commitInterruptedBranch(-2);
+    const { unlock } = await lockReplicas();
+    await commitInterruptedBranch(-100);
+    await unlock();
     await expectWholeAgain();
+    const working = { Auto_Position: 1, Replica_IO_Running: 'Yes', Replica_SQL_Running: 'Yes' };
+    for (const node of await replicas())
+      await expect.poll(() => statusOf(node), patient).toMatchObject(working);
     expect(await rebuilds()).toEqual([]);
   });
 
@@ -211,9 +230,9 @@ describe('an rbr shard that loses its primary', () => {
     writer.start(session);
     await expect.poll(() => writer.acknowledged.length, { timeout: 10_000 }).toBeGreaterThan(10);
 
-    const { ends } = await lockReplicas(old);
-    await commitInterruptedBranch(-3);
-    writer.acknowledged.push(-3);
+    const { ends } = await lockReplicas();
+    await commitInterruptedBranch(-200);
+    writer.acknowledged.push(-200);
     const locked = writer.acknowledged.length;
     await expect.poll(() => writer.acknowledged.length, { timeout: 10_000 }).toBeGreaterThan(locked + 5);
     await installation.stopAgent(old.hostaddr);
