@@ -1,5 +1,5 @@
 import { readCloneProgress } from '../../engines/mysql/clone.ts';
-import { dropForeignChannels, readChannel, startApplier, stopApplier } from '../../engines/mysql/channel.ts';
+import { dropForeignChannels, readChannel, startChannel, stopApplier } from '../../engines/mysql/channel.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
 import { receiveAgain, stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { dropUserDatabases } from '../../engines/mysql/mirrors.ts';
@@ -70,7 +70,7 @@ async function stopBetweenBranches(
     if (stoppedAtInterruptedBranch(await readChannel(session))) await receiveAgain(session);
     await stopApplier(session);
     if (await areDecided(session, tables)) return true;
-    await startApplier(session);
+    await startChannel(session);
     return 'there was always one';
   });
 }
