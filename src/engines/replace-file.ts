@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { lstat, open, rename, rm } from 'node:fs/promises';
+import { lstat, open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { hasCode } from '../core/errors/has-code.ts';
 import type { EngineUser } from './engine-user.ts';
 import { atEntry } from './held-directory.ts';
@@ -19,10 +19,11 @@ async function ownership(path: string): Promise<{ uid: number; gid: number; mode
 /**
  * Replaces a file atomically: after a crash it has either its old or its new content. The new content is
  * flushed to disk.
+ * @param content or a function that writes it into an empty file
  */
 export async function replaceFile(
   path: string,
-  content: string | Uint8Array,
+  content: string | Uint8Array | ((file: FileHandle) => Promise<void>),
   owner?: Pick<EngineUser, 'uid' | 'gid'>,
 ): Promise<void> {
   await atEntry(path, async (entry, directory) => {
@@ -31,7 +32,7 @@ export async function replaceFile(
     try {
       const file = await open(temporary, 'wx', before?.mode ?? 0o600);
       try {
-        await file.writeFile(content);
+        await (typeof content === 'function' ? content(file) : file.writeFile(content));
         await file.sync();
         const owned = owner ?? before;
         if (owned !== null) await chownFile(file, owned);

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { hasCode } from '../core/errors/has-code.ts';
 
 /** The types of Node.js 20 lack it. */
 declare const WebAssembly: { Memory: new (pages: { initial: number }) => { readonly buffer: ArrayBuffer } };
@@ -16,6 +16,9 @@ export function alignedBuffers(count: number, bytes: number): Buffer[] {
   const memory = memoryOf(count * bytes);
   return Array.from({ length: count }, (_, index) => Buffer.from(memory, index * bytes, bytes));
 }
+
+/** One of `alignedBuffers`. */
+export const alignedBuffer = (bytes: number): Buffer => Buffer.from(memoryOf(bytes));
 
 function memoryOf(bytes: number): ArrayBuffer {
   try {
@@ -58,6 +61,12 @@ export async function withDirectAccess<Result>(
   } finally {
     await direct?.close();
   }
+}
+
+/** A write to a nearly full disk can be short without an error. The next one has the error. */
+export async function writeAll(file: DirectFile, content: Buffer, position: number): Promise<void> {
+  for (let done = 0; done < content.length;)
+    done += await file.write(content.subarray(done), position + done);
 }
 
 function nullIfRefused(error: unknown): null {

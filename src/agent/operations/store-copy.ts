@@ -89,14 +89,18 @@ async function storeFiles(
 ): Promise<StoredImage> {
   const early = new EarlyPass(new ChunkReader(rest));
   const stop = sharedAbort();
+  const reading = early.run(place, filesIn(directory, isLargeTable), { stop: stop.signal, signal });
+  const endReading = (): Promise<void> => {
+    stop.abort();
+    return reading;
+  };
   try {
-    const [{ id, version, takenAt, gtids }] = await Promise.all([
-      testing.finally(() => stop.abort()),
-      early.run(place, filesIn(directory, isLargeTable), { stop: stop.signal, signal }),
-    ]);
+    const { id, version, takenAt, gtids } = await testing;
+    await endReading();
     const order = { id, files: filesIn(directory), facts: { version, takenAt, gtids }, early, report };
     return await storeImage(place, order, signal);
   } finally {
+    await endReading();
     await early.settled();
   }
 }

@@ -8,6 +8,7 @@ import { inDirectory } from '../../engines/held-directory.ts';
 import { readPart } from '../../engines/plain-file.ts';
 import { replaceFile } from '../../engines/replace-file.ts';
 import { describeDirectory, type DirectoryAddress } from './address.ts';
+import { writeObject } from './write-object.ts';
 import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 
 const isMissing = (error: unknown): boolean => hasCode(error, 'ENOENT', 'ENOTDIR');
@@ -33,7 +34,7 @@ export class DirectoryVault implements Vault {
   async put(name: string, content: Uint8Array): Promise<void> {
     await this.#try(`write ${name}`, async () => {
       const write = async (): Promise<void> =>
-        replaceFile(join(await ownDirectory(this.#root), name), content);
+        replaceFile(join(await ownDirectory(this.#root), name), (file) => writeObject(file, content));
       try {
         await write();
       } catch (error) {

@@ -1,5 +1,5 @@
 import type { FileHandle } from 'node:fs/promises';
-import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
+import { alignedBuffers, withDirectAccess, type DirectFile } from '../direct-io.ts';
 import { chunkBytes } from './format.ts';
 
 /** In bytes. On a fast virtual disk, four times as much was a third slower, and half as much not faster. */

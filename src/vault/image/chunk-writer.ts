@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { alignedBuffers, withDirectAccess, type DirectFile } from './direct-io.ts';
+import { alignedBuffers, withDirectAccess, writeAll, type DirectFile } from '../direct-io.ts';
 import { chunkBytes, packBytes } from './format.ts';
 
 export interface PlacedChunk {
@@ -30,7 +30,8 @@ export class ChunkWriter {
           chunks.filter(({ content }) => content.length === chunkBytes),
         );
         // The last chunk of a file can have any length. Joined with others, it would send them all through the cache.
-        for (const chunk of chunks) if (chunk.content.length < chunkBytes) await writeAll(direct, chunk);
+        for (const { content, position } of chunks)
+          if (content.length < chunkBytes) await writeAll(direct, content, position);
       });
     } finally {
       await file.close();
@@ -44,14 +45,8 @@ export class ChunkWriter {
       filled += content.copy(this.#buffer, filled);
       const end = position + chunkBytes;
       if (chunks[index + 1]?.position === end && filled < this.#buffer.length) continue;
-      await writeAll(file, { position: end - filled, content: this.#buffer.subarray(0, filled) });
+      await writeAll(file, this.#buffer.subarray(0, filled), end - filled);
       filled = 0;
     }
   }
-}
-
-/** A write to a nearly full disk can be short without an error. The next one has the error. */
-async function writeAll(file: DirectFile, { position, content }: PlacedChunk): Promise<void> {
-  for (let done = 0; done < content.length;)
-    done += await file.write(content.subarray(done), position + done);
 }

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ChunkReader } from '../../../src/vault/image/chunk-reader.ts';
 import { checksumOf, newChecksumKey } from '../../../src/vault/image/chunk-sums.ts';
 import { ChunkWriter } from '../../../src/vault/image/chunk-writer.ts';
-import { alignedBuffers, withDirectAccess } from '../../../src/vault/image/direct-io.ts';
+import { alignedBuffers, withDirectAccess } from '../../../src/vault/direct-io.ts';
 import { chunkBytes } from '../../../src/vault/image/format.ts';
 import { diskDirectory } from '../../support/scratch.ts';
 
