@@ -220,6 +220,9 @@ describe('an rbr shard that loses its primary', () => {
     const working = { Auto_Position: 1, Replica_IO_Running: 'Yes', Replica_SQL_Running: 'Yes' };
     for (const node of await replicas())
       await expect.poll(() => statusOf(node), patient).toMatchObject(working);
+    // The manual says that a position in a relay log turns this off.
+    for (const node of await replicas())
+      expect(await onNode(node, 'SELECT 1 FROM DUAL WHERE @@relay_log_purge')).toHaveLength(1);
     expect(await rebuilds()).toEqual([]);
   });
 
