@@ -1,5 +1,5 @@
 import { columnTypes, decimalGroupBytes, type ColumnForm } from './column-form.ts';
-import { uuidText } from './gtid-events.ts';
+import { uuidBytes, uuidText } from './gtid-events.ts';
 
 const digits = (value: number, length: number): string => String(value).padStart(length, '0');
 
@@ -61,7 +61,8 @@ export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | '
 
 function bytesText(bytes: Buffer, kind: ColumnKind): string {
   if (kind === 'bytea') return String.raw`\x${bytes.toString('hex')}`;
-  if (kind === 'uuid') return uuidText(bytes);
+  // The log leaves out the zeros at the end of a BINARY column.
+  if (kind === 'uuid') return uuidText(Buffer.concat([bytes], uuidBytes));
   return bytes.toString('utf8');
 }
 

@@ -11,7 +11,7 @@ export interface GtidEvent {
   readonly length: number;
 }
 
-const uuidBytes = 16;
+export const uuidBytes = 16;
 /** The highest bit of the seven bytes means that a second time follows: that of the original server. */
 const originalFollows = 0x80;
 const timeBytes = 7;

@@ -146,7 +146,8 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
       write(1, (client, n) => client.query('INSERT INTO account VALUES ($1, 0)', [1000 + n])),
       write(1, async (client, n) => {
         const keys = '"Shop$1"."My ""Keys"""';
-        await client.query(`UPDATE ${keys} SET note = $1 WHERE number = $2`, [
+        // The UUID of the second row ends with a zero byte, which the binary log leaves out.
+        await client.query(`UPDATE ${keys} SET note = $1 WHERE number IN ($2, 4000000345)`, [
           `note ${String(n)}`,
           4_000_000_001 + (n % 600),
         ]);
