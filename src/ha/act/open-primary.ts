@@ -1,7 +1,8 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { StorageNode } from '../../core/model.ts';
 import { readChannel, removeChannel, stopChannel } from '../../engines/mysql/channel.ts';
-import { receivedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { receivedGtids } from '../../engines/mysql/gtid.ts';
+import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
 import { makeWritable } from '../../engines/mysql/read-only.ts';
 import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -78,7 +79,7 @@ export async function becomePrimary(
 export async function leaveSource(session: SqlSession): Promise<boolean> {
   if ((await readChannel(session)) === null) return false;
   const received = await receivedGtids(session);
-  if (!(await waitForGtids(session, received, applyWaitSeconds))) {
+  if (!(await applyReceived(session, received, applyWaitSeconds))) {
     throw new KlusterError('engine_sql', `received transactions are not applied yet: ${received}`);
   }
   await stopChannel(session);
