@@ -8,6 +8,7 @@ import type { EngineUser, MysqlInstallation } from '../installation.ts';
 import { lowerPriority } from '../low-priority.ts';
 import { removeFiles } from '../plain-file.ts';
 import { findByArgument, sendSignal } from '../process-identity.ts';
+import { ReadWatch } from '../read-watch.ts';
 import { replaceFile } from '../replace-file.ts';
 import { cleanEnvironment } from '../run-program.ts';
 import type { SqlSession } from '../sql.ts';
@@ -30,6 +31,8 @@ export interface PrivateServer {
   readonly login: { readonly user: string; readonly password: string };
   /** Executed with all privileges before clients can log in. */
   readonly statements: readonly string[];
+  /** In ms; a start that reads nothing for this time hangs. Default: ten minutes. */
+  readonly stalledMs?: number;
 }
 
 /**
@@ -61,6 +64,8 @@ const temporaryOptions: MysqlOptions = {
 };
 
 const pollMs = 50;
+/** A recovery may take hours, but it reads its log and pages all the time. */
+const defaultStalledMs = 600_000;
 /** In ms; an orderly shutdown writes the whole buffer pool. */
 const endMs = 600_000;
 
@@ -138,7 +143,8 @@ async function untilServing(
 ): Promise<void> {
   let isRunning = true;
   void process.exited.then(() => (isRunning = false));
-  const { layout, login } = server;
+  const { layout, login, stalledMs = defaultStalledMs } = server;
+  const reads = new ReadWatch(process.pid);
   for (;;) {
     signal.throwIfAborted();
     try {
@@ -149,6 +155,8 @@ async function untilServing(
       // An error reply of a running server will not change with another attempt.
       if (!isRunning || (serverErrorNumber(error) ?? 0) > 0) throw failure(server, errorText(error));
     }
+    if ((await reads.idleMs()) > stalledMs)
+      throw failure(server, `its start hangs: it has read nothing for ${String(stalledMs / 1000)} s`);
     await sleep(pollMs, undefined, { signal });
   }
 }
