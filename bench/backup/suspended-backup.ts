@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readCloneStatus } from '../../src/engines/mysql/clone.ts';
 import { identityOf, sendSignal } from '../../src/engines/process-identity.ts';
 import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
 import type { Span } from './clients.ts';
@@ -46,6 +47,8 @@ export class SuspendedBackup {
   }
 
   async #suspendStoring(): Promise<void> {
+    // The process exists during the copy already, and stopping it then would suspend nothing.
+    for (const server of this.#servers) if ((await readCloneStatus(server))?.state === 'In Progress') return;
     const pids = (await Promise.all(this.#agents.map(imageProcessesOf))).flat();
     const storing = pids.flatMap((pid) => identityOf(pid) ?? []).filter((one) => sendSignal(one, 'SIGSTOP'));
     if (storing.length === 0) return;

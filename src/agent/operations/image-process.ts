@@ -47,13 +47,27 @@ interface Conduct {
  */
 export type Companion = (tell: (update: StoreUpdate) => void, ended: AbortSignal) => Promise<void>;
 
-/** Stores a copy of a server's data with a low priority, and returns the description of its image. */
+interface Task<Order> {
+  readonly order: Order;
+  readonly companion?: Companion;
+}
+
+export type StoreTask = Task<CopyOrder>;
+
+/**
+ * Stores a copy of a server's data with a low priority, and returns the description of its image.
+ * @param prepare makes the copy. The process loads its modules meanwhile, which takes up to a second.
+ */
 export function storeInProcess(
-  order: CopyOrder,
-  conduct: Pick<Conduct, 'report'> & { readonly companion: Companion },
+  prepare: () => Promise<StoreTask>,
+  report: Conduct['report'],
   signal: AbortSignal,
 ): Promise<Json> {
-  return runProcess({ kind: 'store', ...order }, { ...conduct, isPatient: true, descriptors: [] }, signal);
+  const prepared = async (): Promise<Task<ImageOrder>> => {
+    const task = await prepare();
+    return { ...task, order: { kind: 'store', ...task.order } };
+  };
+  return runProcess(prepared, { report, isPatient: true, descriptors: [] }, signal);
 }
 
 /**
@@ -66,7 +80,8 @@ export async function fetchInProcess(
 ): Promise<void> {
   const target = await open(directory);
   try {
-    await runProcess({ kind: 'fetch', ...order }, { isPatient, report, descriptors: [target.fd] }, signal);
+    const task: Task<ImageOrder> = { order: { kind: 'fetch', ...order } };
+    await runProcess(() => Promise.resolve(task), { isPatient, report, descriptors: [target.fd] }, signal);
   } finally {
     await target.close();
   }
@@ -74,7 +89,6 @@ export async function fetchInProcess(
 
 interface ProcessSetting extends Conduct {
   readonly descriptors: readonly number[];
-  readonly companion?: Companion;
 }
 
 /**
@@ -82,8 +96,8 @@ interface ProcessSetting extends Conduct {
  * the memory is free afterwards. The process ends together with this one.
  */
 async function runProcess(
-  order: ImageOrder,
-  { isPatient, report, descriptors, companion }: ProcessSetting,
+  prepare: () => Promise<Task<ImageOrder>>,
+  { isPatient, report, descriptors }: ProcessSetting,
   signal: AbortSignal,
 ): Promise<Json> {
   signal.throwIfAborted();
@@ -114,14 +128,15 @@ async function runProcess(
       void exited.then((how) => {
         reject(new KlusterError('agent_refused', `the process that transfers the image has ended: ${how}`));
       });
-      child.send(order);
     });
     const end = (): void => ended.abort();
     result.then(end, end);
     // If the process has ended or did not start, `result` says why.
-    const tell = (update: StoreUpdate): void => {
-      if (child.connected) child.send(update, () => undefined);
+    const tell = (message: ImageOrder | StoreUpdate): void => {
+      if (child.connected) child.send(message, () => undefined);
     };
+    const { order, companion } = await prepare();
+    tell(order);
     await companion?.(tell, ended.signal);
     return await result;
   } finally {

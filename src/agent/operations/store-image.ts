@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { instanceId as nodeId } from '../../core/ids.ts';
 import { copiesOf } from './copies.ts';
-import { storeInProcess, type Companion } from './image-process.ts';
+import { storeInProcess, type StoreTask } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { paceStoring } from './pace-storing.ts';
 import { requireRoom } from './require-room.ts';
@@ -28,17 +28,19 @@ export const storeImageOperation = defineOperation({
       begins: (bytes: number) => requireRoom({ directory, bytes, spareMb, error: 'no_room_for_copy' }),
       report: (done: number, total: number) => report({ doing: 'copying', done, total }),
     };
-    const copy = await copies.take(key, watch, signal);
-    const progress = (done: number, total: number): void => {
-      report({ doing: 'storing', done, total });
+    const prepare = async (): Promise<StoreTask> => {
+      const copy = await copies.take(key, watch, signal);
+      const prepared = await prepareCopy(copy.directory);
+      return {
+        order: { ...order, ...prepared, secret },
+        async companion(tell, ended) {
+          if (watch.canWait) void paceStoring({ copies, bytes: prepared.bytes, tell }, ended);
+          // Also if storing has failed, so that a repeated operation finds the copy.
+          tell({ type: 'tested', copy: await copy.test() });
+        },
+      };
     };
-    const prepared = await prepareCopy(copy.directory);
-    const companion: Companion = async (tell, ended) => {
-      if (watch.canWait) void paceStoring({ copies, bytes: prepared.bytes, tell }, ended);
-      // Also if storing has failed, so that a repeated operation finds the copy.
-      tell({ type: 'tested', copy: await copy.test() });
-    };
-    return storeInProcess({ ...order, ...prepared, secret }, { companion, report: progress }, signal);
+    return storeInProcess(prepare, (done, total) => report({ doing: 'storing', done, total }), signal);
   },
   // The copy is as large as the data, and deleting it takes a while. A failed operation keeps it for its next run.
   async cleanUp(instances, { instanceId }) {

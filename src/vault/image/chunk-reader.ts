@@ -2,10 +2,10 @@ import type { FileHandle } from 'node:fs/promises';
 import { alignedBuffers, withDirectAccess, type DirectFile } from '../direct-io.ts';
 import { chunkBytes } from './format.ts';
 
-/** In bytes. On a fast virtual disk, four times as much was a third slower, and half as much not faster. */
-const blockBytes = 2 * chunkBytes;
+/** In bytes. Each read needs processor time. With larger ones, the disk and the checksums wait for each other more often. */
+const blockBytes = 4 * chunkBytes;
 /** Blocks that are read at the same time, because the system does not read ahead for direct reads. */
-const blocksAtOnce = 4;
+const blocksAtOnce = 8;
 
 export interface FileChunk {
   readonly number: number;

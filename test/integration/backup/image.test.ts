@@ -344,7 +344,11 @@ test('the image process keeps the limit that it is told', async () => {
     return Promise.resolve();
   };
   const begunAt = performance.now();
-  await storeInProcess(order, { companion, report: () => undefined }, signal);
+  await storeInProcess(
+    () => Promise.resolve({ order, companion }),
+    () => undefined,
+    signal,
+  );
   expect(performance.now() - begunAt).toBeGreaterThan(2900);
 });
 
