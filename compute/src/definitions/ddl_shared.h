@@ -13,6 +13,7 @@ typedef struct KlusterDdlProgress
 	uint64 applied; /* id of the last entry of the log that this node has */
 	uint64 newest;	/* id of the last entry that was seen in the log */
 	bool following; /* the log was read and applied completely */
+	/* When `following` last became true. */
 	TimestampTz following_since;
 } KlusterDdlProgress;
 

@@ -1,7 +1,8 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../core/gtid-set.ts';
 import type { StorageNode } from '../../core/model.ts';
-import { readChannel, removeChannel, stopChannel } from '../../engines/mysql/channel.ts';
-import { receivedGtids } from '../../engines/mysql/gtid.ts';
+import { readChannel, removeChannel, startApplier, stopChannel } from '../../engines/mysql/channel.ts';
+import { executedGtids, receivedGtids } from '../../engines/mysql/gtid.ts';
 import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
 import { makeWritable } from '../../engines/mysql/read-only.ts';
 import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/semi-sync.ts';
@@ -77,11 +78,17 @@ export async function becomePrimary(
  * @returns whether the node still has a channel to remove
  */
 export async function leaveSource(session: SqlSession): Promise<boolean> {
-  if ((await readChannel(session)) === null) return false;
+  const channel = await readChannel(session);
+  if (channel === null) return false;
   const received = await receivedGtids(session);
+  // The applier is stopped after a restart or an interrupted repair. Starting it without need would delay the writes.
+  if (!channel.applierRunning && !(await hasExecuted(session, received))) await startApplier(session);
   if (!(await applyReceived(session, received, applyWaitSeconds))) {
     throw new KlusterError('engine_sql', `received transactions are not applied yet: ${received}`);
   }
   await stopChannel(session);
   return true;
 }
+
+const hasExecuted = async (session: SqlSession, gtids: string): Promise<boolean> =>
+  GtidSet.parse(await executedGtids(session)).contains(GtidSet.parse(gtids));
