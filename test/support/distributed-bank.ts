@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
+import type { HostPort } from '../../src/core/model.ts';
 import { withMysql } from '../../src/engines/mysql/connection.ts';
 import { preparedBranches } from '../../src/engines/mysql/xa.ts';
 import type { CatalogProbe, ProbedCluster, ProbedShard } from './catalog-probe.ts';
@@ -110,11 +111,16 @@ export class DistributedBank {
   }
 
   /** Kills the process of an instance; its agent restarts it. */
-  async kill(at: { readonly hostaddr: string; readonly port: number }): Promise<void> {
+  async kill(at: HostPort): Promise<void> {
+    const pid = await this.pidOf(at);
+    if (pid !== undefined) process.kill(pid, 'SIGKILL');
+  }
+
+  /** Undefined if the instance does not run. */
+  async pidOf(at: HostPort): Promise<number | undefined> {
     const [cluster] = (await this.installation.client.status()).clusters;
     const nodes = [...(cluster?.comps ?? []), ...(cluster?.shards ?? []).flatMap((shard) => shard.nodes)];
-    const pid = nodes.find(({ hostaddr, port }) => hostaddr === at.hostaddr && port === at.port)?.pid;
-    if (typeof pid === 'number') process.kill(pid, 'SIGKILL');
+    return nodes.find(({ hostaddr, port }) => hostaddr === at.hostaddr && port === at.port)?.pid ?? undefined;
   }
 
   /**

@@ -29,7 +29,7 @@
  * - during step 1: an error is raised, and all other branches are rolled back. If the shard has prepared its
  *   branch and comes back, the manager rolls the branch back.
  * - after step 1: a prepared branch survives the crash. It also exists on the replica that is promoted,
- *   because XA PREPARE is in the binary log and was acknowledged.
+ *   because XA PREPARE is in the binary log and was acknowledged. It is ended only on a writable server.
  *
  * If the metadata server dies in step 2: see commit_log.c. If the decision cannot be found in time, the
  * client gets 08007, and the branches stay prepared for the manager.
@@ -174,6 +174,17 @@ prepare_all(List *writers)
 	kluster_fault("after_prepare");
 }
 
+/*
+ * The statements that end a prepared branch on a new connection. They fail on a read-only server, which would
+ * accept XA COMMIT and XA ROLLBACK alone. It may be a restarted primary that is about to be replaced: it would
+ * then have a transaction that its shard lacks, and could not replicate any more.
+ */
+static char *
+ending_if_writable(const KlusterConnection *connection, const char *verb)
+{
+	return psprintf("START TRANSACTION READ WRITE; COMMIT; XA %s '%s'", verb, connection->xid);
+}
+
 /* One more attempt to commit a branch on the current primary; true on success. */
 static bool
 commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
@@ -198,7 +209,7 @@ commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
 static void
 insist(KlusterConnection *connection, TimestampTz until)
 {
-	char *sql = psprintf("XA COMMIT '%s'", connection->xid);
+	char *sql = ending_if_writable(connection, "COMMIT");
 
 	do
 	{
@@ -345,15 +356,17 @@ static void
 undo_prepare(KlusterConnection *connection)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	char sql[64];
 
 	if (connection->mysql != NULL && connection->in_reply &&
 		!kluster_receive(connection, kluster_cleanup_end()))
 		kluster_drop(connection);
-	snprintf(sql, sizeof(sql), "XA ROLLBACK '%s'", connection->xid);
 	PG_TRY();
 	{
-		if (connection->mysql == NULL)
+		bool is_lost = connection->mysql == NULL;
+		char *sql = is_lost ? ending_if_writable(connection, "ROLLBACK")
+							: psprintf("XA ROLLBACK '%s'", connection->xid);
+
+		if (is_lost)
 			kluster_reopen(connection);
 		if (!kluster_try_execute(connection, sql, kluster_cleanup_end()))
 			kluster_drop(connection);

@@ -5,7 +5,8 @@ import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ClusterId, ComputeNodeId } from '../../core/ids.ts';
-import type { StorageNode } from '../../core/model.ts';
+import { colonAddress, type StorageNode } from '../../core/model.ts';
+import { isSuperReadOnly } from '../../engines/mysql/read-only.ts';
 import { endBranch, preparedBranches } from '../../engines/mysql/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
@@ -91,6 +92,7 @@ export async function eachShardsBranches<T>(
 /**
  * Ends all prepared branches of a deleted compute node.
  * @returns the number of branches
+ * @throws KlusterError engine_sql when a primary does not answer, or has such a branch and is read-only
  */
 export async function endBranchesOf(
   catalog: Catalog,
@@ -105,6 +107,7 @@ export async function endBranchesOf(
       for (const name of names) {
         const transaction = parseBranchName(name);
         if (transaction?.compId !== comp.id) continue;
+        await requireWritable(session, place);
         await endLeftBranch(catalog, { session, place, name, transaction }, signal);
         count += 1;
       }
@@ -113,4 +116,10 @@ export async function endBranchesOf(
     signal,
   );
   return ended.reduce((sum, count) => sum + count, 0);
+}
+
+/** A read-only primary would end a branch too. If it is then replaced, it has a transaction that its shard lacks. */
+async function requireWritable(session: SqlSession, { primary }: BranchPlace): Promise<void> {
+  if (await isSuperReadOnly(session))
+    throw new KlusterError('engine_sql', `the primary ${colonAddress(primary)} is read-only`);
 }

@@ -138,6 +138,29 @@ describe('a commit over two shards', { timeout: testMs }, () => {
     await session.end();
   });
 
+  it('does not commit on a restarted primary while it is read-only, because it may have been replaced', async () => {
+    const [, second] = await bank.shards();
+    const session = await commitAt('after_decision:pause', 14, 'still read-only');
+    await session.query("SET kluster.failover_timeout = '2min'");
+    const committing = session.query('COMMIT');
+    await expect.poll(() => bank.prepared(), { timeout: 4000, interval: 50 }).toBe(2);
+    const pid = (await bank.pidOf(second.primary)) ?? expect.fail('the primary does not run');
+    // Only the manager makes a primary writable.
+    await installation.stopManager();
+    process.kill(pid, 'SIGKILL');
+    try {
+      await expect.poll(() => bank.prepared(), { timeout: 60_000, interval: 50 }).toBeLessThan(2);
+      // The backend tries again five times per second.
+      await sleep(1000);
+      expect(await bank.prepared()).toBe(1);
+    } finally {
+      await installation.startManager();
+    }
+    await committing;
+    expect(await bank.expectConsistent(accounts)).toContain('still read-only');
+    await session.end();
+  });
+
   it('goes through when the whole compute node dies after the decision', async () => {
     const [comp] = (await bank.cluster()).comps;
     if (comp === undefined) throw new Error('no compute node');
