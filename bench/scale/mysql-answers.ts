@@ -34,6 +34,7 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
     received: isSource ? '[]' : JSON.stringify([gtids]),
     hostaddr: ofReplica(source.hostaddr),
     port: ofReplica(String(source.port)),
+    auto_position: ofReplica('1'),
     receiver: ofReplica('ON'),
     applier: ofReplica('ON'),
     receiver_error: ofReplica(''),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { backupTargets } from '../../bench/backup/targets.ts';
 import { benchFigures, few, positive } from '../support/bench-figures.ts';
 
 describe('npm run bench', () => {
@@ -11,7 +12,7 @@ describe('npm run bench', () => {
         'restore: speed ÷ myloader': positive,
         'replay of logs: speed ÷ mysqlbinlog | mysql': positive,
       },
-      targets: Array.from({ length: 16 }, () => ({ reached: expect.any(Number) as number })),
+      targets: Object.keys(backupTargets).map(() => ({ reached: expect.any(Number) as number })),
     });
   });
 

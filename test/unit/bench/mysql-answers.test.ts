@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { Layout } from '../../../bench/scale/layout.ts';
+import { answerOf } from '../../../bench/scale/mysql-answers.ts';
+import { readNodeState } from '../../../src/engines/mysql/node-state.ts';
+
+test('a simulated replica answers with every column that the check of a node reads', async () => {
+  const layout = new Layout(3);
+  const query = (text: string) => Promise.resolve(answerOf(layout, layout.node(1), text)?.rows ?? []);
+  expect(await readNodeState({ query })).toMatchObject({
+    channel: { autoPosition: true, receiverRunning: true, applierRunning: true, error: null },
+  });
+});
