@@ -202,7 +202,20 @@ function memberDown(present: readonly Answered[], online: readonly Answered[]): 
   }
   return {
     state: 'member_down',
-    reason: `${colonAddress(down.node)} is ${down.answer.groupState} in its group: it joins again`,
+    reason: `${colonAddress(down.node)} is ${down.answer.groupState} in its group: ${outlook(down, online)}`,
     action: { kind: 'join_group', node: down.node },
   };
+}
+
+/** A group writes with its own UUID. Transactions with the UUID of a node were written while it was outside. */
+function outlook({ answer }: Answered, online: readonly Answered[]): string {
+  const lacked = online.reduce(
+    (rest, member) => rest.subtract(GtidSet.parse(member.answer.gtids)),
+    GtidSet.parse(answer.gtids),
+  );
+  const errant = lacked.subtract(lacked.notOf(answer.serverUuid));
+  return errant.isEmpty
+    ? 'it joins again'
+    : `it cannot join, because it has transactions that the group lacks (${errant.toString()}). ` +
+        'Use rebuild_node, which saves them first';
 }

@@ -172,6 +172,18 @@ describe('mgr', () => {
     ],
   ])('%s', (row) => checkDiagnosis('mgr', 0, row));
 
+  it('says why a member with transactions of its own cannot join', () => {
+    const serverUuid = '00000000-0000-0000-0000-000000000002';
+    const reasonFor = (down: NodeAnswer): string => {
+      const nodes = [seen(1, leader(1, 3)), seen(2, { ...down, serverUuid }), seen(3, member(1, 3))];
+      return diagnose({ ...shard, haMode: 'mgr', nodes }).reason;
+    };
+    expect(reasonFor({ ...offline, gtids: `${uuid}:1-9,${serverUuid}:1` })).toContain(
+      `the group lacks (${serverUuid}:1). Use rebuild_node`,
+    );
+    expect(reasonFor(ahead)).toContain('it joins again');
+  });
+
   it('a node whose job has failed is rebuilt', () => {
     const nodes = [seen(1, leader(1, 2)), seen(2, member(1, 2))];
     expect(diagnose({ ...shard, haMode: 'mgr', nodes, unfinished: [node(3)] })).toMatchObject({
