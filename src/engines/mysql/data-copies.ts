@@ -4,7 +4,6 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import type { Account } from '../../core/agent-protocol.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { generatePassword } from '../../core/seal.ts';
 import type {
@@ -26,6 +25,7 @@ import {
   bootstrapStatements,
   dropAccountStatements,
   dropOwnAccountStatements,
+  managementAccount,
   privateAccountStatements,
 } from './accounts.ts';
 import { dropForeignChannels, replicationChannel } from './channel.ts';
@@ -226,9 +226,7 @@ export class MysqlCopies implements DataCopies {
   }
 
   get #management(): Account {
-    const account = this.#input.accounts.find(({ purpose }) => purpose === 'management');
-    if (account !== undefined) return account;
-    throw new KlusterError('agent_refused', `${this.#input.id} was made without an account for management`);
+    return managementAccount(this.#input);
   }
 
   get #factsFile(): string {

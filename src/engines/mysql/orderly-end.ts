@@ -1,4 +1,7 @@
 import type { Connection } from 'mysql2/promise';
+import { localAccount } from './accounts.ts';
+import { disconnectClients } from './clients.ts';
+import { withLocalMysql, type SocketLogin } from './local-session.ts';
 import { persistedValue } from './persisted-variables.ts';
 import { serverErrorNumber } from './session.ts';
 
@@ -25,7 +28,19 @@ export async function closeBeforeEnd(session: Connection): Promise<boolean> {
   return !JSON.stringify(rows).includes('"ON"');
 }
 
-/** For a server that cannot be asked: whether its commits do not wait for acknowledgements. */
+/**
+ * Call it after `closeBeforeEnd` if commits wait for acknowledgements. A read-only server still prepares and commits the XA
+ * branches that its clients have begun, and the shutdown would report their success too.
+ * @param management the agent's own account does not see the sessions of others
+ */
+export async function disconnectBeforeEnd(management: SocketLogin, signal: AbortSignal): Promise<void> {
+  const spare = [localAccount.user, management.user];
+  await withLocalMysql(management, signal, (session) =>
+    disconnectClients(session, { spare, onlyBusy: false }),
+  );
+}
+
+/** Whether the commits of a server do not wait for acknowledgements. The server is not asked. */
 export async function awaitsNothing(dataDirectory: string): Promise<boolean> {
   return (await persistedValue(dataDirectory, 'rpl_semi_sync_source_enabled')) !== 'ON';
 }

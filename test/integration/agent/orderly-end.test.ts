@@ -1,0 +1,51 @@
+import { readFile } from 'node:fs/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { startAgent } from '../../../src/agent/agent.ts';
+import type { Account } from '../../../src/core/agent-protocol.ts';
+import { instanceId } from '../../../src/core/ids.ts';
+import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { isSuperReadOnly, makeWritable } from '../../../src/engines/mysql/read-only.ts';
+import { requireAcknowledgements } from '../../../src/engines/mysql/semi-sync.ts';
+import { EngineSqlError } from '../../../src/engines/sql-error.ts';
+import type { SqlSession } from '../../../src/engines/sql.ts';
+import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+
+const address = { hostaddr: '127.0.53.13', port: 22_590 };
+const id = instanceId('primary');
+
+const as = (purpose: Account['purpose'], work: (session: SqlSession) => Promise<void>): Promise<void> =>
+  withMysql({ ...address, ...accountFor(purpose) }, AbortSignal.timeout(60_000), work);
+
+async function prepareWhenClosed(session: SqlSession): Promise<void> {
+  const deadline = performance.now() + 20_000;
+  while (!(await isSuperReadOnly(session))) expect(performance.now()).toBeLessThan(deadline);
+  await session.query("XA PREPARE 'late'");
+}
+
+test('a primary that is stopped confirms no branch that no replica has', async () => {
+  const directory = await scratchDirectory();
+  const agent = await startAgent(await agentOptions(directory, { ...address, port: 22_580 }));
+  const client = testClient(agent.address);
+  onTestFinished(async () => {
+    await client.remove(id);
+    await agent.close();
+  });
+  await client.create(id, mysqlSpec({ ...address, directory }));
+  await as('management', async (session) => {
+    await makeWritable(session);
+    await session.query('CREATE DATABASE app');
+    await session.query('CREATE TABLE app.t (id INT PRIMARY KEY)');
+    await requireAcknowledgements(session, 1);
+  });
+  await as('compute', async (session) => {
+    for (const statement of ["XA START 'late'", 'INSERT INTO app.t VALUES (1)', "XA END 'late'"])
+      await session.query(statement);
+    await Promise.all([
+      expect(prepareWhenClosed(session)).rejects.toBeInstanceOf(EngineSqlError),
+      client.stop(id, 'fast'),
+    ]);
+  });
+  // It was not simply killed.
+  expect(await readFile((await client.instance(id)).logFile, 'utf8')).toContain('Shutdown complete');
+});
