@@ -27,7 +27,8 @@
  */
 #define SESSION_SETTINGS                                                      \
 	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "'," \
-	" transaction_isolation = 'READ-COMMITTED', autocommit = 1;"              \
+	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"              \
+	" completion_type = 'NO_CHAIN';"                                          \
 	" SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin"
 
 /* In ms, between attempts to connect; a new topology ends the pause. */

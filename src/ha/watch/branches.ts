@@ -38,6 +38,7 @@ export function primaryInUse(nodes: readonly StorageNode[]): StorageNode | undef
 /**
  * Ends a branch that its compute node has abandoned: as decided in the commit log, otherwise by recording an
  * abort.
+ * @throws KlusterError engine_sql if the primary is read-only
  */
 export async function endLeftBranch(
   catalog: Catalog,
@@ -54,6 +55,7 @@ export async function endLeftBranch(
     (sql) => catalog.commitLog.abortUnlessDecided(sql, place.clusterName, transaction),
     signal,
   );
+  await requireWritable(session, place);
   await endBranch(session, name, decision);
   return decision;
 }
@@ -107,7 +109,6 @@ export async function endBranchesOf(
       for (const name of names) {
         const transaction = parseBranchName(name);
         if (transaction?.compId !== comp.id) continue;
-        await requireWritable(session, place);
         await endLeftBranch(catalog, { session, place, name, transaction }, signal);
         count += 1;
       }
