@@ -25,6 +25,7 @@ const allowed: Readonly<Record<string, string>> = {
   'engines/process-identity.ts': '/proc',
   'engines/low-priority.ts': '/proc',
   'engines/boot-id.ts': '/proc',
+  'engines/read-watch.ts': '/proc',
   'engines/private-prefix.ts': 'an installed engine',
   'engines/postgres-extension.ts': 'an installed engine',
   'agent/read-keys.ts': 'the keys of the machine',
