@@ -14,6 +14,9 @@
 /* The server is shutting down or has closed the session. */
 #define SERVER_SAYS_GOODBYE 4031
 
+/* offline_mode: the server is about to shut down, or has left its group. */
+#define SERVER_IS_OFFLINE 3032
+
 /* An administrator killed the session. */
 #define SESSION_WAS_KILLED 3169
 
@@ -47,6 +50,7 @@ sqlstate_of(unsigned int code)
 		case CR_CONN_HOST_ERROR:
 		case CR_UNKNOWN_HOST:
 		case ER_CON_COUNT_ERROR:
+		case SERVER_IS_OFFLINE:
 		case KLUSTER_GROUP_MOVES:
 			return ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION;
 		case ER_ACCESS_DENIED_ERROR:
