@@ -1,5 +1,4 @@
 import type { Account, AccountPurpose } from '../../core/agent-protocol.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../sql.ts';
 import type { MysqlDialect } from './dialect.ts';
 import { lockWaitGrants } from './lock-waits.ts';
@@ -101,16 +100,6 @@ const grants: Readonly<Record<AccountPurpose, (to: string, dialect: MysqlDialect
   ],
   proxy: (to) => [`GRANT SELECT ON ${proxySchema}.* TO ${to}`],
 };
-
-/** @throws KlusterError agent_refused if the instance has none */
-export function managementAccount(instance: {
-  readonly id: string;
-  readonly accounts: readonly Account[];
-}): Account {
-  const account = instance.accounts.find(({ purpose }) => purpose === 'management');
-  if (account !== undefined) return account;
-  throw new KlusterError('agent_refused', `${instance.id} was made without an account for management`);
-}
 
 export function createAccount(account: string, password: string): string {
   return `CREATE USER IF NOT EXISTS ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteText(password)}`;

@@ -4,6 +4,7 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import type { Account } from '../../core/agent-protocol.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { generatePassword } from '../../core/seal.ts';
 import type {
@@ -25,7 +26,6 @@ import {
   bootstrapStatements,
   dropAccountStatements,
   dropOwnAccountStatements,
-  managementAccount,
   privateAccountStatements,
 } from './accounts.ts';
 import { dropForeignChannels, replicationChannel } from './channel.ts';
@@ -226,7 +226,9 @@ export class MysqlCopies implements DataCopies {
   }
 
   get #management(): Account {
-    return managementAccount(this.#input);
+    const account = this.#input.accounts.find(({ purpose }) => purpose === 'management');
+    if (account !== undefined) return account;
+    throw new KlusterError('agent_refused', `${this.#input.id} was made without an account for management`);
   }
 
   get #factsFile(): string {

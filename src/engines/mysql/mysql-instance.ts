@@ -19,7 +19,7 @@ import { removeFiles } from '../plain-file.ts';
 import { replaceFile } from '../replace-file.ts';
 import { cleanEnvironment } from '../run-program.ts';
 import type { InstanceInput } from '../engine-kind.ts';
-import { bootstrapStatements, localAccount, managementAccount } from './accounts.ts';
+import { bootstrapStatements, localAccount } from './accounts.ts';
 import { contactStatement, hearsSource } from './channel.ts';
 import { dropStaleDoublewrite } from './clone-leftovers.ts';
 import { MysqlCopies } from './data-copies.ts';
@@ -29,7 +29,7 @@ import { mysqlFigureSources } from './metrics/figures.ts';
 import { readMysqlMetrics } from './metrics/read-metrics.ts';
 import { logIn } from './log-in.ts';
 import { makePlaces, mysqlLayout, type MysqlLayout } from './layout.ts';
-import { awaitsNothing, closeBeforeEnd, disconnectBeforeEnd } from './orderly-end.ts';
+import { awaitsNothing, closeBeforeEnd } from './orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from './options.ts';
 import { dropForbiddenPersisted, restorePersisted } from './persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
@@ -159,10 +159,7 @@ export class MysqlInstance implements EngineInstance {
 
   async mayEndInOrder(signal: AbortSignal): Promise<boolean> {
     try {
-      if (!(await withLocalSession(this.#login, signal, closeBeforeEnd))) return false;
-      if (await awaitsNothing(this.#layout.data)) return true;
-      await disconnectBeforeEnd({ socket: this.#layout.socket, ...managementAccount(this.#input) }, signal);
-      return true;
+      return await withLocalSession(this.#login, signal, closeBeforeEnd);
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       return awaitsNothing(this.#layout.data);

@@ -1,7 +1,4 @@
 import type { Connection } from 'mysql2/promise';
-import { localAccount } from './accounts.ts';
-import { disconnectClients } from './clients.ts';
-import { withLocalMysql, type SocketLogin } from './local-session.ts';
 import { persistedValue } from './persisted-variables.ts';
 import { serverErrorNumber } from './session.ts';
 
@@ -17,30 +14,29 @@ const lockWaitTimeout = 1205;
  * killed, so that it reports nothing.
  */
 export async function closeBeforeEnd(session: Connection): Promise<boolean> {
+  const isReadOnly = await becomesReadOnly(session);
+  const [rows] = await session.query("SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_source_enabled'");
+  if (!JSON.stringify(rows).includes('"ON"')) return true;
+  if (!isReadOnly) return false;
+  // A read-only server still prepares and commits the XA branches that its clients have begun. This disconnects all
+  // accounts without CONNECTION_ADMIN, so the manager and the replicas stay connected.
+  await session.query('SET GLOBAL offline_mode = ON');
+  return true;
+}
+
+/** False if running commits do not end in time. */
+async function becomesReadOnly(session: Connection): Promise<boolean> {
   await session.query(`SET SESSION lock_wait_timeout = ${String(lastCommitsSeconds)}`);
   try {
     await session.query('SET GLOBAL super_read_only = ON');
     return true;
   } catch (error) {
     if (serverErrorNumber(error) !== lockWaitTimeout) throw error;
+    return false;
   }
-  const [rows] = await session.query("SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_source_enabled'");
-  return !JSON.stringify(rows).includes('"ON"');
 }
 
-/**
- * Call it after `closeBeforeEnd` if commits wait for acknowledgements. A read-only server still prepares and commits the XA
- * branches that its clients have begun, and the shutdown would report their success too.
- * @param management the agent's own account does not see the sessions of others
- */
-export async function disconnectBeforeEnd(management: SocketLogin, signal: AbortSignal): Promise<void> {
-  const spare = [localAccount.user, management.user];
-  await withLocalMysql(management, signal, (session) =>
-    disconnectClients(session, { spare, onlyBusy: false }),
-  );
-}
-
-/** Whether the commits of a server do not wait for acknowledgements. The server is not asked. */
+/** For a server that cannot be asked: whether its commits do not wait for acknowledgements. */
 export async function awaitsNothing(dataDirectory: string): Promise<boolean> {
   return (await persistedValue(dataDirectory, 'rpl_semi_sync_source_enabled')) !== 'ON';
 }

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { startAgent } from '../../../src/agent/agent.ts';
+import { readKeys } from '../../../src/agent/read-keys.ts';
+import { shutDownInstances } from '../../../src/agent/shut-down.ts';
 import type { Account } from '../../../src/core/agent-protocol.ts';
 import { instanceId } from '../../../src/core/ids.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
@@ -23,29 +25,36 @@ async function prepareWhenClosed(session: SqlSession): Promise<void> {
   await session.query("XA PREPARE 'late'");
 }
 
-test('a primary that is stopped confirms no branch that no replica has', async () => {
-  const directory = await scratchDirectory();
-  const agent = await startAgent(await agentOptions(directory, { ...address, port: 22_580 }));
-  const client = testClient(agent.address);
-  onTestFinished(async () => {
-    await client.remove(id);
-    await agent.close();
-  });
-  await client.create(id, mysqlSpec({ ...address, directory }));
-  await as('management', async (session) => {
-    await makeWritable(session);
-    await session.query('CREATE DATABASE app');
-    await session.query('CREATE TABLE app.t (id INT PRIMARY KEY)');
-    await requireAcknowledgements(session, 1);
-  });
-  await as('compute', async (session) => {
-    for (const statement of ["XA START 'late'", 'INSERT INTO app.t VALUES (1)', "XA END 'late'"])
-      await session.query(statement);
-    await Promise.all([
-      expect(prepareWhenClosed(session)).rejects.toBeInstanceOf(EngineSqlError),
-      client.stop(id, 'fast'),
-    ]);
-  });
-  // It was not simply killed.
-  expect(await readFile((await client.instance(id)).logFile, 'utf8')).toContain('Shutdown complete');
-});
+test.for(['its agent', 'kluster down'])(
+  'a primary that %s stops confirms no branch that no replica has',
+  async (by) => {
+    const directory = await scratchDirectory();
+    const options = await agentOptions(directory, { ...address, port: 22_580 });
+    const { localPassword } = (await readKeys(options.secretFile, address.hostaddr)).keys;
+    const agent = await startAgent(options);
+    const client = testClient(agent.address);
+    onTestFinished(async () => {
+      await agent.close();
+      await shutDownInstances({ ...options, localPassword, remove: true });
+    });
+    const stop = async (): Promise<unknown> => {
+      if (by === 'its agent') return client.stop(id, 'fast');
+      await agent.close();
+      return shutDownInstances({ ...options, localPassword, remove: false });
+    };
+    const { logFile } = await client.create(id, mysqlSpec({ ...address, directory }));
+    await as('management', async (session) => {
+      await makeWritable(session);
+      await session.query('CREATE DATABASE app');
+      await session.query('CREATE TABLE app.t (id INT PRIMARY KEY)');
+      await requireAcknowledgements(session, 1);
+    });
+    await as('compute', async (session) => {
+      for (const statement of ["XA START 'late'", 'INSERT INTO app.t VALUES (1)', "XA END 'late'"])
+        await session.query(statement);
+      await Promise.all([expect(prepareWhenClosed(session)).rejects.toBeInstanceOf(EngineSqlError), stop()]);
+    });
+    // It was not simply killed.
+    expect(await readFile(logFile, 'utf8')).toContain('Shutdown complete');
+  },
+);
