@@ -13,6 +13,7 @@ import { requireSignatures } from './authentication.ts';
 import { addCertificateRoutes } from './certificate-routes.ts';
 import { CertificateWatch } from './certificate-watch.ts';
 import type { CgroupDriver } from './cgroup/driver.ts';
+import { CopyExpiry } from './copy-expiry.ts';
 import { EpochGuard } from './epoch-guard.ts';
 import { EventStreams } from './event-stream.ts';
 import { Instances } from './instances.ts';
@@ -144,6 +145,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const streams = new EventStreams(instances);
   const watch = new CertificateWatch(instances, logger);
+  const expiry = new CopyExpiry(instances, logger);
   const access = await MetricAccess.open({
     file: join(stateDirectory, 'figure-readers'),
     secret: keys.storage,
@@ -160,6 +162,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     await recorder.close();
     await operations.close();
     await watch.stop();
+    await expiry.stop();
     await instances.close();
   };
   let address: HostPort = { hostaddr, port: options.port ?? defaultAgentPort };

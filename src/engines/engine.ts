@@ -13,6 +13,7 @@ import type { FigureSources } from './figure-meter.ts';
 import type { TableFiles } from './table-files.ts';
 import type { SqlSession } from './sql.ts';
 import type { LogSource } from './log-source.ts';
+import type { UnchangedBlocks } from './unchanged-blocks.ts';
 
 /** Starts an engine without a shell. The process gets exactly this environment. */
 export interface EngineCommand {
@@ -71,6 +72,8 @@ export interface DataCopy {
 /** A copy whose files may still change. */
 export interface UntestedCopy {
   readonly directory: string;
+  /** Undefined if no part is known to be unchanged. */
+  readonly unchanged?: UnchangedBlocks | undefined;
   /** Starts a server on the copy once, which recovers it and may write to any file. */
   test(): Promise<DataCopy>;
 }
@@ -126,6 +129,8 @@ export interface DataCopies {
   take(key: string, watch: CopyWatch, signal: AbortSignal): Promise<UntestedCopy>;
   /** Deletes the copy, also an incomplete one. */
   remove(): Promise<void>;
+  /** Stops tracking changes if the last copy is too old to be compared with the next one. The engine must run. */
+  forgetExpired(signal: AbortSignal): Promise<void>;
   /** A session on the engine that serves. */
   ask<T>(work: (session: SqlSession) => Promise<T>, signal: AbortSignal): Promise<T>;
   /** The data themselves, in the layout of a copy. The engine must not run. It need not be able to start. */

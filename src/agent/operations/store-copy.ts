@@ -4,6 +4,7 @@ import { keptImages } from '../../core/backup/retention.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
+import { UnchangedBlocks } from '../../engines/unchanged-blocks.ts';
 import { ChunkReader, type Rest } from '../../vault/image/chunk-reader.ts';
 import { EarlyPass, markAsUnwritten } from '../../vault/image/early-pass.ts';
 import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
@@ -28,6 +29,7 @@ export const CopyOrder = Type.Object({
   directory: Type.String(),
   /** Size of its files before the test. */
   bytes: Type.Number(),
+  unchanged: Type.Optional(UnchangedBlocks),
   /** Decrypts the place. */
   secret: Type.String(),
 });
@@ -66,12 +68,12 @@ export interface CopyStoring {
 
 /** Stores a copy of a server's data as an image, and deletes images that are too old. */
 export async function storeCopy(
-  { place, retention, needed, directory, secret }: CopyOrder,
+  { place, retention, needed, secret, ...copy }: CopyOrder,
   storing: CopyStoring,
   signal: AbortSignal,
 ): Promise<Json> {
   return withBackupPlace(place, secret, async (opened) => {
-    const image = await storeFiles(opened, directory, storing, signal);
+    const image = await storeFiles(opened, copy, storing, signal);
     const store = new ImageStore(opened);
     const images = await store.images(signal);
     const kept = new Set(keptImages(images, retention, new Date()));
@@ -83,11 +85,11 @@ export async function storeCopy(
 
 async function storeFiles(
   place: ImagePlace,
-  directory: string,
+  { directory, unchanged }: Pick<CopyOrder, 'directory' | 'unchanged'>,
   { testing, rest, report }: CopyStoring,
   signal: AbortSignal,
 ): Promise<StoredImage> {
-  const early = new EarlyPass(new ChunkReader(rest));
+  const early = new EarlyPass(new ChunkReader(rest), unchanged);
   const stop = sharedAbort();
   const reading = early.run(place, filesIn(directory, isLargeTable), { stop: stop.signal, signal });
   const endReading = (): Promise<void> => {

@@ -32,7 +32,7 @@ export const storeImageOperation = defineOperation({
       const copy = await copies.take(key, watch, signal);
       const prepared = await prepareCopy(copy.directory);
       return {
-        order: { ...order, ...prepared, secret },
+        order: { ...order, ...prepared, secret, ...(copy.unchanged && { unchanged: copy.unchanged }) },
         async companion(tell, ended) {
           if (watch.canWait) void paceStoring({ copies, bytes: prepared.bytes, tell }, ended);
           // Also if storing has failed, so that a repeated operation finds the copy.

@@ -120,6 +120,8 @@ export interface BootstrapInput {
   readonly accounts: readonly Account[];
   readonly localPassword: string;
   readonly dialect: MysqlDialect;
+  /** Statements that install the components that the server lacks. */
+  readonly components?: readonly string[];
 }
 
 /**
@@ -127,11 +129,17 @@ export interface BootstrapInput {
  * create no GTIDs (`sql_log_bin`), because a new node must not differ from its source. They can be repeated
  * after a crash: the last one locks root.
  */
-export function bootstrapStatements({ accounts, localPassword, dialect }: BootstrapInput): readonly string[] {
+export function bootstrapStatements({
+  accounts,
+  localPassword,
+  dialect,
+  components = [],
+}: BootstrapInput): readonly string[] {
   const local = quoteAccount(localAccount.user, localAccount.host);
   return [
     'SET SESSION sql_log_bin = OFF',
     'SET GLOBAL super_read_only = OFF',
+    ...components,
     createAccount(local, localPassword),
     // CONNECTION_ADMIN allows the heartbeat check when all normal connections are used. With both privileges
     // the agent can also close a server before its shutdown.

@@ -34,10 +34,12 @@ import { requireSoundPages } from './damaged-pages.ts';
 import { mysqlDialect } from './dialect.ts';
 import { groupChannel } from './group.ts';
 import { executedGtids } from './gtid.ts';
+import { LastCopy } from './last-copy.ts';
 import { layoutBelow, makePlaces, type MysqlLayout } from './layout.ts';
 import { cloneLocally, endLocalClone } from './local-clone.ts';
 import { logsOnDisk, relayLogsOnDisk } from './logs-on-disk.ts';
 import { withLocalMysql } from './local-session.ts';
+import { hasTracking, installTrackingStatements } from './page-tracking.ts';
 import { withPrivateServer, type PrivateServer } from './private-server.ts';
 import { redoDirectory } from './template.ts';
 import type { LogSource } from '../log-source.ts';
@@ -72,6 +74,7 @@ export class MysqlCopies implements DataCopies {
   readonly #input: MysqlCopiesInput;
   /** Beside the data, and deleted together with them. */
   readonly #directory: string;
+  readonly #last: LastCopy;
 
   constructor(input: MysqlCopiesInput) {
     this.logs = logsOnDisk(input.layout);
@@ -79,6 +82,8 @@ export class MysqlCopies implements DataCopies {
     this.relayLogs = relayLogsOnDisk(input.layout, channel);
     this.#input = input;
     this.#directory = join(input.layout.directories[0], 'copy');
+    // A group clones its members without the manager.
+    this.#last = new LastCopy(input.layout, input.spec.groupName === undefined);
   }
 
   async take(
@@ -96,10 +101,20 @@ export class MysqlCopies implements DataCopies {
     await begins(bytes);
     await makeOwnDirectory(this.#directory, user);
     const pace = canWait ? new ClonePace(bytes) : null;
-    await cloneLocally({ onServer: this.#onServer.bind(this), directory: layout.data, pace, report }, signal);
-    const takenAt = new Date().toISOString();
+    let takenAt = '';
+    const compared = await this.#last.compare(
+      (work) => this.#onServer(signal, work),
+      async () => {
+        await cloneLocally(
+          { onServer: this.#onServer.bind(this), directory: layout.data, pace, report },
+          signal,
+        );
+        takenAt = new Date().toISOString();
+      },
+    );
     await makePlaces(layout, user);
-    return { directory: layout.data, test: () => this.#test({ key, takenAt }, signal) };
+    const test = () => compared.test(layout.data, () => this.#test({ key, takenAt }, signal));
+    return { directory: layout.data, unchanged: compared.unchanged, test };
   }
 
   async #test(
@@ -122,6 +137,10 @@ export class MysqlCopies implements DataCopies {
   async remove(): Promise<void> {
     await removeTree(layoutBelow(this.#directory).sockets);
     await removeTree(this.#directory);
+  }
+
+  async forgetExpired(signal: AbortSignal): Promise<void> {
+    await this.#last.forgetIfExpired((work) => this.#onServer(signal, work));
   }
 
   async ask<T>(work: (session: SqlSession) => Promise<T>, signal: AbortSignal): Promise<T> {
@@ -219,8 +238,14 @@ export class MysqlCopies implements DataCopies {
   /** Data from another cluster get the accounts of this instance; all others are deleted. */
   async #replaceAccounts(session: SqlSession): Promise<void> {
     const { accounts, localPassword } = this.#input;
-    const { version } = await this.#input.installation();
-    const own = bootstrapStatements({ accounts, localPassword, dialect: mysqlDialect(version) });
+    const installation = await this.#input.installation();
+    const components = (await hasTracking(session)) ? [] : installTrackingStatements(installation);
+    const own = bootstrapStatements({
+      accounts,
+      localPassword,
+      components,
+      dialect: mysqlDialect(installation.version),
+    });
     for (const statement of [...dropAccountStatements, ...own, ...dropOwnAccountStatements])
       await session.query(statement);
   }

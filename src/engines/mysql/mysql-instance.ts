@@ -31,6 +31,7 @@ import { logIn } from './log-in.ts';
 import { makePlaces, mysqlLayout, type MysqlLayout } from './layout.ts';
 import { awaitsNothing, closeBeforeEnd } from './orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from './options.ts';
+import { forgetTracking, installTrackingStatements, trackingQuery } from './page-tracking.ts';
 import { dropForbiddenPersisted, restorePersisted } from './persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
 import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session.ts';
@@ -124,6 +125,7 @@ export class MysqlInstance implements EngineInstance {
     this.#certificate = certificate?.fingerprint ?? null;
     await dropForbiddenPersisted(this.#layout.data);
     await dropStaleDoublewrite(this.#layout.data);
+    await forgetTracking(this.#layout.data);
     await hideCopies(this.#layout.data);
     // Stale files of an ended server. If another process has its pid now, mysqld would not start.
     const { pidFile, socket } = this.#layout;
@@ -235,10 +237,14 @@ export class MysqlInstance implements EngineInstance {
     const { accounts, localPassword } = this.#input;
     const { socket } = this.#layout;
     const root = { socket, user: 'root', password: '', connectMs: bootstrapConnectMs };
-    const statements = bootstrapStatements({ accounts, localPassword, dialect: mysqlDialect(this.version) });
+    const installation = await this.#input.installation();
+    const dialect = mysqlDialect(this.version);
     try {
       await withLocalSession(root, signal, async (session) => {
-        for (const statement of statements) await session.query(statement);
+        const [installed] = await session.query<RowDataPacket[]>(trackingQuery);
+        const components = installed.length > 0 ? [] : installTrackingStatements(installation);
+        for (const statement of bootstrapStatements({ accounts, localPassword, dialect, components }))
+          await session.query(statement);
       });
     } catch (error) {
       if (serverErrorNumber(error) === accountLocked) return;

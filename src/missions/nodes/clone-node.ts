@@ -11,6 +11,7 @@ import {
   type CloneStatus,
 } from '../../engines/mysql/clone.ts';
 import { liftCloneLimit } from '../../engines/mysql/local-clone.ts';
+import { endTracking } from '../../engines/mysql/page-tracking.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -68,6 +69,7 @@ export async function cloneNode(context: Context, now: ShardNow, into: CloneInto
 /** @returns why the clone has failed; null if the node has the data */
 async function attemptClone(context: Context, now: ShardNow, into: CloneInto): Promise<string | null> {
   const { target } = into;
+  await now.access.mysql(into.source, context.signal, endTracking);
   const ended = await runClone(context, now, into);
   const status = await outcome(context, now, target);
   if (status?.state === 'Completed') return null;

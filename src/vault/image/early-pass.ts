@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
+import { unchangedBlockBytes, type UnchangedBlocks } from '../../engines/unchanged-blocks.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { checksumOf, isZero, newChecksumKey } from './chunk-sums.ts';
 import { chunkBytes, chunksPerPart } from './format.ts';
@@ -49,6 +50,12 @@ interface Reading extends BegunImage {
   readonly stop: AbortSignal;
 }
 
+function isUnchanged(blocks: Buffer, chunk: number): boolean {
+  const first = Math.floor((chunk * chunkBytes) / unchangedBlockBytes);
+  const end = Math.ceil(((chunk + 1) * chunkBytes) / unchangedBlockBytes);
+  return end <= blocks.length && blocks.subarray(first, end).every((flag) => flag === 1);
+}
+
 /** Limits the memory for their places, and the space that is wasted if the server changes them all. */
 const mostStoredChunks = chunksPerPart;
 
@@ -60,12 +67,15 @@ export class EarlyPass {
   readonly #files = new Map<string, ReadFile>();
   /** Storing uses it again, so that this pass needs no further memory. */
   readonly reader: ChunkReader;
+  readonly #unchanged: UnchangedBlocks | undefined;
   #begun: BegunImage | undefined;
   /** Number of chunks that may still be stored. */
   #room = 0;
 
-  constructor(reader = new ChunkReader()) {
+  /** @param unchanged these parts are not read at all, if they refer to the newest image */
+  constructor(reader = new ChunkReader(), unchanged?: UnchangedBlocks) {
     this.reader = reader;
+    this.#unchanged = unchanged;
   }
 
   /** Undefined if nothing was read. */
@@ -79,12 +89,14 @@ export class EarlyPass {
       const all = await sortedFiles(files);
       if (all.length === 0) return;
       const store = new ImageStore(place);
-      const image = (await store.images(stop)).at(-1);
-      const former = new FormerChunks(store, image, stop);
+      const image = (await store.images(signal)).at(-1);
+      const former = new FormerChunks(store, image, signal);
       const checksumKey = image === undefined ? newChecksumKey() : await former.checksumKey();
       // The chunks of an image without a key need new checksums.
       if (checksumKey === undefined) return;
       this.#begun = { formerId: image?.id, checksumKey, packs: await this.#beginPacks(store, signal) };
+      // It does not end with `stop`, because it saves much more time than it takes.
+      await this.#markUnchanged(files, all, { checksumKey, former: new FormerChunks(store, image, signal) });
       const reading = { ...this.#begun, former, stop };
       for (const listed of all) {
         stop.throwIfAborted();
@@ -126,23 +138,57 @@ export class EarlyPass {
     return new PackWriter(store, `${id}/0`, signal);
   }
 
+  async #markUnchanged(
+    files: ImageFiles,
+    all: readonly ImageFile[],
+    { former, checksumKey }: Pick<Reading, 'former' | 'checksumKey'>,
+  ): Promise<void> {
+    if (this.#unchanged === undefined || this.#unchanged.since !== former.imageId) return;
+    const unchanged = new Map(this.#unchanged.files.map(({ path, blocks }) => [path, blocks]));
+    for (const { path, bytes } of all.filter((one) => unchanged.has(one.path))) {
+      const read = await files.open(path, (file) => this.#begin({ path, bytes }, file));
+      if (read === null) continue;
+      const blocks = Buffer.from(unchanged.get(path) ?? '', 'base64');
+      for (let number = 0; number < Math.floor(bytes / chunkBytes); number += 1) {
+        // The former image has no checksum for a chunk of zeros.
+        if (isUnchanged(blocks, number) && (await former.find(path, number))?.checksumKey === checksumKey)
+          read.isSame[number] = 1;
+      }
+    }
+  }
+
+  /** Null if the file has been written to. */
+  async #begin({ path, bytes }: ImageFile, file: FileHandle): Promise<ReadFile | null> {
+    const identity = await identityIfUnwritten(file);
+    const read = this.#files.get(path);
+    if (identity === null || read !== undefined) return read?.identity === identity ? read : null;
+    const begun = {
+      identity,
+      isSame: new Uint8Array(Math.ceil(bytes / chunkBytes)),
+      stored: new Map<number, StoredChunk>(),
+    };
+    this.#files.set(path, begun);
+    return begun;
+  }
+
   async #read(
     { path, bytes }: ImageFile,
     file: FileHandle,
     { former, checksumKey, packs, stop }: Reading,
   ): Promise<void> {
-    const identity = await identityIfUnwritten(file);
-    if (identity === null) return;
-    const isSame = new Uint8Array(Math.ceil(bytes / chunkBytes));
-    const stored = new Map<number, StoredChunk>();
-    this.#files.set(path, { identity, isSame, stored });
-    await this.reader.read(file, { first: 0, bytes }, async ({ number, content }) => {
+    const read = await this.#begin({ path, bytes }, file);
+    if (read === null) return;
+    const { isSame, stored } = read;
+    const isKnown = (chunk: number): boolean => isSame[chunk] === 1;
+    await this.reader.read(file, { first: 0, bytes, isKnown }, async ({ number, content }) => {
       stop.throwIfAborted();
       const known = await former.find(path, number);
-      if (isZero(content) || (known !== undefined && known.checksumKey !== checksumKey)) return;
-      const checksum = checksumOf(content, checksumKey);
+      if (known !== undefined && known.checksumKey !== checksumKey) return;
+      const checksum = isZero(content) ? null : checksumOf(content, checksumKey);
+      // An unchanged chunk is only read together with a changed one. If it differs, nothing is known about this file.
+      if (isKnown(number) && known?.checksum !== checksum) isSame.fill(0);
       if (known?.checksum === checksum) isSame[number] = 1;
-      else if (this.#room > 0) {
+      else if (checksum !== null && this.#room > 0) {
         this.#room -= 1;
         stored.set(number, { checksum, ...(await packs.add(content)) });
       }

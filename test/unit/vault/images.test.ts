@@ -301,3 +301,29 @@ test('an early pass with an image that is no longer the newest one is not used',
   await store({ place, files: filesIn(elsewhere, ['file']) }, 'second');
   expect(await isStored(content)).toBe(true);
 });
+
+/** Stores a file whose chunks 3 and 20 have changed, although only `named` are said to differ from the image `since`. */
+async function storedWithHint(since: string, named: readonly number[]): Promise<readonly number[]> {
+  const { content, place, files } = await readEarly();
+  const blocks = Buffer.alloc(39, 1);
+  for (const chunk of named) blocks[chunk] = 0;
+  const unchanged = { since, files: [{ path: 'file', blocks: blocks.toString('base64') }] };
+  const early = new EarlyPass(undefined, unchanged);
+  await early.run(place, files, { stop: signal, signal });
+  await store({ place, files, early }, 'new');
+  const restored = await ownDirectory();
+  await fetchImage(place, orderOf('new', restored), signal);
+  const found = await readFile(join(restored, 'file'));
+  const chunkOf = (bytes: Buffer, chunk: number): Buffer =>
+    bytes.subarray(chunk * chunkBytes, (chunk + 1) * chunkBytes);
+  return [...Array(40).keys()].filter((chunk) => !chunkOf(found, chunk).equals(chunkOf(content, chunk)));
+}
+
+test.for([
+  ['are not read', 'first', [3], [20]],
+  ['come from the former image', 'first', [3, 20], []],
+  ['are read if they refer to another image', 'other', [], []],
+  ['are all read if one of them turns out to differ', 'first', [19], []],
+] as const)('chunks that are said to be unchanged %s', async ([, since, named, wrong]) => {
+  expect(await storedWithHint(since, named)).toEqual(wrong);
+});

@@ -1,0 +1,129 @@
+/** InnoDB can list the pages that it has written since a moment. The component `mysqlbackup` offers this list in SQL. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { removeTree } from '../file-tree.ts';
+import type { MysqlInstallation } from '../installation.ts';
+import { readPart, withPlainFile } from '../plain-file.ts';
+import { textOf, type SqlSession } from '../sql.ts';
+
+const component = 'component_mysqlbackup';
+/** In a data directory; the server keeps the tracked pages there. */
+const trackingDirectory = '#ib_archive';
+/** In a data directory; the server writes a requested list there, and names the file after `mysqlbackup.backupid`. */
+const listDirectory = '#meb';
+const listId = '1';
+/** An entry has the number of a tablespace and the number of a page, both as 32 bits with the highest byte first. */
+const entryBytes = 8;
+const entriesAtOnce = 32_768;
+/** In ms; the list of a large server has gigabytes. */
+const limits = { timeoutMs: 600_000 };
+
+/** A position in the redo log. */
+type Lsn = bigint;
+
+/** For new data; a read-only server refuses it. None if the installation lacks the component. */
+export const installTrackingStatements = ({ pluginDirectory }: MysqlInstallation): readonly string[] =>
+  existsSync(join(pluginDirectory, `${component}.so`)) ? [`INSTALL COMPONENT 'file://${component}'`] : [];
+
+/** Call it before a server starts. Then no start depends on these files, and no list has to survive a crash. */
+export async function forgetTracking(dataDirectory: string): Promise<void> {
+  await removeTree(join(dataDirectory, trackingDirectory));
+  await removeTree(join(dataDirectory, listDirectory));
+}
+
+/** The functions of the component do not fail. They return the number of the error, most of them as a negative number. */
+async function call(session: SqlSession, expression: string): Promise<bigint> {
+  const [row] = await session.query(`SELECT mysqlbackup_page_track_${expression} AS value`, limits);
+  if (row === undefined) throw new TypeError(`${expression} has returned no row`);
+  return BigInt(textOf(row, 'value'));
+}
+
+/** Returns a row if the server has the component. */
+export const trackingQuery = "SHOW GLOBAL VARIABLES LIKE 'mysqlbackup.backupid'";
+
+export async function hasTracking(session: SqlSession): Promise<boolean> {
+  return (await session.query(trackingQuery)).length > 0;
+}
+
+/** Where the running tracking has begun; null if none runs. */
+async function trackedSince(session: SqlSession): Promise<Lsn | null> {
+  const lsn = (await hasTracking(session)) ? await call(session, 'get_start_lsn()') : 0n;
+  return lsn > 0n ? lsn : null;
+}
+
+/** @returns where the tracking begins; null if the server cannot track */
+export async function startTracking(session: SqlSession): Promise<Lsn | null> {
+  if (!(await hasTracking(session))) return null;
+  return (await call(session, 'set(true)')) > 0n ? trackedSince(session) : null;
+}
+
+/** The pages that a server has written between two positions. */
+interface TrackedRange {
+  readonly from: Lsn;
+  /** The last checkpoint. Pages with later changes may be missing. */
+  readonly to: Lsn;
+}
+
+/**
+ * Ends the tracking, if it runs, and deletes its files. Call it before each clone from this server: clone uses the same
+ * list, and MySQL bug 115240 reports a damaged clone from a server that was tracking already.
+ * @param use can still read the list
+ */
+export async function endTracking(
+  session: SqlSession,
+  use: (range: TrackedRange) => Promise<void> = () => Promise.resolve(),
+): Promise<void> {
+  const from = await trackedSince(session);
+  if (from === null) return;
+  const to = await call(session, 'set(false)');
+  if (to < 0n) return;
+  try {
+    await use({ from, to });
+  } finally {
+    await call(session, `purge_up_to(${String(to)})`);
+  }
+}
+
+/**
+ * Calls `take` for each written page, for some of them several times.
+ * @returns false if the list is incomplete
+ */
+export async function readWrittenPages(
+  { session, dataDirectory }: { readonly session: SqlSession; readonly dataDirectory: string },
+  { from, to }: TrackedRange,
+  take: (space: number, page: number) => void,
+): Promise<boolean> {
+  const range = `${String(from)}, ${String(to)}`;
+  const count = await call(session, `get_changed_page_count(${range})`);
+  if (count <= 0n) return false;
+  const directory = join(dataDirectory, listDirectory);
+  await removeTree(directory);
+  try {
+    await session.execute('SET GLOBAL mysqlbackup.backupid = ?', [listId]);
+    if ((await call(session, `get_changed_pages(${range})`)) !== 0n) return false;
+    // The server also reports success if it could not write the whole list (`Arch_Page_Sys::get_pages`).
+    return (await readEntries(join(directory, `${listId}.idx`), take)) >= count;
+  } finally {
+    await removeTree(directory);
+  }
+}
+
+/** @returns the number of entries */
+async function readEntries(path: string, take: (space: number, page: number) => void): Promise<number> {
+  const bytes = await withPlainFile(path, async (file) => {
+    const { size } = await file.stat();
+    for (let position = 0; position < size; position += entriesAtOnce * entryBytes) {
+      const part = await readPart(file, position, entriesAtOnce * entryBytes);
+      for (let at = 0; at + entryBytes <= part.length; at += entryBytes)
+        take(part.readUInt32BE(at), part.readUInt32BE(at + 4));
+    }
+    return size;
+  });
+  return Math.floor((bytes ?? 0) / entryBytes);
+}
+
+export async function endOfLog(session: SqlSession): Promise<Lsn> {
+  const [row] = await session.query("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_current_lsn'");
+  if (row === undefined) throw new TypeError('the server has no status Innodb_redo_log_current_lsn');
+  return BigInt(textOf(row, 'Value'));
+}
