@@ -127,11 +127,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const logger = options.logger ?? pino({ level: 'silent' });
   const { keys: given, installationSecret } = await readKeys(options.secretFile, hostaddr);
   const keys = await AcceptedKeys.open(join(stateDirectory, 'keys'), given);
-  const secrets = {
-    secret: keys.storage,
-    localPassword: given.localPassword,
-    ...(installationSecret === undefined ? {} : { formerSecret: installationSecret }),
-  };
+  const former = installationSecret === undefined ? {} : { formerSecret: installationSecret };
+  const secrets = { secret: keys.storage, localPassword: given.localPassword, ...former };
   const instances = await Instances.open({ ...options, ...secrets, logger });
   await keys.store();
   for (const reason of instances.engines.missing) logger.warn({ reason }, 'an engine is missing');

@@ -294,7 +294,7 @@ const personalFiles =
  * Files without which another server can open the data of a stopped one. It needs the doublewrite files if the
  * former server has crashed.
  */
-const temporaryFiles = /^(auto\.cnf|mysqld-auto\.cnf|ibtmp1|#innodb_temp\/.*|.*\.pem)$/;
+const temporaryFiles = /^(auto\.cnf|mysqld-auto\.cnf|ibtmp1|(#innodb_temp|#ib_archive|#meb)\/.*|.*\.pem)$/;
 
 /** The files of a copy that belong in a backup. */
 export async function filesOfCopy(directory: string): ReturnType<typeof filesBelow> {

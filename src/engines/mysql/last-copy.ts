@@ -6,7 +6,7 @@ import { replaceFile } from '../replace-file.ts';
 import type { SqlSession } from '../sql.ts';
 import { unchangedBlockBytes, type UnchangedBlocks } from '../unchanged-blocks.ts';
 import type { MysqlLayout } from './layout.ts';
-import { endOfLog, endTracking, readWrittenPages, startTracking } from './page-tracking.ts';
+import { endTracking, idleAt, readWrittenPages, startTracking, type Lsn } from './page-tracking.ts';
 import { byPath, largeTables, pageBytes, QuietTable, quietTables, stillQuiet } from './quiet-tables.ts';
 
 /** In ms. Then a copy is read completely again, so that a missed change cannot stay in all later backups. */
@@ -62,9 +62,14 @@ export class LastCopy {
     // From here on, a failure leaves no last copy: the tracking has a gap.
     await this.#write({ copyId: null, trustedSince: Date.now(), trackedFrom: null, tables: [] });
     const before = await quietTables(this.#data, await onServer(largeTables));
-    const blocks = await onServer((session) => this.#unchangedBlocks(session, last, before));
+    const idle = await onServer(idleAt);
+    const blocks = await onServer((session) =>
+      this.#unchangedBlocks(session, last, { tables: before, idle }),
+    );
     await clone();
-    const trackedFrom = before.length === 0 ? null : await onServer((session) => this.#track(session));
+    // A busy server will probably be busy at its next copy too, and then its list is of no use.
+    const isWorthTracking = this.#mayTrack && idle !== null && before.length > 0;
+    const trackedFrom = isWorthTracking ? ((await onServer(startTracking))?.toString() ?? null) : null;
     // After the start of the tracking, so that no write falls between the two.
     const quiet = byPath(await stillQuiet(this.#data, before));
     const files = [...blocks]
@@ -97,7 +102,7 @@ export class LastCopy {
   async #unchangedBlocks(
     session: SqlSession,
     last: Remembered | null,
-    tables: readonly QuietTable[],
+    { tables, idle }: { readonly tables: readonly QuietTable[]; readonly idle: Lsn | null },
   ): Promise<Blocks> {
     const earlier = byPath(last?.tables ?? []);
     const blocks: Blocks = new Map();
@@ -111,9 +116,9 @@ export class LastCopy {
       if (former.version === version) blocks.set(path, unchanged);
       else written.set(space, { path, unchanged });
     }
-    const end = await endOfLog(session);
     await endTracking(session, async (range) => {
-      if (written.size === 0 || String(range.from) !== last?.trackedFrom || range.to < end) return;
+      const coversAll = String(range.from) === last?.trackedFrom && idle !== null && range.to >= idle;
+      if (written.size === 0 || !coversAll) return;
       const isComplete = await readWrittenPages(
         { session, dataDirectory: this.#data },
         range,
@@ -127,15 +132,15 @@ export class LastCopy {
     return blocks;
   }
 
-  async #track(session: SqlSession): Promise<string | null> {
-    const from = this.#mayTrack ? await startTracking(session) : null;
-    return from === null ? null : String(from);
-  }
-
   async #read(): Promise<Remembered | null> {
     const text = await readPlainFile(this.#file);
-    const content: unknown = text === null ? null : JSON.parse(text);
-    return Value.Check(Remembered, content) ? content : null;
+    try {
+      const content: unknown = JSON.parse(text ?? 'null');
+      return Value.Check(Remembered, content) ? content : null;
+    } catch {
+      // A damaged file must not prevent backups. The next copy is read completely, and replaces it.
+      return null;
+    }
   }
 
   async #write(last: Remembered): Promise<void> {

@@ -5,6 +5,7 @@ import { removeTree } from '../file-tree.ts';
 import type { MysqlInstallation } from '../installation.ts';
 import { readPart, withPlainFile } from '../plain-file.ts';
 import { textOf, type SqlSession } from '../sql.ts';
+import { quoteText } from './quote.ts';
 
 const component = 'component_mysqlbackup';
 /** In a data directory; the server keeps the tracked pages there. */
@@ -19,7 +20,7 @@ const entriesAtOnce = 32_768;
 const limits = { timeoutMs: 600_000 };
 
 /** A position in the redo log. */
-type Lsn = bigint;
+export type Lsn = bigint;
 
 /** For new data; a read-only server refuses it. None if the installation lacks the component. */
 export const installTrackingStatements = ({ pluginDirectory }: MysqlInstallation): readonly string[] =>
@@ -122,8 +123,14 @@ async function readEntries(path: string, take: (space: number, page: number) => 
   return Math.floor((bytes ?? 0) / entryBytes);
 }
 
-export async function endOfLog(session: SqlSession): Promise<Lsn> {
-  const [row] = await session.query("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_current_lsn'");
-  if (row === undefined) throw new TypeError('the server has no status Innodb_redo_log_current_lsn');
+/** The end of the redo log, if all its changes are in the data files; null while the server is busy. */
+export async function idleAt(session: SqlSession): Promise<Lsn | null> {
+  const checkpoint = await logPosition(session, 'Innodb_redo_log_checkpoint_lsn');
+  return (await logPosition(session, 'Innodb_redo_log_current_lsn')) > checkpoint ? null : checkpoint;
+}
+
+async function logPosition(session: SqlSession, status: string): Promise<Lsn> {
+  const [row] = await session.query(`SHOW GLOBAL STATUS LIKE ${quoteText(status)}`);
+  if (row === undefined) throw new TypeError(`the server has no status ${status}`);
   return BigInt(textOf(row, 'Value'));
 }

@@ -10,9 +10,9 @@ import { instanceId } from '../../../src/core/ids.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { LastCopy } from '../../../src/engines/mysql/last-copy.ts';
 import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { endOfLog, endTracking } from '../../../src/engines/mysql/page-tracking.ts';
+import { endTracking, idleAt } from '../../../src/engines/mysql/page-tracking.ts';
 import { makeWritable } from '../../../src/engines/mysql/read-only.ts';
-import { textOf, type SqlSession } from '../../../src/engines/sql.ts';
+import type { SqlSession } from '../../../src/engines/sql.ts';
 import { unchangedBlockBytes } from '../../../src/engines/unchanged-blocks.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
@@ -38,11 +38,10 @@ const isTracking = async (): Promise<boolean> =>
 /** Waits until all changes have been in the files for more than two seconds. */
 async function settle(): Promise<void> {
   const isFlushed = async (session: SqlSession): Promise<boolean> => {
-    const end = await endOfLog(session);
-    const [row] = await session.query("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_checkpoint_lsn'");
-    if (row === undefined || BigInt(textOf(row, 'Value')) < end) return false;
+    const idle = await idleAt(session);
+    if (idle === null) return false;
     await pause(2100);
-    return (await endOfLog(session)) === end;
+    return (await idleAt(session)) === idle;
   };
   await expect.poll(() => onServer(isFlushed), { timeout: 90_000, interval: 100 }).toBe(true);
 }
@@ -142,6 +141,7 @@ test('an image with unread blocks has the rows of the server', async () => {
     sealedKey: null,
   };
   const request = { instanceId: id, place, retention: { days: 7, images: 2 }, needed: [] };
+  await settle();
   await runOperation(client, { key: 'first', kind: 'store-image', request }, signal);
   await change('id % 3000 = 1');
   await settle();
@@ -150,6 +150,13 @@ test('an image with unread blocks has the rows of the server', async () => {
   const trial = { instanceId: id, isOfShard: true, place, image, until: Date.now() * 1000 };
   const tried = await runOperation(client, { key: 'trial', kind: 'try-image', request: trial }, signal);
   expect(tried).toMatchObject({ compared: 1 });
+});
+
+test('compute nodes cannot end the tracking', async () => {
+  await withMysql({ ...address, ...accountFor('compute') }, signal, (session) =>
+    session.query('DO mysqlbackup_page_track_set(false)'),
+  ).catch(() => undefined);
+  expect(await isTracking()).toBe(true);
 });
 
 test('the tracking ends a week after the last complete reading', async () => {
