@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
+import { bootId } from '../boot-id.ts';
 import { readPlainFile, removeFiles } from '../plain-file.ts';
 import { replaceFile } from '../replace-file.ts';
 import type { SqlSession } from '../sql.ts';
@@ -15,6 +16,8 @@ const trustedMs = 7 * 24 * 3_600_000;
 const Remembered = Type.Object({
   /** Null until the test of a copy has ended. */
   copyId: Type.Union([Type.String(), Type.Null()]),
+  /** See `bootId`. After a crash of the machine, a file can have new content and old times. */
+  boot: Type.String(),
   /** In ms since 1970; time of the last copy that had no unchanged blocks. */
   trustedSince: Type.Number(),
   /** The start of the page tracking after the copy, as a decimal number. */
@@ -58,9 +61,10 @@ export class LastCopy {
   /** Runs `clone`, and compares the new copy with the last one. */
   async compare(onServer: OnServer, clone: () => Promise<void>): Promise<ComparedCopy> {
     const found = await this.#read();
-    const last = found !== null && found.copyId !== null && !isExpired(found) ? found : null;
+    const boot = await bootId();
+    const last = found?.boot === boot && found.copyId !== null && !isExpired(found) ? found : null;
     // From here on, a failure leaves no last copy: the tracking has a gap.
-    await this.#write({ copyId: null, trustedSince: Date.now(), trackedFrom: null, tables: [] });
+    await this.#write({ copyId: null, boot, trustedSince: Date.now(), trackedFrom: null, tables: [] });
     const before = await quietTables(this.#data, await onServer(largeTables));
     const idle = await onServer(idleAt);
     const blocks = await onServer((session) =>
@@ -84,7 +88,7 @@ export class LastCopy {
         const unwritten = byPath(await stillQuiet(directory, copied));
         const tables = [...quiet.values()].filter(({ path, bytes }) => unwritten.get(path)?.bytes === bytes);
         const trustedSince = base?.trustedSince ?? Date.now();
-        await this.#write({ copyId: tested.id, trustedSince, trackedFrom, tables });
+        await this.#write({ copyId: tested.id, boot, trustedSince, trackedFrom, tables });
         return tested;
       },
     };
@@ -133,9 +137,8 @@ export class LastCopy {
   }
 
   async #read(): Promise<Remembered | null> {
-    const text = await readPlainFile(this.#file);
     try {
-      const content: unknown = JSON.parse(text ?? 'null');
+      const content: unknown = JSON.parse((await readPlainFile(this.#file)) ?? 'null');
       return Value.Check(Remembered, content) ? content : null;
     } catch {
       // A damaged file must not prevent backups. The next copy is read completely, and replaces it.

@@ -1,10 +1,12 @@
 /** InnoDB can list the pages that it has written since a moment. The component `mysqlbackup` offers this list in SQL. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { removeTree } from '../file-tree.ts';
 import type { MysqlInstallation } from '../installation.ts';
 import { readPart, withPlainFile } from '../plain-file.ts';
-import { textOf, type SqlSession } from '../sql.ts';
+import { EngineSqlError } from '../sql-error.ts';
+import { textOf, textOrNull, type SqlSession } from '../sql.ts';
 import { quoteText } from './quote.ts';
 
 const component = 'component_mysqlbackup';
@@ -19,6 +21,10 @@ const entriesAtOnce = 32_768;
 /** In ms; the list of a large server has gigabytes. */
 const limits = { timeoutMs: 600_000 };
 
+/** The tracking does not start while another session has this lock. */
+const lockName = 'kluster_page_tracking';
+const failed = -1n;
+
 /** A position in the redo log. */
 export type Lsn = bigint;
 
@@ -32,11 +38,21 @@ export async function forgetTracking(dataDirectory: string): Promise<void> {
   await removeTree(join(dataDirectory, listDirectory));
 }
 
-/** The functions of the component do not fail. They return the number of the error, most of them as a negative number. */
+/** The functions of the component mostly report an error as a negative result. So a refused statement returns one too. */
 async function call(session: SqlSession, expression: string): Promise<bigint> {
-  const [row] = await session.query(`SELECT mysqlbackup_page_track_${expression} AS value`, limits);
-  if (row === undefined) throw new TypeError(`${expression} has returned no row`);
-  return BigInt(textOf(row, 'value'));
+  try {
+    const [row] = await session.query(`SELECT mysqlbackup_page_track_${expression} AS value`, limits);
+    return row === undefined ? failed : BigInt(textOf(row, 'value'));
+  } catch (error) {
+    if (error instanceof EngineSqlError && !error.connectionLost) return failed;
+    throw error;
+  }
+}
+
+/** The lock lasts until the session ends. */
+async function getsLock(session: SqlSession, waitSeconds: number): Promise<boolean> {
+  const [row] = await session.rows('SELECT GET_LOCK(?, ?) AS value', [lockName, waitSeconds]);
+  return row !== undefined && textOrNull(row, 'value') === '1';
 }
 
 /** Returns a row if the server has the component. */
@@ -48,13 +64,13 @@ export async function hasTracking(session: SqlSession): Promise<boolean> {
 
 /** Where the running tracking has begun; null if none runs. */
 async function trackedSince(session: SqlSession): Promise<Lsn | null> {
-  const lsn = (await hasTracking(session)) ? await call(session, 'get_start_lsn()') : 0n;
+  const lsn = await call(session, 'get_start_lsn()');
   return lsn > 0n ? lsn : null;
 }
 
-/** @returns where the tracking begins; null if the server cannot track */
+/** @returns where the tracking begins; null if the server cannot track, or if a clone from it is about to begin */
 export async function startTracking(session: SqlSession): Promise<Lsn | null> {
-  if (!(await hasTracking(session))) return null;
+  if (!(await hasTracking(session)) || !(await getsLock(session, 0))) return null;
   return (await call(session, 'set(true)')) > 0n ? trackedSince(session) : null;
 }
 
@@ -68,15 +84,25 @@ interface TrackedRange {
 /**
  * Ends the tracking, if it runs, and deletes its files. Call it before each clone from this server: clone uses the same
  * list, and MySQL bug 115240 reports a damaged clone from a server that was tracking already.
+ * No tracking starts until the session ends.
  * @param use can still read the list
+ * @throws KlusterError engine_sql if the tracking continues
  */
 export async function endTracking(
   session: SqlSession,
   use: (range: TrackedRange) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
+  if (!(await hasTracking(session))) return;
+  // A session that holds the lock for longer belongs to another clone, and has ended the tracking.
+  await getsLock(session, 1);
   const from = await trackedSince(session);
   if (from === null) return;
   const to = await call(session, 'set(false)');
+  if ((await trackedSince(session)) !== null)
+    throw new KlusterError(
+      'engine_sql',
+      'the server cannot end its page tracking, so a clone from it is not safe: restart this node',
+    );
   if (to < 0n) return;
   try {
     await use({ from, to });

@@ -49,7 +49,8 @@ export async function quietTables(
     const found = await withPlainFile(join(directory, path), (file) => file.stat({ bigint: true }));
     if (found === null || Date.now() - Number(found.mtimeMs) < settledMs) continue;
     const { ino, birthtimeNs, mtimeNs, ctimeNs, size } = found;
-    const identity = [space, ino, birthtimeNs].join(' ');
+    // Without a time of birth, a changed file cannot be told from an imported one.
+    const identity = [space, ino, birthtimeNs === 0n ? ctimeNs : birthtimeNs].join(' ');
     quiet.push({ path, space, bytes: Number(size), identity, version: [mtimeNs, ctimeNs, size].join(' ') });
   }
   return quiet;

@@ -69,8 +69,10 @@ export async function cloneNode(context: Context, now: ShardNow, into: CloneInto
 /** @returns why the clone has failed; null if the node has the data */
 async function attemptClone(context: Context, now: ShardNow, into: CloneInto): Promise<string | null> {
   const { target } = into;
-  await now.access.mysql(into.source, context.signal, endTracking);
-  const ended = await runClone(context, now, into);
+  const ended = await now.access.mysql(into.source, context.signal, async (donor) => {
+    await endTracking(donor);
+    return runClone(context, now, into);
+  });
   const status = await outcome(context, now, target);
   if (status?.state === 'Completed') return null;
   await now.access.mysql(target, context.signal, restoreAfterClone);

@@ -185,8 +185,9 @@ export class EarlyPass {
       const known = await former.find(path, number);
       if (known !== undefined && known.checksumKey !== checksumKey) return;
       const checksum = isZero(content) ? null : checksumOf(content, checksumKey);
-      // An unchanged chunk is only read together with a changed one. If it differs, nothing is known about this file.
-      if (isKnown(number) && known?.checksum !== checksum) isSame.fill(0);
+      // An unchanged chunk is only read together with a changed one. If it differs, all files are read.
+      if (isKnown(number) && known?.checksum !== checksum)
+        for (const other of this.#files.values()) other.isSame.fill(0);
       if (known?.checksum === checksum) isSame[number] = 1;
       else if (checksum !== null && this.#room > 0) {
         this.#room -= 1;

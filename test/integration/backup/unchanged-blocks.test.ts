@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -10,7 +10,7 @@ import { instanceId } from '../../../src/core/ids.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { LastCopy } from '../../../src/engines/mysql/last-copy.ts';
 import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { endTracking, idleAt } from '../../../src/engines/mysql/page-tracking.ts';
+import { endTracking, idleAt, startTracking } from '../../../src/engines/mysql/page-tracking.ts';
 import { makeWritable } from '../../../src/engines/mysql/read-only.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
 import { unchangedBlockBytes } from '../../../src/engines/unchanged-blocks.ts';
@@ -121,6 +121,20 @@ test('a restart ends the tracking. A file with the same times needs none', async
   await onServer(makeWritable);
   expect(await isTracking()).toBe(false);
   expect(await unchangedShare()).toBe(1);
+});
+
+test('after a restart of the machine, nothing is known', async () => {
+  const file = join(copyDirectory, '..', 'last-copy.json');
+  await writeFile(file, (await readFile(file, 'utf8')).replace('"boot":"', '"boot":"other'));
+  expect(await unchangedShare()).toBe(0);
+});
+
+test('no tracking starts while the donor of a clone is reserved', async () => {
+  await onServer(async (donor) => {
+    await endTracking(donor);
+    expect(await onServer(startTracking)).toBeNull();
+  });
+  await expect.poll(() => onServer(startTracking)).not.toBeNull();
 });
 
 test('a table that is written during a copy is unknown in this copy and in the next one', async () => {

@@ -23,6 +23,8 @@ const byTheTimeOfDay = new Set([
   'core/request-signature.ts',
   'core/server-certificates.ts',
   'engines/bounded-log.ts',
+  'engines/mysql/last-copy.ts',
+  'engines/mysql/quiet-tables.ts',
   'ha/act/fail-over-log.ts',
   'ha/act/rebuild-request.ts',
   'ha/act/set-acknowledgements.ts',
