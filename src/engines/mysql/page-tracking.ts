@@ -49,6 +49,9 @@ async function call(session: SqlSession, expression: string): Promise<bigint> {
   }
 }
 
+const unsafeClone = (why: string): KlusterError =>
+  new KlusterError('engine_sql', `the server ${why}, so a clone from it is not safe: restart this node`);
+
 /** The lock lasts until the session ends. */
 async function getsLock(session: SqlSession, waitSeconds: number): Promise<boolean> {
   const [row] = await session.rows('SELECT GET_LOCK(?, ?) AS value', [lockName, waitSeconds]);
@@ -62,16 +65,21 @@ export async function hasTracking(session: SqlSession): Promise<boolean> {
   return (await session.query(trackingQuery)).length > 0;
 }
 
-/** Where the running tracking has begun; null if none runs. */
+/**
+ * Where the running tracking has begun; null if none runs.
+ * @throws KlusterError engine_sql if the server does not tell
+ */
 async function trackedSince(session: SqlSession): Promise<Lsn | null> {
   const lsn = await call(session, 'get_start_lsn()');
-  return lsn > 0n ? lsn : null;
+  if (lsn < 0n) throw unsafeClone('does not tell whether it tracks pages');
+  return lsn === 0n ? null : lsn;
 }
 
 /** @returns where the tracking begins; null if the server cannot track, or if a clone from it is about to begin */
 export async function startTracking(session: SqlSession): Promise<Lsn | null> {
   if (!(await hasTracking(session)) || !(await getsLock(session, 0))) return null;
-  return (await call(session, 'set(true)')) > 0n ? trackedSince(session) : null;
+  const lsn = await call(session, 'set(true)');
+  return lsn > 0n ? lsn : null;
 }
 
 /** The pages that a server has written between two positions. */
@@ -98,11 +106,7 @@ export async function endTracking(
   const from = await trackedSince(session);
   if (from === null) return;
   const to = await call(session, 'set(false)');
-  if ((await trackedSince(session)) !== null)
-    throw new KlusterError(
-      'engine_sql',
-      'the server cannot end its page tracking, so a clone from it is not safe: restart this node',
-    );
+  if ((await trackedSince(session)) !== null) throw unsafeClone('cannot end its page tracking');
   if (to < 0n) return;
   try {
     await use({ from, to });
