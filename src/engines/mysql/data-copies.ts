@@ -39,7 +39,7 @@ import { layoutBelow, makePlaces, type MysqlLayout } from './layout.ts';
 import { cloneLocally, endLocalClone } from './local-clone.ts';
 import { logsOnDisk, relayLogsOnDisk } from './logs-on-disk.ts';
 import { withLocalMysql } from './local-session.ts';
-import { hasTracking, installTrackingStatements } from './page-tracking.ts';
+import { hasTrackingComponent, installTrackingStatements } from './page-tracking.ts';
 import { withPrivateServer, type PrivateServer } from './private-server.ts';
 import { redoDirectory } from './template.ts';
 import type { LogSource } from '../log-source.ts';
@@ -239,7 +239,7 @@ export class MysqlCopies implements DataCopies {
   async #replaceAccounts(session: SqlSession): Promise<void> {
     const { accounts, localPassword } = this.#input;
     const installation = await this.#input.installation();
-    const components = (await hasTracking(session)) ? [] : installTrackingStatements(installation);
+    const components = (await hasTrackingComponent(session)) ? [] : installTrackingStatements(installation);
     const own = bootstrapStatements({
       accounts,
       localPassword,

@@ -31,7 +31,7 @@ import { logIn } from './log-in.ts';
 import { makePlaces, mysqlLayout, type MysqlLayout } from './layout.ts';
 import { awaitsNothing, closeBeforeEnd } from './orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from './options.ts';
-import { forgetTracking, installTrackingStatements, trackingQuery } from './page-tracking.ts';
+import { forgetTracking, installTrackingStatements, trackingComponentQuery } from './page-tracking.ts';
 import { dropForbiddenPersisted, restorePersisted } from './persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
 import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session.ts';
@@ -241,7 +241,7 @@ export class MysqlInstance implements EngineInstance {
     const dialect = mysqlDialect(this.version);
     try {
       await withLocalSession(root, signal, async (session) => {
-        const [installed] = await session.query<RowDataPacket[]>(trackingQuery);
+        const [installed] = await session.query<RowDataPacket[]>(trackingComponentQuery);
         const components = installed.length > 0 ? [] : installTrackingStatements(installation);
         for (const statement of bootstrapStatements({ accounts, localPassword, dialect, components }))
           await session.query(statement);

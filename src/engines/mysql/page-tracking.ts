@@ -59,10 +59,10 @@ async function getsLock(session: SqlSession, waitSeconds: number): Promise<boole
 }
 
 /** Returns a row if the server has the component. */
-export const trackingQuery = "SHOW GLOBAL VARIABLES LIKE 'mysqlbackup.backupid'";
+export const trackingComponentQuery = "SHOW GLOBAL VARIABLES LIKE 'mysqlbackup.backupid'";
 
-export async function hasTracking(session: SqlSession): Promise<boolean> {
-  return (await session.query(trackingQuery)).length > 0;
+export async function hasTrackingComponent(session: SqlSession): Promise<boolean> {
+  return (await session.query(trackingComponentQuery)).length > 0;
 }
 
 /**
@@ -77,7 +77,7 @@ async function trackedSince(session: SqlSession): Promise<Lsn | null> {
 
 /** @returns where the tracking begins; null if the server cannot track, or if a clone from it is about to begin */
 export async function startTracking(session: SqlSession): Promise<Lsn | null> {
-  if (!(await hasTracking(session)) || !(await getsLock(session, 0))) return null;
+  if (!(await hasTrackingComponent(session)) || !(await getsLock(session, 0))) return null;
   const lsn = await call(session, 'set(true)');
   return lsn > 0n ? lsn : null;
 }
@@ -100,7 +100,7 @@ export async function endTracking(
   session: SqlSession,
   use: (range: TrackedRange) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
-  if (!(await hasTracking(session))) return;
+  if (!(await hasTrackingComponent(session))) return;
   // A session that holds the lock for longer belongs to another clone, and has ended the tracking.
   await getsLock(session, 1);
   const from = await trackedSince(session);
