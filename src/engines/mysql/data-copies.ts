@@ -101,17 +101,12 @@ export class MysqlCopies implements DataCopies {
     await begins(bytes);
     await makeOwnDirectory(this.#directory, user);
     const pace = canWait ? new ClonePace(bytes) : null;
-    let takenAt = '';
+    const clone = { onServer: this.#onServer.bind(this), directory: layout.data, pace, report };
     const compared = await this.#last.compare(
       (work) => this.#onServer(signal, work),
-      async () => {
-        await cloneLocally(
-          { onServer: this.#onServer.bind(this), directory: layout.data, pace, report },
-          signal,
-        );
-        takenAt = new Date().toISOString();
-      },
+      () => cloneLocally(clone, signal),
     );
+    const takenAt = new Date().toISOString();
     await makePlaces(layout, user);
     const test = () => compared.test(layout.data, () => this.#test({ key, takenAt }, signal));
     return { directory: layout.data, unchanged: compared.unchanged, test };
