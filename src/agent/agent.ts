@@ -11,9 +11,10 @@ import { colonAddress, type HostPort } from '../core/model.ts';
 import { AcceptedKeys } from './accepted-keys.ts';
 import { requireSignatures } from './authentication.ts';
 import { addCertificateRoutes } from './certificate-routes.ts';
-import { CertificateWatch } from './certificate-watch.ts';
+import { certificateWatch } from './certificate-watch.ts';
 import type { CgroupDriver } from './cgroup/driver.ts';
-import { CopyExpiry } from './copy-expiry.ts';
+import { copyExpiry } from './copy-expiry.ts';
+import { ServerRoutine } from './server-routine.ts';
 import { EpochGuard } from './epoch-guard.ts';
 import { EventStreams } from './event-stream.ts';
 import { Instances } from './instances.ts';
@@ -141,8 +142,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     logger,
   });
   const streams = new EventStreams(instances);
-  const watch = new CertificateWatch(instances, logger);
-  const expiry = new CopyExpiry(instances, logger);
+  const watch = new ServerRoutine(certificateWatch, instances, logger);
+  const expiry = new ServerRoutine(copyExpiry, instances, logger);
   const access = await MetricAccess.open({
     file: join(stateDirectory, 'figure-readers'),
     secret: keys.storage,

@@ -4,7 +4,7 @@ import { seal } from '../core/seal.ts';
 import type { MachineCertificate } from '../engines/machine-certificate.ts';
 import type { AcceptedKeys } from './accepted-keys.ts';
 import { parseBody } from './bodies.ts';
-import type { CertificateWatch } from './certificate-watch.ts';
+import type { ServerRoutine } from './server-routine.ts';
 import { addKeyRoute } from './key-route.ts';
 
 const pem = Type.String({ minLength: 1, maxLength: 10_000, pattern: '^-----BEGIN CERTIFICATE-----\\n' });
@@ -22,7 +22,7 @@ export function addCertificateRoutes(
     keys,
   }: {
     readonly machine: MachineCertificate;
-    readonly watch: CertificateWatch;
+    readonly watch: ServerRoutine;
     readonly keys: AcceptedKeys;
   },
 ): void {

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
-import { CertificateWatch } from '../agent/certificate-watch.ts';
+import { certificateWatch } from '../agent/certificate-watch.ts';
+import { ServerRoutine } from '../agent/server-routine.ts';
 import type { Instances } from '../agent/instances.ts';
 import type { InstallationAuthority } from '../catalog/installation-authority.ts';
 import { errorText } from '../core/errors/kluster-error.ts';
@@ -24,7 +25,7 @@ export async function keepOwnCertificate(
   }: { readonly hostaddr: string; readonly authority: InstallationAuthority; readonly logger: Logger },
 ): Promise<OwnCertificate> {
   const { certificate } = instances.engines;
-  const watch = new CertificateWatch(instances, logger);
+  const watch = new ServerRoutine(certificateWatch, instances, logger);
   const renew = async (signal: AbortSignal): Promise<void> => {
     await authority.refresh(signal);
     const due = dueCertificate(authority, hostaddr, await certificate.identity());
