@@ -168,8 +168,8 @@ test('an image with unread blocks has the rows of the server', async () => {
 
 test('compute nodes cannot end the tracking', async () => {
   await withMysql({ ...address, ...accountFor('compute') }, signal, (session) =>
-    session.query('DO mysqlbackup_page_track_set(false)'),
-  ).catch(() => undefined);
+    Promise.allSettled([session.query('DO mysqlbackup_page_track_set(false)')]),
+  );
   expect(await isTracking()).toBe(true);
 });
 
