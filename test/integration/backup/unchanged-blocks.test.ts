@@ -1,4 +1,4 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { chown, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -144,6 +144,18 @@ test('a table that is written during a copy is unknown in this copy and in the n
 
 test('a rebuilt table is unknown', async () => {
   await run(`ALTER TABLE ${table} FORCE`);
+  expect(await unchangedShare()).toBe(0);
+});
+
+test('an imported table is unknown', async () => {
+  const file = join(copyDirectory, '..', 'data', path);
+  await change('id = 300');
+  await settle();
+  const [content, { uid, gid }] = [await readFile(file), await stat(file)];
+  await run(`ALTER TABLE ${table} DISCARD TABLESPACE`);
+  await writeFile(file, content);
+  await chown(file, uid, gid);
+  await run(`ALTER TABLE ${table} IMPORT TABLESPACE`);
   expect(await unchangedShare()).toBe(0);
 });
 
