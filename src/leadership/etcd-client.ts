@@ -13,6 +13,10 @@ const quickMs = 400;
 const membershipMs = 5000;
 /** In ms; long enough for a new election, after the member that was etcd's leader has been removed. */
 const listMs = 2000;
+/** etcd ends all waiting reads with this error when it gets another leader (`ErrLeaderChanged`). */
+const leaderChanged = 'etcdserver: leader changed';
+/** Requests that change nothing, so they can be sent again. */
+const reads: ReadonlySet<string> = new Set(['kv/range', 'cluster/member/list']);
 
 /** Revisions and ids have 64 bits, so they stay text. */
 export interface Entry {
@@ -78,6 +82,11 @@ const membersReply = Type.Object({
 });
 const failureReply = Type.Object({ message: Type.String() });
 const anyReply = Type.Object({});
+
+interface Reply {
+  readonly status: number;
+  readonly body: string;
+}
 
 const prefix = 'kluster/';
 const encoded = (plain: string): string => Buffer.from(plain).toString('base64');
@@ -208,10 +217,10 @@ export class EtcdClient {
     schema: Schema,
     deadlineMs = quickMs,
   ): Promise<Type.Static<Schema>> {
-    let reply: { readonly status: number; readonly body: string };
+    let reply: Reply;
     let parsed: unknown;
     try {
-      reply = await withDeadline(deadlineMs, undefined, (signal) => this.#post(path, body, signal));
+      reply = await withDeadline(deadlineMs, undefined, (signal) => this.#ask(path, body, signal));
       parsed = JSON.parse(reply.body);
     } catch (error) {
       throw new KlusterError('managers_unavailable', `etcd does not answer ${path}: ${errorText(error)}`, {
@@ -226,11 +235,16 @@ export class EtcdClient {
     throw new EtcdRefusal(said);
   }
 
-  #post(
-    path: string,
-    body: object,
-    signal: AbortSignal,
-  ): Promise<{ readonly status: number; readonly body: string }> {
+  /** Repeats a read that an election of etcd has interrupted. The signal ends the repetitions. */
+  async #ask(path: string, body: object, signal: AbortSignal): Promise<Reply> {
+    for (;;) {
+      const reply = await this.#post(path, body, signal);
+      const isInterrupted = reply.status !== 200 && reply.body.includes(leaderChanged);
+      if (!isInterrupted || !reads.has(path)) return reply;
+    }
+  }
+
+  #post(path: string, body: object, signal: AbortSignal): Promise<Reply> {
     const content = JSON.stringify(body);
     return new Promise((resolve, reject) => {
       const call = request(

@@ -75,8 +75,10 @@ export class Membership {
     const url = peerUrl(peer.hostaddr, peer.consensusPort);
     const own = async () => (await this.#etcd.members()).find(({ peerUrls }) => peerUrls.includes(url));
     const name = colonAddress(peer);
-    if ((await own()) === undefined)
-      await this.#persist(signal, `${name} to be announced`, () => this.#etcd.addLearner(url));
+    // Looks first in each attempt, because etcd may have added the member without an answer.
+    await this.#persist(signal, `${name} to be announced`, async () => {
+      if ((await own()) === undefined) await this.#etcd.addLearner(url);
+    });
     const known = await this.#etcd.members();
     const initialCluster = known
       .flatMap((member) =>
@@ -88,8 +90,8 @@ export class Membership {
       const member = await own();
       if (member === undefined) throw new KlusterError('peer_refused', `${name} was removed meanwhile`);
       if (member.isLearner) await this.#etcd.promote(member.id);
+      await this.members();
     });
-    await this.members();
   }
 
   /** Removes a manager, even if it has never started or does not answer. */
@@ -101,7 +103,10 @@ export class Membership {
     });
     // A manager that does not answer is informed when it comes back.
     await this.#group.channel.ask(channelOf(peer), 'leave', {}, startMs).catch(() => undefined);
-    await this.members();
+    // If the removed member was the leader of etcd, the election may take longer than one request.
+    await this.#persist(signal, 'the other managers to elect a leader of etcd', async () => {
+      await this.members();
+    });
   }
 
   /** Whether each voting member could lead now. */

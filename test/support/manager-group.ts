@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { identityOf, sendSignal } from '../../src/engines/process-identity.ts';
 import { ensureAuthority, storeAuthority, type Authority } from '../../src/leadership/certificates.ts';
+import type { EtcdClient } from '../../src/leadership/etcd-client.ts';
 import type { GroupState } from '../../src/leadership/group-state.ts';
 import { Group } from '../../src/leadership/group.ts';
 
@@ -32,6 +33,12 @@ export class GroupSeat {
   get group(): Group {
     if (this.#group === undefined) throw new Error(`the manager of ${this.hostaddr} is not open`);
     return this.#group;
+  }
+
+  get etcd(): EtcdClient {
+    const { membership } = this.group;
+    if (membership === undefined) throw new Error(`the manager of ${this.hostaddr} is not a member`);
+    return membership.etcd.client;
   }
 
   /** `authority`: of the managers to join. */

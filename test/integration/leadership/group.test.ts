@@ -8,7 +8,6 @@ import {
   ensureCertificate,
   type CertificateFiles,
 } from '../../../src/leadership/certificates.ts';
-import type { EtcdClient } from '../../../src/leadership/etcd-client.ts';
 import { channelOf } from '../../../src/leadership/group-state.ts';
 import { managersAuthority } from '../../../src/leadership/managers-authority.ts';
 import { Membership } from '../../../src/leadership/membership.ts';
@@ -30,12 +29,6 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const seat of seats) await seat.end();
 });
-
-function clientOf({ group }: GroupSeat): EtcdClient {
-  const { membership } = group;
-  if (membership === undefined) throw new Error('the manager is not a member');
-  return membership.etcd.client;
-}
 
 /** Returns the first winner; the others stop trying. */
 async function elected(among: readonly GroupSeat[]): Promise<{ seat: GroupSeat; leaderLease: LeaderLease }> {
@@ -141,7 +134,7 @@ it('managers are taken in, and one leads at any time', async () => {
 
   // All managers can read the leader's record, but only the leader can change it.
   const record = (seat: GroupSeat, holder?: LeaderLease) =>
-    sharedRecord('metadata', { etcd: () => clientOf(seat), leaderLease: () => holder });
+    sharedRecord('metadata', { etcd: () => seat.etcd, leaderLease: () => holder });
   expect(await record(next.seat, next.leaderLease).replace(undefined, 'one', signal)).toBe(true);
   expect(await record(next.seat, next.leaderLease).replace(undefined, 'two', signal)).toBe(false);
   await expect(record(first, leaderLease).replace('one', 'two', signal)).rejects.toThrow(

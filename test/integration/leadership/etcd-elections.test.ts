@@ -1,0 +1,52 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { unlessUnreachable } from '../../../src/leadership/etcd-client.ts';
+import { Membership } from '../../../src/leadership/membership.ts';
+import { GroupSeat } from '../../support/manager-group.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+
+const signal = new AbortController().signal;
+const elections = 12;
+let seats: [GroupSeat, GroupSeat, GroupSeat];
+
+beforeAll(async () => {
+  const directory = await scratchDirectory();
+  const seat = (host: number, phase: 'member' | 'waiting') =>
+    new GroupSeat(`127.0.72.${String(host)}`, join(directory, String(host)), phase);
+  seats = [seat(11, 'member'), seat(12, 'waiting'), seat(13, 'waiting')];
+  const [first, ...others] = seats;
+  const authority = await first.open();
+  for (const other of others) {
+    await other.open(authority);
+    await new Membership(first.group).add(other.group.self, signal);
+  }
+}, 120_000);
+
+afterAll(async () => {
+  for (const seat of seats) await seat.end();
+});
+
+/** As each manager does at the begin of its term. */
+async function moveEtcdLeader(): Promise<void> {
+  for (const { group } of seats) await unlessUnreachable(new Membership(group).moveEtcdAway());
+}
+
+it('reads that an election of etcd interrupts are repeated', async () => {
+  const errors = new Set<string>();
+  const state = { isElecting: true };
+  const repeat = async (read: () => Promise<unknown>): Promise<void> => {
+    while (state.isElecting) await read().catch((error: unknown) => errors.add(String(error)));
+  };
+  const reading = seats.flatMap(({ etcd }) => [
+    repeat(() => etcd.members()),
+    repeat(() => etcd.entries({ local: false })),
+  ]);
+  try {
+    for (let count = 0; count < elections; count += 1) await moveEtcdLeader();
+  } finally {
+    state.isElecting = false;
+    await Promise.all(reading);
+  }
+  // A busy machine may miss the short deadline of a read.
+  expect([...errors].filter((error) => !error.includes('not done within'))).toEqual([]);
+}, 120_000);
