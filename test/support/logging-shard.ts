@@ -176,7 +176,11 @@ export class LoggingShard {
       files: async () =>
         this.#server(which)[kind].map(({ number }) => ({ number, name: `log.${String(number)}` })),
       durableBytes: async (file) => bytesOf(file)?.length ?? null,
-      read: async (file, offset, length) => bytesOf(file)?.subarray(offset, offset + length) ?? null,
+      async read(file, offset, length) {
+        const bytes = bytesOf(file);
+        // A copy, because the caller may free it.
+        return bytes === null ? null : Buffer.from(bytes.subarray(offset, offset + length));
+      },
     };
   }
 }

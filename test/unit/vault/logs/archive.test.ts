@@ -213,6 +213,15 @@ it('executes nothing after the end, also when the next logs come in another port
   expect(await restored(archived, { until, before })).toEqual([0, 1]);
 });
 
+it('restores a log that is large enough for the archiver to free its buffers', async () => {
+  const archived = new ArchivedShard();
+  const { shard } = archived;
+  shard.commit(90, 0);
+  await archived.ship();
+  const until = shard.history.at(-1)?.committedAt ?? 0;
+  expect(await restored(archived, { until })).toEqual(shard.history.map((_, index) => index));
+});
+
 it('restores what a new primary commits with a clock behind the lost transactions of the former one', async () => {
   const archived = new ArchivedShard();
   const { shard } = archived;
