@@ -48,9 +48,3 @@ export function compare(facts: Facts): Comparison {
       })),
   };
 }
-
-/** The differences in both checks. A difference in only one of them was temporary. */
-export function persistent(first: readonly Finding[], second: readonly Finding[]): readonly Finding[] {
-  const seen = new Set(first.map(({ what, where }) => `${what} ${where}`));
-  return second.filter(({ what, where }) => seen.has(`${what} ${where}`));
-}

@@ -5,10 +5,11 @@ import type { DoctorJson } from '../../core/rest-types.ts';
 import { sleep } from '../../core/timing.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
-import { compare, persistent, type Comparison } from './compare.ts';
+import { compare, type Comparison } from './compare.ts';
 import type { Facts } from './facts.ts';
 import type { Finding } from './findings.ts';
 import { gather } from './gather.ts';
+import { settledCheck } from './settle.ts';
 
 /** In ms, between two checks; enough for quick repairs and running commits. */
 const settleMs = 1000;
@@ -53,14 +54,10 @@ export const doctor = defineImmediateJob<Services>()({
   example: { cluster_id: '1' },
   changes: false,
   async answer(services, { cluster_id: cluster }, signal) {
-    const first = await examine(services, cluster, signal);
-    let { findings, unseen, facts } = first;
-    if (findings.length > 0) {
-      await sleep(settleMs, signal);
-      const second = await examine(services, cluster, signal);
-      ({ unseen, facts } = second);
-      findings = persistent(first.findings, second.findings);
-    }
+    const { findings, unseen, facts } = await settledCheck(
+      () => examine(services, cluster, signal),
+      () => sleep(settleMs, signal),
+    );
     const isAsked = ({ locks }: { readonly locks: readonly string[] }): boolean =>
       cluster === undefined || locks.includes(`cluster:${String(cluster)}`);
     const report: DoctorJson = {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { compare, persistent } from '../../../src/queries/doctor/compare.ts';
-import { finding } from '../../../src/queries/doctor/findings.ts';
+import { compare } from '../../../src/queries/doctor/compare.ts';
+import { finding, type Finding } from '../../../src/queries/doctor/findings.ts';
+import { settledCheck } from '../../../src/queries/doctor/settle.ts';
 import {
   catalog,
   job,
@@ -89,11 +90,6 @@ describe('the doctor', () => {
     expect(compare({ ...making, catalog: { ...catalog, jobs } }).findings).toEqual([]);
   });
 
-  it('reports only differences found twice', () => {
-    const [a, b] = [finding('route', 'here', 'x'), finding('route', 'there', 'x')];
-    expect(persistent([a], [{ ...a, why: 'y' }, b])).toEqual([{ ...a, why: 'y' }]);
-  });
-
   it('uses the primary elected by a group', () => {
     const [first] = healthyFacts.shards;
     if (first === undefined) throw new Error('no shard');
@@ -114,5 +110,27 @@ describe('the doctor', () => {
       'roles cluster 7 shard_1 node 10.0.0.1:57001',
       'roles cluster 7 shard_1 node 10.0.0.2:57001',
     ]);
+  });
+});
+
+describe('the repeated checks of the doctor', () => {
+  const at = (where: string, why = 'x'): Finding => finding('route', where, why);
+
+  async function lasting(...checks: (readonly Finding[])[]): Promise<readonly Finding[]> {
+    const check = async () => ({ findings: checks.shift() ?? [] });
+    return (await settledCheck(check, () => Promise.resolve())).findings;
+  }
+
+  it('report only differences that are found twice', async () => {
+    expect(await lasting([at('a')], [at('a', 'y'), at('b')])).toEqual([at('a', 'y')]);
+    expect(await lasting([at('a')], [at('b')], [])).toEqual([]);
+  });
+
+  it('report a difference that has replaced another one', async () => {
+    expect(await lasting([at('a')], [at('b')], [at('b')])).toEqual([at('b')]);
+  });
+
+  it('end, and are not clean, if each one finds another difference', async () => {
+    expect(await lasting([at('a')], [at('b')], [at('c')], [at('d')], [at('e')])).toEqual([at('d')]);
   });
 });
