@@ -6,7 +6,8 @@ import { removeTree } from '../file-tree.ts';
 import type { MysqlInstallation } from '../installation.ts';
 import { readPart, withPlainFile } from '../plain-file.ts';
 import { EngineSqlError } from '../sql-error.ts';
-import { textOf, textOrNull, type SqlSession } from '../sql.ts';
+import { textOf, type SqlSession } from '../sql.ts';
+import { getsLock } from './named-lock.ts';
 import { quoteText } from './quote.ts';
 
 const component = 'component_mysqlbackup';
@@ -52,12 +53,6 @@ async function call(session: SqlSession, expression: string): Promise<bigint> {
 const unsafeClone = (why: string): KlusterError =>
   new KlusterError('engine_sql', `the server ${why}, so a clone from it is not safe: restart this node`);
 
-/** The lock lasts until the session ends. */
-async function getsLock(session: SqlSession, waitSeconds: number): Promise<boolean> {
-  const [row] = await session.rows('SELECT GET_LOCK(?, ?) AS value', [lockName, waitSeconds]);
-  return row !== undefined && textOrNull(row, 'value') === '1';
-}
-
 /** Returns a row if the server has the component. */
 export const trackingComponentQuery = "SHOW GLOBAL VARIABLES LIKE 'mysqlbackup.backupid'";
 
@@ -77,7 +72,7 @@ async function trackedSince(session: SqlSession): Promise<Lsn | null> {
 
 /** @returns where the tracking begins; null if the server cannot track, or if a clone from it is about to begin */
 export async function startTracking(session: SqlSession): Promise<Lsn | null> {
-  if (!(await hasTrackingComponent(session)) || !(await getsLock(session, 0))) return null;
+  if (!(await hasTrackingComponent(session)) || !(await getsLock(session, lockName, 0))) return null;
   const lsn = await call(session, 'set(true)');
   return lsn > 0n ? lsn : null;
 }
@@ -102,7 +97,7 @@ export async function endTracking(
 ): Promise<void> {
   if (!(await hasTrackingComponent(session))) return;
   // A session that holds the lock for longer belongs to another clone, and has ended the tracking.
-  await getsLock(session, 1);
+  await getsLock(session, lockName, 1);
   const from = await trackedSince(session);
   if (from === null) return;
   const to = await call(session, 'set(false)');

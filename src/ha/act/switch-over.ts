@@ -2,6 +2,7 @@ import { withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, isInUse, type StorageNode } from '../../core/model.ts';
+import { withBranchLock } from '../../engines/mysql/branch-lock.ts';
 import { disconnectClients } from '../../engines/mysql/clients.ts';
 import { executedGtids, serverUuid, waitForGtids } from '../../engines/mysql/gtid.ts';
 import { closeForWrites, makeWritable } from '../../engines/mysql/read-only.ts';
@@ -128,8 +129,11 @@ async function handOver(
   signal: AbortSignal,
 ): Promise<boolean | undefined> {
   const { ledger, shard } = context;
-  clock.start();
-  await closeForWrites({ closing: sessions.closing, control: sessions.old }, context.access.serviceUsers);
+  // The manager's own sessions stay connected, so they need the lock instead of the disconnection below.
+  await withBranchLock(sessions.closing, () => {
+    clock.start();
+    return closeForWrites({ closing: sessions.closing, control: sessions.old }, context.access.serviceUsers);
+  });
   // A closed server still accepts XA COMMIT of a prepared transaction. The old primary would then have a
   // transaction that the target lacks.
   await disconnectClients(sessions.old, { spare: context.access.serviceUsers, onlyBusy: false });

@@ -6,8 +6,8 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ClusterId, ComputeNodeId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { isSuperReadOnly } from '../../engines/mysql/read-only.ts';
-import { endBranch, preparedBranches } from '../../engines/mysql/xa.ts';
+import { endBranchIfWritable } from '../../engines/mysql/branch-lock.ts';
+import { preparedBranches } from '../../engines/mysql/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 /** The primary that holds prepared branches, and the compute nodes that may have created them. */
@@ -55,9 +55,8 @@ export async function endLeftBranch(
     (sql) => catalog.commitLog.abortUnlessDecided(sql, place.clusterName, transaction),
     signal,
   );
-  await requireWritable(session, place);
-  await endBranch(session, name, decision);
-  return decision;
+  if (await endBranchIfWritable(session, name, decision)) return decision;
+  throw new KlusterError('engine_sql', `the primary ${colonAddress(place.primary)} is read-only`);
 }
 
 /**
@@ -117,10 +116,4 @@ export async function endBranchesOf(
     signal,
   );
   return ended.reduce((sum, count) => sum + count, 0);
-}
-
-/** A read-only primary would end a branch too. If it is then replaced, it has a transaction that its shard lacks. */
-async function requireWritable(session: SqlSession, { primary }: BranchPlace): Promise<void> {
-  if (await isSuperReadOnly(session))
-    throw new KlusterError('engine_sql', `the primary ${colonAddress(primary)} is read-only`);
 }

@@ -2,9 +2,11 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JobJson, StorageNodeJson } from '../../../src/core/rest-types.ts';
+import { endBranchIfWritable, withBranchLock } from '../../../src/engines/mysql/branch-lock.ts';
 import { readChannel } from '../../../src/engines/mysql/channel.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { isSuperReadOnly } from '../../../src/engines/mysql/read-only.ts';
+import { preparedBranches } from '../../../src/engines/mysql/xa.ts';
 import { textOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
@@ -95,6 +97,12 @@ async function obstructiveClients(
   };
 }
 
+/** Whether a switchover has closed this server, or waits for a lock before it does. */
+async function isBeingClosed(mysql: SqlSession): Promise<boolean> {
+  const sessions = await mysql.query('SHOW PROCESSLIST');
+  return sessions.some((row) => row['State'] === 'User lock') || isSuperReadOnly(mysql);
+}
+
 describe('manual_switch', () => {
   it('moves the primary of an rbr shard: nothing is lost, open sessions continue, all nodes follow', async () => {
     const old = await rbr.source();
@@ -153,6 +161,46 @@ describe('manual_switch', () => {
     expect(job.notes.join()).toMatch(
       /disconnected \w+@.*lock TABLE postgres_\$\$_public\.audit SHARED_READ_ONLY/,
     );
+    await rbr.expectWhole();
+  });
+
+  it('does not close the primary while the manager ends a prepared transaction there', async () => {
+    const [old, asked] = [await rbr.source(), await paras(rbr)];
+    await rbr.onNode(old, async (mysql) => {
+      await mysql.query("XA START 'left'");
+      await mysql.query("INSERT INTO `postgres_$$_public`.audit VALUES (800000, 'left')");
+      await mysql.query("XA END 'left'");
+      await mysql.query("XA PREPARE 'left'");
+    });
+    const jobs: Promise<JobJson>[] = [];
+    await rbr.onNode(old, async (mysql) => {
+      const query: SqlSession['query'] = async (text) => {
+        // The switchover begins between the check that the primary is writable and the commit.
+        jobs.push(installation.done('manual_switch', asked));
+        await expect.poll(() => isBeingClosed(mysql), { timeout: 20_000, interval: 10 }).toBe(true);
+        expect(await isSuperReadOnly(mysql)).toBe(false);
+        return mysql.query(text);
+      };
+      const session: SqlSession = {
+        rows: (...given) => mysql.rows(...given),
+        execute: (...given) => mysql.execute(...given),
+        query,
+      };
+      expect(await endBranchIfWritable(session, 'left', 'commit')).toBe(true);
+    });
+    expect(await Promise.all(jobs)).toHaveLength(1);
+    await rbr.expectAllThere([800_000]);
+    expect(await rbr.onNode(await rbr.source(), preparedBranches)).toEqual([]);
+    await rbr.expectWhole();
+  });
+
+  it('moves it although an abandoned session has the lock for prepared transactions', async () => {
+    const [old, asked] = [await rbr.source(), await paras(rbr)];
+    const holding = rbr.onNode(old, (mysql) =>
+      withBranchLock(mysql, () => installation.done('manual_switch', asked)),
+    );
+    await expect(holding).rejects.toMatchObject({ connectionLost: true });
+    expect((await rbr.source()).hostaddr).not.toBe(old.hostaddr);
     await rbr.expectWhole();
   });
 
