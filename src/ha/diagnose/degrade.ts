@@ -77,8 +77,9 @@ export function heldPrimary(
   const wanted = String(needed(shard, primary));
   const found = said(acknowledgingReplicas(shard, primary));
   const held = `the primary ${colonAddress(primary.node)} stays read-only, because its commits could not end: ${found}, ${wanted} needed`;
-  if (fault === null || fault.action === null)
-    return { state: 'primary_held', reason: `${held}; ${thenWhat(shard)}`, action: null };
+  if (fault === null) return { state: 'primary_held', reason: `${held}; ${thenWhat(shard)}`, action: null };
+  if (fault.action === null)
+    return { state: 'primary_held', reason: `${held}; ${thenWhat(shard)}; ${fault.reason}`, action: null };
   return { ...fault, state: 'primary_held', reason: `${held}; ${fault.reason}` };
 }
 

@@ -3,10 +3,11 @@ import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts
 import { unfinishedNode } from './diagnose-replica.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { otherDisk } from './disk-faults.ts';
+import { errantNode } from './errant-node.ts';
 import { groupPrimaryDisk } from './group-disk.ts';
 import { addresses, busyPrimary, healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
 import { type NodeAnswer, type ShardObservation } from '../observe/shard-observation.ts';
-import { answered, type Answered } from '../observe/evidence.ts';
+import { answered, writtenOutsideGroup, type Answered } from '../observe/evidence.ts';
 
 /** For mgr: the group elects its primary itself. The manager records the result and brings members back. */
 export function diagnoseGroup(shard: ShardObservation): Diagnosis {
@@ -24,10 +25,12 @@ export function diagnoseGroup(shard: ShardObservation): Diagnosis {
     (recorded === undefined ? null : staleRoute(shard, recorded.node)) ??
     (down !== null && down.action !== null ? down : null) ??
     lostPrimary(shard, online) ??
-    down ??
+    (down?.state === 'member_down' ? down : null) ??
     otherDisk(shard) ??
     unreachableNode(shard) ??
     shard.unfinished.map(unfinishedNode)[0] ??
+    // It waits for an operator, so it must not delay a rebuild.
+    down ??
     healthy
   );
 }
@@ -187,35 +190,41 @@ function lostPrimary({ nodes }: ShardObservation, online: readonly Answered[]): 
 }
 
 /**
- * A member that was killed can be back before the group has expelled its old instance (5 s). Joining would
- * hang until then and delay the record of the new primary.
+ * Chooses one of the nodes outside of the group. A node that can join comes first, then a node that can be rebuilt. So a
+ * node that has to wait does not hide the others.
  */
 function memberDown(present: readonly Answered[], online: readonly Answered[]): Diagnosis | null {
-  const down = present.find(({ answer }) => answer.groupState === 'OFFLINE' || answer.groupState === 'ERROR');
-  if (down === undefined) return null;
-  if (online.some(({ answer }) => answer.group.some((member) => sameAddress(member, down.node)))) {
-    return {
-      state: 'member_down',
-      reason: `${colonAddress(down.node)} is ${down.answer.groupState}, but its group has not expelled it yet`,
-      action: null,
-    };
-  }
-  return {
-    state: 'member_down',
-    reason: `${colonAddress(down.node)} is ${down.answer.groupState} in its group: ${outlook(down, online)}`,
-    action: { kind: 'join_group', node: down.node },
-  };
+  const faults = present
+    .filter(({ answer }) => answer.groupState === 'OFFLINE' || answer.groupState === 'ERROR')
+    .map((down) => outsideGroup(down, online));
+  return (
+    faults.find(({ action }) => action?.kind === 'join_group') ??
+    faults.find(({ action }) => action !== null) ??
+    faults[0] ??
+    null
+  );
 }
 
-/** A group writes with its own UUID. Transactions with the UUID of a node were written while it was outside. */
-function outlook({ answer }: Answered, online: readonly Answered[]): string {
-  const lacked = online.reduce(
-    (rest, member) => rest.subtract(GtidSet.parse(member.answer.gtids)),
-    GtidSet.parse(answer.gtids),
-  );
-  const errant = lacked.subtract(lacked.notOf(answer.serverUuid));
-  return errant.isEmpty
-    ? 'it joins again'
-    : `it cannot join, because it has transactions that the group lacks (${errant.toString()}). ` +
-        'Use rebuild_node, which saves them first';
+function outsideGroup(down: Answered, online: readonly Answered[]): Diagnosis {
+  const is = `${colonAddress(down.node)} is ${down.answer.groupState}`;
+  const waiting = (reason: string): Diagnosis => ({ state: 'member_down', reason, action: null });
+  // A member that was killed can be back before the group has expelled its old instance (5 s). Joining would hang until
+  // then, and delay the record of the new primary.
+  if (online.some((member) => lists(member, down)))
+    return waiting(`${is}, but its group has not expelled it yet`);
+  const errant = writtenOutsideGroup(down, online);
+  if (errant.isEmpty) {
+    return {
+      state: 'member_down',
+      reason: `${is} in its group: it joins again`,
+      action: { kind: 'join_group', node: down.node },
+    };
+  }
+  // The group would refuse it.
+  const primary = online.find(leads);
+  return primary === undefined
+    ? waiting(
+        `${is} and has transactions that the group lacks: its rebuild waits until the group has a primary`,
+      )
+    : errantNode(down, primary.node, { errant, wait: false });
 }

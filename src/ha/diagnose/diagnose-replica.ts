@@ -2,7 +2,8 @@ import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
 import { stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
-import type { Diagnosis, RebuildAction } from './diagnosis.ts';
+import { rebuild, type Diagnosis, type RebuildAction } from './diagnosis.ts';
+import { errantNode } from './errant-node.ts';
 import { type NodeObservation, type ShardObservation } from '../observe/shard-observation.ts';
 import { errantOf, isBroken, isStarved, ownTransactions, type Answered } from '../observe/evidence.ts';
 
@@ -43,10 +44,6 @@ function oneRebuild(
   return { ...first, action: { ...first.action, others, urgent } };
 }
 
-function rebuild(node: StorageNode, cause: string): RebuildAction {
-  return { kind: 'rebuild', node, cause, others: [], urgent: false };
-}
-
 function channelFault(replica: Replica, primary: Answered): Diagnosis | null {
   const { node, answer, brokenMs } = replica;
   const at = colonAddress(node);
@@ -59,7 +56,7 @@ function channelFault(replica: Replica, primary: Answered): Diagnosis | null {
     const own = ownTransactions(replica, primary);
     return own.isEmpty
       ? null
-      : errantReplica(replica, primary, { errant: own, wait: brokenMs < rebuildAfterMs });
+      : errantNode(replica, primary.node, { errant: own, wait: brokenMs < rebuildAfterMs });
   }
   // Also checked if it has another source: its relay logs may be deleted only after they are applied.
   if (isBroken(answer)) {
@@ -124,27 +121,6 @@ export function unfinishedNode(node: StorageNode): Diagnosis {
 }
 
 /**
- * Finds a replica that somebody has written to, even if it replicates without errors. While it exists, no
- * other node has all transactions: a failover would fail, or would make these writes part of the shard's
- * data.
- */
-function errantReplica(
-  { node }: Answered,
-  primary: Answered,
-  { errant, wait }: { readonly errant: GtidSet; readonly wait: boolean },
-): Diagnosis {
-  const lacked = `transactions that the primary ${colonAddress(primary.node)} lacks (${errant.toString()})`;
-  const has = `${colonAddress(node)} has ${String(errant.size)} ${lacked}`;
-  return {
-    state: 'replica_errant',
-    reason: wait
-      ? `${has}; if this lasts, they are saved and the node is rebuilt`
-      : `${has}: saving them and rebuilding the node`,
-    action: wait ? null : rebuild(node, `errant ${errant.toString()}`),
-  };
-}
-
-/**
  * A node without a source or with a wrong one: the former primary, or a replica that missed a failover. After
  * a restart, an old primary commits transactions that no replica had acknowledged (MySQL bug 99370). So its
  * transactions are compared before it may follow.
@@ -152,7 +128,7 @@ function errantReplica(
 function astray(replica: Answered, primary: Answered): Diagnosis {
   const at = colonAddress(replica.node);
   const errant = errantOf(replica, primary);
-  if (!errant.isEmpty) return errantReplica(replica, primary, { errant, wait: false });
+  if (!errant.isEmpty) return errantNode(replica, primary.node, { errant, wait: false });
   const lacking = behind(replica, primary);
   if (lacking !== null) return lacking;
   const { channel } = replica.answer;

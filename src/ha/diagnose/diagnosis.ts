@@ -75,3 +75,8 @@ export interface Diagnosis {
    */
   readonly rebuild?: RebuildAction;
 }
+
+/** The rebuild of one node that is not urgent. */
+export function rebuild(node: StorageNode, cause: string): RebuildAction {
+  return { kind: 'rebuild', node, cause, others: [], urgent: false };
+}

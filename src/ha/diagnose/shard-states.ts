@@ -96,7 +96,8 @@ export const shardStates = {
   },
   replica_errant: {
     meaning: 'a node, usually the former primary, has transactions that the primary lacks',
-    action: 'a `rebuild_node` job saves them and copies the node again',
+    action:
+      'a `rebuild_node` job saves them and copies the node again. None if they are in no binary log: an operator must decide',
   },
   replica_astray: {
     meaning: 'a replica follows another server than the primary, or none. It has no transactions of its own',

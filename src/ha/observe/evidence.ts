@@ -31,6 +31,18 @@ export function ownTransactions(replica: Answered, primary: Answered): GtidSet {
 }
 
 /**
+ * For mgr: the transactions of a node that keep it out of its group. A group writes with its own UUID, so transactions
+ * with the UUID of a node were written while the node was outside.
+ */
+export function writtenOutsideGroup({ answer }: Answered, online: readonly Answered[]): GtidSet {
+  const lacked = online.reduce(
+    (rest, member) => rest.subtract(GtidSet.parse(member.answer.gtids)),
+    GtidSet.parse(answer.gtids),
+  );
+  return lacked.subtract(lacked.notOf(answer.serverUuid));
+}
+
+/**
  * Whether replication has stopped with an error, or somebody wrote to the replica. In general only a rebuild
  * repairs this.
  */

@@ -1,5 +1,6 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress } from '../../core/model.ts';
+import { writtenOutsideGroup } from '../../ha/observe/evidence.ts';
 import { type NodeAnswer } from '../../ha/observe/shard-observation.ts';
 import { compareStatus } from './compare-status.ts';
 import type { NodeSeen, ShardFacts } from './facts.ts';
@@ -111,10 +112,15 @@ function replication(shard: ShardFacts, nodes: readonly Answered[]): readonly Fi
 }
 
 function group(shard: ShardFacts, nodes: readonly Answered[]): readonly Finding[] {
+  const online = nodes.filter(({ answer }) => answer.groupState === 'ONLINE');
   return nodes.flatMap(({ node, answer }) => {
     const where = `${shardName(shard)} node ${colonAddress(node)}`;
     if (answer.groupState !== 'ONLINE') {
-      return [finding('group_member', where, `it is ${answer.groupState} in its group`)];
+      const errant = writtenOutsideGroup({ node, answer }, online);
+      if (errant.isEmpty || online.length === 0)
+        return [finding('group_member', where, `it is ${answer.groupState} in its group`)];
+      const why = `it cannot join its group, which lacks ${String(errant.size)} of its transactions: ${errant.toString()}`;
+      return [finding('errant_transactions', where, why)];
     }
     const elected = answer.group.find((member) => member.primary);
     const isPrimary = elected !== undefined && sameAddress(elected, node);

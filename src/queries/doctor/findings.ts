@@ -42,7 +42,7 @@ const remedies = {
   replica_stopped: 'Read the error. If replication cannot continue, rebuild the node.',
   replica_not_acknowledging: 'Commits get no acknowledgements from this replica. Rebuild the node.',
   errant_transactions:
-    'Compare the transactions with the primary before you rebuild the node: a rebuild deletes them.',
+    'The manager saves them in a file and rebuilds the node. If they are in no binary log, run rebuild_node with discard_unsaved 1; they are lost then.',
   group_member: 'The manager lets it join again. If it does not, read manager.log, or rebuild the node.',
   account_missing: 'Rebuild the node. It then gets the accounts of the copied node.',
   logs_not_stored:

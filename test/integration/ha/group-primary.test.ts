@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
@@ -8,10 +9,10 @@ import { clusterId } from '../../../src/core/ids.ts';
 import type { StorageNodeJson } from '../../../src/core/rest-types.ts';
 import { sharedAbort } from '../../../src/core/shared-abort.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { groupChannel } from '../../../src/engines/mysql/group.ts';
+import { groupChannel, leaveGroup, ownGroupState } from '../../../src/engines/mysql/group.ts';
 import { executedGtids } from '../../../src/engines/mysql/gtid.ts';
 import { logsOnDisk, relayLogsOnDisk } from '../../../src/engines/mysql/logs-on-disk.ts';
-import { isSuperReadOnly, makeWritable } from '../../../src/engines/mysql/read-only.ts';
+import { isSuperReadOnly, makeReadOnly, makeWritable } from '../../../src/engines/mysql/read-only.ts';
 import { textOf, type SqlSession } from '../../../src/engines/sql.ts';
 import { LogArchiver } from '../../../src/vault/logs/log-archiver.ts';
 import { LogStore } from '../../../src/vault/logs/log-store.ts';
@@ -21,7 +22,7 @@ import { openVault } from '../../../src/vault/open-vault.ts';
 import { Disk } from '../../chaos/support/disk.ts';
 import { whyNot } from '../../chaos/support/possible.ts';
 import { TestInstallation } from '../../support/installation.ts';
-import { expectHealthy } from '../../support/healthy.ts';
+import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 
 const impossible = await whyNot();
@@ -124,6 +125,32 @@ describe('a group that elects another primary', () => {
       session.query("DELETE FROM kunlun_sysdb.cluster_info WHERE cluster_name = 'not'"),
     );
   });
+
+  it('saves what was written to a node outside of the group, and rebuilds the node', async () => {
+    const member = (await nodes()).find((node) => node.role === 'replica');
+    if (member === undefined) throw new Error('the group has no other member');
+    await onNode(member, async (session) => {
+      // The manager would let the node join before the write.
+      await installation.stopManager();
+      await leaveGroup(session);
+      await makeWritable(session);
+      await session.query('CREATE DATABASE outside');
+      await makeReadOnly(session);
+    });
+    await installation.startManager();
+    const state = (): Promise<unknown> =>
+      onNode(member, async (session) => [
+        await ownGroupState(session),
+        await session.query("SHOW DATABASES LIKE 'outside'"),
+      ]).catch(String);
+    await expect.poll(state, patient).toEqual(['ONLINE', []]);
+    await expectHealthy(installation.client, patient.timeout, isIdle);
+    const { jobs } = await installation.client.jobs();
+    const rebuild = jobs.find((job) => job.job_type === 'rebuild_node');
+    const { notes } = await installation.ended(Number(rebuild?.job_id));
+    const file = /\S+\.sql/.exec(notes.join(' '))?.[0] ?? 'no file is named';
+    expect(await readFile(file, 'utf8')).toContain('CREATE DATABASE outside');
+  }, 150_000);
 
   it.skipIf(impossible !== null)(
     'gets another primary when the disk is full, and the old one joins when there is free space',

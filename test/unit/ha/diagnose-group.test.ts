@@ -172,16 +172,43 @@ describe('mgr', () => {
     ],
   ])('%s', (row) => checkDiagnosis('mgr', 0, row));
 
-  it('says why a member with transactions of its own cannot join', () => {
-    const serverUuid = '00000000-0000-0000-0000-000000000002';
-    const reasonFor = (down: NodeAnswer): string => {
-      const nodes = [seen(1, leader(1, 3)), seen(2, { ...down, serverUuid }), seen(3, member(1, 3))];
-      return diagnose({ ...shard, haMode: 'mgr', nodes }).reason;
-    };
-    expect(reasonFor({ ...offline, gtids: `${uuid}:1-9,${serverUuid}:1` })).toContain(
-      `the group lacks (${serverUuid}:1). Use rebuild_node`,
-    );
-    expect(reasonFor(ahead)).toContain('it joins again');
+  describe('a node with transactions of its own', () => {
+    const own = `${offline.serverUuid}:1`;
+    const errant: NodeAnswer = { ...offline, gtids: `${uuid}:1-9,${own}` };
+    const unlogged: NodeAnswer = { ...errant, purged: own };
+    const beside = (...outside: readonly NodeAnswer[]) => ({
+      ...shard,
+      haMode: 'mgr' as const,
+      nodes: [seen(1, leader(1, 2)), seen(2, member(1, 2)), ...outside.map((one, at) => seen(3 + at, one))],
+    });
+
+    it('is rebuilt, unlike a node that is only ahead of the answers of the members', () => {
+      const diagnosis = diagnose(beside(errant));
+      expect(diagnosis).toMatchObject({
+        state: 'replica_errant',
+        action: { kind: 'rebuild', node: node(3) },
+      });
+      expect(diagnosis.reason).toContain(own);
+      expect(diagnose(beside(ahead)).action).toEqual({ kind: 'join_group', node: node(3) });
+    });
+
+    it('is not rebuilt while the group has no majority', () => {
+      const nodes = [seen(1, cutOff(1)), seen(2, errant)];
+      expect(diagnose({ ...shard, haMode: 'mgr', nodes })).toMatchObject({ action: null });
+    });
+
+    it('is left to an operator if they cannot be saved', () => {
+      const diagnosis = diagnose(beside(unlogged));
+      expect(diagnosis).toMatchObject({ state: 'replica_errant', action: null });
+      expect(diagnosis.reason).toContain('discard_unsaved');
+    });
+
+    it('does not delay the repair of other nodes', () => {
+      expect(diagnose(beside(errant, offline)).action).toEqual({ kind: 'join_group', node: node(4) });
+      expect(diagnose(beside(unlogged, errant)).action).toMatchObject({ kind: 'rebuild', node: node(4) });
+      const unfinished = { ...beside(unlogged), unfinished: [node(4)] };
+      expect(diagnose(unfinished).action).toMatchObject({ kind: 'rebuild', node: node(4) });
+    });
   });
 
   it('a node whose job has failed is rebuilt', () => {

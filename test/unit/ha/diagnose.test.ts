@@ -165,6 +165,16 @@ describe('rbr', () => {
     expect(diagnosis.reason).toContain(`${uuid}:11`);
   });
 
+  it('a node whose own transactions are in no binary log is left to an operator', () => {
+    const errant = { ...plain, gtids: `${uuid}:1-12`, purged: `${uuid}:1-11` };
+    const diagnosis = diagnose({ ...shard, nodes: [seen(1, primary), seen(2, errant), seen(3, replica)] });
+    expect(diagnosis).toMatchObject({ state: 'replica_errant', action: null });
+    expect(diagnosis.reason).toMatch(/1 of them are in no binary log.*discard_unsaved/);
+    const held = { ...primary, superReadOnly: true, acknowledgers: 0 };
+    const { state, reason } = diagnose({ ...shard, nodes: [seen(1, held), seen(2, errant)] });
+    expect([state, reason]).toEqual(['primary_held', expect.stringContaining('discard_unsaved')]);
+  });
+
   it('a replica with a transaction of its own is rebuilt', () => {
     const wrote = { ...replica, gtids: `${replica.gtids},${replica.serverUuid}:1` };
     const after = (brokenMs: number) =>
