@@ -5,6 +5,7 @@ import type { Services } from '../../jobs/services.ts';
 import { childJob } from '../child-job.ts';
 import { giveMachineKeys, tryMachineKeys, useMachineKeys } from './machines.ts';
 import { addMetadataPasswords, endMetadataPasswords } from './metadata.ts';
+import { requireMetadataReplicas } from './metadata-replicas.ts';
 import { endOldAuthority, finishEarlierChange, prepareManagers } from './managers.ts';
 import { nameTokens } from './tokens.ts';
 
@@ -25,7 +26,10 @@ export const rotateSecrets = defineMission<Services>()({
   example: {},
   doneText: 'OK',
   admit: () => Promise.resolve({ admitted: true, locks: ['managers'] }),
-  async prepare({ services: { catalog, machineSecret }, signal }) {
+  async prepare(context) {
+    const { services, signal } = context;
+    const { catalog, machineSecret } = services;
+    await requireMetadataReplicas(context);
     const clusters = await catalog.database.read((sql) => catalog.clusters.list(sql), signal);
     return {
       machines: machineSecret.id,

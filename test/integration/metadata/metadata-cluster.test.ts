@@ -1,10 +1,11 @@
+import { randomUUID } from 'node:crypto';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { serverAccess } from '../../../src/cli/server-access.ts';
 import type { StatusJson } from '../../../src/core/rest-types.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { answered } from '../../chaos/support/answered.ts';
-import { expectHealthy } from '../../support/healthy.ts';
+import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { stealHome } from '../../support/stolen-home.ts';
@@ -124,9 +125,9 @@ async function knowAnotherKeyOf({ hostaddr }: { readonly hostaddr: string }): Pr
   expect(affectedRows).toBe(1);
 }
 
-/** Nodes may be copied meanwhile, which keeps the manager busy. */
+/** Also waits for the rebuild of a former primary, which keeps the manager busy. */
 const expectWhole = (withinMs: number): Promise<void> =>
-  answered(withinMs, () => expectHealthy(installation.client, withinMs));
+  answered(withinMs, () => expectHealthy(installation.client, withinMs, isIdle));
 
 beforeAll(async () => {
   const layout = { network, machines: 3, metadataOnMachine: true };
@@ -231,6 +232,37 @@ describe('the metadata cluster', () => {
       expect(await opened()).toEqual([false, false, false, false]);
       expect(stolen.map((isOpen) => isOpen())).toEqual([false, false, false]);
       await expectWhole(60_000);
+    },
+    jobMs,
+  );
+
+  it(
+    'leaves a node with transactions that cannot be saved to the operator, and replaces no secrets meanwhile',
+    async () => {
+      const before = await primary();
+      const signal = AbortSignal.timeout(30_000);
+      const access = await serverAccess(installation.home, { metadata: true }, signal);
+      await withMysql(access, signal, (session) =>
+        session.query(`SET GLOBAL gtid_purged = '+${randomUUID()}:1'`),
+      );
+      await installation.stopAgent(before.hostaddr);
+      kill(before);
+      await expect.poll(async () => at(await primary()), { timeout: 30_000 }).not.toBe(at(before));
+      await installation.startAgent(before.hostaddr);
+      await expect
+        .poll(async () => (await metadata()).reason, { timeout: 60_000 })
+        .toMatch(/discard_unsaved/);
+
+      const refused = await installation.run('rotate_secrets', {});
+      expect(refused.error?.message).toMatch('no secret was replaced');
+      expect(refused.error?.message).toMatch(`${before.hostaddr}:${String(before.port)}`);
+
+      await installation.done('rebuild_node', {
+        cluster_id: '-1',
+        rb_nodes: [{ hostaddr: before.hostaddr, port: String(before.port) }],
+        discard_unsaved: '1',
+      });
+      await expectWhole(120_000);
     },
     jobMs,
   );
