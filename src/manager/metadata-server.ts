@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { copyExpiry } from '../agent/copy-expiry.ts';
 import { Instances } from '../agent/instances.ts';
 import { operationKinds } from '../agent/operations/kinds.ts';
 import type { OperationHost } from '../client/agent-operation.ts';
 import { Operations } from '../agent/operations/operations.ts';
+import { ServerRoutine } from '../agent/server-routine.ts';
 import type { Credential } from '../catalog/credentials.ts';
 import type { InstallationAuthority } from '../catalog/installation-authority.ts';
 import type { MachineSecret } from '../catalog/machine-secret.ts';
@@ -110,6 +112,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
       secret,
       logger,
     });
+    const expiry = new ServerRoutine(copyExpiry, instances, logger);
     return {
       at,
       hasReplicas: record !== undefined,
@@ -132,6 +135,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
       },
       pid: () => instances.list()[0]?.pid ?? null,
       async close() {
+        await expiry.stop();
         await operations.close();
         await certificate.stop();
         await instances.close();
