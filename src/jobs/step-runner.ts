@@ -142,7 +142,10 @@ export class StepRunner<Services> {
       isFinal: (error: unknown) => signal.aborted || isStaleEpoch(error),
       beforeWait: async (error: unknown, delayMs: number) => {
         const again = `again in ${(delayMs / 1000).toFixed(1)} s`;
-        this.#job.state.stepRepeats(path, `${this.#job.mask(errorText(error))}; ${again}`);
+        const reason = this.#job.mask(errorText(error));
+        // The record of the job loses the reason when the step succeeds.
+        this.#environment.logger.warn({ job: this.#job.state.id, step: path, reason }, 'a step is repeated');
+        this.#job.state.stepRepeats(path, `${reason}; ${again}`);
         await this.#job.recorder.save();
       },
     };
