@@ -61,7 +61,7 @@ export async function hasTrackingComponent(session: SqlSession): Promise<boolean
 }
 
 /**
- * Where the running tracking has begun; null if none runs.
+ * Where the running tracking has begun; null if none runs. The tracking of a running clone counts too.
  * @throws KlusterError engine_sql if the server does not tell
  */
 async function trackedSince(session: SqlSession): Promise<Lsn | null> {
@@ -89,7 +89,7 @@ interface TrackedRange {
  * list, and MySQL bug 115240 reports a damaged clone from a server that was tracking already.
  * No tracking starts until the session ends.
  * @param use can still read the list
- * @throws KlusterError engine_sql if the tracking continues
+ * @throws KlusterError engine_sql if the server fails to end the tracking
  */
 export async function endTracking(
   session: SqlSession,
@@ -101,8 +101,10 @@ export async function endTracking(
   const from = await trackedSince(session);
   if (from === null) return;
   const to = await call(session, 'set(false)');
-  if ((await trackedSince(session)) !== null) throw unsafeClone('cannot end its page tracking');
-  if (to < 0n) return;
+  const continues = (await trackedSince(session)) !== null;
+  if (continues && to < 0n) throw unsafeClone('cannot end its page tracking');
+  // After a success, only a running clone still tracks pages. It needs the list, and the server refuses a second clone.
+  if (continues || to < 0n) return;
   try {
     await use({ from, to });
   } finally {

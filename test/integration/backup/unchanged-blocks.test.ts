@@ -137,6 +137,24 @@ test('no tracking starts while the donor of a clone is reserved', async () => {
   await expect.poll(() => onServer(startTracking)).not.toBeNull();
 });
 
+test('the tracking can be ended during a clone, which tracks pages itself', async () => {
+  await onServer(endTracking);
+  await rm(copyDirectory, { recursive: true, force: true });
+  await run('SET GLOBAL clone_max_data_bandwidth = 4');
+  const cloning = run(`CLONE LOCAL DATA DIRECTORY = '${copyDirectory}'`);
+  try {
+    await expect.poll(isTracking, { timeout: 30_000 }).toBe(true);
+    await onServer(endTracking);
+    await run('DO mysqlbackup_page_track_set(true)');
+    await onServer(endTracking);
+    expect(await isTracking()).toBe(true);
+  } finally {
+    await run('SET GLOBAL clone_max_data_bandwidth = 0');
+    await cloning;
+  }
+  expect(await isTracking()).toBe(false);
+});
+
 test('a table that is written during a copy is unknown in this copy and in the next one', async () => {
   expect(await unchangedShare(() => change('id = 9000').then(settle))).toBe(0);
   expect(await unchangedShare()).toBe(0);

@@ -7,6 +7,7 @@ import { clusterScope, type Credential } from '../../../src/catalog/credentials.
 import { clusterId } from '../../../src/core/ids.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { acceptsPassword } from '../../../src/engines/mysql/password-change.ts';
+import { liftCloneLimit } from '../../../src/engines/mysql/local-clone.ts';
 import { withLocalMysql } from '../../../src/engines/mysql/local-session.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { numberOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
@@ -324,9 +325,35 @@ describe('failover_drill', { timeout: testMs }, () => {
   });
 });
 
+/** Runs `work` while each node makes a slow copy of its data, as for a backup. */
+async function whileCopied<T>(work: () => Promise<T>): Promise<T> {
+  const [copied, directory] = [await nodes(), await scratchDirectory()];
+  for (const node of copied) await rows(node, 'SET GLOBAL clone_max_data_bandwidth = 1');
+  const copies = Promise.all(
+    copied.map(({ hostaddr, port }, index) =>
+      withMysql(
+        { hostaddr, port, ...management, statementTimeoutMs: testMs },
+        AbortSignal.timeout(testMs),
+        (session) => session.query(`CLONE LOCAL DATA DIRECTORY = '${join(directory, String(index))}'`),
+      ),
+    ),
+  );
+  const workThenHurry = async (): Promise<T> => {
+    try {
+      return await work();
+    } finally {
+      for (const node of copied) await on(node, liftCloneLimit);
+    }
+  };
+  const [result] = await Promise.all([workThenHurry(), copies]);
+  return result;
+}
+
 describe('add_nodes and delete_node', { timeout: testMs }, () => {
   it('adds nodes that have all data, acknowledge commits, and are known to all', async () => {
-    const job = await installation.done('add_nodes', { cluster_id: '1', nodes: '2' });
+    const job = await whileCopied(() => installation.done('add_nodes', { cluster_id: '1', nodes: '2' }));
+    // The new nodes wait for a busy donor. Their steps do not fail.
+    expect(job.steps.filter(({ attempt }) => attempt > 1)).toEqual([]);
     const shape = job.attachment as unknown as {
       readonly storage_state: string;
       readonly shard_hosts: readonly Record<string, string>[];
