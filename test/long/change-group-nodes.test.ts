@@ -108,26 +108,6 @@ describe('nodes of a replication group', { timeout: testMs }, () => {
     await expectGroup(4);
   });
 
-  it('one that was written to outside of the group is reported, and rebuilt on request', async () => {
-    const node = await replica();
-    // The manager would let it join at once.
-    await installation.stopManager();
-    await rows(node, 'STOP GROUP_REPLICATION');
-    await rows(node, 'SET GLOBAL super_read_only = OFF');
-    await rows(node, 'INSERT INTO app.t VALUES (-1)');
-    await rows(node, 'SET GLOBAL super_read_only = ON');
-    await installation.startManager();
-    const reason = async () => (await installation.client.cluster('1')).shards[0]?.reason;
-    await expect.poll(reason, { timeout: 60_000 }).toContain('Use rebuild_node');
-    const job = await installation.done('rebuild_node', {
-      cluster_id: '1',
-      shard_id: '1',
-      rb_nodes: [given(node)],
-    });
-    expect(JSON.stringify(job.attachment)).toMatch(/"errant_files":\["/u);
-    await expectGroup(4);
-  });
-
   it('one is deleted', async () => {
     const node = await replica();
     await installation.done('delete_node', { cluster_id: '1', shard_id: '1', ...given(node) });

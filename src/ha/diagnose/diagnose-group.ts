@@ -5,6 +5,7 @@ import type { Diagnosis } from './diagnosis.ts';
 import { otherDisk } from './disk-faults.ts';
 import { errantNode } from './errant-node.ts';
 import { groupPrimaryDisk } from './group-disk.ts';
+import { oneRebuild } from './one-rebuild.ts';
 import { addresses, busyPrimary, healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
 import { type NodeAnswer, type ShardObservation } from '../observe/shard-observation.ts';
 import { answered, writtenOutsideGroup, type Answered } from '../observe/evidence.ts';
@@ -15,7 +16,6 @@ export function diagnoseGroup(shard: ShardObservation): Diagnosis {
   const online = present.filter(({ answer }) => answer.groupState === 'ONLINE');
   if (online.length === 0) return groupWithoutMembers(shard, present);
   const recorded = online.find(({ node }) => node.memberState === 'source');
-  const down = memberDown(present, online);
   return (
     forkedGroup(shard, present) ??
     movedPrimary(online) ??
@@ -23,14 +23,7 @@ export function diagnoseGroup(shard: ShardObservation): Diagnosis {
     closedPrimary(online) ??
     secondWriter(online) ??
     (recorded === undefined ? null : staleRoute(shard, recorded.node)) ??
-    (down !== null && down.action !== null ? down : null) ??
-    lostPrimary(shard, online) ??
-    (down?.state === 'member_down' ? down : null) ??
-    otherDisk(shard) ??
-    unreachableNode(shard) ??
-    shard.unfinished.map(unfinishedNode)[0] ??
-    // It waits for an operator, so it must not delay a rebuild.
-    down ??
+    memberFault(shard, present, online) ??
     healthy
   );
 }
@@ -189,18 +182,25 @@ function lostPrimary({ nodes }: ShardObservation, online: readonly Answered[]): 
   };
 }
 
-/**
- * Chooses one of the nodes outside of the group. A node that can join comes first, then a node that can be rebuilt. So a
- * node that has to wait does not hide the others.
- */
-function memberDown(present: readonly Answered[], online: readonly Answered[]): Diagnosis | null {
-  const faults = present
+/** Faults with an action come first, so that a node that has to wait does not hide the others. */
+function memberFault(
+  shard: ShardObservation,
+  present: readonly Answered[],
+  online: readonly Answered[],
+): Diagnosis | null {
+  const outside = present
     .filter(({ answer }) => answer.groupState === 'OFFLINE' || answer.groupState === 'ERROR')
     .map((down) => outsideGroup(down, online));
   return (
-    faults.find(({ action }) => action?.kind === 'join_group') ??
-    faults.find(({ action }) => action !== null) ??
-    faults[0] ??
+    outside.find(({ action }) => action?.kind === 'join_group') ??
+    oneRebuild(outside, false) ??
+    lostPrimary(shard, online) ??
+    outside.find(({ state }) => state === 'member_down') ??
+    otherDisk(shard) ??
+    unreachableNode(shard) ??
+    shard.unfinished.map(unfinishedNode)[0] ??
+    // This node waits for an operator, which may take days.
+    outside[0] ??
     null
   );
 }

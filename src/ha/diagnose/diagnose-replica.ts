@@ -2,8 +2,9 @@ import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
 import { stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
-import { rebuild, type Diagnosis, type RebuildAction } from './diagnosis.ts';
-import { errantNode } from './errant-node.ts';
+import { rebuild, type Diagnosis } from './diagnosis.ts';
+import { errantNode, unsavableNode } from './errant-node.ts';
+import { oneRebuild } from './one-rebuild.ts';
 import { type NodeObservation, type ShardObservation } from '../observe/shard-observation.ts';
 import { errantOf, isBroken, isStarved, ownTransactions, type Answered } from '../observe/evidence.ts';
 
@@ -21,27 +22,16 @@ export function replicaFault(shard: ShardObservation, primary: Answered): Diagno
     const { node, answer, brokenMs } = observed;
     // A node that cannot write cannot start replication or follow another source.
     if (answer === null || node.id === primary.node.id || diskTrouble(observed) !== null) return [];
-    return channelFault({ node, answer, brokenMs }, primary) ?? [];
+    const replica = { node, answer, brokenMs };
+    const fault = channelFault(replica, primary);
+    if (fault?.action?.kind !== 'rebuild') return fault ?? [];
+    return unsavableNode(replica, primary.node, errantOf(replica, primary)) ?? fault;
   });
   faults.push(...shard.unfinished.map(unfinishedNode));
   const atOnce = faults.find(({ action }) => action !== null && action.kind !== 'rebuild');
   const job = oneRebuild(faults, isStarved(shard, primary));
   if (atOnce === undefined) return job ?? faults[0] ?? null;
   return job?.action.urgent === true ? { ...atOnce, rebuild: job.action } : atOnce;
-}
-
-/** One rebuild at a time. The node is chosen among the candidates when the job is submitted. */
-function oneRebuild(
-  faults: readonly Diagnosis[],
-  urgent: boolean,
-): (Diagnosis & { readonly action: RebuildAction }) | null {
-  const all = faults.flatMap(({ action, ...fault }) =>
-    action?.kind === 'rebuild' ? [{ ...fault, action }] : [],
-  );
-  const [first, ...rest] = all;
-  if (first === undefined) return null;
-  const others = rest.map(({ action: { node, cause } }) => ({ node, cause }));
-  return { ...first, action: { ...first.action, others, urgent } };
 }
 
 function channelFault(replica: Replica, primary: Answered): Diagnosis | null {

@@ -206,6 +206,7 @@ describe('mgr', () => {
     it('does not delay the repair of other nodes', () => {
       expect(diagnose(beside(errant, offline)).action).toEqual({ kind: 'join_group', node: node(4) });
       expect(diagnose(beside(unlogged, errant)).action).toMatchObject({ kind: 'rebuild', node: node(4) });
+      expect(diagnose(beside(errant, errant)).action).toMatchObject({ others: [{ node: node(4) }] });
       const unfinished = { ...beside(unlogged), unfinished: [node(4)] };
       expect(diagnose(unfinished).action).toMatchObject({ kind: 'rebuild', node: node(4) });
     });

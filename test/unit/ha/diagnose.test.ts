@@ -175,6 +175,14 @@ describe('rbr', () => {
     expect([state, reason]).toEqual(['primary_held', expect.stringContaining('discard_unsaved')]);
   });
 
+  it('such a node is not rebuilt for another fault either', () => {
+    const own = `${replica.serverUuid}:1`;
+    const channel = { ...following, receiverRunning: false };
+    const stopped = { ...replica, channel, gtids: `${uuid}:1-4,${own}`, purged: own };
+    const nodes = [seen(1, { ...primary, purged: `${uuid}:1-6` }), seen(2, stopped), seen(3, replica)];
+    expect(diagnose({ ...shard, nodes })).toMatchObject({ state: 'replica_errant', action: null });
+  });
+
   it('a replica with a transaction of its own is rebuilt', () => {
     const wrote = { ...replica, gtids: `${replica.gtids},${replica.serverUuid}:1` };
     const after = (brokenMs: number) =>
