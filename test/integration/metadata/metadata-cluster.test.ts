@@ -237,7 +237,7 @@ describe('the metadata cluster', () => {
   );
 
   it(
-    'leaves a node with transactions that cannot be saved to the operator, and replaces no secrets meanwhile',
+    'leaves a node with transactions that cannot be saved to the operator; meanwhile it replaces no secrets, but moves its primary',
     async () => {
       const before = await primary();
       const signal = AbortSignal.timeout(30_000);
@@ -256,6 +256,8 @@ describe('the metadata cluster', () => {
       const refused = await installation.run('rotate_secrets', {});
       expect(refused.error?.message).toMatch('no secret was replaced');
       expect(refused.error?.message).toMatch(`${before.hostaddr}:${String(before.port)}`);
+
+      await installation.done('manual_switch', { cluster_id: '-1', master_hostaddr: at(await primary()) });
 
       await installation.done('rebuild_node', {
         cluster_id: '-1',
