@@ -26,27 +26,41 @@ afterAll(async () => {
   for (const seat of seats) await seat.end();
 });
 
-/** As each manager does at the begin of its term. */
-async function moveEtcdLeader(): Promise<void> {
-  for (const { group } of seats) await unlessUnreachable(new Membership(group).moveEtcdAway());
+/** As each manager does at the begin of its term. Returns the indexes of the seats that were the leader. */
+async function moveEtcdLeader(): Promise<readonly number[]> {
+  const leaders: number[] = [];
+  for (const [index, { group, etcd }] of seats.entries()) {
+    if ((await unlessUnreachable(etcd.leadsEtcd())) === true) leaders.push(index);
+    await unlessUnreachable(new Membership(group).moveEtcdAway());
+  }
+  return leaders;
 }
 
 it('reads that an election of etcd interrupts are repeated', async () => {
   const errors = new Set<string>();
-  const state = { isElecting: true };
+  const state = { isElecting: true, reads: 0 };
+  const leaders = new Set<number>();
   const repeat = async (read: () => Promise<unknown>): Promise<void> => {
-    while (state.isElecting) await read().catch((error: unknown) => errors.add(String(error)));
+    while (state.isElecting) {
+      await read().then(
+        () => (state.reads += 1),
+        (error: unknown) => errors.add(String(error)),
+      );
+    }
   };
   const reading = seats.flatMap(({ etcd }) => [
     repeat(() => etcd.members()),
     repeat(() => etcd.entries({ local: false })),
   ]);
   try {
-    for (let count = 0; count < elections; count += 1) await moveEtcdLeader();
+    for (let count = 0; count < elections; count += 1)
+      for (const from of await moveEtcdLeader()) leaders.add(from);
   } finally {
     state.isElecting = false;
     await Promise.all(reading);
   }
+  expect(leaders.size).toBeGreaterThan(1);
+  expect(state.reads).toBeGreaterThan(0);
   // A busy machine may miss the short deadline of a read.
   expect([...errors].filter((error) => !error.includes('not done within'))).toEqual([]);
 }, 120_000);
