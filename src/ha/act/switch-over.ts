@@ -1,15 +1,16 @@
 import { withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
-import { colonAddress, isInUse, type StorageNode } from '../../core/model.ts';
+import { colonAddress, isInUse, sameAddress, type StorageNode } from '../../core/model.ts';
 import { withBranchLock } from '../../engines/mysql/branch-lock.ts';
+import { readChannel } from '../../engines/mysql/channel.ts';
 import { disconnectClients } from '../../engines/mysql/clients.ts';
 import { executedGtids, serverUuid, waitForGtids } from '../../engines/mysql/gtid.ts';
 import { closeForWrites, makeWritable } from '../../engines/mysql/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { freeingApplier, makeRoomForWrites } from './free-applier.ts';
 import { sessionOf } from './opened-session.ts';
-import { followIn } from './follow.ts';
+import { followIn, type Following } from './follow.ts';
 import { becomePrimary, leaveSource } from './open-primary.ts';
 import { PhaseClock } from './phase-clock.ts';
 import { Rerouting } from './rerouting.ts';
@@ -206,6 +207,15 @@ async function putBack({ context, old }: Switchover): Promise<string | null> {
   }
 }
 
+/** A node that did not follow `old` may have transactions of its own. The health loop checks this before the node may follow. */
+async function followTarget(session: SqlSession, old: StorageNode, following: Following): Promise<void> {
+  if (following.node.id !== old.id) {
+    const channel = await readChannel(session);
+    if (channel === null || !sameAddress(channel.source, old)) return;
+  }
+  await followIn(session, following);
+}
+
 /**
  * Step 4. Everything runs in parallel, but the compute nodes get the new route only after the target is open.
  */
@@ -227,7 +237,7 @@ async function carryOn(
     async ({ node, session }) => {
       await attempt(
         `${colonAddress(node)} follows`,
-        followIn(session, { node, primary: target, replication }),
+        followTarget(session, old, { node, primary: target, replication }),
       );
       clock.mark(`${colonAddress(node)} followed`);
     },

@@ -3,6 +3,7 @@ import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { serverAccess } from '../../../src/cli/server-access.ts';
 import type { StatusJson } from '../../../src/core/rest-types.ts';
+import { readChannel } from '../../../src/engines/mysql/channel.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';
@@ -258,6 +259,8 @@ describe('the metadata cluster', () => {
       expect(refused.error?.message).toMatch(`${before.hostaddr}:${String(before.port)}`);
 
       await installation.done('manual_switch', { cluster_id: '-1', master_hostaddr: at(await primary()) });
+      const source = await withMysql(access, AbortSignal.timeout(30_000), readChannel);
+      expect(source, 'the node must keep its data as they are').toBeNull();
 
       await installation.done('rebuild_node', {
         cluster_id: '-1',
