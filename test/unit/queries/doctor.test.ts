@@ -90,6 +90,26 @@ describe('the doctor', () => {
     expect(compare({ ...making, catalog: { ...catalog, jobs } }).findings).toEqual([]);
   });
 
+  it('tells whether a node outside of its group can join again', () => {
+    const serverUuid = '00000000-0000-0000-0000-0000000000ff';
+    const found = (gtids: string): readonly string[] => {
+      const online = withNode(0, { answer: { groupState: 'ONLINE' } });
+      const shards = online.shards.map((shard) => ({
+        ...shard,
+        cluster: { ...shard.cluster, haMode: 'mgr' as const },
+        nodes: shard.nodes.map((seen, index) =>
+          index === 1 && seen.answer !== null
+            ? { ...seen, answer: { ...seen.answer, groupState: 'OFFLINE' as const, serverUuid, gtids } }
+            : seen,
+        ),
+      }));
+      const { findings } = compare({ ...online, shards });
+      return findings.filter(({ where }) => where.endsWith('node 10.0.0.2:57001')).map(({ what }) => what);
+    };
+    expect(found('')).toEqual(['group_member']);
+    expect(found(`${serverUuid}:1`)).toEqual(['errant_transactions']);
+  });
+
   it('uses the primary elected by a group', () => {
     const [first] = healthyFacts.shards;
     if (first === undefined) throw new Error('no shard');
