@@ -29,6 +29,7 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
     clients: isSource ? '2' : '0',
     waiting: '0',
     acknowledges: isSource ? 'OFF' : 'ON',
+    relay_loss: '',
     executed: gtids,
     purged: '',
     received: isSource ? '[]' : JSON.stringify([gtids]),

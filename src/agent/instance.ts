@@ -11,6 +11,7 @@ import { whenNotBusy } from './cgroup/files.ts';
 import { engineProcesses } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
 import type { ProcessExit } from '../engines/engine-process.ts';
+import { afterEnd } from './after-end.ts';
 import { EngineRun } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from './cgroup/apply-limit.ts';
 import { makeDirectories, removeDirectories, type OwnedDirectories } from './instance-directories.ts';
@@ -48,6 +49,8 @@ export class Instance {
   #run: EngineRun | null = null;
   readonly #signs: VitalSigns;
   #stopping = false;
+  /** The work of the engine after the end of its last process. */
+  #afterEnd: Promise<void> = Promise.resolve();
   readonly #restarts = new RestartTimer((cancelled) => this.#restartNow(cancelled));
   #starting = new AbortController();
   readonly #turns = new SerialQueue();
@@ -337,6 +340,7 @@ export class Instance {
     this.#restarts.cancel();
     this.#signs.leaveDisks();
     await this.#signs.endHeartbeat();
+    await this.#afterEnd;
     this.#run?.release();
     await this.#keeper.close();
   }
@@ -363,6 +367,7 @@ export class Instance {
   async #launch(first: boolean, signal: AbortSignal): Promise<void> {
     this.#signs.watchDisks();
     if (this.#run === null) {
+      await this.#afterEnd;
       applyCpuLimit(this.#options.cgroup, this.#record, this.#warnings);
       const run = await EngineRun.start(this.#runInput(), first);
       // Updated at each start, because the data directory may come from an earlier version.
@@ -395,6 +400,7 @@ export class Instance {
   #ended(run: EngineRun, exit: ProcessExit): void {
     if (this.#run !== run || this.#gone) return;
     this.#run = null;
+    if (this.#record.phase === 'created') this.#afterEnd = afterEnd(this.#options);
     void this.#signs.endHeartbeat();
     this.#record.lastExit = { at: exit.at.toISOString(), reason: exit.reason };
     const unexpected =
@@ -431,15 +437,13 @@ export class Instance {
   async #end(mode: StopRequest['mode']): Promise<void> {
     this.#restarts.cancel();
     const run = this.#run;
-    if (run === null) {
-      this.#changed();
-      return;
-    }
+    if (run === null) return this.#afterEnd.then(() => this.#changed());
     this.#stopping = true;
     this.#changed();
     try {
       const exit = await run.end(mode, orderlyStopMs);
       this.#ended(run, exit);
+      await this.#afterEnd;
     } finally {
       this.#stopping = false;
       this.#changed();

@@ -251,6 +251,8 @@ export interface EngineInstance extends EngineCapabilities {
    * crash.
    */
   configure(): Promise<void>;
+  /** Called when the agent has seen the process end, before the next start. Not called if the data will be deleted. */
+  afterEnd?(): Promise<void>;
   /** @throws KlusterError engine_missing */
   command(): Promise<EngineCommand>;
   /** Returns when the engine accepts clients; throws before. Waits about a second at most. */

@@ -31,6 +31,7 @@ import { failoverDrill } from '../missions/failover-drill/mission.ts';
 import { manualSwitch } from '../missions/manual-switch/mission.ts';
 import { mysqldExporter, postgresExporter } from '../missions/monitoring/exporters.ts';
 import { updatePrometheus } from '../missions/monitoring/update-prometheus.ts';
+import { acceptLostWrites } from '../missions/accept-lost-writes.ts';
 import { delNoswitch } from '../missions/noswitch/del-noswitch.ts';
 import { rebalance } from '../missions/rebalance/mission.ts';
 import { moveBack } from '../missions/move-back/mission.ts';
@@ -109,6 +110,7 @@ export const immediateJobs: readonly ImmediateJob<Services>[] = [
   updateShardDegradeConf,
   setNoswitch,
   delNoswitch,
+  acceptLostWrites,
   setCutover,
   pauseMove,
   resumeMove,

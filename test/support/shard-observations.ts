@@ -89,6 +89,7 @@ export const plain: NodeAnswer = {
   acknowledges: false,
   acknowledgers: 0,
   commitsWaiting: 0,
+  relayLoss: null,
   gtids: `${uuid}:1-10`,
   purged: '',
   groupState: 'OFFLINE',

@@ -327,6 +327,7 @@ export const en = {
     replica_behind: 'a replica has missed too much',
     replica_unfinished: 'a node is not complete',
     replica_cut_off: 'a replica cannot reach the primary',
+    replica_incomplete: 'a replica may have lost transactions',
     node_full: 'the disk of a node is full',
     node_frozen: 'the disk of a node does not answer',
     node_unreachable: 'a node does not answer',

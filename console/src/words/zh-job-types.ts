@@ -55,6 +55,7 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   pause_move: '暂停正在进行的表移动',
   resume_move: '继续已暂停的表移动',
   set_noswitch: '暂时禁止分片自动故障切换',
+  accept_lost_writes: '断电后允许故障切换，即使最后的写入可能丢失',
   del_noswitch: '重新允许分片自动故障切换',
   rebalance: '移动表以平衡各分片，或清空一个分片',
   split_shard: '在读写进行时把过大的分片分成两个',

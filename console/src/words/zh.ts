@@ -319,6 +319,7 @@ export const zh: Words = {
     replica_behind: '副本缺失太多',
     replica_unfinished: '一个节点不完整',
     replica_cut_off: '副本无法连接主节点',
+    replica_incomplete: '副本可能丢失了事务',
     node_full: '一个节点磁盘已满',
     node_frozen: '一个节点磁盘无响应',
     node_unreachable: '一个节点无应答',

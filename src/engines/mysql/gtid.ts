@@ -32,3 +32,11 @@ export async function serverUuid(session: SqlSession): Promise<string> {
   const [row] = await session.rows('SELECT @@GLOBAL.server_uuid AS value');
   return row === undefined ? '' : textOf(row, 'value');
 }
+
+/** All transactions that a primary may have sent to a replica, also those whose commit waits for acknowledgements. */
+export async function loggedGtids(session: SqlSession): Promise<string> {
+  // First, because a transaction goes from this set to the executed ones. Each number is followed by `#` and a thread.
+  const [row] = await session.rows('SELECT @@GLOBAL.gtid_owned AS value');
+  const owned = row === undefined ? '' : textOf(row, 'value').replaceAll(/#\d+/gu, '');
+  return [owned, await executedGtids(session), await receivedGtids(session)].join(',');
+}

@@ -34,6 +34,7 @@ import { certificateOptions, mysqlOptionFile } from './options.ts';
 import { forgetTracking, installTrackingStatements, trackingComponentQuery } from './page-tracking.ts';
 import { dropForbiddenPersisted, restorePersisted } from './persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
+import { markRelayLoss, secureRelayLogs } from './relay-loss.ts';
 import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session.ts';
 import { readStanding } from './standing.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
@@ -124,12 +125,17 @@ export class MysqlInstance implements EngineInstance {
     await replaceFile(this.#layout.optionFile, text, user);
     this.#certificate = certificate?.fingerprint ?? null;
     await dropForbiddenPersisted(this.#layout.data);
+    await markRelayLoss(this.#layout, user);
     await dropStaleDoublewrite(this.#layout.data);
     await forgetTracking(this.#layout.data);
     await hideCopies(this.#layout.data);
     // Stale files of an ended server. If another process has its pid now, mysqld would not start.
     const { pidFile, socket } = this.#layout;
     await removeFiles([pidFile, socket, `${socket}.lock`]);
+  }
+
+  afterEnd(): Promise<void> {
+    return secureRelayLogs(this.#layout, this.user);
   }
 
   async command(): Promise<EngineCommand> {

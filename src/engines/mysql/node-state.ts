@@ -1,5 +1,6 @@
 import { numberOf, textOf, type SqlRow, type SqlSession } from '../sql.ts';
 import { channelColumns, channelTables, parseChannel, type ChannelState } from './channel.ts';
+import { parseRelayLoss, relayLossColumn } from './relay-loss.ts';
 
 /** State of a server as a member of a shard. */
 export interface NodeState {
@@ -16,6 +17,8 @@ export interface NodeState {
   readonly commitsWaiting: number;
   /** Whether it acknowledges received transactions: semi-sync is active on its channel. */
   readonly acknowledges: boolean;
+  /** Not null if it may have lost transactions that it has acknowledged. See `relay-loss.ts`. */
+  readonly relayLoss: string | null;
   readonly executed: string;
   /** Executed transactions that are in none of its binary logs, so it cannot send them to a replica. */
   readonly purged: string;
@@ -35,6 +38,7 @@ const nodeStateStatement = `
          COALESCE(${status('Rpl_semi_sync_source_clients')}, 0) AS clients,
          COALESCE(${status('Rpl_semi_sync_source_wait_sessions')}, 0) AS waiting,
          COALESCE(${status('Rpl_semi_sync_replica_status')}, 'OFF') AS acknowledges,
+         ${relayLossColumn},
          @@GLOBAL.gtid_executed AS executed,
          @@GLOBAL.gtid_purged AS purged,
          COALESCE(CAST((SELECT JSON_ARRAYAGG(RECEIVED_TRANSACTION_SET)
@@ -59,6 +63,7 @@ function parseNodeState(row: SqlRow): NodeState {
     acknowledgers: numberOf(row, 'clients'),
     commitsWaiting: numberOf(row, 'waiting'),
     acknowledges: textOf(row, 'acknowledges') === 'ON',
+    relayLoss: parseRelayLoss(row),
     executed: textOf(row, 'executed'),
     purged: textOf(row, 'purged'),
     received: Array.isArray(received) ? received.join(',') : '',

@@ -21,11 +21,13 @@ const fileName = 'mysqld-auto.cnf';
  * Removes the settings above; the file has variables in sections (MySQL manual, "Persisted System
  * Variables").
  */
-export function withoutForbidden(persisted: Json): Json {
+export const withoutForbidden = (persisted: Json): Json => without(persisted, neverPersisted);
+
+function without(persisted: Json, names: ReadonlySet<string>): Json {
   if (!isJsonObject(persisted)) return persisted;
-  const kept = Object.entries(persisted).filter(([name]) => !neverPersisted.has(name));
+  const kept = Object.entries(persisted).filter(([name]) => !names.has(name));
   return Object.fromEntries(
-    kept.map(([name, value]) => [name, value === undefined ? null : withoutForbidden(value)]),
+    kept.map(([name, value]) => [name, value === undefined ? null : without(value, names)]),
   );
 }
 
@@ -51,6 +53,30 @@ export async function restorePersisted(dataDirectory: string, former: FormerSett
  */
 export async function dropForbiddenPersisted(dataDirectory: string): Promise<void> {
   await changePersisted(dataDirectory, withoutForbidden);
+}
+
+interface DynamicVariable {
+  readonly name: string;
+  /** Its deprecated name, under which the server stores the value a second time. */
+  readonly formerName: string;
+  readonly value: string;
+}
+
+/** Like SET PERSIST, for a server that is down and has persisted other variables before. */
+export async function persistWhileDown(
+  dataDirectory: string,
+  { name, formerName, value }: DynamicVariable,
+): Promise<void> {
+  const entry = { Value: value, Metadata: { Host: '', User: 'kluster_agent', Timestamp: Date.now() * 1000 } };
+  await changePersisted(dataDirectory, (persisted) => {
+    const others = without(persisted, new Set([formerName]));
+    if (!isJsonObject(others)) throw new TypeError(`${join(dataDirectory, fileName)} has no sections`);
+    const section = others['mysql_dynamic_variables'] ?? null;
+    return {
+      ...others,
+      mysql_dynamic_variables: { ...(isJsonObject(section) ? section : {}), [name]: entry },
+    };
+  });
 }
 
 async function changePersisted(dataDirectory: string, change: (persisted: Json) => Json): Promise<void> {

@@ -2,23 +2,26 @@ import type { NodeAccess } from '../../catalog/node-access.ts';
 import { linkedSignal } from '../../core/abort.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import { type StorageNode } from '../../core/model.ts';
+import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { pause, whenAborted } from '../../core/timing.ts';
 import { readChannel, stopReceiver } from '../../engines/mysql/channel.ts';
 import { executedGtids, receivedGtids } from '../../engines/mysql/gtid.ts';
+import { readRelayLoss } from '../../engines/mysql/relay-loss.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 export interface Fenced {
   readonly node: StorageNode;
-  /** Executed and received transactions; they include everything that the node has acknowledged. */
+  /** Executed and received transactions. */
   readonly gtids: GtidSet;
+  /** Whether `gtids` certainly has everything that the node has acknowledged. Only then it counts for the quorum. */
+  readonly isComplete: boolean;
   /** False if it has no source; then it has acknowledged nothing from this primary. */
   readonly follows: boolean;
 }
 
 interface Fence {
   readonly replicas: readonly StorageNode[];
-  /** Minimum number of replicas to fence. */
+  /** Minimum number of complete replicas to fence. */
   readonly quorum: number;
   readonly access: NodeAccess;
 }
@@ -47,12 +50,15 @@ export async function fence(
       failures.push(errorText(error));
     }
   });
-  await enough(all, () => fenced.length >= quorum, signal);
+  const complete = (): number => fenced.filter(({ isComplete }) => isComplete).length;
+  await enough(all, () => complete() >= quorum, signal);
   signal.throwIfAborted();
-  if (fenced.length >= quorum) return [...fenced];
+  if (complete() >= quorum) return [...fenced];
+  for (const { node, isComplete } of fenced)
+    if (!isComplete) failures.push(`${colonAddress(node)} may have lost what it has acknowledged`);
   throw new KlusterError(
     'engine_sql',
-    `only ${String(fenced.length)} replicas could be fenced, ${String(quorum)} are needed: ${failures.join('; ')}`,
+    `only ${String(complete())} replicas could be fenced, ${String(quorum)} are needed: ${failures.join('; ')}`,
   );
 }
 
@@ -81,8 +87,9 @@ function fenceReplica(access: NodeAccess, node: StorageNode, signal: AbortSignal
   const stop = async (session: SqlSession): Promise<Fenced> => {
     const follows = (await readChannel(session)) !== null;
     if (follows) await stopReceiver(session);
+    const isComplete = !follows || (await readRelayLoss(session)) === null;
     const executed = GtidSet.parse(await executedGtids(session));
-    return { node, follows, gtids: executed.union(GtidSet.parse(await receivedGtids(session))) };
+    return { node, follows, isComplete, gtids: executed.union(GtidSet.parse(await receivedGtids(session))) };
   };
   return access.mysql(node, signal, stop);
 }

@@ -16,8 +16,8 @@ interface Proof {
 }
 
 /**
- * Chooses a successor that has the transactions of all fenced replicas, of which there must be at least
- * `quorum`.
+ * Chooses a successor that has the transactions of all fenced replicas, of which at least `quorum` must be
+ * complete.
  *
  * A former primary that waits for its rebuild may have transactions of its own, so that no node has all. Then
  * the replicas without a source are left out. They have acknowledged nothing of the lost primary, so each of
@@ -32,7 +32,8 @@ export function safeSuccessor(fenced: readonly Fenced[], quorum: number, fitness
   const following = fenced.filter(({ follows }) => follows);
   const leftOut = fenced.filter(({ follows }) => !follows);
   const successor = superset(following, fitness);
-  if (successor !== undefined && following.length >= quorum - leftOut.length) return { successor, leftOut };
+  const complete = following.filter(({ isComplete }) => isComplete);
+  if (successor !== undefined && complete.length >= quorum - leftOut.length) return { successor, leftOut };
   const sets = fenced.map(({ node, gtids }) => `${colonAddress(node)}: ${gtids.toString()}`);
   throw new KlusterError('engine_sql', `no replica has the transactions of all others: ${sets.join('; ')}`);
 }

@@ -3,6 +3,7 @@ import { dueChange, heldPrimary, pendingStarvation } from './degrade.ts';
 import { otherDisk, primaryDisk } from './disk-faults.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
 import { replicaFault } from './diagnose-replica.ts';
+import { incompleteReplicas } from './incomplete-replicas.ts';
 import { cutOffReplica, isolatedPrimary } from './isolated-primary.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
@@ -14,21 +15,7 @@ import { answered, demanded, isStarved, type Answered } from '../observe/evidenc
 /** For no_rep and rbr: the catalog names the primary. */
 export function diagnoseSource(shard: ShardObservation): Diagnosis {
   const primary = shard.nodes.find(({ node }) => node.memberState === 'source');
-  if (primary === undefined) {
-    const stopped = shard.stopped.find(({ memberState }) => memberState === 'source');
-    if (stopped !== undefined) {
-      return {
-        state: 'primary_stopped',
-        reason: `the primary ${colonAddress(stopped)} was stopped by an operator: start it again`,
-        action: null,
-      };
-    }
-    return {
-      state: 'primary_unreachable',
-      reason: `${shard.name} has no recorded primary`,
-      action: null,
-    };
-  }
+  if (primary === undefined) return withoutPrimary(shard);
   return (
     secondWriter(shard, primary.node, (node) => !cannotBeClosed(node)) ??
     primaryFault(shard, primary) ??
@@ -45,8 +32,25 @@ export function diagnoseSource(shard: ShardObservation): Diagnosis {
     ofAnswered(primary, (answering) => cutOffReplica(shard, answering)) ??
     otherDisk(shard) ??
     unreachableNode(shard) ??
+    incompleteReplicas(shard) ??
     healthy
   );
+}
+
+function withoutPrimary(shard: ShardObservation): Diagnosis {
+  const stopped = shard.stopped.find(({ memberState }) => memberState === 'source');
+  if (stopped !== undefined) {
+    return {
+      state: 'primary_stopped',
+      reason: `the primary ${colonAddress(stopped)} was stopped by an operator: start it again`,
+      action: null,
+    };
+  }
+  return {
+    state: 'primary_unreachable',
+    reason: `${shard.name} has no recorded primary`,
+    action: null,
+  };
 }
 
 /** If a working primary has to be replaced, this comes before any other repair of the shard. */

@@ -1,6 +1,8 @@
 import { colonAddress } from '../../core/model.ts';
 import { hasRoom } from '../observe/disk-report.ts';
+import { answered } from '../observe/evidence.ts';
 import type { Diagnosis } from './diagnosis.ts';
+import { whyIncomplete } from './incomplete-replicas.ts';
 import type { ShardState } from './shard-states.ts';
 import { addresses } from './shared-diagnoses.ts';
 import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
@@ -68,6 +70,8 @@ function hindrance(shard: ShardObservation, primary: NodeObservation, trouble: T
       `${String(quorum)} are needed to prove that a new primary has every acknowledged transaction`
     );
   }
+  const incomplete = whyIncomplete(answered(replicas), quorum);
+  if (incomplete !== null) return incomplete;
   const able = replicas.filter(isAble);
   if (able.length <= needed) {
     return (

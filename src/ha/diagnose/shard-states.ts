@@ -124,6 +124,10 @@ export const shardStates = {
     meaning: 'a replica has no contact with the primary, while enough others have',
     action: 'none: it tries to connect every second',
   },
+  replica_incomplete: {
+    meaning: 'a replica may have lost transactions that it has acknowledged, as in a power failure',
+    action: 'none: it counts in a failover again when it has received them from the primary',
+  },
   node_full: {
     meaning: 'the disk of a replica is full, so it does not count for acknowledgements',
     action: 'none: it is used again when there is free space',

@@ -2,6 +2,7 @@ import { colonAddress } from '../../core/model.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { freshReportMs, hasRoom } from '../observe/disk-report.ts';
 import { hasContact } from '../observe/contact.ts';
+import { whyIncomplete } from './incomplete-replicas.ts';
 import { addresses, busyPrimary } from './shared-diagnoses.ts';
 import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
 import { answered } from '../observe/evidence.ts';
@@ -73,6 +74,11 @@ export function silentPrimary(shard: ShardObservation, primary: NodeObservation)
         `${String(quorum)} are needed to prove that a new primary has every acknowledged transaction`,
     );
   }
+  const incomplete = whyIncomplete(present, quorum);
+  if (incomplete !== null)
+    return wait(
+      `${incomplete}. Start it. If it is lost for ever, see accept_lost_writes in docs/operations.md`,
+    );
   const connected = present.filter((replica) => hasContact(replica.answer, primary.node));
   if (connected.length > 0) return wait(`${addresses(connected)} still has contact with it`);
   if (shard.noSwitchUntil !== null) {

@@ -13,6 +13,10 @@ export function answered(nodes: readonly Pick<NodeObservation, 'node' | 'answer'
   return nodes.flatMap(({ node, answer }) => (answer === null ? [] : [{ node, answer }]));
 }
 
+/** Whether a replica may lack transactions that it has acknowledged. Without a source it has acknowledged none. */
+export const mayHaveLost = ({ answer }: Answered): boolean =>
+  answer.relayLoss !== null && answer.channel !== null;
+
 /** Whether the applier has stopped with an error. */
 export function isBroken(answer: NodeAnswer | null): boolean {
   const channel = answer?.channel ?? null;

@@ -22,6 +22,7 @@ import { unfinishedNodes } from '../observe/unfinished-nodes.ts';
 import { areWatched, routineCheck, type Pace } from './pace.ts';
 import type { RepairContext } from '../act/repair-context.ts';
 import type { NextCheck } from './check-queue.ts';
+import { RelayLosses } from '../act/relay-losses.ts';
 import { repairShard } from '../act/repair-shard.ts';
 import {
   defaultFailoverPolicy,
@@ -79,6 +80,7 @@ interface Watched {
   readonly isolation: Since;
   readonly primaryDisk: Since;
   readonly hungFollows: HungFollows;
+  readonly relayLosses: RelayLosses;
   /** The active nodes at the last check. */
   nodes: readonly StorageNode[];
   /** The recorded primary at the last check; null if no node was active. */
@@ -192,6 +194,7 @@ export class ShardWatch implements ShardGate {
       isolation: new Since(),
       primaryDisk: new Since(),
       hungFollows: new HungFollows(),
+      relayLosses: new RelayLosses(),
       nodes: [],
       primary: null,
       diagnosis: null,
@@ -238,6 +241,7 @@ export class ShardWatch implements ShardGate {
     const ledger = this.#kind.ledger(record.shard);
     const { canRebuild } = this.#kind;
     const context = { ...record, catalog, ledger, agents, submit, canRebuild, faultPoint, logger };
+    await watched.relayLosses.review(context, observation.nodes, signal);
     if (diagnosis.rebuild !== undefined) await repairShard(context, diagnosis.rebuild, signal);
     if (diagnosis.action !== null) {
       // Reported before the action runs: if the action hangs, its reason must be known.

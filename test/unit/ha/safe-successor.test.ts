@@ -9,6 +9,7 @@ const fenced = (index: number, gtids: string, follows = true): Fenced => ({
   node: node(index),
   gtids: GtidSet.parse(gtids),
   follows,
+  isComplete: true,
 });
 
 const everybody = [2, 3, 4].map(node);
@@ -19,6 +20,11 @@ describe('the successor of a lost primary', () => {
   it('has the transactions of all fenced replicas', () => {
     const all = [fenced(2, `${uuid}:1-9`), fenced(3, `${uuid}:1-12`), fenced(4, `${uuid}:1-10`)];
     expect(safeSuccessor(all, 2)).toMatchObject({ successor: { node: node(3) }, leftOut: [] });
+  });
+
+  it('is not proved by replicas that may have lost what they have acknowledged', () => {
+    const all = [{ ...fenced(2, `${uuid}:1-9`), isComplete: false }, fenced(3, `${otherUuid}:1`, false)];
+    expect(() => safeSuccessor(all, 2)).toThrow('no replica');
   });
 
   it('is a node that can work as the primary, also if others have the same transactions', () => {

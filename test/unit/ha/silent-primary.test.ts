@@ -72,6 +72,15 @@ describe('a primary that does not answer', () => {
     });
   });
 
+  it.for<readonly [string, NodeAnswer, number, ShardState]>([
+    ['may have had the only acknowledgement', { ...cut, relayLoss: 'mark' }, 1, 'primary_unreachable'],
+    ['is not needed for the proof', { ...cut, relayLoss: 'mark' }, 2, 'primary_lost'],
+    ['has no source', { ...cut, channel: null, relayLoss: 'mark' }, 1, 'primary_lost'],
+  ])('a replica that has lost power %s', ([, answer, level, state]) => {
+    const nodes = [silent(1, 5, ended), seen(2, cut), seen(3, answer)];
+    expect(diagnosed(nodes, { fullsyncLevel: level, acknowledgements: level }).state).toBe(state);
+  });
+
   it('a replica that already follows a successor has no contact with it', () => {
     const moved = { ...replica, channel: { ...following, source: at(2) } };
     expect(diagnosed([silent(1, 5, ended), seen(2, cut), seen(3, moved)])).toMatchObject({

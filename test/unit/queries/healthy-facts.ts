@@ -92,6 +92,7 @@ const answer = (source: boolean): NodeAnswer => ({
   acknowledges: true,
   acknowledgers: source ? 2 : 0,
   commitsWaiting: 0,
+  relayLoss: null,
   gtids: `${uuid}:1-10`,
   purged: '',
   groupState: 'OFFLINE',
