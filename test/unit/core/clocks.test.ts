@@ -24,6 +24,7 @@ const byTheTimeOfDay = new Set([
   'core/server-certificates.ts',
   'engines/bounded-log.ts',
   'engines/mysql/last-copy.ts',
+  'engines/mysql/persisted-variables.ts',
   'engines/mysql/quiet-tables.ts',
   'ha/act/fail-over-log.ts',
   'ha/act/rebuild-request.ts',
