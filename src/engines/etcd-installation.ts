@@ -15,6 +15,10 @@ export interface EtcdInstallation {
 /** Older versions cannot add a member as a learner, which catches up first. */
 const oldestVersion = '3.5';
 
+/** Turns off the comparison of a peer's address with its certificate. 3.5 knows only the old name, 3.7 only the new one. */
+export const anyPeerAddressFlag = (version: string): string =>
+  `--${isAtLeast(version, '3.6') ? '' : 'experimental-'}peer-skip-client-san-verification`;
+
 async function etcdIn(directory: string): Promise<EtcdInstallation> {
   const program = join(directory, 'bin', 'etcd');
   if (!(await isProgram(program))) throw new KlusterError('engine_missing', `no etcd in ${directory}/bin`);

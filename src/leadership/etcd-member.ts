@@ -9,7 +9,7 @@ import { urlHost } from '../core/url-host.ts';
 import { EngineProcess } from '../engines/engine-process.ts';
 import type { EngineUser } from '../engines/engine-user.ts';
 import { LogWatch } from '../engines/log-watch.ts';
-import { findEtcd } from '../engines/etcd-installation.ts';
+import { anyPeerAddressFlag, findEtcd } from '../engines/etcd-installation.ts';
 import { findByArgument, type ProcessIdentity } from '../engines/process-identity.ts';
 import { cleanEnvironment } from '../engines/run-program.ts';
 import type { CertificateFiles } from './certificates.ts';
@@ -158,7 +158,7 @@ export class EtcdMember {
 
   async #launch(alone = false): Promise<EngineProcess> {
     const { directory, logFile, certificates, ...options } = this.#options;
-    const { program } = await findEtcd();
+    const { program, version } = await findEtcd();
     this.#authority = await this.#readAuthority();
     const peers = peerUrl(options.hostaddr, options.peerPort);
     const args = [
@@ -175,7 +175,7 @@ export class EtcdMember {
       `--peer-cert-file=${certificates.certificate}`,
       `--peer-key-file=${certificates.key}`,
       // A manager may use another source address than the one at which others reach it.
-      '--experimental-peer-skip-client-san-verification',
+      anyPeerAddressFlag(version),
       `--heartbeat-interval=${String(heartbeatMs)}`,
       `--election-timeout=${String(electionMs)}`,
       '--auto-compaction-mode=revision',
