@@ -3,6 +3,7 @@ import { hasCode } from '../core/errors/has-code.ts';
 import { withPlainFile } from '../engines/plain-file.ts';
 
 const longest = 64 * 1024;
+const longestLine = 400;
 
 export async function fileSize(path: string): Promise<number> {
   return stat(path).then(
@@ -27,10 +28,13 @@ export async function logSince(path: string, from: number): Promise<string> {
   return text ?? '';
 }
 
-/** The most useful lines for an error message: the last error lines, otherwise the last lines. */
+/**
+ * The most useful lines for an error message, because the log may be deleted with its instance: the first errors, which
+ * name the cause, and the last ones. Without errors, the last lines.
+ */
 export function errorLines(log: string): string {
   const lines = log.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => /\[ERROR\]|FATAL|PANIC|ERROR:/.test(line));
-  const chosen = errors.length > 0 ? errors : lines;
-  return chosen.slice(-3).join(' | ').slice(-1_000);
+  const chosen = errors.length > 0 ? [...errors.slice(0, 3), ...errors.slice(3).slice(-2)] : lines.slice(-3);
+  return chosen.map((line) => line.slice(0, longestLine)).join(' | ');
 }

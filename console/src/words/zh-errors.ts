@@ -37,7 +37,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   port_busy: ['机器上的端口已被占用。', '管理器会自动尝试其他端口；如果反复出现，请释放该端口。'],
   instance_not_found: ['机器上没有此实例。', '用 kluster status 列出机器的实例。'],
   instance_conflict: ['同名实例已存在，但规格不同。', '先移除旧实例。'],
-  instance_start_failed: ['引擎进程启动后退出，或未能就绪。', '查看消息中指出的日志文件。'],
+  instance_start_failed: [
+    '引擎进程启动后退出，或未能就绪。',
+    '消息引用了其日志中的错误。除新建的服务器外，完整日志会保留。',
+  ],
   engine_missing: [
     '机器上没有可用的 MySQL 或 PostgreSQL。',
     '在该机器上运行 kluster setup，或在代理配置中指明安装目录。',

@@ -199,7 +199,7 @@ export const errorCatalogue = {
     code: 70002,
     status: 500,
     meaning: 'A database server ended or did not answer after its start.',
-    hint: 'Read the log file named in the message.',
+    hint: 'The message quotes the errors of its log. The whole log is kept unless the server was new.',
   },
   engine_missing: {
     code: 70002,

@@ -29,6 +29,7 @@ import { mysqlFigureSources } from './metrics/figures.ts';
 import { readMysqlMetrics } from './metrics/read-metrics.ts';
 import { logIn } from './log-in.ts';
 import { makePlaces, mysqlLayout, type MysqlLayout } from './layout.ts';
+import { takeNativeAio } from './native-aio.ts';
 import { awaitsNothing, closeBeforeEnd } from './orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from './options.ts';
 import { forgetTracking, installTrackingStatements, trackingComponentQuery } from './page-tracking.ts';
@@ -121,7 +122,8 @@ export class MysqlInstance implements EngineInstance {
     const { spec, user } = this.#input;
     const installation = await this.#input.installation();
     const certificate = await this.#input.certificate();
-    const text = mysqlOptionFile({ spec, layout: this.#layout, installation, certificate });
+    const nativeAio = await takeNativeAio();
+    const text = mysqlOptionFile({ spec, layout: this.#layout, installation, certificate, nativeAio });
     await replaceFile(this.#layout.optionFile, text, user);
     this.#certificate = certificate?.fingerprint ?? null;
     await dropForbiddenPersisted(this.#layout.data);

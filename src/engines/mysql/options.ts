@@ -16,6 +16,8 @@ export interface MysqlOptionsInput {
   >;
   /** Absent or null: the server uses the certificate that it has created for itself. */
   readonly certificate?: CertificateFiles | null;
+  /** See `native-aio.ts`. Default: true. */
+  readonly nativeAio?: boolean;
 }
 
 /**
@@ -152,6 +154,7 @@ export function mysqlOptions(input: MysqlOptionsInput): MysqlOptions {
     ...protection,
     ...strictness(input),
     ...profileOptions(input.spec),
+    ...(input.nativeAio === false && { innodb_use_native_aio: 'OFF' }),
     ...group(input),
     ...mysqlDialect(input.installation.version).options,
   };

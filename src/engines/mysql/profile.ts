@@ -15,8 +15,7 @@ const small: Readonly<Record<string, string>> = {
   // The default uses 60 MiB more right after the start.
   innodb_log_buffer_size: '1M',
   innodb_sort_buffer_size: '256K',
-  // Each thread reserves 256 requests of fs.aio-max-nr (default 65536). With the default of eight threads,
-  // fewer than 30 nodes could start; with these five, about 40.
+  // Each thread reserves 256 requests of fs.aio-max-nr (default 65536). See `native-aio.ts`.
   innodb_write_io_threads: '1',
   // With one thread, the recovery of a busy node's data can wait for free blocks of the small buffer pool forever.
   innodb_read_io_threads: '4',

@@ -127,5 +127,7 @@ describe('directories of an instance', () => {
 test('an error message quotes the lines with the cause', () => {
   const log = ['start', '[Warning] a', '[ERROR] [MY-1] disk full', '[Note] end', ''].join('\n');
   expect(errorLines(log)).toBe('[ERROR] [MY-1] disk full');
+  const consequences = '[ERROR] [MY-3] Failed to initialize DD Storage Engine\n'.repeat(9);
+  expect(errorLines(`[ERROR] [MY-2] io_setup() failed with EAGAIN\n${consequences}`)).toContain('io_setup');
   expect(errorLines('one\ntwo\n')).toBe('one | two');
 });

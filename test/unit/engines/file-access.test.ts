@@ -24,6 +24,7 @@ const allowed: Readonly<Record<string, string>> = {
   'engines/file-lock.ts': "the agent's own state directory, and the home",
   'engines/process-identity.ts': '/proc',
   'engines/low-priority.ts': '/proc',
+  'engines/mysql/native-aio.ts': '/proc',
   'engines/boot-id.ts': '/proc',
   'engines/read-watch.ts': '/proc',
   'engines/private-prefix.ts': 'an installed engine',
