@@ -5,7 +5,7 @@ import { sharedAbort } from '../core/shared-abort.ts';
 import { unseal } from '../core/seal.ts';
 import { VaultAddress } from '../vault/address.ts';
 import { openVault } from '../vault/open-vault.ts';
-import { probeVault } from '../vault/probe.ts';
+import { probePolicy, probeVault } from '../vault/probe.ts';
 import { parseBody } from './bodies.ts';
 
 const ProbeBody = Type.Object({ sealedAddress: Type.String({ maxLength: 100_000, pattern: '^[\\w-]+$' }) });
@@ -25,7 +25,7 @@ function opened(secret: string, sealedAddress: string): VaultAddress {
 /** Access to backup storages. The data never passes through the manager. */
 export function addVaultRoutes(server: FastifyInstance, secret: string): void {
   server.post('/v1/vaults/probe', async ({ body }, reply) => {
-    const vault = await openVault(opened(secret, parseBody(ProbeBody, body).sealedAddress));
+    const vault = await openVault(opened(secret, parseBody(ProbeBody, body).sealedAddress), probePolicy);
     const gone = sharedAbort();
     reply.raw.once('close', () => {
       gone.abort(new Error('the manager does not wait any more'));

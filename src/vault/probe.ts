@@ -1,10 +1,15 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { patientPolicy, type RepetitionPolicy } from './repeating-vault.ts';
 import type { Vault } from './vault.ts';
 
 const folder = 'probe';
-const probeBytes = 4096;
-const part = { offset: 1000, length: 100 };
+/** The object and the part are larger than one reply of any protocol. */
+const probeBytes = 1_100_000;
+const part = { offset: 1000, length: 600_000 };
+
+/** An operator waits for the result, and a wrong address is more likely than a short fault. */
+export const probePolicy: RepetitionPolicy = { ...patientPolicy, attempts: 3 };
 
 /**
  * Tests all operations that backups need, and deletes the test object.
@@ -13,20 +18,20 @@ const part = { offset: 1000, length: 100 };
 export async function probeVault(vault: Vault, signal: AbortSignal): Promise<void> {
   const name = `${folder}/${randomUUID()}`;
   const content = randomBytes(probeBytes);
+  const refusal = (why: string): KlusterError =>
+    new KlusterError('vault_refused', `${vault.description}: ${why}`);
   await vault.put(name, content, signal);
   try {
+    const whole = await vault.get(name, signal);
     const found = await vault.get(name, signal, part);
-    if (found?.equals(content.subarray(part.offset, part.offset + part.length)) !== true)
-      throw new KlusterError(
-        'vault_refused',
-        `${vault.description}: a test file has a different content when it is read`,
-      );
+    if (
+      whole?.equals(content) !== true ||
+      found?.equals(content.subarray(part.offset, part.offset + part.length)) !== true
+    )
+      throw refusal('a test file has a different content when it is read');
     const listed = await vault.list(folder, signal);
     if (!listed.some((object) => object.name === name && object.size === probeBytes))
-      throw new KlusterError(
-        'vault_refused',
-        `${vault.description}: a test file is missing in the list of files`,
-      );
+      throw refusal('a test file is missing in the list of files');
   } finally {
     await vault.remove(name, signal);
   }

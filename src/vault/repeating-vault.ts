@@ -16,7 +16,7 @@ export interface RepetitionPolicy extends Doubling {
  * The delays add up to about a minute: enough for the restart of a server or a short network fault. Callers
  * must handle longer faults.
  */
-const patientPolicy: RepetitionPolicy = {
+export const patientPolicy: RepetitionPolicy = {
   attempts: 8,
   firstDelayMs: 500,
   maximumDelayMs: 15_000,

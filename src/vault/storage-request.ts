@@ -1,4 +1,5 @@
 import { violationsError, type Violation } from '../core/errors/kluster-error.ts';
+import { urlHost } from '../core/url-host.ts';
 
 /** What an operator says about a new backup storage. Each kind of storage needs some of it. */
 export interface StorageRequest {
@@ -6,6 +7,8 @@ export interface StorageRequest {
   readonly stype: string;
   readonly hostaddr?: string;
   readonly port?: number;
+  readonly standby_hostaddr?: string;
+  readonly standby_port?: number;
   readonly path?: string;
   readonly bucket?: string;
   readonly region?: string;
@@ -41,4 +44,11 @@ export function absolute(path: string): string {
   if (path.startsWith('/') && path !== '/') return path.replace(/\/+$/, '');
   const rule = 'must be an absolute path, and not the root directory';
   throw violationsError([{ field: 'paras.path', value: JSON.stringify(path), rule, code: needed }]);
+}
+
+/** @throws KlusterError invalid_parameters if no URL can have this host */
+export function webHost(field: keyof StorageRequest, hostaddr: string): string {
+  if (URL.canParse(`http://${urlHost(hostaddr)}`)) return hostaddr;
+  const rule = 'must be a host name or an IP address, without a protocol or a port';
+  throw violationsError([{ field: `paras.${field}`, value: JSON.stringify(hostaddr), rule, code: needed }]);
 }

@@ -34,6 +34,16 @@ export const backupStorageParas = Type.Object({
       codes,
     }),
   ),
+  standby_hostaddr: Type.Optional(
+    hostAddress({
+      description: 'For HDFS with two NameNodes: address of the other one.',
+      codes,
+      example: '192.168.0.136',
+    }),
+  ),
+  standby_port: Type.Optional(
+    port({ description: 'Port of the other NameNode. Default: the same as `port`.', codes }),
+  ),
   path: Type.Optional(
     text({
       description:
@@ -57,7 +67,8 @@ export const backupStorageParas = Type.Object({
   ),
   user_name: Type.Optional(
     text({
-      description: 'Account on the server; the access key for S3 and CEPH. Default: kluster for HDFS.',
+      description:
+        'Account on the server; the access key for S3 and CEPH. Default: kluster for HDFS, the credentials of each machine for S3 and CEPH.',
       maxLength: 128,
       codes,
     }),

@@ -2,6 +2,9 @@ import { request as requestHttp, type IncomingHttpHeaders } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 
+/** In ms; a lost machine refuses nothing, and the other NameNode must be asked before the deadline of the call. */
+const connectMs = 5000;
+
 interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -27,6 +30,13 @@ export async function exchange(
       }, reject);
     });
     sent.on('error', reject);
+    const timer = setTimeout(() => {
+      if (sent.socket?.connecting === true)
+        sent.destroy(new Error(`no connection to ${url.host} within ${String(connectMs)} ms`));
+    }, connectMs);
+    sent.once('close', () => {
+      clearTimeout(timer);
+    });
     sent.end(content);
   });
 }

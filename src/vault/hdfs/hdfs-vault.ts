@@ -2,9 +2,11 @@ import { randomUUID } from 'node:crypto';
 import Type from 'typebox';
 import Value from 'typebox/value';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
+import { colonAddress } from '../../core/model.ts';
 import { urlHost } from '../../core/url-host.ts';
-import { describeHdfs, type HdfsAddress } from './address.ts';
+import { describeHdfs, type HdfsAddress, type NameNode } from './address.ts';
 import { exchange } from './exchange.ts';
+import { tlsMistake } from '../tls-mistake.ts';
 import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 
 const RemoteException = Type.Object({
@@ -49,15 +51,18 @@ class WebHdfsError extends Error {
 export class HdfsVault implements Vault {
   readonly description: string;
   readonly #address: HdfsAddress;
+  /** The one that is asked comes first. */
+  #nameNodes: readonly [NameNode, ...NameNode[]];
 
   constructor(address: HdfsAddress) {
     this.description = describeHdfs(address);
     this.#address = address;
+    this.#nameNodes = address.standby === undefined ? [address] : [address, address.standby];
   }
 
   async put(name: string, content: Uint8Array, signal: AbortSignal): Promise<void> {
     const temporary = `${unfinished}/${randomUUID()}`;
-    await this.#try(`write ${name}`, async () => {
+    await this.#try(`write ${name}`, signal, async () => {
       const where = await this.#redirect('PUT', temporary, { op: 'CREATE', overwrite: 'true' }, signal);
       await ask(where, 'PUT', signal, content);
       await this.#ask('PUT', parentOf(name), { op: 'MKDIRS' }, signal);
@@ -69,7 +74,7 @@ export class HdfsVault implements Vault {
   async get(name: string, signal: AbortSignal, range?: ByteRange): Promise<Buffer | null> {
     if (range?.length === 0) return Buffer.alloc(0);
     const part = range && { offset: String(range.offset), length: String(range.length) };
-    return this.#try(`read ${name}`, async () => {
+    return this.#try(`read ${name}`, signal, async () => {
       try {
         const where = await this.#redirect('GET', name, { op: 'OPEN', ...part }, signal);
         return (await ask(where, 'GET', signal)).body;
@@ -82,7 +87,7 @@ export class HdfsVault implements Vault {
   }
 
   async list(folder: string, signal: AbortSignal): Promise<readonly StoredObject[]> {
-    return this.#try(`list ${folder}`, async () => {
+    return this.#try(`list ${folder}`, signal, async () => {
       const objects: StoredObject[] = [];
       const folders = [folder];
       for (let next = folders.pop(); next !== undefined; next = folders.pop()) {
@@ -97,7 +102,7 @@ export class HdfsVault implements Vault {
   }
 
   async remove(name: string, signal: AbortSignal): Promise<void> {
-    await this.#try(`remove ${name}`, () => this.#ask('DELETE', name, { op: 'DELETE' }, signal));
+    await this.#try(`remove ${name}`, signal, () => this.#ask('DELETE', name, { op: 'DELETE' }, signal));
   }
 
   close(): void {
@@ -119,7 +124,8 @@ export class HdfsVault implements Vault {
   }
 
   #url(name: string, parameters: Readonly<Record<string, string>>): URL {
-    const { hostaddr, port, tls, user } = this.#address;
+    const { tls, user } = this.#address;
+    const [{ hostaddr, port }] = this.#nameNodes;
     const url = new URL(`${tls ? 'https' : 'http'}://${urlHost(hostaddr)}:${String(port)}`);
     url.pathname = `/webhdfs/v1${this.#pathOf(name)}`;
     url.search = new URLSearchParams({ ...parameters, 'user.name': user }).toString();
@@ -147,16 +153,38 @@ export class HdfsVault implements Vault {
     return new URL(headers.location);
   }
 
-  async #try<T>(what: string, work: () => Promise<T>): Promise<T> {
-    try {
-      return await work();
-    } catch (error) {
-      const kind = mayPass(error) ? 'vault_unreachable' : 'vault_refused';
-      throw new KlusterError(kind, `${this.description}: cannot ${what}: ${errorText(error)}`, {
-        cause: error,
-      });
+  /** A standby NameNode does not redirect, so after a fault that may pass the work is repeated with the other one. */
+  async #try<T>(what: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const reasons: string[] = [];
+    for (;;) {
+      const asked = this.#nameNodes;
+      try {
+        return await work();
+      } catch (error) {
+        const mistake = tlsMistake(error);
+        const passes = mistake === undefined && mayPass(error);
+        const [first, ...others] = asked;
+        const [next] = others;
+        reasons.push(
+          `${next === undefined ? '' : `${colonAddress(first)}: `}${mistake ?? reasonOf(error, asked.length)}`,
+        );
+        // Other calls may have changed the order already.
+        if (passes && next !== undefined && this.#nameNodes === asked) this.#nameNodes = [next, first];
+        if (passes && reasons.length < asked.length && !signal.aborted) continue;
+        const text = `${this.description}: cannot ${what}: ${reasons.join('; ')}`;
+        throw new KlusterError(passes ? 'vault_unreachable' : 'vault_refused', text, { cause: error });
+      }
     }
   }
+}
+
+function reasonOf(error: unknown, nameNodes: number): string {
+  if (error instanceof WebHdfsError && error.status === 401)
+    return 'it asks for authentication, and Kerberos is not supported';
+  const isStandby = error instanceof WebHdfsError && error.exception === 'StandbyException';
+  return isStandby && nameNodes === 1
+    ? `${errorText(error)}; name both NameNodes, with standby_hostaddr`
+    : errorText(error);
 }
 
 const parentOf = (name: string): string => name.split('/').slice(0, -1).join('/');
@@ -181,7 +209,8 @@ function parseException(text: string): { readonly exception: string; readonly me
   }
 }
 
-const isMissing = (error: unknown): boolean => error instanceof WebHdfsError && error.status === 404;
+const isMissing = (error: unknown): boolean =>
+  error instanceof WebHdfsError && error.exception === 'FileNotFoundException';
 
 /** The NameNode reports an offset after the end as an IOException with this text. */
 const isBeyondEnd = (error: unknown): boolean =>
@@ -189,5 +218,7 @@ const isBeyondEnd = (error: unknown): boolean =>
 
 function mayPass(error: unknown): boolean {
   if (!(error instanceof WebHdfsError)) return true;
+  // A DataNode wraps the answer of a NameNode in its own exception.
+  if (error.message.includes('StandbyException')) return true;
   return error.status >= 500 || error.status === 429 || passingExceptions.has(error.exception);
 }

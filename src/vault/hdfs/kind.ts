@@ -1,5 +1,5 @@
 import { defineStorageKind } from '../storage-kind.ts';
-import { absolute, required } from '../storage-request.ts';
+import { absolute, required, webHost } from '../storage-request.ts';
 import { HdfsAddress } from './address.ts';
 
 /** Hadoop's file system, through WebHDFS. */
@@ -10,7 +10,17 @@ export const hdfsKind = defineStorageKind({
   addressOf(request): HdfsAddress {
     const { hostaddr } = required(request, ['hostaddr']);
     const { port = 9870, path = '/kluster', user_name: user = 'kluster', tls = false } = request;
-    return { kind: 'hdfs', hostaddr, port, tls, user, path: absolute(path) };
+    const address = {
+      kind: 'hdfs',
+      hostaddr: webHost('hostaddr', hostaddr),
+      port,
+      tls,
+      user,
+      path: absolute(path),
+    } as const;
+    if (request.standby_hostaddr === undefined && request.standby_port === undefined) return address;
+    const { standby_hostaddr: other = hostaddr, standby_port: otherPort = port } = request;
+    return { ...address, standby: { hostaddr: webHost('standby_hostaddr', other), port: otherPort } };
   },
   publicAddress: ({ hostaddr, port, user }) => ({ hostaddr, port, user }),
   open: async (address) => new (await import('./hdfs-vault.ts')).HdfsVault(address),

@@ -9,8 +9,9 @@ export const S3Address = Type.Object({
   bucket: Type.String(),
   /** Folder within the bucket; may be empty. */
   path: Type.String(),
-  accessKey: Type.String(),
-  secretKey: Type.String(),
+  /** Both absent: each machine uses its own credentials. */
+  accessKey: Type.Optional(Type.String()),
+  secretKey: Type.Optional(Type.String()),
 });
 
 /** Without credentials, for messages. */

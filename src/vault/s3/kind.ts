@@ -1,24 +1,20 @@
 import { urlHost } from '../../core/url-host.ts';
 import { defineStorageKind } from '../storage-kind.ts';
-import { required, type StorageRequest } from '../storage-request.ts';
+import { required, webHost, type StorageRequest } from '../storage-request.ts';
 import { S3Address } from './address.ts';
 
 function addressOf(request: StorageRequest): S3Address {
-  const { hostaddr, bucket, user_name, passwd } = required(request, [
-    'hostaddr',
-    'bucket',
-    'user_name',
-    'passwd',
-  ]);
+  const hasKey = request.user_name !== undefined || request.passwd !== undefined;
+  const keyFields = hasKey ? (['user_name', 'passwd'] as const) : [];
+  const { hostaddr, bucket, user_name, passwd } = required(request, ['hostaddr', 'bucket', ...keyFields]);
   const { port = 443, path = '', region = 'us-east-1', tls = true } = request;
   return {
     kind: 's3',
-    endpoint: `${tls ? 'https' : 'http'}://${urlHost(hostaddr)}:${String(port)}`,
+    endpoint: `${tls ? 'https' : 'http'}://${urlHost(webHost('hostaddr', hostaddr))}:${String(port)}`,
     region,
     bucket,
     path: path.replaceAll(/^\/+|\/+$/g, ''),
-    accessKey: user_name,
-    secretKey: passwd,
+    ...(hasKey && { accessKey: user_name, secretKey: passwd }),
   };
 }
 

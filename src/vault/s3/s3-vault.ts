@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
@@ -8,11 +9,11 @@ import {
 } from '@aws-sdk/client-s3';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { describeS3, type S3Address } from './address.ts';
+import { tlsMistake } from '../tls-mistake.ts';
 import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 
 /**
- * Amazon S3 and compatible storages such as Ceph. The SDK sends a checksum with each object, which the server
- * verifies.
+ * Amazon S3 and compatible storages such as Ceph. Each object is sent with its MD5, which the server verifies.
  */
 export class S3Vault implements Vault {
   readonly description: string;
@@ -24,10 +25,17 @@ export class S3Vault implements Vault {
     this.description = describeS3(address);
     this.#bucket = address.bucket;
     this.#prefix = address.path === '' ? '' : `${address.path}/`;
+    const { accessKey: accessKeyId, secretKey: secretAccessKey } = address;
     this.#client = new S3Client({
       endpoint: address.endpoint,
       region: address.region,
-      credentials: { accessKeyId: address.accessKey, secretAccessKey: address.secretKey },
+      // Without a key the SDK searches the environment, the files in ~/.aws, and the role of the container or machine.
+      ...(accessKeyId !== undefined &&
+        secretAccessKey !== undefined && { credentials: { accessKeyId, secretAccessKey } }),
+      // Some servers refuse the SDK's own checksums, or send the checksum of the whole object with a part of it. Backups
+      // have their own checksums for reading.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
       // Other servers than Amazon's do not have a host name per bucket.
       forcePathStyle: true,
       // `RepeatingVault` does the retries for every kind of vault.
@@ -36,7 +44,8 @@ export class S3Vault implements Vault {
   }
 
   async put(name: string, content: Uint8Array, abortSignal: AbortSignal): Promise<void> {
-    const command = new PutObjectCommand({ ...this.#at(name), Body: content });
+    const ContentMD5 = createHash('md5').update(content).digest('base64');
+    const command = new PutObjectCommand({ ...this.#at(name), Body: content, ContentMD5 });
     await this.#try(`write ${name}`, () => this.#client.send(command, { abortSignal }));
   }
 
@@ -48,7 +57,7 @@ export class S3Vault implements Vault {
         const { Body } = await this.#client.send(command, { abortSignal });
         return Body === undefined ? Buffer.alloc(0) : Buffer.from(await Body.transformToByteArray());
       } catch (error) {
-        if (statusOf(error) === 404) return null;
+        if (statusOf(error) === 404 && !isNamed(error, 'NoSuchBucket')) return null;
         // The range begins after the end of the object.
         if (statusOf(error) === 416) return Buffer.alloc(0);
         throw error;
@@ -92,8 +101,9 @@ export class S3Vault implements Vault {
     try {
       return await work();
     } catch (error) {
-      const kind = mayPass(error) ? 'vault_unreachable' : 'vault_refused';
-      throw new KlusterError(kind, `${this.description}: cannot ${what}: ${errorText(error)}`, {
+      const mistake = tlsMistake(error);
+      const kind = mistake === undefined && mayPass(error) ? 'vault_unreachable' : 'vault_refused';
+      throw new KlusterError(kind, `${this.description}: cannot ${what}: ${mistake ?? reasonOf(error)}`, {
         cause: error,
       });
     }
@@ -105,6 +115,13 @@ const headerOf = ({ offset, length }: ByteRange): string =>
 
 const statusOf = (error: unknown): number | undefined =>
   error instanceof S3ServiceException ? error.$metadata.httpStatusCode : undefined;
+
+const isNamed = (error: unknown, name: string): boolean => error instanceof Error && error.name === name;
+
+function reasonOf(error: unknown): string {
+  if (!isNamed(error, 'CredentialsProviderError')) return errorText(error);
+  return `the machine has no credentials of its own (${errorText(error)}): give it a role, or give user_name and passwd`;
+}
 
 /** No response, a server error, or a request to slow down (429; 503 SlowDown). */
 function mayPass(error: unknown): boolean {

@@ -12,6 +12,7 @@ const keepAliveMs = 10_000;
 /** Status codes of the protocol (draft-ietf-secsh-filexfer-02, 7). */
 const noSuchFile = 2;
 const permissionDenied = 3;
+const unsupported = 8;
 
 /**
  * Files on an SSH host. One connection is kept open and replaced when it has ended. The host's key must be
@@ -169,7 +170,7 @@ class Session {
     try {
       const write = promisify(sftp.write.bind(sftp));
       if (content.length > 0) await write(handle, content, 0, content.length, 0);
-      await promisify(sftp.ext_openssh_fsync.bind(sftp))(handle);
+      await extension('fsync@openssh.com', promisify(sftp.ext_openssh_fsync.bind(sftp))(handle));
     } finally {
       await promisify(sftp.close.bind(sftp))(handle);
     }
@@ -177,7 +178,10 @@ class Session {
 
   /** SFTP's own rename fails if the target exists. OpenSSH's extension works like rename(2). */
   async replace(from: string, to: string): Promise<void> {
-    await promisify(this.#sftp.ext_openssh_rename.bind(this.#sftp))(from, to);
+    await extension(
+      'posix-rename@openssh.com',
+      promisify(this.#sftp.ext_openssh_rename.bind(this.#sftp))(from, to),
+    );
   }
 
   async read(path: string, range: ByteRange | undefined): Promise<Buffer> {
@@ -187,9 +191,14 @@ class Session {
       const { size } = await promisify(sftp.fstat.bind(sftp))(handle);
       const { offset, length } = range ?? { offset: 0, length: size };
       const content = Buffer.alloc(Math.max(0, Math.min(length, size - offset)));
-      // The buffer may have any size, because the library splits it.
-      if (content.length > 0)
-        await promisify(sftp.read.bind(sftp))(handle, content, 0, content.length, offset);
+      const read = promisify(sftp.read.bind(sftp));
+      // A server may send less than it is asked for: OpenSSH up to 8.4 sends at most 64 KiB.
+      for (let filled = 0; filled < content.length;) {
+        const bytes = await read(handle, content, filled, content.length - filled, offset + filled);
+        if (bytes === 0)
+          throw new Error(`the file has ended after ${String(offset + filled)} of ${String(size)} bytes`);
+        filled += bytes;
+      }
       return content;
     } finally {
       await promisify(sftp.close.bind(sftp))(handle);
@@ -233,8 +242,23 @@ async function orNull<T>(answer: Promise<T>): Promise<T | null> {
   });
 }
 
-/** Errors that a retry cannot solve: a wrong password or missing permissions. */
+class MissingExtension extends Error {
+  override readonly name = 'MissingExtension';
+}
+
+/** The library refuses a request that the server has not announced, with an error that has no code. */
+async function extension(name: string, request: Promise<void>): Promise<void> {
+  try {
+    await request;
+  } catch (error) {
+    if (codeOf(error) !== unsupported && !errorText(error).includes('does not support')) throw error;
+    const why = `the server lacks the SFTP extension ${name}, so its crash could destroy stored backups`;
+    throw new MissingExtension(`${why}: use OpenSSH 6.5 or newer`, { cause: error });
+  }
+}
+
+/** Errors that a retry cannot solve: a wrong password, missing permissions, or an unsuitable server. */
 function isRefusal(error: unknown): boolean {
   const isLogin = error instanceof Error && 'level' in error && error.level === 'client-authentication';
-  return isLogin || codeOf(error) === permissionDenied;
+  return isLogin || error instanceof MissingExtension || codeOf(error) === permissionDenied;
 }

@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
+import { createServer as createHttpServer, type RequestListener } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sharedAbort } from '../../../src/core/shared-abort.ts';
-import type { VaultAddress } from '../../../src/vault/address.ts';
+import { vaultAddress, type VaultAddress } from '../../../src/vault/address.ts';
 import { openVault } from '../../../src/vault/open-vault.ts';
+import { probeVault } from '../../../src/vault/probe.ts';
 import type { Vault } from '../../../src/vault/vault.ts';
 import { ownDirectory } from '../../support/scratch.ts';
+import { startLimitedSftp } from '../../support/vaults/limited-sftp.ts';
 import { startHdfs, startS3, startSftp, type VaultServer } from '../../support/vaults/servers.ts';
 
 /** All kinds of vaults must work in the same way with their real servers. */
@@ -37,7 +40,21 @@ const places: readonly { name: string; start: () => Promise<VaultServer<VaultAdd
   { name: 'HDFS', start: () => startHdfs({ hostaddr, port: 15_703 }) },
 ];
 
-describe.each(places)('$name', ({ start }) => {
+async function opened(address: VaultAddress): Promise<Vault> {
+  const vault = await openVault(address, { ...impatient, attempts: 1 });
+  onTestFinished(() => vault.close());
+  return vault;
+}
+
+async function serveHttp(port: number, answer: RequestListener): Promise<void> {
+  const server = createHttpServer(answer).listen(port, hostaddr);
+  onTestFinished(() => {
+    server.close().closeAllConnections();
+  });
+  await once(server, 'listening');
+}
+
+describe.each(places)('$name', ({ name: kind, start }) => {
   let server: VaultServer<VaultAddress>;
   let vault: Vault;
 
@@ -90,11 +107,103 @@ describe.each(places)('$name', ({ start }) => {
     await expect(vault.put('a//b', Buffer.alloc(1), never)).rejects.toThrow(/not a valid object name/);
   });
 
+  test('passes the test of a new storage', async () => {
+    await probeVault(vault, never);
+    expect(await vault.list('probe', never)).toEqual([]);
+  });
+
+  if (kind === 'HDFS') {
+    test('uses the active one of two NameNodes', async () => {
+      const { address } = server;
+      if (address.kind !== 'hdfs') throw new Error('not an HDFS');
+      const RemoteException = {
+        exception: 'StandbyException',
+        message: 'Operation category READ is not supported in state standby',
+      };
+      await serveHttp(15_707, (_, reply) => reply.writeHead(403).end(JSON.stringify({ RemoteException })));
+      const alone = await opened({ ...address, port: 15_707 });
+      await expect(alone.list('probe', never)).rejects.toThrow('standby_hostaddr');
+      // A standby, and a NameNode that is down.
+      for (const port of [15_707, 15_709]) {
+        const request = { stype: 'HDFS', hostaddr, user_name: address.user } as const;
+        await probeVault(await opened(vaultAddress({ ...request, port, standby_port: address.port })), never);
+        await probeVault(
+          await opened(vaultAddress({ ...request, port: address.port, standby_port: port })),
+          never,
+        );
+      }
+    });
+  }
+
   test('takes several at once', async () => {
     const contents = Array.from({ length: 12 }, () => randomBytes(200_000));
     await Promise.all(contents.map((content, index) => vault.put(`many/${String(index)}`, content, never)));
     const found = await Promise.all(contents.map((_, index) => vault.get(`many/${String(index)}`, never)));
     expect(found.every((content, index) => contents[index]?.equals(content ?? Buffer.alloc(0)))).toBe(true);
+  });
+});
+
+describe('a server with limited SFTP', () => {
+  test('is read completely, and refused for writing without fsync', async () => {
+    const content = randomBytes(700_000);
+    const server = await startLimitedSftp(15_708, content);
+    onTestFinished(() => server.stop());
+    const vault = await opened(server.address);
+    expect((await vault.get('file', never))?.equals(content)).toBe(true);
+    const part = await vault.get('file', never, { offset: 100, length: 300_000 });
+    expect(part?.equals(content.subarray(100, 300_100))).toBe(true);
+    await expect(probeVault(vault, never)).rejects.toMatchObject({
+      kind: 'vault_refused',
+      message: expect.stringContaining('fsync@openssh.com') as string,
+    });
+  });
+});
+
+describe('other servers with S3', () => {
+  const place = { stype: 'S3', hostaddr, port: 15_710, bucket: 'backups', tls: false } as const;
+  const key = { user_name: 'key', passwd: 'secret' };
+
+  test('may send the checksum of the whole object with a part', async () => {
+    await serveHttp(place.port, (_, reply) =>
+      reply.writeHead(206, { 'x-amz-checksum-crc32': 'AAAAAA==' }).end('part'),
+    );
+    const vault = await opened(vaultAddress({ ...place, ...key }));
+    expect(String(await vault.get('object', never, { offset: 0, length: 4 }))).toBe('part');
+  });
+
+  test('a missing bucket is not a missing object, and plain HTTP is recognised', async () => {
+    await serveHttp(place.port, (_, reply) =>
+      reply.writeHead(404).end('<Error><Code>NoSuchBucket</Code><Message>no such bucket</Message></Error>'),
+    );
+    for (const [tls, text] of [
+      [false, 'no such bucket'],
+      [true, 'tls 0'],
+    ] as const) {
+      await expect(
+        (await opened(vaultAddress({ ...place, ...key, tls }))).get('object', never),
+      ).rejects.toMatchObject({
+        kind: 'vault_refused',
+        message: expect.stringContaining(text) as string,
+      });
+    }
+    expect(() => vaultAddress({ ...place, ...key, hostaddr: '1:2:3' })).toThrow('paras.hostaddr');
+  });
+
+  test('without a key, the credentials of the machine are used', async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const file = join(await ownDirectory(), 'credentials');
+    for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+    vi.stubEnv('AWS_CONFIG_FILE', `${file}.config`);
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', `${file}.missing`);
+    await serveHttp(place.port, (request, reply) => reply.end(request.headers.authorization));
+    const signature = async (): Promise<string> =>
+      String(await (await opened(vaultAddress(place))).get('object', never));
+    await expect(signature()).rejects.toThrow('no credentials of its own');
+    await writeFile(file, '[default]\naws_access_key_id = OFMACHINE\naws_secret_access_key = secret\n');
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
+    expect(await signature()).toContain('Credential=OFMACHINE/');
+    expect(() => vaultAddress({ ...place, user_name: 'key' })).toThrow('paras.passwd');
   });
 });
 
