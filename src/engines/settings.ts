@@ -17,8 +17,10 @@ export interface FormerValue {
  * Reads and changes the settings of an engine's servers for clients of the manager. Names are in lower case.
  */
 export interface ServerSettings {
-  /** Why clients must not change this setting; undefined if they may. */
-  whyRefused(name: string): string | undefined;
+  /** Why clients must not give the setting this value; undefined if they may. */
+  whyRefused(name: string, value: string): string | undefined;
+  /** One sentence for each value that would be refused, and that the server has now or from its next start. */
+  harmful(session: SqlSession): Promise<readonly string[]>;
   /** Undefined if the server has no such setting. */
   read(session: SqlSession, name: string): Promise<string | undefined>;
   /**

@@ -60,7 +60,7 @@ export const setVariable = defineImmediateJob<Services>()({
     const access = await services.catalog.nodeAccess(node.clusterId, signal);
     const settings = serverSettings[engine];
     const variable = paras.variable.toLowerCase();
-    const refusal = settings.whyRefused(variable);
+    const refusal = settings.whyRefused(variable, paras.value);
     if (refusal !== undefined) {
       throw new KlusterError('variable_write', `${variable} cannot be set: ${refusal}`);
     }

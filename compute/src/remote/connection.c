@@ -22,13 +22,24 @@
 #include "topology/topology.h"
 
 /*
- * Settings of every session. quote.c relies on NO_BACKSLASH_ESCAPES. Because of time_zone, timestamptz values
- * are sent as UTC.
+ * Settings of every session, so that no default of a server changes a result. quote.c relies on
+ * NO_BACKSLASH_ESCAPES. Because of time_zone, timestamptz values are sent as UTC. Limits are only raised.
  */
-#define SESSION_SETTINGS                                                      \
-	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "'," \
-	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"              \
-	" completion_type = 'NO_CHAIN';"                                          \
+#define SESSION_SETTINGS                                                                                       \
+	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "',"                                  \
+	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"                                               \
+	" completion_type = 'NO_CHAIN',"                                                                           \
+	" sql_select_limit = 18446744073709551615, max_join_size = 18446744073709551615,"                          \
+	" sql_big_selects = 1, sql_safe_updates = 0, sql_auto_is_null = 0, max_execution_time = 0,"                \
+	" foreign_key_checks = 1, unique_checks = 1, auto_increment_increment = 1, auto_increment_offset = 1,"     \
+	" div_precision_increment = 4, windowing_use_high_precision = 1, default_week_format = 0,"                 \
+	" lc_messages = 'en_US', lc_time_names = 'en_US', sql_quote_show_create = 1, old_alter_table = 0,"         \
+	" default_storage_engine = 'InnoDB', default_tmp_storage_engine = 'InnoDB',"                               \
+	" group_concat_max_len = 16777216, max_sort_length = CAST(GREATEST(@@max_sort_length, 1024) AS UNSIGNED)," \
+	" cte_max_recursion_depth = CAST(GREATEST(@@cte_max_recursion_depth, 1000) AS UNSIGNED),"                  \
+	" wait_timeout = CAST(GREATEST(@@wait_timeout, 28800) AS UNSIGNED),"                                       \
+	" net_read_timeout = CAST(GREATEST(@@net_read_timeout, 30) AS UNSIGNED),"                                  \
+	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 60) AS UNSIGNED);"                                \
 	" SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin"
 
 /* In ms, between attempts to connect; a new topology ends the pause. */

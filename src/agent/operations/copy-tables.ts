@@ -3,6 +3,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { unseal } from '../../core/seal.ts';
 import { pipePrograms } from '../../engines/pipe-programs.ts';
 import { quoteIdentifier } from '../../engines/postgres/quote.ts';
+import { sessionOptions } from '../../engines/postgres/session-settings.ts';
 import { withTextSession } from '../../engines/postgres/text-session.ts';
 import { parseBody } from '../bodies.ts';
 import {
@@ -101,7 +102,10 @@ async function pipe(
   const into = [...connectionOptions(to), '--no-psqlrc', ...read];
   const programs = {
     from: { command: installation.command('pg_dump', from), env: dumpEnvironment(password) },
-    to: { command: installation.command('psql', into), env: { PGPASSWORD: to.password } },
+    to: {
+      command: installation.command('psql', into),
+      env: { PGPASSWORD: to.password, PGOPTIONS: sessionOptions },
+    },
     user,
   };
   return pipePrograms({ ...programs, ...(change !== undefined && { change }) }, signal);

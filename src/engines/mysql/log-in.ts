@@ -1,5 +1,6 @@
 import { createConnection, type ConnectionOptions } from 'mysql2';
 import type { Connection } from 'mysql2/promise';
+import { sessionSettings } from './session-settings.ts';
 
 /**
  * Number of prepared statements per connection. The driver allocates memory for its whole limit at each
@@ -9,7 +10,7 @@ import type { Connection } from 'mysql2/promise';
 const maxPreparedStatements = 256;
 
 /**
- * Opens a connection and logs in. Does not use the driver's own promise, because it handles only the first
+ * Opens a connection, logs in and sets up the session. Does not use the driver's own promise, because it handles only the first
  * error. A server that closes the connection during the handshake causes two errors, and an unhandled error
  * ends the process.
  */
@@ -18,7 +19,12 @@ export function logIn(options: ConnectionOptions): Promise<Connection> {
     const connection = createConnection({ maxPreparedStatements, ...options });
     connection.on('error', reject);
     connection.once('connect', () => {
-      resolve(connection.promise());
+      const timeout = options.connectTimeout;
+      connection.query({ sql: sessionSettings, ...(timeout !== undefined && { timeout }) }, (error) => {
+        if (error === null) return resolve(connection.promise());
+        connection.destroy();
+        reject(error);
+      });
     });
   });
 }

@@ -1,4 +1,6 @@
+import { brokenRule } from '../setting-rules.ts';
 import { refusals } from '../settings.ts';
+import { variableRules } from './variable-rules.ts';
 
 const { roles, durability, replication, address, programs, files } = refusals;
 
@@ -7,8 +9,6 @@ const variables: Readonly<Record<string, string>> = {
   read_only: roles,
   offline_mode: roles,
   transaction_read_only: roles,
-  sync_binlog: durability,
-  innodb_flush_log_at_trx_commit: durability,
   innodb_doublewrite: durability,
   gtid_mode: replication,
   enforce_gtid_consistency: replication,
@@ -20,21 +20,14 @@ const variables: Readonly<Record<string, string>> = {
   log_bin: replication,
   sql_log_bin: replication,
   log_replica_updates: replication,
-  log_slave_updates: replication,
-  binlog_format: replication,
-  binlog_row_image: replication,
   relay_log_recovery: replication,
   replica_preserve_commit_order: replication,
-  slave_preserve_commit_order: replication,
   skip_replica_start: replication,
-  skip_slave_start: replication,
   replica_net_timeout: replication,
-  slave_net_timeout: replication,
   persisted_globals_load: replication,
   partial_revokes: 'the accounts of the cluster depend on it',
   init_connect: programs,
   init_replica: programs,
-  init_slave: programs,
   secure_file_priv: files,
   ssl_ca: files,
   ssl_capath: files,
@@ -44,6 +37,12 @@ const variables: Readonly<Record<string, string>> = {
   ssl_key: files,
   general_log_file: files,
   slow_query_log_file: files,
+  innodb_doublewrite_dir: files,
+  innodb_undo_directory: files,
+  innodb_read_only: roles,
+  skip_networking: address,
+  bind_address: address,
+  port: address,
   report_host: address,
   report_port: address,
 };
@@ -54,8 +53,14 @@ const prefixes: readonly (readonly [string, string])[] = [
   ['clone_valid_donor_list', replication],
 ];
 
-/** Why clients must not set a system variable; undefined if they may. */
-export function whyRefused(name: string): string | undefined {
+/** Each member checks it by itself, so it cannot divide a group. */
+const groupLimit = 'group_replication_transaction_size_limit';
+
+/** Why clients must not give a system variable this value; undefined if they may. */
+export function whyRefused(given: string, value: string): string | undefined {
+  // The server still accepts the deprecated names.
+  const name = given.replace('slave', 'replica');
+  if (name === groupLimit) return undefined;
   if (Object.hasOwn(variables, name)) return variables[name];
-  return prefixes.find(([prefix]) => name.startsWith(prefix))?.[1];
+  return prefixes.find(([prefix]) => name.startsWith(prefix))?.[1] ?? brokenRule(variableRules, name, value);
 }

@@ -1,6 +1,9 @@
+import { harmfulValues } from '../setting-rules.ts';
 import type { ServerSettings } from '../settings.ts';
-import { textOrNull } from '../sql.ts';
+import { textOf, textOrNull } from '../sql.ts';
 import { whyRefused } from './managed-variables.ts';
+import { quoteText } from './quote.ts';
+import { variableRules } from './variable-rules.ts';
 import {
   globalVariable,
   needsRestart,
@@ -13,6 +16,12 @@ import {
 /** Reads and changes the system variables of storage nodes. */
 export const systemVariables: ServerSettings = {
   whyRefused,
+  async harmful(session) {
+    const names = Object.keys(variableRules).map(quoteText).join(', ');
+    const rows = await session.query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN (${names})`);
+    const now = rows.map((row) => [textOf(row, 'Variable_name'), textOrNull(row, 'Value') ?? ''] as const);
+    return harmfulValues(variableRules, [...(await persistedVariables(session)), ...now]);
+  },
   async read(session, name) {
     const [row] = await session.rows(
       'SELECT VARIABLE_VALUE AS value FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?',

@@ -121,7 +121,9 @@ function isNumber(text: string): boolean {
 /** Parameters are sent as text, but numeric variables need a number. */
 function placeholder(value: string, numeric: boolean): string {
   if (!numeric) return '?';
-  if (wholeNumber.test(value)) return value.startsWith('-') ? 'CAST(? AS SIGNED)' : 'CAST(? AS UNSIGNED)';
+  // A parameter that is cast to UNSIGNED directly is cut at 2^63 - 1.
+  if (wholeNumber.test(value))
+    return `CAST(CAST(? AS DECIMAL(20)) AS ${value.startsWith('-') ? 'SIGNED' : 'UNSIGNED'})`;
   return decimalNumber.test(value) ? 'CAST(? AS DECIMAL(30, 10))' : '?';
 }
 

@@ -13,7 +13,7 @@ import {
   type SqlSession,
   type StatementOptions,
 } from '../sql.ts';
-import { systemNamesOnly } from './system-names.ts';
+import { superuserSettings } from './session-settings.ts';
 
 export interface PostgresLink {
   readonly client: Client;
@@ -135,7 +135,7 @@ async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolea
     async () => {
       try {
         await client.connect();
-        await client.query(systemNamesOnly);
+        await client.query(superuserSettings);
       } catch (error) {
         cut();
         throw sqlError(server, 'connect', error);

@@ -1,13 +1,15 @@
+import { brokenRule } from '../setting-rules.ts';
 import { refusals } from '../settings.ts';
+import { settingRules } from './setting-rules.ts';
 
-const { durability, address, programs, files } = refusals;
+const { address, programs, files } = refusals;
 
 const settings: Readonly<Record<string, string>> = {
   listen_addresses: address,
   port: address,
   unix_socket_directories: address,
-  fsync: durability,
-  full_page_writes: durability,
+  unix_socket_permissions: address,
+  unix_socket_group: address,
   max_prepared_transactions: 'distributed transactions depend on it',
   archive_command: programs,
   archive_library: programs,
@@ -19,6 +21,8 @@ const settings: Readonly<Record<string, string>> = {
   session_preload_libraries: programs,
   local_preload_libraries: programs,
   dynamic_library_path: programs,
+  extension_control_path: programs,
+  oauth_validator_libraries: programs,
   jit_provider: programs,
   data_directory: files,
   config_file: files,
@@ -34,7 +38,7 @@ const settings: Readonly<Record<string, string>> = {
   password_encryption: 'compute nodes accept scram-sha-256 only',
 };
 
-/** Why clients must not change a setting; undefined if they may. */
-export function whyRefused(name: string): string | undefined {
-  return Object.hasOwn(settings, name) ? settings[name] : undefined;
+/** Why clients must not give a setting this value; undefined if they may. */
+export function whyRefused(name: string, value: string): string | undefined {
+  return Object.hasOwn(settings, name) ? settings[name] : brokenRule(settingRules, name, value);
 }

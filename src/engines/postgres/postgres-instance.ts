@@ -14,6 +14,7 @@ import { requireExtension } from '../postgres-extension.ts';
 import { speaksTls } from '../postgres-installation.ts';
 import { findByDirectory, sendSignal } from '../process-identity.ts';
 import { withAgentSession } from './agent-session.ts';
+import { sessionOptions } from './session-settings.ts';
 import { restoreAltered } from './altered-settings.ts';
 import { readPlainFile, removeFiles } from '../plain-file.ts';
 import { replaceFile } from '../replace-file.ts';
@@ -216,6 +217,6 @@ export class PostgresInstance implements EngineInstance {
     const { sockets: host } = this.#layout;
     const { port } = this.#input.spec;
     const server = { host, port, user: localRole, database: 'postgres', connectionTimeoutMillis };
-    return withAgentSession(server, signal, work);
+    return withAgentSession({ ...server, options: sessionOptions }, signal, work);
   }
 }

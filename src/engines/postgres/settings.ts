@@ -1,5 +1,6 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../sql.ts';
+import { nameLists, namesOf } from './name-list.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
 
 /**
@@ -10,8 +11,9 @@ export async function alterSystem(session: SqlSession, name: string, value: stri
   const [row] = await session.rows('SELECT name FROM pg_settings WHERE lower(name) = lower($1)', [name]);
   if (row === undefined) throw new KlusterError('variable_write', 'the server has no setting of this name');
   const setting = textOf(row, 'name').split('.').map(quoteIdentifier).join('.');
+  const values = nameLists.has(textOf(row, 'name')) ? namesOf(value) : [value];
   // ALTER SYSTEM allows no parameters and no transaction (PostgreSQL manual, "ALTER SYSTEM").
-  await session.query(`ALTER SYSTEM SET ${setting} = ${quoteText(value)}`);
+  await session.query(`ALTER SYSTEM SET ${setting} = ${values.map(quoteText).join(', ')}`);
   await session.query('SELECT pg_reload_conf()');
 }
 
@@ -27,14 +29,13 @@ export async function settingNeedsRestart(session: SqlSession, name: string): Pr
   return context === 'postmaster';
 }
 
-/** The value of ALTER SYSTEM, or null. */
-export async function alteredSetting(session: SqlSession, name: string): Promise<string | null> {
-  const [row] = await session.rows(
-    `SELECT setting FROM pg_file_settings
-      WHERE lower(name) = lower($1) AND sourcefile LIKE '%postgresql.auto.conf' ORDER BY seqno DESC LIMIT 1`,
-    [name],
+/** The values of ALTER SYSTEM, by names in lower case. */
+export async function alteredSettings(session: SqlSession): Promise<ReadonlyMap<string, string>> {
+  const rows = await session.rows(
+    `SELECT lower(name) AS name, setting FROM pg_file_settings
+      WHERE name IS NOT NULL AND sourcefile LIKE '%postgresql.auto.conf' ORDER BY seqno`,
   );
-  return row === undefined ? null : textOf(row, 'setting');
+  return new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'setting')]));
 }
 
 /** Undoes `alterSystem`; `before` is the former value of ALTER SYSTEM, or null. */

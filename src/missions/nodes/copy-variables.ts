@@ -7,10 +7,10 @@ import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { type NodePlace, type ShardNow } from './shard-now.ts';
 
-/** Variables that were set with set_variable; a clone does not copy them. */
+/** Variables that were set with set_variable; a clone does not copy them. Harmful values are left out. */
 export async function variablesOf(session: SqlSession): Promise<Record<string, string>> {
   const persisted = await persistedVariables(session);
-  return Object.fromEntries([...persisted].filter(([name]) => whyRefused(name) === undefined));
+  return Object.fromEntries([...persisted].filter(([name, value]) => whyRefused(name, value) === undefined));
 }
 
 /** Sets the variables on a new node and restarts it if necessary. Can be repeated. */

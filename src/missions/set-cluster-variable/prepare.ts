@@ -34,7 +34,7 @@ function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas):
   else if (id !== undefined && !shards.some((shard) => shard.id === id)) {
     found.push(shardRule(`must be the id of a shard of cluster ${String(paras.cluster_id)}`));
   }
-  const refusal = serverSettings[engineOfMachine[type]].whyRefused(variable.toLowerCase());
+  const refusal = serverSettings[engineOfMachine[type]].whyRefused(variable.toLowerCase(), paras.value);
   if (refusal !== undefined) {
     const rule = `cannot be set: ${refusal}`;
     found.push({ field: 'paras.variable', value: shownValue(variable), rule, code: 70_109 });

@@ -48,6 +48,7 @@ export function compareComp(
   if (byStatus !== null || answer === null) return byStatus ?? [];
   return [
     ...answer.missingRoles.map((role) => finding('role_missing', where, `the server lacks the role ${role}`)),
+    ...answer.harmfulSettings.map((why) => finding('variable_harmful', where, why)),
     ...definitions(where, answer),
     ...routes(where, answer, shards),
   ];

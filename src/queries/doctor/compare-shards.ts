@@ -31,10 +31,13 @@ function nodeFindings(shard: ShardFacts, { node, answer, failure }: NodeSeen): r
   const where = `${shardName(shard)} node ${colonAddress(node)}`;
   const byStatus = compareStatus(where, { status: node.status, answers: answer !== null, failure });
   if (byStatus !== null || answer === null) return byStatus ?? [];
-  const missing = shard.details.get(colonAddress(node))?.missingAccounts ?? [];
-  return missing.map((account) =>
-    finding('account_missing', where, `the server lacks the account ${account}`),
-  );
+  const { missingAccounts = [], harmfulSettings = [] } = shard.details.get(colonAddress(node)) ?? {};
+  return [
+    ...missingAccounts.map((account) =>
+      finding('account_missing', where, `the server lacks the account ${account}`),
+    ),
+    ...harmfulSettings.map((why) => finding('variable_harmful', where, why)),
+  ];
 }
 
 function answered(nodes: readonly NodeSeen[]): readonly Answered[] {

@@ -100,6 +100,8 @@ export interface NodeDetails {
   readonly semiSyncClients: number;
   /** Names of tables that applications now use on another shard. */
   readonly oldTables: readonly string[];
+  /** See `ServerSettings.harmful`. */
+  readonly harmfulSettings: readonly string[];
 }
 
 export interface CompFacts {
@@ -117,6 +119,8 @@ export interface CompAnswer {
    */
   readonly reached: ReadonlyMap<string, string>;
   readonly missingRoles: readonly string[];
+  /** See `ServerSettings.harmful`. */
+  readonly harmfulSettings: readonly string[];
   /** The schema change that this node cannot apply, with the reason; null if there is none. */
   readonly failingDefinition: FailingDefinition | null;
 }

@@ -45,6 +45,8 @@ const remedies = {
     'The manager saves them in a file and rebuilds the node. If they are in no binary log, run rebuild_node with discard_unsaved 1; they are lost then.',
   group_member: 'The manager lets it join again. If it does not, read manager.log, or rebuild the node.',
   account_missing: 'Rebuild the node. It then gets the accounts of the copied node.',
+  variable_harmful:
+    'Set it back with set_cluster_variable. Open sessions may keep the value until the node restarts. If it concerns the binary logs, then create a backup.',
   logs_not_stored:
     'New commits cannot be restored until this is repaired. Check the backup storage and the network; the logs are then stored automatically.',
   archive_gap:

@@ -8,6 +8,7 @@ import { existingRoles } from '../../engines/postgres/application-role.ts';
 import { readFailingDefinition } from '../../engines/postgres/definitions.ts';
 import { readShardIdentity, readStorageRoutes } from '../../engines/postgres/shards.ts';
 import { readOldTables } from '../../engines/mysql/user-tables.ts';
+import { serverSettings } from '../../engines/server-settings.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { observeNode } from '../../ha/observe/observe-node.ts';
 import { identityText } from './compare-comps.ts';
@@ -37,6 +38,7 @@ async function details(session: SqlSession, accounts: Accounts): Promise<NodeDet
   return {
     missingAccounts: lacking(accounts, storagePurposes, await existingAccounts(session)),
     semiSyncClients: (await readSemiSync(session)).clients,
+    harmfulSettings: await serverSettings.mysql.harmful(session),
     oldTables: await readOldTables(session),
   };
 }
@@ -105,6 +107,7 @@ async function answerOf(session: SqlSession, accounts: Accounts): Promise<CompAn
     routes,
     reached,
     missingRoles: lacking(accounts, ['application'], await existingRoles(session)),
+    harmfulSettings: await serverSettings.postgres.harmful(session),
     failingDefinition: await readFailingDefinition(session),
   };
 }

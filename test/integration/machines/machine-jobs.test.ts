@@ -273,9 +273,13 @@ describe('with a cluster on the machine', () => {
     test.each([
       ['an integer', storage, { variable: 'max_connections', value: '222', type: 'integer' }],
       ['an integer without a type', storage, { variable: 'max_connections', value: '223' }],
+      ['the highest integer', storage, { variable: 'max_seeks_for_key', value: '18446744073709551615' }],
       ['a number', storage, { variable: 'long_query_time', value: '0.500000', type: 'int' }],
       ['a text', storage, { variable: 'character_set_server', value: 'latin1', type: 'string' }],
       ['a setting of a compute node', compute, { variable: 'work_mem', value: '8MB', type: 'string' }],
+      ['a list of names', compute, { variable: 'search_path', value: '"$user", "a, b", public' }],
+      ['a list with one text', compute, { variable: 'DateStyle', value: 'German, DMY' }],
+      ['a setting that jobs do not use', compute, { variable: 'statement_timeout', value: '30s' }],
     ])('sets %s', async (_what, node, change) => {
       expect(await emit('set_variable', { ...node, ...change })).toMatchObject({
         code: '0',
@@ -291,6 +295,9 @@ describe('with a cluster on the machine', () => {
       ['a variable that the manager owns', storage, 'super_read_only', 'ON'],
       ['a variable that replication needs', storage, 'group_replication_group_name', 'x'],
       ['a setting that runs programs', compute, 'archive_command', 'touch /tmp/x'],
+      ['a value that breaks restores', storage, 'binlog_transaction_compression', 'ON'],
+      ['a value that turns triggers off', compute, 'session_replication_role', 'replica'],
+      ['a list without commas', compute, 'search_path', 'app public'],
       ['an unknown variable', storage, 'no_such_variable', '1'],
       ['an unknown setting', compute, 'no_such_setting', '1'],
       ['a value that the server refuses', storage, 'max_connections', 'many'],

@@ -380,6 +380,12 @@ export const cases: readonly DoctorCase[] = [
     'cluster 7 comp9 10.0.0.1:47001',
   ],
   [
+    'a harmful setting',
+    withComp({}, { harmfulSettings: ['fsync is "off"'] }),
+    'variable_harmful',
+    'cluster 7 comp9 10.0.0.1:47001',
+  ],
+  [
     'a missing role',
     withComp({}, { missingRoles: ['abc (application)'] }),
     'role_missing',

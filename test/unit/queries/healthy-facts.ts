@@ -131,7 +131,12 @@ const shard: ShardFacts = {
   details: new Map(
     nodes.map(({ hostaddr }, index) => [
       `${hostaddr}:57001`,
-      { missingAccounts: [], semiSyncClients: index === 0 ? 2 : 0, oldTables: ['m11_1_orders'] },
+      {
+        missingAccounts: [],
+        harmfulSettings: [],
+        semiSyncClients: index === 0 ? 2 : 0,
+        oldTables: ['m11_1_orders'],
+      },
     ]),
   ),
 };
@@ -143,6 +148,7 @@ const compFacts: CompFacts = {
     routes: new Map([['shard_1', primary]]),
     reached: new Map([['shard_1', `${name} shard_1`]]),
     missingRoles: [],
+    harmfulSettings: [],
     failingDefinition: null,
   },
   failure: null,

@@ -7,7 +7,7 @@ import {
   type MetricSelection,
 } from '../../collectors.ts';
 import { numberOf, textOf, textOrNull, type SqlRow } from '../../sql.ts';
-import { systemNamesOnly } from '../system-names.ts';
+import { superuserSettings } from '../session-settings.ts';
 import { settingMetrics, settingsStatement } from './settings.ts';
 
 /** In ms; time limit for each query, enforced by the server. */
@@ -170,7 +170,7 @@ export async function readPostgresMetrics(
   const ask: Ask = async (text) => (await session.query<SqlRow>(text)).rows;
   // One transaction instead of one per query, because the number of transactions is recorded.
   if (selection === 'recorded') await ask('BEGIN READ ONLY');
-  await ask(systemNamesOnly);
+  await ask(superuserSettings);
   await ask(`SET statement_timeout = ${String(statementMs)}`);
   const [version = {}] = await ask("SELECT current_setting('server_version_num') AS number");
   const hasView = numberOf(version, 'number') >= ownCheckpointerView;

@@ -1,0 +1,42 @@
+import { quoteText } from './quote.ts';
+
+/** What the statements of Kluster rely on, whatever the defaults of the server are. */
+const settings: Readonly<Record<string, string>> = {
+  statement_timeout: '0',
+  lock_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  idle_session_timeout: '0',
+  default_transaction_read_only: 'off',
+  default_transaction_isolation: 'read committed',
+  standard_conforming_strings: 'on',
+  backslash_quote: 'safe_encoding',
+  array_nulls: 'on',
+  transform_null_equals: 'off',
+  quote_all_identifiers: 'off',
+  client_encoding: 'UTF8',
+  datestyle: 'ISO, MDY',
+  intervalstyle: 'postgres',
+  timezone: 'UTC',
+  bytea_output: 'hex',
+  extra_float_digits: '1',
+};
+
+/** The settings as options of a connection, such as PGOPTIONS. */
+export const sessionOptions = Object.entries(settings)
+  .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', String.raw`\ `)}`)
+  .join(' ');
+
+const rows = Object.entries({
+  // Applications may create functions and operators, and PostgreSQL prefers them to its own when their types fit better:
+  // they would run with the rights of the superuser.
+  search_path: 'pg_catalog, pg_temp',
+  ...settings,
+  // Since PostgreSQL 17.
+  transaction_timeout: '0',
+}).map(([name, value]) => `(${quoteText(name)}, ${quoteText(value)})`);
+
+/** The first statement of every session that may be one of a superuser. Sessions of applications keep their defaults. */
+export const superuserSettings = `
+  SELECT pg_catalog.set_config(name, value, false) FROM (VALUES ${rows.join(', ')}) AS wanted (name, value)
+   WHERE pg_catalog.current_setting('is_superuser') OPERATOR(pg_catalog.=) 'on'
+     AND pg_catalog.current_setting(name, true) IS NOT NULL`;
