@@ -111,6 +111,17 @@ export class GtidSet {
     return new GtidSet(new Map([...this.sources].filter(([source]) => other.sources.has(source))));
   }
 
+  /** For each source, the numbers below its first one in this set: all of them, and only the highest. */
+  beforeFirst(): { readonly all: GtidSet; readonly last: GtidSet } {
+    const ends = [...this.sources].flatMap(([source, [interval]]) =>
+      interval === undefined || interval.first === 1 ? [] : [[source, interval.first - 1] as const],
+    );
+    return {
+      all: new GtidSet(new Map(ends.map(([source, last]) => [source, [{ first: 1, last }]]))),
+      last: new GtidSet(new Map(ends.map(([source, last]) => [source, [{ first: last, last }]]))),
+    };
+  }
+
   /** @param source `uuid` or `uuid:tag` */
   has(source: string, number: number): boolean {
     return (this.sources.get(source) ?? []).some(({ first, last }) => first <= number && number <= last);

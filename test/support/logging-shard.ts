@@ -10,6 +10,10 @@ interface LoggingServer {
   readonly uuid: string;
   /** Number of executed transactions of the history. */
   executed: number;
+  /** Number of transactions that it got by a clone. The heads of its logs do not name them. */
+  cloned: number;
+  /** The same number, with the transactions in its deleted logs. */
+  purged: number;
   files: LoggedFile[];
   /** Number of received transactions of the history, also those that are not executed yet. */
   received: number;
@@ -20,6 +24,8 @@ interface LoggingServer {
 
 interface LoggedFile {
   readonly number: number;
+  /** Number of transactions before it; absent in the first log. */
+  readonly after?: number;
   bytes: Buffer;
 }
 
@@ -43,6 +49,8 @@ export class LoggingShard {
     return {
       uuid,
       executed: 0,
+      cloned: 0,
+      purged: 0,
       files: [{ number: 1, bytes: logBeginning(this.#now(), GtidSet.empty) }],
       received: 0,
       relay: [{ number: 1, bytes: logBeginning(this.#now(), GtidSet.empty) }],
@@ -110,18 +118,32 @@ export class LoggingShard {
   }
 
   rotate(which: number): void {
-    const { files, relay, executed, received, relayBegin } = this.#server(which);
+    const { files, relay, executed, cloned, received, relayBegin } = this.#server(which);
     const next = (logs: LoggedFile[], previous: GtidSet): void => {
       const number = (logs.at(-1)?.number ?? 0) + 1;
-      logs.push({ number, bytes: logBeginning(this.#now(), previous) });
+      logs.push({ number, after: executed, bytes: logBeginning(this.#now(), previous) });
     };
-    next(files, this.executedAfter(executed));
+    next(files, this.executedAfter(executed).subtract(this.executedAfter(cloned)));
     next(relay, this.executedAfter(received).subtract(this.executedAfter(relayBegin)));
   }
 
   purge(which: number): void {
     const server = this.#server(which);
     if (server.files.length > 1) server.files.shift();
+    server.purged = server.files[0]?.after ?? server.purged;
+  }
+
+  /** As `gtid_purged`. */
+  purged(which: number): GtidSet {
+    return this.executedAfter(this.#server(which).purged);
+  }
+
+  /** Replaces a replica by a clone of the primary. */
+  rebuild(which: number): void {
+    if (which === this.primary) return;
+    const { executed } = this.#server(this.primary);
+    this.#servers[which] = { ...this.#make(), executed, cloned: executed, purged: executed };
+    this.#changeSource(this.#server(which));
   }
 
   /**
@@ -139,12 +161,7 @@ export class LoggingShard {
     const { executed } = chosen;
     this.history = this.history.slice(0, executed);
     for (const [index, server] of this.#servers.entries()) {
-      if (server.executed > executed) {
-        const fresh = this.#make();
-        fresh.executed = executed;
-        fresh.files = [{ number: 1, bytes: logBeginning(this.#now(), this.executedAfter(executed)) }];
-        this.#servers[index] = fresh;
-      }
+      if (server.executed > executed) this.rebuild(index);
       this.#changeSource(this.#server(index));
     }
   }

@@ -6,6 +6,7 @@ import { instanceId as nodeId } from '../../core/ids.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { pause } from '../../core/timing.ts';
 import type { DataCopies } from '../../engines/engine.ts';
+import { purgedGtids } from '../../engines/mysql/gtid.ts';
 import { readDelay, type ReplicationDelay } from '../../engines/mysql/replication-lag.ts';
 import { ImageStore, type ImagePlace } from '../../vault/image/image-store.ts';
 import { LogArchiver, type ArchiveProgress } from '../../vault/logs/log-archiver.ts';
@@ -139,7 +140,12 @@ class Archive {
   }
 
   async store(signal: AbortSignal): Promise<void> {
-    this.#archiver ??= new LogArchiver(this.#place, this.#copies.logs, await this.#held(0, signal));
+    this.#archiver ??= new LogArchiver(
+      this.#place,
+      this.#copies.logs,
+      await this.#held(0, signal),
+      (within) => this.#purged(within),
+    );
     const askedAt = Date.now();
     const looking = this.#look(this.#archiver, signal);
     const isFollowed = await this.#followDuring(looking, signal);
@@ -152,10 +158,11 @@ class Archive {
       const committedAt = Math.max(progress.committedAt, this.#relay.committedAt);
       const completeUntil =
         isReceivedStored && delay.isReceiving ? askedAt : this.#loggedUntil(askedAt, delay);
+      const missing = await this.#missing(progress, signal);
       this.#stored = {
-        gtids: progress.gtids.union(this.#relay.gtids).toString(),
+        gtids: progress.gtids.union(this.#relay.gtids).union(this.#newest).toString(),
         committedAt,
-        missing: (await this.#missing(progress, signal)).toString(),
+        missing: missing.toString(),
         // What was complete once stays complete, also while the lag is estimated higher.
         storedAt: Math.max(this.#stored.storedAt, completeUntil, committedAt / 1000),
       };
@@ -218,11 +225,12 @@ class Archive {
   }
 
   async #missing({ missing }: ArchiveProgress, signal: AbortSignal): Promise<GtidSet> {
-    if (!missing.isEmpty && performance.now() >= this.#gapAt) {
+    if (!this.#newest.contains(missing) && (this.#newest.isEmpty || performance.now() >= this.#gapAt)) {
       this.#newest = await this.#held(-1, signal);
       this.#gapAt = performance.now() + gapMs;
     }
-    return missing.subtract(this.#newest);
+    // The first image of a new shard will have what its server got by a clone.
+    return this.#newest.isEmpty ? GtidSet.empty : missing.subtract(this.#newest);
   }
 
   /**
@@ -239,6 +247,13 @@ class Archive {
     const delay = await withDeadline(lagMs, signal, ask).catch(() => null);
     signal.throwIfAborted();
     return delay ?? { lag: null, isReceiving: false };
+  }
+
+  async #purged(signal: AbortSignal): Promise<GtidSet | null> {
+    const ask = (within: AbortSignal): Promise<string> => this.#copies.ask(purgedGtids, within);
+    const purged = await withDeadline(lagMs, signal, ask).catch(() => null);
+    signal.throwIfAborted();
+    return purged === null ? null : GtidSet.parse(purged);
   }
 
   /** The transactions in the oldest image (0) or the newest one (-1). */

@@ -32,6 +32,7 @@ import { dropForeignChannels, replicationChannel } from './channel.ts';
 import { ClonePace } from './clone-pace.ts';
 import { requireSoundPages } from './damaged-pages.ts';
 import { mysqlDialect } from './dialect.ts';
+import { recreateEmptyDatabases } from './empty-databases.ts';
 import { groupChannel } from './group.ts';
 import { executedGtids } from './gtid.ts';
 import { LastCopy } from './last-copy.ts';
@@ -207,6 +208,7 @@ export class MysqlCopies implements DataCopies {
     const lent = join(layout.directories[0], 'lent');
     return withPrivateServer(server, signal, async (session) => {
       await dropForeignChannels(session);
+      await recreateEmptyDatabases(session);
       return work({
         session,
         async withFiles(fill, use) {

@@ -1,3 +1,4 @@
+import type { LogHead } from '../../core/binary-log/log-reader.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { LogPiece } from './log-piece.ts';
@@ -12,6 +13,16 @@ export interface ArchivedLog {
   /** Time of the latest commit in the log; 0 if it has none. */
   readonly committedAt: number;
   readonly gtids: GtidSet;
+}
+
+export interface LogInHistory extends ArchivedLog {
+  readonly head: LogHead;
+  /** Whether the head also names the transactions that its server got by a clone: see `cloned-gtids.ts`. */
+  readonly isHeadWhole: boolean;
+  /** Whether it belongs to the server that was archived last. */
+  readonly isCurrent: boolean;
+  /** Whether it has the transactions that a replica had received last, but not executed yet. */
+  readonly isCurrentRelay: boolean;
 }
 
 export type LogIdentity = Pick<LogPiece, 'server' | 'number' | 'createdAt'>;

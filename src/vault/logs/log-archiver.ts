@@ -31,7 +31,12 @@ interface Survey {
    */
   readonly unneeded: ReadonlySet<number>;
   readonly missing: GtidSet;
+  /** Transactions that the server had before its first log; null if they are unknown. */
+  readonly cloned: GtidSet | null;
 }
+
+/** Asks the server for `gtid_purged`; null if it does not answer. */
+type AskPurged = (signal: AbortSignal) => Promise<GtidSet | null>;
 
 interface CurrentLog {
   readonly file: LogFile;
@@ -47,13 +52,15 @@ const surveys = 3;
 export class LogArchiver {
   readonly #store: LogStore;
   readonly #source: LogSource;
+  readonly #askPurged: AskPurged | undefined;
   #gtids: GtidSet;
   #committedAt = 0;
   #survey: Survey | null = null;
   #current: CurrentLog | null = null;
 
   /** @param held transactions in the oldest image; their logs are not needed */
-  constructor(place: LogPlace, source: LogSource, held: GtidSet) {
+  constructor(place: LogPlace, source: LogSource, held: GtidSet, askPurged?: AskPurged) {
+    this.#askPurged = askPurged;
     this.#store = new LogStore(place);
     this.#source = source;
     this.#gtids = held;
@@ -97,27 +104,33 @@ export class LogArchiver {
     for (const piece of replacedPieces(pieces)) await this.#store.remove(piece, signal);
     const archived = logsOfPieces(pieces);
     for (const log of archived) this.#note(log);
-    const compared = await this.#compare();
+    const compared = await this.#compare((await this.#askPurged?.(signal)) ?? null);
+    if (compared.cloned !== null) await this.#store.setCloned(server, compared.cloned, signal);
     if ((await this.#store.current(signal)) !== server) await this.#store.setCurrent(server, signal);
     this.#survey = { server, archived, ...compared };
     return this.#survey;
   }
 
-  /** Finds the server's logs that contain nothing new. */
-  async #compare(): Promise<Pick<Survey, 'unneeded' | 'missing'>> {
+  /**
+   * Finds the server's logs that contain nothing new.
+   * @param purged read before the logs, so a log that is deleted meanwhile does not count as cloned
+   */
+  async #compare(purged: GtidSet | null): Promise<Pick<Survey, 'unneeded' | 'missing' | 'cloned'>> {
     const unneeded = new Set<number>();
     let missing: GtidSet | null = null;
+    let cloned: GtidSet | null = null;
     let before: { readonly file: LogFile; readonly previous: GtidSet } | null = null;
     for (const file of await this.#source.files()) {
       const head = await headOnDisk(this.#source, file);
       if (head === null) continue;
       const { previous } = head;
-      missing ??= previous.subtract(this.#gtids);
+      cloned ??= purged?.subtract(previous) ?? null;
+      missing ??= previous.union(cloned ?? GtidSet.empty).subtract(this.#gtids);
       if (before !== null && this.#gtids.contains(previous.subtract(before.previous)))
         unneeded.add(before.file.number);
       before = { file, previous };
     }
-    return { unneeded, missing: missing ?? GtidSet.empty };
+    return { unneeded, missing: missing ?? GtidSet.empty, cloned };
   }
 
   /** @returns false when the server has deleted a log */
@@ -155,7 +168,7 @@ export class LogArchiver {
     this.#committedAt = Math.max(this.#committedAt, committedAt);
   }
 
-  #progress({ missing }: Survey): ArchiveProgress | null {
+  #progress({ missing, cloned }: Survey): ArchiveProgress | null {
     if (this.#current === null) return null;
     const { file, shipment } = this.#current;
     return {
@@ -163,7 +176,7 @@ export class LogArchiver {
       position: shipment.position,
       committedAt: this.#committedAt,
       gtids: this.#gtids,
-      executed: shipment.executed,
+      executed: shipment.executed.union(cloned ?? GtidSet.empty),
       missing,
     };
   }

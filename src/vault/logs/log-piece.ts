@@ -7,6 +7,7 @@ import { GtidSet } from '../../core/gtid-set.ts';
  *
  *   logs/current             UUID of the server that is archived now or was archived last
  *   logs/current-relay       the same for the relay logs of a slow replica; see `relayServer`
+ *   logs/cloned/<uuid>       the transactions that the server had before its first log
  *
  * `created` is in seconds, the last commit in microseconds since 1970. The GTIDs are those of the
  * transactions that end in the piece. So the list of names is enough to plan a replay. Only the transactions

@@ -1,11 +1,13 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { LogReader, type LogHead } from '../../core/binary-log/log-reader.ts';
+import { GtidSet } from '../../core/gtid-set.ts';
 import { Budget } from '../budget.ts';
 import { freeBuffer } from '../free-buffer.ts';
 import { getSealed, putSealed, type SealedFolder } from '../sealed-folder.ts';
-import type { LogInHistory } from './replay-plan.ts';
-import { logsOfPieces, type ArchivedLog } from './archived-log.ts';
+import { logsOfPieces, type ArchivedLog, type LogInHistory } from './archived-log.ts';
+import { withCloned } from './cloned-gtids.ts';
 import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
+import { isRelayServer } from './relay-server.ts';
 
 const headsAtOnce = 8;
 const usualHeadBytes = 4096;
@@ -21,6 +23,7 @@ export interface LogPlace extends SealedFolder {
 /** Relative to the folder of the shard. */
 const currentName = 'logs/current';
 const currentRelayName = 'logs/current-relay';
+const clonedName = (server: string): string => `logs/cloned/${server}`;
 const nameOf = (piece: LogPiece): string => `logs/${pieceName(piece)}`;
 
 /** Reads and writes pieces of logs. */
@@ -50,6 +53,7 @@ export class LogStore {
   async history(signal: AbortSignal): Promise<readonly LogInHistory[]> {
     const logs = await this.logs(signal);
     const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
+    const cloned = await this.#cloned(logs, signal);
     const found: LogInHistory[] = [];
     // A head is only checked together with its whole piece, so large pieces are read one by one.
     const memory = new Budget(this.pieceBytes);
@@ -59,7 +63,12 @@ export class LogStore {
       if (piece === undefined) throw new RangeError('a log without pieces');
       const head = this.#heads.get(nameOf(piece)) ?? (await this.#head(piece, memory, signal));
       heads.set(nameOf(piece), head);
-      return { ...log, head, isCurrent: log.server === current, isCurrentRelay: log.server === relay };
+      const role = { isCurrent: log.server === current, isCurrentRelay: log.server === relay };
+      // The archiver writes the heads of relay logs itself.
+      const isHeadWhole = isRelayServer(log.server) && cloned.size > 0;
+      const before = cloned.get(log.server);
+      const read = { ...log, ...role, head, isHeadWhole };
+      return before === undefined ? read : withCloned(read, before);
     };
     for (let first = 0; first < logs.length; first += headsAtOnce)
       found.push(...(await Promise.all(logs.slice(first, first + headsAtOnce).map(withHead))));
@@ -74,6 +83,14 @@ export class LogStore {
 
   async setCurrent(server: string, signal: AbortSignal): Promise<void> {
     await putSealed(this.#place, currentName, Buffer.from(server), signal);
+  }
+
+  /** Stores the transactions that a server had before its first log. */
+  async setCloned(server: string, cloned: GtidSet, signal: AbortSignal): Promise<void> {
+    // With a line end, because the set may be empty.
+    const text = `${cloned.toString()}\n`;
+    if ((await this.#text(clonedName(server), signal)) === text) return;
+    await putSealed(this.#place, clonedName(server), Buffer.from(text), signal);
   }
 
   /** Names the relay logs that are being archived; see `relayServer`. */
@@ -103,6 +120,16 @@ export class LogStore {
 
   async remove(piece: LogPiece, signal: AbortSignal): Promise<void> {
     await this.#place.vault.remove(`${this.#place.folder}/${nameOf(piece)}`, signal);
+  }
+
+  /** By server; earlier versions have stored nothing. */
+  async #cloned(logs: readonly ArchivedLog[], signal: AbortSignal): Promise<ReadonlyMap<string, GtidSet>> {
+    const found = new Map<string, GtidSet>();
+    for (const server of new Set(logs.map((log) => log.server))) {
+      const text = isRelayServer(server) ? null : await this.#text(clonedName(server), signal);
+      if (text !== null) found.set(server, GtidSet.parse(text));
+    }
+    return found;
   }
 
   async #text(name: string, signal: AbortSignal): Promise<string | null> {

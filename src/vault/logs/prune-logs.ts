@@ -1,9 +1,10 @@
 import type { GtidSet } from '../../core/gtid-set.ts';
-import { isOfLog } from './archived-log.ts';
+import { isOfLog, type LogInHistory } from './archived-log.ts';
+import { withWholeHeads } from './cloned-gtids.ts';
 import type { LogPiece } from './log-piece.ts';
 import type { LogStore } from './log-store.ts';
 import { isRelayServer } from './relay-server.ts';
-import { executedAfter, keptOf, survivingGtids, type LogInHistory } from './replay-plan.ts';
+import { executedAfter, keptOf, survivingGtids } from './replay-plan.ts';
 
 /** In ms; a restore may still read copies that are younger. */
 const copiesMs = 24 * 3_600_000;
@@ -27,7 +28,7 @@ export async function pruneLogs(
 ): Promise<void> {
   const isCurrent = ({ server, number }: Pick<LogPiece, 'server' | 'number'>): boolean =>
     server === current?.server && number >= current.number;
-  const logs = await store.history(signal);
+  const logs = withWholeHeads(await store.history(signal), held);
   const surviving = survivingGtids(logs);
   const last = logs.findLast((log) => log.isCurrent);
   const logged = logs

@@ -1,15 +1,7 @@
-import type { LogHead } from '../../core/binary-log/log-reader.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
-import type { ArchivedLog } from './archived-log.ts';
+import type { LogInHistory } from './archived-log.ts';
+import { withWholeHeads } from './cloned-gtids.ts';
 import type { LogPiece } from './log-piece.ts';
-
-export interface LogInHistory extends ArchivedLog {
-  readonly head: LogHead;
-  /** Whether it belongs to the server that was archived last. */
-  readonly isCurrent: boolean;
-  /** Whether it has the transactions that a replica had received last, but not executed yet. */
-  readonly isCurrentRelay: boolean;
-}
 
 export interface ReplayStep {
   readonly log: LogInHistory;
@@ -73,7 +65,8 @@ export const executedAfter = ({ head, gtids }: LogInHistory): GtidSet => head.pr
  * order, but in different files. So the logs are sorted by the transactions that their servers had executed
  * before.
  */
-export function planReplay(logs: readonly LogInHistory[], { from, until }: ReplayWish): ReplayPlan {
+export function planReplay(stored: readonly LogInHistory[], { from, until }: ReplayWish): ReplayPlan {
+  const logs = withWholeHeads(stored, from);
   const surviving = survivingGtids(logs);
   const lost = from.subtract(surviving);
   const abandoned = surviving.subtract(from).isEmpty ? GtidSet.empty : lost;

@@ -76,6 +76,8 @@ test('the first image is stored completely, the next one only with changes', asy
   const session = await management(22_510);
   await session.query('SET GLOBAL super_read_only = OFF');
   await session.query('CREATE DATABASE shop');
+  await session.query('CREATE DATABASE `empty_$$_größe 表`');
+  await session.query('CREATE DATABASE unused');
   await session.query('CREATE TABLE shop.t (id INT PRIMARY KEY, text VARCHAR(400))');
   await session.query(
     `INSERT INTO shop.t WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
@@ -223,6 +225,8 @@ test('logs lead from an image to any moment after it', async () => {
   const session = await management(22_510);
   await session.query("INSERT INTO shop.t VALUES (6000, 'before')");
   await session.query("XA COMMIT '7-1-1'");
+  await session.query('CREATE TABLE shop.moved (id int PRIMARY KEY)');
+  await session.query('RENAME TABLE shop.moved TO `empty_$$_größe 表`.moved');
   await pause(20);
   const until = Date.now() * 1000;
   await pause(20);
@@ -240,6 +244,11 @@ test('logs lead from an image to any moment after it', async () => {
   const restored = await management(22_520);
   const [rows] = await restored.query('SELECT id FROM shop.t WHERE id >= 5000 ORDER BY id');
   expect(rows).toEqual([{ id: 5000 }, { id: 5001 }, { id: 6000 }]);
+  // These databases had no files in the image.
+  await restored.query('SET GLOBAL super_read_only = OFF');
+  await restored.query('RENAME TABLE `empty_$$_größe 表`.moved TO unused.moved');
+  const [moved] = await restored.query('SELECT COUNT(*) AS n FROM unused.moved');
+  expect(moved).toEqual([{ n: 0 }]);
 });
 
 test('logs of a replica that does not apply are not called complete', async () => {

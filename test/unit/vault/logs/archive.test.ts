@@ -33,6 +33,7 @@ const happening = fc.record({
     'rotate',
     'move',
     'failOver',
+    'rebuild',
     'purge',
     'prune',
   ),
@@ -53,11 +54,16 @@ class ArchivedShard {
   /** Whether the relay logs are stored too. */
   isSlow = true;
 
+  /** Earlier versions did not ask which transactions a server got by a clone. */
+  isOfEarlierVersion = false;
+
   /** Transactions in the oldest image that is kept. */
   held = GtidSet.empty;
 
   #begin(): LogArchiver {
-    return new LogArchiver(this.place, this.shard.source(this.#node), this.held ?? GtidSet.empty);
+    return new LogArchiver(this.place, this.shard.source(this.#node), this.held ?? GtidSet.empty, async () =>
+      this.isOfEarlierVersion ? null : this.shard.purged(this.#node),
+    );
   }
 
   #beginRelay(): RelayArchiver {
@@ -73,6 +79,7 @@ class ArchivedShard {
     if (what === 'commit') this.shard.commit(amount, which);
     else if (what === 'rotate') this.shard.rotate(which);
     else if (what === 'failOver') this.shard.failOver(which, (amount - 6) * 5);
+    else if (what === 'rebuild') this.shard.rebuild(which);
     else if (what === 'purge') this.shard.purge(which);
     else if (what === 'receive') this.shard.receive(which);
     else if (what === 'ship') await this.ship();
@@ -139,6 +146,36 @@ async function fetched(store: LogStore, from: GtidSet, { until, before }: LogEnd
   );
   return { plan, executed };
 }
+
+it.each([
+  ['of this version', false],
+  ['of earlier versions', true],
+])('logs %s lead over the clone of a server, and are not deleted', async (_, isOfEarlierVersion) => {
+  const archived = new ArchivedShard();
+  archived.isOfEarlierVersion = isOfEarlierVersion;
+  const { shard, store } = archived;
+  const happen = async (...events: readonly (readonly [Happening['what'], number])[]): Promise<void> => {
+    for (const [what, which] of events) await archived.let({ what, which, amount: 6 });
+  };
+  await happen(['commit', 1], ['rotate', 0], ['commit', 1], ['ship', 0]);
+  await happen(['failOver', 1], ['commit', 0], ['ship', 0]);
+  await happen(
+    ['rebuild', 2],
+    ['move', 2],
+    ['commit', 2],
+    ['rotate', 2],
+    ['commit', 2],
+    ['ship', 0],
+    ['prune', 0],
+  );
+  const start = Math.floor(shard.history.length / 2);
+  for (const from of [start, shard.history.length - 8]) {
+    const end = { until: Number.MAX_SAFE_INTEGER, before: undefined };
+    const { plan, executed } = await fetched(store, shard.executedAfter(from), end);
+    expect(plan).toMatchObject({ gap: null, abandoned: GtidSet.empty });
+    expect(executed).toEqual(shard.history.slice(from).map(({ gtid }) => gtid));
+  }
+});
 
 it('leads from any image to any time, whatever happens while logs are archived', async () => {
   await fc.assert(
