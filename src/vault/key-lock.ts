@@ -5,23 +5,34 @@ import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:cryp
  * A new passphrase changes only this lock, not the backups.
  *
  * Bytes: magic 4, version 1, salt 16, nonce 12, tag 16, then the key, encrypted with AES-256-GCM. The key for
- * this encryption is derived from the passphrase with scrypt.
+ * this encryption is derived from the passphrase with scrypt. Version 2 differs only in the cost.
  */
-const magic = Buffer.from('KLKY\u0001');
+const magics = { usual: Buffer.from('KLKY\u0001'), slow: Buffer.from('KLKY\u0002') } as const;
+type Version = keyof typeof magics;
+const magicBytes = magics.usual.length;
 const saltBytes = 16;
 const nonceBytes = 12;
 const tagBytes = 16;
 const keyBytes = 32;
-const nonceAt = magic.length + saltBytes;
+const nonceAt = magicBytes + saltBytes;
 const tagAt = nonceAt + nonceBytes;
 const contentAt = tagAt + tagBytes;
 
-/** Cost of scrypt: 32 MiB and about 0.1 s per attempt. */
-const cost = { N: 32_768, r: 8, p: 1, maxmem: 64 * 1024 * 1024 };
+/** Cost of scrypt per attempt: 32 MiB and about 0.1 s; 64 MiB and twelve times as long. */
+const costs = {
+  usual: { N: 32_768, r: 8, p: 1, maxmem: 64 * 1024 * 1024 },
+  slow: { N: 65_536, r: 8, p: 6, maxmem: 128 * 1024 * 1024 },
+} as const;
 
-function keyOfText(text: string, salt: Uint8Array): Promise<Buffer> {
+/** In characters. */
+export const safeLength = 16;
+
+/** Whether the passphrase is so short that it may be guessed. Each guess is then made slower. */
+export const isGuessable = (text: string): boolean => Array.from(text).length < safeLength;
+
+function keyOfText(text: string, salt: Uint8Array, version: Version): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    scrypt(text.normalize('NFC'), salt, keyBytes, cost, (error, key) => {
+    scrypt(text.normalize('NFC'), salt, keyBytes, costs[version], (error, key) => {
       if (error === null) resolve(key);
       else reject(error);
     });
@@ -29,17 +40,21 @@ function keyOfText(text: string, salt: Uint8Array): Promise<Buffer> {
 }
 
 export async function lockKey(key: Uint8Array, text: string): Promise<Buffer> {
+  const version = isGuessable(text) ? 'slow' : 'usual';
+  const magic = magics[version];
   const salt = randomBytes(saltBytes);
   const nonce = randomBytes(nonceBytes);
-  const cipher = createCipheriv('aes-256-gcm', await keyOfText(text, salt), nonce).setAAD(magic);
+  const cipher = createCipheriv('aes-256-gcm', await keyOfText(text, salt, version), nonce).setAAD(magic);
   const encrypted = Buffer.concat([cipher.update(key), cipher.final()]);
   return Buffer.concat([magic, salt, nonce, cipher.getAuthTag(), encrypted]);
 }
 
 /** Null if the passphrase is wrong or the lock is damaged. */
 export async function unlockKey(lock: Buffer, text: string): Promise<Buffer | null> {
-  if (lock.length !== contentAt + keyBytes || !lock.subarray(0, magic.length).equals(magic)) return null;
-  const key = await keyOfText(text, lock.subarray(magic.length, nonceAt));
+  const magic = lock.subarray(0, magicBytes);
+  const version = magic.equals(magics.slow) ? 'slow' : 'usual';
+  if (lock.length !== contentAt + keyBytes || !magic.equals(magics[version])) return null;
+  const key = await keyOfText(text, lock.subarray(magicBytes, nonceAt), version);
   const decipher = createDecipheriv('aes-256-gcm', key, lock.subarray(nonceAt, tagAt));
   decipher.setAAD(magic).setAuthTag(lock.subarray(tagAt, contentAt));
   const content = decipher.update(lock.subarray(contentAt));

@@ -8,7 +8,7 @@ import { pointOfNoReturn, serial, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { requireCluster } from '../shard-parameters.ts';
 import { describeBackups } from './describe.ts';
-import { backupEncryptKey, untakenKeyText } from './key-parameter.ts';
+import { backupEncryptKey, noteAboutKey } from './key-parameter.ts';
 import { storeRetry } from './store-steps.ts';
 
 const updateEncryptionParas = Type.Object({
@@ -68,7 +68,7 @@ function setStep(paras: UpdateEncryptionParas): Step<Services> {
       const keeps = known !== undefined && (!isOn || (text === undefined && known.isUsed));
       const key = keeps ? known : await newBackupKey(text, known);
       await database.write((sql) => backupKeys.put(sql, cluster, { ...key, isUsed: isOn }), signal);
-      if (key.untaken !== null) await context.note(untakenKeyText(cluster));
+      await noteAboutKey(context, cluster, { given: keeps ? undefined : text, untaken: key.untaken });
       return null;
     },
   };

@@ -5,7 +5,7 @@ import type { ClusterId } from '../../../core/ids.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { newClusterAccounts, newProxyAccount } from '../../nodes/accounts.ts';
-import { untakenKeyText } from '../../backup/key-parameter.ts';
+import { noteAboutKey } from '../../backup/key-parameter.ts';
 import type { Context } from '../../clusters/orders.ts';
 import { wantedMysqlProxy } from '../../clusters/proxy-settings.ts';
 import type { ClusterOrder } from '../context.ts';
@@ -70,5 +70,5 @@ async function giveBackupKey(
   const known = await database.read((sql) => backupKeys.find(sql, cluster), signal);
   const key = known ?? (await newBackupKey(text, undefined));
   await database.write((sql) => backupKeys.put(sql, cluster, key), signal);
-  if (key.untaken !== null) await context.note(untakenKeyText(cluster));
+  await noteAboutKey(context, cluster, { given: text, untaken: key.untaken });
 }
