@@ -69,9 +69,13 @@ const passingSqlStates: ReadonlySet<string> = new Set(['40001', '40P01', '53300'
  */
 const demotedErrors: ReadonlySet<number | undefined> = new Set([1290, 3100, 3101]);
 
+/** A group refuses a transaction above its limit with ER_RUN_HOOK_ERROR too. The message then quotes the server's log. */
+const isTooLarge = ({ errno, message }: EngineSqlError): boolean =>
+  errno === 3100 && message.includes('group_replication_transaction_size_limit');
+
 /** Whether the statement needs another server, or the same one later. */
 const isServerAway = (error: EngineSqlError): boolean =>
-  error.connectionLost || demotedErrors.has(error.errno);
+  error.connectionLost || (demotedErrors.has(error.errno) && !isTooLarge(error));
 
 function isPassingSql(error: EngineSqlError): boolean {
   return (
@@ -94,6 +98,39 @@ export function isPassingFault(error: unknown): boolean {
     (cause) =>
       (cause instanceof EngineSqlError && isPassingSql(cause)) ||
       (cause instanceof KlusterError && passingKinds.has(cause.kind)),
+  );
+}
+
+/** Errors about the request or the stored data. No server that comes back changes them. */
+const lastingKinds: ReadonlySet<ErrorName> = new Set([
+  'backup_damaged',
+  'backup_key_wrong',
+  'backup_too_new',
+  'log_replay_failed',
+  'restore_time_unreachable',
+] as const);
+/** Classes of SQLSTATE: not supported, bad data, a violated constraint, a wrong statement, a limit of the program. */
+const lastingSqlStates = /^(0A|22|23|42|54)/;
+/**
+ * MySQL sends these with the general SQLSTATE: ER_ERROR_ON_RENAME, the four errors about a mix of collations or
+ * character sets, and ER_SCHEMA_DIR_MISSING.
+ */
+const lastingMysqlErrors: ReadonlySet<number | undefined> = new Set([1025, 1267, 1270, 1271, 3995, 3679]);
+/** ER_DBACCESS_DENIED_ERROR and others have class 42 too, but privileges may still be on their way to a replica. */
+const deniedErrors: ReadonlySet<number | undefined> = new Set([1044, 1142, 1227]);
+
+const isLastingSql = (error: EngineSqlError): boolean =>
+  isTooLarge(error) ||
+  lastingMysqlErrors.has(error.errno) ||
+  (lastingSqlStates.test(error.sqlState ?? '') && !deniedErrors.has(error.errno));
+
+/** Whether waiting cannot help if this error comes again and again. */
+export function isLastingFault(error: unknown): boolean {
+  if (isPassingFault(error)) return false;
+  return causesOf(error).some(
+    (cause) =>
+      (cause instanceof EngineSqlError && isLastingSql(cause)) ||
+      (cause instanceof KlusterError && lastingKinds.has(cause.kind)),
   );
 }
 

@@ -31,6 +31,9 @@
 #define CASCADE_MAKES_SOME_DUPLICATE 1762
 #define CASCADE_IS_TOO_DEEP 3008
 
+/* A group has refused a commit: the server is not its primary, or the transaction is too large. */
+#define GROUP_REFUSES_COMMIT 3100
+
 /* Maximum length of a statement in an error message. A batch of rows would hide the error. */
 #define SHOWN_BYTES 1000
 
@@ -183,6 +186,21 @@ conflict_message(unsigned int code)
 	}
 }
 
+/* What to do about an error; NULL if there is no advice. */
+static const char *
+hint_of(unsigned int code)
+{
+	switch (code)
+	{
+		case ER_CON_COUNT_ERROR:
+			return "All connections of this server are in use: end sessions of compute nodes, or raise max_connections there.";
+		case GROUP_REFUSES_COMMIT:
+			return "Repeat the transaction. If it fails again, it is larger than group_replication_transaction_size_limit: set this variable to 0 with set_variable.";
+		default:
+			return NULL;
+	}
+}
+
 void
 kluster_raise(KlusterConnection *connection, const char *sql)
 {
@@ -199,16 +217,11 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(sqlstate_of(code)), errmsg_internal("%s", conflict_message(code)),
 						errdetail_log("%s: %s. Statement: %.*s", connection->label, text, shown,
 									  sql == NULL ? "" : sql)));
-	ereport(
-		ERROR,
-		(errcode(sqlstate_of(code)), errmsg("%s: %s", connection->label, text),
-		 errdetail_internal("MySQL error %u.", code),
-		 code != ER_CON_COUNT_ERROR
-			 ? 0
-			 : errhint(
-				   "All connections of this server are in use: end sessions of compute nodes, or raise max_connections there."),
-		 /* The macro errcontext expands to two expressions. */
-		 sql == NULL
-			 ? 0
-			 : (errcontext("statement for the shard: %.*s%s", shown, sql, sql[shown] == '\0' ? "" : "..."))));
+	ereport(ERROR, (errcode(sqlstate_of(code)), errmsg("%s: %s", connection->label, text),
+					errdetail_internal("MySQL error %u.", code),
+					hint_of(code) == NULL ? 0 : errhint("%s", hint_of(code)),
+					/* The macro errcontext expands to two expressions. */
+					sql == NULL ? 0
+								: (errcontext("statement for the shard: %.*s%s", shown, sql,
+											  sql[shown] == '\0' ? "" : "..."))));
 }

@@ -4,7 +4,7 @@ const shownErrors = 3;
 const longestError = 300;
 
 /** Group replication reports only the kind of error; the reason is in the log. */
-const reasonIsLogged = /error log|START GROUP_REPLICATION/i;
+const reasonIsLogged = /error log|START GROUP_REPLICATION|running replication hook/i;
 
 /**
  * The latest errors in the log of a server that has refused a statement without a reason. They are copied

@@ -133,6 +133,8 @@ function group({ spec }: MysqlOptionsInput): MysqlOptions {
     // In seconds; after this time a primary without a majority leaves the group and refuses reads too.
     group_replication_unreachable_majority_timeout: '5',
     group_replication_exit_state_action: 'OFFLINE_MODE',
+    // No limit, as in other shards. The default refuses transactions above 150 MB.
+    group_replication_transaction_size_limit: '0',
   };
 }
 

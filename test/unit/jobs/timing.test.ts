@@ -198,6 +198,9 @@ describe('isPassingFault', () => {
 });
 
 describe('repeat', () => {
+  const tooLarge = 'Its log: please adjust group_replication_transaction_size_limit option';
+  const sqlFault = (errno: number, sqlState: string, message = 'refused') =>
+    new EngineSqlError(message, { code: undefined, errno, sqlState, lost: false });
   const quick = { attempts: 4, firstDelayMs: 1, maximumDelayMs: 2, isPassing: () => true };
   const repetition = {
     policy: quick,
@@ -219,6 +222,23 @@ describe('repeat', () => {
     let attempts = 0;
     const failing = repeat(repetition, () => Promise.reject(new Error(`attempt ${String((attempts += 1))}`)));
     await expect(failing).rejects.toThrow('attempt 4');
+  });
+
+  it.each([
+    ['a refused statement', sqlFault(1267, 'HY000'), 3],
+    ['logs that cannot be executed', new KlusterError('log_replay_failed', 'errno: 168'), 3],
+    ['a transaction above the limit of a group', sqlFault(3100, 'HY000', tooLarge), 3],
+    ['a member that is not the primary of its group', sqlFault(3100, 'HY000'), 30],
+    ['a server that is not the primary yet', sqlFault(1290, 'HY000'), 30],
+    ['an agent that is away', new KlusterError('agent_unreachable', 'no answer'), 30],
+  ])('the same error again and again: %s', async (_, error, expected) => {
+    let attempts = 0;
+    const failing = repeat({ ...repetition, policy: { ...quick, attempts: 30 } }, () => {
+      attempts += 1;
+      return Promise.reject(error);
+    });
+    await expect(failing).rejects.toBe(error);
+    expect(attempts).toBe(expected);
   });
 
   it('does not repeat final or permanent errors', async () => {
