@@ -273,6 +273,26 @@ export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly Jo
   );
 }
 
+/**
+ * Whether a repair that needs the lock would wait, or is under way already. A move lets repairs run while it waits for its
+ * cutover, also before the jobs that wait for the move.
+ */
+export async function isLockedForRepairs(sql: Sql, lock: string): Promise<boolean> {
+  const jobs = await sql.rows(
+    `SELECT job.phase <> 'queued' OR job.job_type = 'rebuild_node' AS goes_first,
+            EXISTS (SELECT 1 FROM kluster_job_steps AS step WHERE step.job_id = job.job_id
+                       AND step.path = 'move_tables/switch' AND step.state = 'running') AS is_switching
+       FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id WHERE held.lock_name = ?`,
+    [lock],
+    (row) => ({
+      goesFirst: numberOf(row, 'goes_first') === 1,
+      isSwitching: numberOf(row, 'is_switching') === 1,
+    }),
+  );
+  if (!jobs.some(({ isSwitching }) => isSwitching)) return (await jobsUnderLock(sql, lock)).length > 0;
+  return jobs.some(({ goesFirst, isSwitching }) => goesFirst && !isSwitching);
+}
+
 /** Durations in ms of the last successful jobs of this type. */
 export async function earlierDurations(sql: Sql, jobType: string, limit: number): Promise<readonly number[]> {
   return await sql.rows(

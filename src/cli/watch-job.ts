@@ -82,7 +82,7 @@ function durationText(job: JobJson): string {
   return ` in ${seconds.toFixed(1)} s`;
 }
 
-function waitingText(job: JobJson): string {
+export function waitingText(job: JobJson): string {
   return job.waiting_for
     .map(({ lock, job_id: holder }) => `waiting for ${lock}, held by job ${String(holder)}`)
     .join('; ');

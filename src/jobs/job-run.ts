@@ -2,7 +2,7 @@ import { errorText, KlusterError, toKlusterError } from '../core/errors/kluster-
 import type { JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
 import { sharedAbort } from '../core/shared-abort.ts';
-import { whenAborted } from '../core/timing.ts';
+import { sleep, whenAborted } from '../core/timing.ts';
 import { checkedPrepared } from './checked-prepared.ts';
 import { runBounded } from './deadline.ts';
 import { isStaleEpoch, type JobEnvironment } from './environment.ts';
@@ -17,6 +17,9 @@ import { StepRunner, undoable, type RunningJob } from './step-runner.ts';
 
 /** In ms, for one attempt of `prepare`. */
 const prepareDeadlineMs = 60_000;
+
+/** In ms; how soon an undo notices the end of the repairs that its job has allowed. */
+const repairsPollMs = 200;
 
 export function jobErrorOf(error: KlusterError, mask: (text: string) => string): JobError {
   return { kind: error.kind, code: error.code, message: mask(error.message), hint: error.hint };
@@ -187,6 +190,7 @@ export class JobRun<Services> {
       await recorder.save();
       this.#fault('undo:after-store');
     }
+    while (this.#job.allowRepairs(false).length > 0) await sleep(repairsPollMs, this.#environment.stopping);
     if (state.prepared !== undefined) await this.#undoSteps(state.prepared);
     const left = [...state.steps].filter((step) => step.state === 'undo_failed');
     if (left.length === 0) return error;

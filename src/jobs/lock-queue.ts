@@ -9,7 +9,10 @@ export interface Waiting {
 
 interface Entry {
   readonly locks: readonly string[];
+  readonly isRepair: boolean;
   begun: boolean;
+  /** Whether it only waits now, and lets repairs use its locks. */
+  allowsRepairs: boolean;
 }
 
 /**
@@ -17,16 +20,16 @@ interface Entry {
  * started or has a smaller id. A job takes all its locks together before it starts, so there are no
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
  *
- * One exception: while a job waits for the lock of a backup, later jobs may take its other locks first. Otherwise they
- * would all wait for the backup.
+ * Two exceptions. While a job waits for the lock of a backup, later jobs may take its other locks first. Otherwise they
+ * would all wait for the backup. And while a job allows repairs, they may start, also before the jobs that wait for it.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
   readonly #jobsByLock = new Map<string, Set<JobId>>();
 
-  add(job: JobId, locks: readonly string[], begun: boolean): void {
+  add(job: JobId, locks: readonly string[], begun: boolean, isRepair = false): void {
     if (this.#entries.has(job)) throw new Error(`job ${String(job)} is in the lock queue already`);
-    this.#entries.set(job, { locks, begun });
+    this.#entries.set(job, { locks, isRepair, begun, allowsRepairs: false });
     for (const lock of locks) {
       const jobs = this.#jobsByLock.get(lock);
       if (jobs === undefined) this.#jobsByLock.set(lock, new Set([job]));
@@ -40,24 +43,36 @@ export class LockQueue {
     entry.begun = true;
   }
 
+  /** @returns whether this is a change */
+  allowRepairs(job: JobId, isAllowed: boolean): boolean {
+    const entry = this.#entries.get(job);
+    if (entry === undefined || entry.allowsRepairs === isAllowed) return false;
+    entry.allowsRepairs = isAllowed;
+    return true;
+  }
+
+  /** The other jobs with a common lock that have started, or those that have not; smallest id first. */
+  neighbours(job: JobId, { begun }: Pick<Entry, 'begun'>): readonly JobId[] {
+    const { locks = [] } = this.#entries.get(job) ?? {};
+    const others = new Set(locks.flatMap((lock) => [...(this.#jobsByLock.get(lock) ?? [])]));
+    return [...others]
+      .filter((other) => other !== job && this.#entries.get(other)?.begun === begun)
+      .sort((one, other) => one - other);
+  }
+
   /**
    * Removes an ended job.
    * @returns the waiting jobs that shared a lock with it, smallest id first
    */
   remove(job: JobId): readonly JobId[] {
-    const entry = this.#entries.get(job);
-    if (entry === undefined) return [];
-    this.#entries.delete(job);
-    const neighbours = new Set<JobId>();
-    for (const lock of entry.locks) {
+    const neighbours = this.neighbours(job, { begun: false });
+    for (const lock of this.#entries.get(job)?.locks ?? []) {
       const jobs = this.#jobsByLock.get(lock);
       jobs?.delete(job);
       if (jobs?.size === 0) this.#jobsByLock.delete(lock);
-      for (const other of jobs ?? []) {
-        if (this.#entries.get(other)?.begun === false) neighbours.add(other);
-      }
     }
-    return [...neighbours].sort((one, other) => one - other);
+    this.#entries.delete(job);
+    return neighbours;
   }
 
   /**
@@ -75,7 +90,10 @@ export class LockQueue {
 
   #firstBefore(job: JobId, lock: string): JobId | undefined {
     let first: JobId | undefined;
-    for (const other of this.#jobsByLock.get(lock) ?? []) {
+    const all = [...(this.#jobsByLock.get(lock) ?? [])];
+    const isRepair = (one: JobId): boolean => this.#entries.get(one)?.isRepair === true;
+    const allows = (one: JobId): boolean => this.#entries.get(one)?.allowsRepairs === true;
+    for (const other of isRepair(job) && all.some(allows) ? all.filter(isRepair) : all) {
       if (other === job) continue;
       if (this.#entries.get(other)?.begun === true) return other;
       if (other > job || (first !== undefined && other > first)) continue;

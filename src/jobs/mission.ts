@@ -108,6 +108,11 @@ export interface Mission<
    * the others. Absent: `prepare` runs in parallel.
    */
   readonly preparesUnder?: string;
+  /**
+   * True if the job changes only nodes, in ways that a move of tables survives. It may then run while a job with the same
+   * locks only waits: see `StepContext.allowRepairs`.
+   */
+  readonly isRepair?: true;
   /** Reads and decides; must not change anything. Its result is stored. */
   prepare(context: StepContext<Services>, paras: Type.Static<Paras>): Promise<Type.Static<Prepared>>;
   plan(paras: Type.Static<Paras>, prepared: Type.Static<Prepared>): PlanNode<Services>;

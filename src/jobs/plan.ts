@@ -84,6 +84,12 @@ export interface StepContext<Services> {
   readonly faultPoint: (place: string) => void;
   /** Adds a note to the job, e.g. a warning that its result shows. */
   note(text: string): Promise<void>;
+  /**
+   * For a step that only waits, maybe for hours: sets whether repairs may start although they need the locks of this job.
+   * The end of the attempt forbids them again.
+   * @returns the repairs that are running. The step must wait for their end before it changes anything
+   */
+  readonly allowRepairs: (isAllowed: boolean) => readonly JobId[];
   /** Reports the progress of this step. */
   readonly work: (work: StepWork) => void;
   /** Output of a finished step of this job, checked against the schema. Throws if there is none. */

@@ -79,6 +79,7 @@ function contextOf<Services>({
       throw new KlusterError('internal', `a preview has no step ${path} whose output could be read`);
     },
     faultPoint: () => undefined,
+    allowRepairs: () => [],
     work: () => undefined,
   };
 }

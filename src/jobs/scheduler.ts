@@ -118,7 +118,7 @@ export class Scheduler<Services> {
     const recorder = new JobRecorder(environment, { state, feed, memo });
     const active = { state, feed, recorder, mission, run: undefined, task: undefined };
     this.#jobs.set(state.id, active);
-    this.#locks.add(state.id, state.locks, state.phase !== 'queued');
+    this.#locks.add(state.id, state.locks, state.phase !== 'queued', mission?.isRepair === true);
     return active;
   }
 
@@ -162,7 +162,8 @@ export class Scheduler<Services> {
     try {
       const paras = this.#openParas(state);
       const mask = maskerOf(secretValues(mission.paras, paras as JsonObject));
-      job.run = new JobRun(environment, mission, paras, { state, recorder, mask });
+      const allowRepairs = (isAllowed: boolean) => this.#allowRepairs(state.id, isAllowed);
+      job.run = new JobRun(environment, mission, paras, { state, recorder, mask, allowRepairs });
       await job.run.toEnd();
       this.#finish(job);
       environment.faultPoint(`${state.jobType}:end:after-store`);
@@ -179,6 +180,16 @@ export class Scheduler<Services> {
       this.#running -= 1;
       this.#pump();
     }
+  }
+
+  #allowRepairs(id: JobId, isAllowed: boolean): readonly JobId[] {
+    if (this.#locks.allowRepairs(id, isAllowed)) {
+      for (const waiting of this.#locks.neighbours(id, { begun: false })) this.#consider(waiting);
+      this.#pump();
+    }
+    return this.#locks
+      .neighbours(id, { begun: true })
+      .filter((other) => this.#jobs.get(other)?.mission?.isRepair === true);
   }
 
   #openParas({ sealedParas }: JobState): AnyParas {

@@ -18,6 +18,7 @@ export interface RunningJob {
   readonly recorder: JobRecorder;
   /** Masks the job's secrets in a text. */
   readonly mask: (text: string) => string;
+  readonly allowRepairs: StepContext<unknown>['allowRepairs'];
 }
 
 /** Adds the step's title to the message of an error; keeps its code and violations. */
@@ -55,6 +56,8 @@ export class StepRunner<Services> {
         state.addNote(path, mask(text));
         await recorder.save();
       },
+      // An attempt that was given up may still run.
+      allowRepairs: (isAllowed) => this.#job.allowRepairs(isAllowed && !signal.aborted),
       work: (work) => state.stepWorks(path, work),
       outputOf: (from, schema) => this.#outputOf(from, schema),
       faultPoint: (place) => this.#fault(path, place),
@@ -77,7 +80,7 @@ export class StepRunner<Services> {
         deadlineMs: step.deadlineMs,
         signal,
         run: (scope) => step.run(this.context(path, number, scope)),
-      });
+      }).finally(() => this.#job.allowRepairs(false));
       this.#fault(path, 'after-run');
       return plainJson(output, `output of step ${path}`);
     };

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { connectManager, userName, type CliContext, type GlobalOptions } from '../context.ts';
 import { addJobFlags, flagName, parasFromFlags, type JobCommand } from '../job-flags.ts';
 import { printJson, printLine } from '../terminal.ts';
+import { waitingText } from '../watch-job.ts';
 import { describePreview } from '../describe-preview.ts';
 import { followJob } from '../follow-job.ts';
 
@@ -77,5 +78,8 @@ async function submitJob(context: CliContext, job: JobCommand, command: Command)
   } else {
     const id = String(reply.job_id);
     printLine(context.terminal, `job ${id} accepted; follow it with: kluster job watch ${id}`);
+    // The job is accepted, also if the manager cannot tell more now.
+    const waiting = await api.job(reply.job_id).then(waitingText, () => '');
+    if (waiting !== '') printLine(context.terminal, `job ${id} is ${waiting}`);
   }
 }

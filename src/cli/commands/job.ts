@@ -3,7 +3,7 @@ import type { JobJson, JobLineJson, JobSummaryJson } from '../../core/rest-types
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
-import { outcomeLine } from '../watch-job.ts';
+import { outcomeLine, waitingText } from '../watch-job.ts';
 import { followJob } from '../follow-job.ts';
 
 interface ListOptions extends GlobalOptions {
@@ -164,5 +164,12 @@ function describeJob(job: JobJson): string {
     job.phase === 'ended'
       ? outcomeLine(job)
       : `job ${String(job.job_id)} ${job.job_type}: ${job.phase}, ${String(Math.round(job.progress))}%`;
-  return [printable(head), `paras: ${printable(JSON.stringify(job.paras))}`, ...notes, steps].join('\n');
+  const waiting = job.waiting_for.length === 0 ? [] : [printable(waitingText(job))];
+  return [
+    printable(head),
+    ...waiting,
+    `paras: ${printable(JSON.stringify(job.paras))}`,
+    ...notes,
+    steps,
+  ].join('\n');
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { jobsUnderLock } from '../../catalog/jobs.ts';
+import { isLockedForRepairs } from '../../catalog/jobs.ts';
 import type { RebuildAction, RebuildCandidate } from '../diagnose/diagnosis.ts';
 import type { RepairContext } from './repair-context.ts';
 
@@ -25,8 +25,7 @@ export async function requestRebuild(
   const lock = `cluster:${String(cluster.id)}`;
   const period = Math.floor(Date.now() / (urgent ? urgentPeriodMs : periodMs));
   for (const candidate of [first, ...others]) {
-    const jobs = await catalog.database.read((sql) => jobsUnderLock(sql, lock), signal);
-    if (jobs.length > 0) return;
+    if (await catalog.database.read((sql) => isLockedForRepairs(sql, lock), signal)) return;
     await request(context, candidate, `${urgent ? 'urgent:' : ''}${String(period)}`);
   }
 }

@@ -24,7 +24,8 @@ function jobIdFrom(text: string): JobId | undefined {
 function outcome(view: JobView, doneText: string): Pick<Reply, 'status' | 'errorCode' | 'errorInfo'> {
   if (view.status === 'done') return { status: 'done', errorCode: '0', errorInfo: doneText };
   if (view.status === 'failed') return { status: 'failed', ...reasonOf(view.error) };
-  return { status: 'ongoing', errorCode: '0', errorInfo: '' };
+  const waiting = view.waitingFor.map(({ lock, job }) => `waiting for ${lock}, held by job ${String(job)}`);
+  return { status: 'ongoing', errorCode: '0', errorInfo: waiting.join('; ') };
 }
 
 function reasonOf(error: JobError | null): Pick<Reply, 'errorCode' | 'errorInfo'> {

@@ -1,6 +1,6 @@
 import { instanceName } from '../../core/ids.ts';
 import type { Sql } from '../../catalog/sql.ts';
-import type { Violation } from '../../core/errors/kluster-error.ts';
+import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import type { Shard } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
 import { groupName } from '../../engines/mysql/group.ts';
@@ -65,11 +65,29 @@ async function violationsOf(
   });
 }
 
+/**
+ * This job may run while a split waits for its cutover. If the split is cancelled, it removes only its own nodes.
+ * @throws KlusterError invalid_parameters
+ */
+async function requireFinishedShards(
+  { services, signal }: Context,
+  whole: WholeCluster,
+  paras: AddNodesParas,
+): Promise<void> {
+  const { database, shards } = services.catalog;
+  const full = await database.read((sql) => shards.listFull(sql, whole.cluster.id), signal);
+  const unfinished = chosenShards(whole, paras).find((shard) => full.every(({ id }) => id !== shard.id));
+  if (unfinished === undefined) return;
+  const rule = `must name another shard than ${unfinished.name}, which can get nodes only after its split has ended`;
+  throw violationsError([{ field: 'paras.shard_id', value: shownValue(paras.shard_id), rule, code: 70_161 }]);
+}
+
 /** Chooses the machine of each new node. */
 export async function prepareAddNodes(context: Context, paras: AddNodesParas): Promise<AddNodesPrepared> {
   const { services, signal } = context;
   const { catalog } = services;
   const whole = await requireWholeCluster(services, addNodesRules(services, paras), signal);
+  await requireFinishedShards(context, whole, paras);
   const { cluster, settings, comps, shards } = whole;
   const sizing = nodeSizing({ ...settings, comps: comps.length });
   const existing = await catalog.database.read(

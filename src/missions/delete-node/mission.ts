@@ -17,6 +17,7 @@ export const deleteNode = defineMission<Services>()({
   prepared: deleteNodePrepared,
   example: deleteNodeExample,
   doneText: 'delete node successfully',
+  isRepair: true,
   admit: (services, paras) =>
     paras.cluster_id === metadataClusterId
       ? admitMetadataNode(services, paras)

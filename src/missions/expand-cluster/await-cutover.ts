@@ -2,24 +2,30 @@ import { sleep } from '../../core/timing.ts';
 import type { Context } from '../clusters/orders.ts';
 import { isDue } from './cutover.ts';
 import { awaitSmallLag } from './follow-changes.ts';
-import { calmMs, unfollow } from './follower.ts';
+import { calmMs, mayPass, unfollow } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
 import { endPause, isPaused, pausedNote } from './unless-paused.ts';
 
 /** In ms; how soon a changed cutover is noticed. */
 const pollMs = 1000;
 
-/** Waits until applications may be switched. Meanwhile the copies get every change. */
+/** Waits until applications may be switched. Meanwhile the copies get every change, and repairs may run. */
 export async function awaitCutover(context: Context, move: Move): Promise<void> {
   let noted: string | null = null;
   for (;;) {
-    const reason = await whyNotNow(context, move);
+    const wish = await whyNotNow(context, move);
+    const [repair] = context.allowRepairs(wish !== null);
+    const reason =
+      wish ?? (repair === undefined ? null : `applications are switched after job ${String(repair)}`);
     if (reason === null) break;
     if (noted === null) await unfollow(context, await followingOf(context, move));
     if (noted !== reason) await context.note(reason);
     noted = reason;
     // After a failover, this continues with the new primary.
-    await awaitSmallLag(context, move, calmMs);
+    await awaitSmallLag(context, move, calmMs).catch((error: unknown) => {
+      // A repair may stop a shard for long. The copies get the missed changes afterwards.
+      if (context.signal.aborted || !mayPass(error)) throw error;
+    });
     await sleep(pollMs, context.signal);
   }
   // The next one is faster, because applications wait for it.

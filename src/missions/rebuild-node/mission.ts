@@ -30,6 +30,7 @@ export const rebuildNode = defineMission<Services>()({
   prepared: rebuildNodePrepared,
   example: rebuildNodeExample,
   doneText: 'OK',
+  isRepair: true,
   async admit(services, paras) {
     const { catalog } = services;
     const violations = await catalog.database.read(async (sql) => [

@@ -125,6 +125,24 @@ describe('LockQueue', () => {
     expect(queue.waitingFor(jobId(4))).toEqual([{ lock: 'cluster:7', job: 2 }]);
   });
 
+  it('lets repairs start one by one while a job allows it, also before other waiting jobs', () => {
+    const queue = new LockQueue();
+    const [move, other, repair, next] = [jobId(1), jobId(2), jobId(3), jobId(4)];
+    queue.add(move, ['cluster:7', backup], true);
+    queue.add(other, ['cluster:7'], false);
+    queue.add(repair, ['cluster:7'], false, true);
+    queue.add(next, ['cluster:7'], false, true);
+    const holders = () => [other, repair, next].map((job) => queue.waitingFor(job)[0]?.job ?? null);
+    expect(holders()).toEqual([move, move, move]);
+    queue.allowRepairs(move, true);
+    expect(holders()).toEqual([move, null, repair]);
+    queue.begin(repair);
+    queue.allowRepairs(move, false);
+    expect(queue.neighbours(move, { begun: true })).toEqual([repair]);
+    queue.remove(repair);
+    expect(queue.waitingFor(next)).toEqual([{ lock: 'cluster:7', job: move }]);
+  });
+
   it('names the lock and its holder, and the next in line once the holder has ended', () => {
     const queue = new LockQueue();
     queue.add(jobId(1), ['cluster:7'], true);
