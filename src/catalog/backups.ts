@@ -74,14 +74,25 @@ export interface ScheduledCluster extends BackupSeries {
   readonly period: string;
   /** Time of the oldest image in the newest backup. */
   readonly backedUpAt: Date;
-  /** Whether a shard was added after the newest backup. */
+  /** Whether applications use a shard that was added after the newest backup. */
   readonly lacksShard: boolean;
   /** Test restore of the newest backup. */
-  readonly trial: Trial | null;
+  readonly trial: Backup['trial'];
   /** When a test restore succeeded last, also of an older backup; null if none did. */
   readonly verifiedAt: Date | null;
   /** Time of the last request for a backup; null if it was long ago. */
   readonly attemptedAt: Date | null;
+}
+
+/** Why the present state of a cluster cannot be restored, as far as the catalog knows; empty without a known reason. */
+export function whyNotRestorable({
+  trial,
+  lacksShard,
+}: Pick<ScheduledCluster, 'trial' | 'lacksShard'>): string {
+  if (trial !== null && trial.error !== '') return trial.error;
+  return lacksShard
+    ? 'the times since a shard was added cannot be restored, because the backup lacks this shard'
+    : '';
 }
 
 /** Complete backups of clusters, including deleted clusters. */
@@ -148,6 +159,7 @@ export class Backups {
               (SELECT MAX(job.submitted_at) FROM kluster_jobs AS job WHERE job.job_type = 'manual_backup_cluster'
                   AND job.locks = JSON_ARRAY(CONCAT('backup:', newest.cluster_id))) AS attempted_at,
               EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
+                         AND shards.id NOT IN (SELECT shard_id FROM kluster_mirrors_only)
                          AND NOT JSON_CONTAINS(newest.images, JSON_OBJECT('shardId', shards.id))) AS lacks_shard
          FROM kluster_backups AS newest JOIN db_clusters ON db_clusters.id = newest.cluster_id
         WHERE newest.job_id = (SELECT MAX(other.job_id) FROM kluster_backups AS other

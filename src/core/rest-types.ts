@@ -307,6 +307,8 @@ export interface ClusterJson {
   /** As in the console. */
   readonly health: Health;
   readonly troubles: readonly TroubleJson[];
+  /** Why the newest backup cannot restore the present state; absent without a known reason. */
+  readonly restore_error?: string;
   readonly shards: readonly ShardJson[];
   readonly comps: readonly ComputeNodeJson[];
   readonly proxies: readonly ProxyJson[];

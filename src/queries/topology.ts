@@ -1,3 +1,4 @@
+import { whyNotRestorable, type ScheduledCluster } from '../catalog/backups.ts';
 import type { NoSwitch } from '../catalog/noswitch.ts';
 import { packageVersion } from '../catalog/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
@@ -140,17 +141,18 @@ export class LiveTopology {
     only: readonly number[] | undefined,
   ): Promise<{ readonly trees: readonly ClusterTree[]; readonly seen: Seen }> {
     const { catalog } = this.services;
-    const [trees, machines, suspensions] = await Promise.all([
+    const [trees, backups, machines, suspensions] = await Promise.all([
       this.trees(signal, only),
+      catalog.database.read((sql) => catalog.backups.scheduled(sql), signal),
       this.machineRows(signal),
       catalog.database.read((sql) => catalog.noSwitches.list(sql, null), signal),
     ]);
     const reports = await agentReports(this.services, machines, signal);
-    return { trees, seen: { machines, reports, suspensions } };
+    return { trees, seen: { machines, reports, suspensions, backups } };
   }
 
   /** Judged as for the console, so both show the same. */
-  private clusterJson(tree: ClusterTree, { reports, suspensions }: Seen): ClusterJson {
+  private clusterJson(tree: ClusterTree, { reports, suspensions, backups }: Seen): ClusterJson {
     const liveness: Liveness = {
       isOnline: (hostaddr) => reports.get(hostaddr) !== undefined,
       isSilent: (hostaddr) => reports.get(hostaddr) === undefined,
@@ -159,6 +161,8 @@ export class LiveTopology {
     const { shards } = this.services;
     const map = judgeCluster(knownCluster({ liveness, shards }, tree, suspensions));
     const { cluster_id, cluster_name, nick_name, ha_mode, health, troubles, comps } = map;
+    const backup = backups.find(({ id }) => id === cluster_id);
+    const restoreError = backup === undefined ? '' : whyNotRestorable(backup);
     return {
       cluster_id,
       cluster_name,
@@ -166,6 +170,7 @@ export class LiveTopology {
       ha_mode,
       health,
       troubles,
+      ...(restoreError !== '' && { restore_error: restoreError }),
       shards: map.shards.map((shard) => shardJson(shard, this.ownServers.archives)),
       comps: comps.map((comp) => ({
         comp_id: comp.comp_id,
@@ -187,6 +192,7 @@ interface Seen {
   readonly machines: readonly Machine[];
   readonly reports: Reports;
   readonly suspensions: readonly NoSwitch[];
+  readonly backups: readonly ScheduledCluster[];
 }
 
 const processOf = ({ hostaddr, port, status, pid, datadir }: KnownNodeJson) => ({

@@ -85,7 +85,7 @@ export const backupsQuery = (cluster: number) =>
   queryOptions({
     queryKey: ['backups', cluster],
     queryFn: async ({ signal }) => {
-      const [backups, definitions, { shards }] = await Promise.all([
+      const [backups, definitions, { shards, restore_error: fault }] = await Promise.all([
         listed('list_backups', 'backups', cluster),
         listed('list_definitions', 'definitions', cluster),
         client.cluster(String(cluster), { signal }),
@@ -95,8 +95,8 @@ export const backupsQuery = (cluster: number) =>
       return {
         backups: backups.map(backupOf),
         definitions: definitions.map(definitionOf),
-        /** In ms since 1970; null while nothing is archived. */
-        until: Number.isNaN(until) || ends.length === 0 ? null : until,
+        /** In ms since 1970; null while nothing is archived, or the backup is known to be of no use. */
+        until: Number.isNaN(until) || ends.length === 0 || fault !== undefined ? null : until,
       };
     },
   });

@@ -135,7 +135,7 @@ function healthWords({ health, troubles }: ClusterJson): readonly string[] {
 }
 
 /** The time up to which the cluster could be restored now. */
-function archiveWords({ shards }: ClusterJson): readonly string[] {
+function archiveWords({ shards, restore_error: fault }: ClusterJson): readonly string[] {
   const archives = shards.flatMap(({ shard_name: name, archive }) =>
     archive === null ? [] : [{ name, ...archive }],
   );
@@ -145,5 +145,9 @@ function archiveWords({ shards }: ClusterJson): readonly string[] {
     ...(error === '' ? [] : [`${name}: binary logs are not stored: ${error}`]),
     ...(missing === 0 ? [] : [`${name}: ${String(missing)} transactions were lost before they were stored`]),
   ]);
-  return [...(oldest === undefined ? [] : [`can be restored until ${oldest}`]), ...troubles].map(printable);
+  if (fault !== undefined) return [`backup: ${fault}`, ...troubles].map(printable);
+  // After a gap, or with a shard whose logs are not stored yet, the time of the others says nothing.
+  const isKnown =
+    oldest !== undefined && times.length === shards.length && archives.every(({ missing }) => missing === 0);
+  return [...(isKnown ? [`can be restored until ${oldest}`] : []), ...troubles].map(printable);
 }

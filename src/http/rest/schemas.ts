@@ -273,6 +273,9 @@ export const cluster = Type.Object({
       reason: Type.String(),
     }),
   ),
+  restore_error: Type.Optional(
+    Type.String({ description: 'why the newest backup cannot restore the present state' }),
+  ),
   shards: Type.Array(
     Type.Object({
       shard_id: Type.Integer(),

@@ -33,8 +33,6 @@ type Prepared = Static<typeof prepared>;
 const verdict = Type.Object({ ...TriedImage.properties, error: Type.String() });
 
 const deadlineMs = 48 * 3_600_000;
-/** In ms; normally logs are stored within two seconds. */
-const archivedMs = 120_000;
 
 /** Errors that say nothing about the quality of the backup. */
 const unrelated: ReadonlySet<string> = new Set([
@@ -64,7 +62,8 @@ const tryRetry: RetryPolicy = {
 export const tryBackup = defineMission<Services>()({
   jobType: 'verify_backup',
   aliases: [],
-  summary: 'Test the newest backup of a cluster: restore it, check every table, and delete the copy',
+  summary:
+    'Test the newest backup of a cluster: restore it with all logs after it, check every table, and delete the copy',
   paras: Type.Object({
     cluster_id: identifier({
       description: 'The cluster. It may be deleted already, or imported.',
@@ -84,15 +83,14 @@ export const tryBackup = defineMission<Services>()({
 
   async prepare({ services }, { cluster_id: id }) {
     const backup = await newestBackup(services, id);
-    const taken = backup.takenAt.getTime();
-    const latest = backup.importedId === null ? Math.max(taken, Date.now() - archivedMs) : taken;
     return {
       clusterId: backup.clusterId,
       clusterName: backup.clusterName,
       storage: backup.storage,
       isEncrypted: backup.isEncrypted,
       takenAt: backup.takenAt.toISOString(),
-      until: Math.floor(taken + Math.random() * (latest - taken)) * 1000,
+      // All stored logs, because every earlier time needs only a part of them.
+      until: Date.now() * 1000,
       images: [...backup.images],
     };
   },
@@ -191,7 +189,7 @@ async function machineFor(
 }
 
 /** Records the result. Later backups share no data with a damaged one: see `nextSeries`. */
-function judgeStep({ clusterId: id, clusterName, takenAt, images }: Prepared): Step<Services> {
+function judgeStep({ clusterId: id, clusterName, takenAt, until, images }: Prepared): Step<Services> {
   return {
     kind: 'step',
     key: 'judge',
@@ -205,7 +203,8 @@ function judgeStep({ clusterId: id, clusterName, takenAt, images }: Prepared): S
         ...context.outputOf(`verify_backup/${stepKey(image)}`, verdict),
       }));
       const failed = tried.filter(({ error }) => error !== '');
-      const error = failed.map((one) => `${one.name}: ${one.error}`).join('; ');
+      const reasons = failed.map((one) => `${one.name}: ${one.error}`).join('; ');
+      const error = reasons === '' ? '' : `${restoreTimeText(until)} cannot be restored: ${reasons}`;
       const seconds = tried.reduce((sum, one) => sum + one.seconds, 0);
       await database.write(async (sql) => {
         const known = await backups.list(sql, id);

@@ -52,7 +52,7 @@ const remedies = {
   archive_gap:
     'Later times cannot be restored until the next backup. The manager starts it within a minute, or an hour after a failed one.',
   backup_not_restorable:
-    'A new backup starts within an hour and uses nothing of the damaged one. Check the disks of the backup storage.',
+    'A new backup starts within an hour, and uses nothing of a damaged one. If files are damaged, check the disks of the backup storage.',
   route: 'The manager corrects this within seconds. If it does not, read manager.log.',
   route_unknown: 'The cluster has no such shard. Drop the foreign server on the compute node.',
   route_dead: 'Read the error. If the shard itself works, restart the compute node.',

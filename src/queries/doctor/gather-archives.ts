@@ -1,6 +1,7 @@
 import { Check } from 'typebox/value';
 import { ArchiveFacts } from '../../agent/operations/archive-logs.ts';
 import { archiveKey, archivesOf, type Archive } from '../../catalog/archives.ts';
+import { whyNotRestorable } from '../../catalog/backups.ts';
 import type { OperationHost } from '../../client/agent-operation.ts';
 import type { OperationView } from '../../core/agent-protocol.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
@@ -71,9 +72,11 @@ export async function gatherDamagedBackups(
   signal: AbortSignal,
 ): Promise<readonly DamagedBackup[]> {
   const newest = await catalog.database.read((sql) => catalog.backups.scheduled(sql), signal);
-  return newest.flatMap(({ id, backedUpAt, trial }) =>
-    trial === null || trial.error === ''
-      ? []
-      : [{ clusterId: id, takenAt: backedUpAt.toISOString(), error: trial.error }],
-  );
+  return newest
+    .map((one) => ({
+      clusterId: one.id,
+      takenAt: one.backedUpAt.toISOString(),
+      error: whyNotRestorable(one),
+    }))
+    .filter(({ error }) => error !== '');
 }
