@@ -92,7 +92,11 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '查看消息中的日志行，排除原因后再次运行 kluster up。',
   ],
   already_running: ['此安装的服务器已在运行。', '直接使用，或先用 kluster down 停止。'],
-  shard_holds_tables: ['分片中仍有表。', '把消息中列出的表移到其他分片或删除，再删除分片。'],
+  shard_holds_tables: ['分片中仍有表。', '用 expand_cluster 把消息中列出的表移到其他分片，再删除分片。'],
+  shard_keeps_old_tables: [
+    '分片仍保留着已迁往其他分片的表的旧副本。',
+    '若要立即结束回迁通道并放弃旧副本，请带 drop_old_tables 1 再次执行 delete_shard。已迁移的表不受影响。',
+  ],
   cluster_has_definitions: ['集群不为空：其中已定义了数据库、表或角色。', '恢复到新的集群。'],
   definitions_not_applied: [
     '计算节点无法跟随集群的定义。',

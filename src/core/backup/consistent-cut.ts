@@ -76,6 +76,23 @@ export function consistentCut(input: CutInput): ConsistentCut {
   }
 }
 
+/**
+ * For logs with compressed transactions, whose prepares cannot be read: the committed transactions of which a shard shows
+ * no step. This shard may have prepared such a transaction or not, so no cut is known to be right.
+ * @param input its `decided` has only transactions that are later than `knownFrom` of all shards
+ */
+export function uncertainTransactions({ tails, decisions, decided }: CutInput): readonly string[] {
+  const knownFrom = Math.max(...tails.map((tail) => tail.knownFrom));
+  const commits = tails.flatMap(({ steps }) =>
+    steps.filter(({ step, committedAt }) => step === 'commit' && committedAt >= knownFrom),
+  );
+  const seen = new Map(tails.map(({ shard, steps }) => [shard, new Set(steps.map(({ name }) => name))]));
+  return [...new Set([...decided, ...commits.map(({ name }) => name)])].filter((name) =>
+    // Without a decision, any shard may have a branch.
+    (decisions.get(name) ?? [...seen.keys()]).some((shard) => seen.get(shard)?.has(name) === false),
+  );
+}
+
 type KeptSteps = readonly (readonly [ShardTail, readonly LoggedStep[]])[];
 
 function namesOf(kept: KeptSteps, wanted: LoggedStep['step']): ReadonlySet<string> {

@@ -15,6 +15,14 @@ export const BackupImage = Type.Object({
 });
 export type BackupImage = Static<typeof BackupImage>;
 
+/** The images of a backup without the one of the metadata server, by the ids of their shards. */
+export const shardImages = ({
+  images,
+}: {
+  readonly images: readonly BackupImage[];
+}): readonly BackupImage[] =>
+  images.filter(({ shardId }) => shardId !== 0).toSorted((a, b) => a.shardId - b.shardId);
+
 /**
  * Description of a cluster's backups in the backup storage, so that an installation without other data can
  * restore them. It is in `backups/<installation>/<cluster>/list`.

@@ -12,6 +12,8 @@ export interface LoggedTransaction extends GtidEvent {
    * prepares a branch; those that end a branch are never compressed.
    */
   readonly branch: BranchStep | null;
+  /** Present if its events are compressed (binlog_transaction_compression). */
+  readonly isCompressed?: true;
 }
 
 /** The start of a log, before its first transaction. */
@@ -35,6 +37,7 @@ const eventTypes = {
   gtid: 33,
   anonymous: 34,
   previousGtids: 35,
+  compressed: 40,
   taggedGtid: 42,
 } as const;
 /** At the end of the format description: the type of all checksums, and the checksum of this event. */
@@ -45,6 +48,7 @@ const longestBranchStatement = 1024;
 
 /** A transaction whose end has not been read yet. */
 interface OpenTransaction extends LoggedTransaction {
+  isCompressed?: true;
   branch: BranchStep | null;
 }
 
@@ -199,6 +203,7 @@ export class LogReader {
     const event = this.#eventHere();
     if (event === null) return false;
     const { type, length } = event;
+    if (type === eventTypes.compressed) open.isCompressed = true;
     const isShort = type === eventTypes.query && length <= longestBranchStatement;
     if (isShort && this.#left < length) return false;
     if (isShort) open.branch = this.#parsed(length, branchStepOf);

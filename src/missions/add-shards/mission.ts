@@ -26,7 +26,11 @@ export const addShards = defineMission<Services>()({
   },
   // Two jobs that prepare in parallel could both reserve the same memory.
   preparesUnder: 'placement',
-  prepare: prepareAddShards,
+  async prepare(context, paras) {
+    const { database, backups } = context.services.catalog;
+    const known = await database.read((sql) => backups.list(sql, paras.cluster_id), context.signal);
+    return { ...(await prepareAddShards(context, paras)), hasBackup: known.length > 0 };
+  },
   plan: (_, prepared) => addShardsPlan(prepared),
   attachment: addShardsAttachment,
 });

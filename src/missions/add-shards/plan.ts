@@ -10,13 +10,15 @@ import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
 import { recordedShards, stepPaths, type AddShardsPrepared } from './prepared.ts';
 import { joinCluster } from './steps/join-cluster.ts';
 import { recordShards } from './steps/record-shards.ts';
+import { storeImages } from './steps/store-images.ts';
 
 /**
  * 1. Install each new shard and check its replication.
  * 2. Check that the compute nodes reach the new shards.
  * 3. Record the shards and send the topology to the compute nodes, which use them only for mirrored tables
  *    for now.
- * 4. Copy the mirrored tables to the new shards while applications write to these tables.
+ * 4. Copy the mirrored tables to the new shards while applications write to these tables. Then add the
+ *    shards to the backup.
  * 5. Point of no return, because users may then create tables on the new shards: open them for all tables and
  *    send the topology to the compute nodes.
  */
@@ -39,6 +41,7 @@ export function addShardsPlan(prepared: AddShardsPrepared): Group<Services> {
       beginMirrors(mirrors),
       copyMirrors(mirrors),
     ]),
+    ...(prepared.hasBackup === true ? [storeImages(prepared)] : []),
     pointOfNoReturn,
     joinCluster(mirrors),
     updateComputeNodes(prepared.comps),

@@ -27,6 +27,8 @@ export const addShardsPrepared = Type.Object({
   /** The compute nodes of the cluster. */
   comps: Type.Array(namedComp),
   promised: promises,
+  /** Whether the cluster has a backup, which gets the new shards. Absent in splits, and in jobs of earlier versions. */
+  hasBackup: Type.Optional(Type.Boolean()),
 });
 
 export type AddShardsPrepared = Type.Static<typeof addShardsPrepared>;

@@ -1,17 +1,27 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { clusterId, shardId } from '../../core/ids.ts';
-import { readUserTables, type TableName } from '../../engines/mysql/user-tables.ts';
+import {
+  copiesDatabase,
+  oldTablesDatabase,
+  readUserTables,
+  type TableName,
+} from '../../engines/mysql/user-tables.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { mirroredTables } from '../clusters/mirrored-tables.ts';
 import type { Context } from '../clusters/orders.ts';
+import { oldTablesError } from './old-tables.ts';
 
 export interface ShardToEmpty {
   readonly clusterId: number;
   readonly shardId: number;
   readonly shardName: string;
+  /** Whether it may have old copies of moved tables. */
+  readonly dropsOld?: boolean;
 }
 
 const namesShown = 20;
+/** Applications do not use the tables in these databases. */
+const ofMoves: ReadonlySet<string> = new Set([copiesDatabase, oldTablesDatabase]);
 /** In ms; running transactions can delay the closing of a shard. */
 const limits = { statementTimeoutMs: 20_000 };
 
@@ -42,8 +52,15 @@ export async function requireEmpty(
   const tables = await access.mysql(primary, signal, read, limits);
   if (tables.length === 0) return;
   const mirrored = new Set((await mirroredTables(context, clusterId(shard.clusterId))).map(fullName));
-  const own = tables.map(fullName).filter((name) => !mirrored.has(name));
-  if (own.length === 0) return;
+  const own = tables
+    .filter(({ database }) => !ofMoves.has(database))
+    .map(fullName)
+    .filter((name) => !mirrored.has(name));
+  if (own.length === 0) {
+    const old = tables.filter(({ database }) => database === oldTablesDatabase).length;
+    if (old === 0 || shard.dropsOld === true) return;
+    throw await oldTablesError(context, shard, old);
+  }
   const more = own.length > namesShown ? ` and ${String(own.length - namesShown)} more` : '';
   throw new KlusterError(
     'shard_holds_tables',

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { identifier } from '../../core/parameters/fields.ts';
+import { flag, identifier } from '../../core/parameters/fields.ts';
 
 /** `paras` of delete_shard, with the error code that clients know for each rule. */
 export const deleteShardParas = Type.Object({
@@ -12,6 +12,14 @@ export const deleteShardParas = Type.Object({
     codes: { invalid: 70_140 },
     example: '2',
   }),
+  drop_old_tables: Type.Optional(
+    flag({
+      description:
+        '1: also delete the old copies of tables that were moved to other shards. move_back is then not possible any more. Default: 0.',
+      codes: { invalid: 70_140 },
+      example: '0',
+    }),
+  ),
 });
 
 export type DeleteShardParas = Type.Static<typeof deleteShardParas>;

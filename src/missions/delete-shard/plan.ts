@@ -4,13 +4,15 @@ import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../
 import type { Services } from '../../jobs/services.ts';
 import { removalStep } from '../nodes/removal.ts';
 import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
+import { awaitStoredLogs } from '../restore/archive-step.ts';
 import { requireEmpty } from './empty-shard.ts';
+import { endWaysBack } from './old-tables.ts';
 import type { DeleteShardPrepared } from './prepared.ts';
 import { dropMirrors, keepMirrorsOnly } from './steps/mirrors.ts';
 
 /**
  * 1. Use the shard for mirrored tables only, then for nothing.
- * 2. Close it for writes and check again that it is empty.
+ * 2. Wait until its binary logs are stored, close it for writes and check again that it is empty.
  * 3. Point of no return: delete it from the catalog in one transaction.
  * 4. Send the new topology to the compute nodes.
  * 5. Remove the nodes.
@@ -20,6 +22,8 @@ export function deleteShardPlan(prepared: DeleteShardPrepared): Group<Services> 
   return serial('delete_shard', `delete ${shardName} of ${clusterName}`, [
     keepMirrorsOnly(prepared),
     serial('mirrors', 'stop using the shard', [updateComputeNodes(prepared.comps), dropMirrors(prepared)]),
+    ...(prepared.dropsOld === true ? [endWaysBack(prepared)] : []),
+    ...(prepared.hasBackup === true ? [storeLogs(prepared)] : []),
     close(prepared),
     pointOfNoReturn,
     forget(prepared),
@@ -30,6 +34,20 @@ export function deleteShardPlan(prepared: DeleteShardPrepared): Group<Services> 
       prepared.nodes.map(({ place }) => removalStep(place, `${shardName} of ${clusterName}`)),
     ),
   ]);
+}
+
+/** Without its last logs, a restore of an earlier time would silently lack rows of the tables that the shard had. */
+function storeLogs({ shardId: id, shardName }: DeleteShardPrepared): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'archive',
+    title: `wait until the backup has the binary logs of ${shardName}`,
+    deadlineMs: 300_000,
+    async run(context) {
+      await awaitStoredLogs(context, shardId(id));
+      return null;
+    },
+  };
 }
 
 /** Marks the nodes as deleted first, so that the health loop does not open the shard again. */

@@ -44,9 +44,11 @@ export async function prepareDeleteShard(
   const { cluster, shards, comps } = await requireWholeCluster(services, deleteShardRules(paras), signal);
   const id = shardId(paras.shard_id);
   const shardName = shards.find((shard) => shard.id === id)?.name ?? '';
-  await requireEmpty(context, { clusterId: cluster.id, shardId: id, shardName });
+  const dropsOld = paras.drop_old_tables ?? false;
+  await requireEmpty(context, { clusterId: cluster.id, shardId: id, shardName, dropsOld });
   const { catalog } = services;
   const nodes = await catalog.database.read((sql) => catalog.storageNodes.list(sql, { shardId: id }), signal);
+  const backups = await catalog.database.read((sql) => catalog.backups.list(sql, cluster.id), signal);
   return {
     clusterId: cluster.id,
     clusterName: cluster.name,
@@ -58,5 +60,7 @@ export async function prepareDeleteShard(
       place: instancePlaceOf(node),
     })),
     comps: compsToUpdate(comps),
+    hasBackup: backups.length > 0,
+    dropsOld,
   };
 }

@@ -24,6 +24,10 @@ export const deleteShardPrepared = Type.Object({
   ),
   /** The compute nodes of the cluster. */
   comps: Type.Array(namedComp),
+  /** Whether the cluster has a backup. Absent in jobs of earlier versions, like `dropsOld`. */
+  hasBackup: Type.Optional(Type.Boolean()),
+  /** Whether the old copies of moved tables are deleted with the shard. */
+  dropsOld: Type.Optional(Type.Boolean()),
 });
 
 export type DeleteShardPrepared = Type.Static<typeof deleteShardPrepared>;

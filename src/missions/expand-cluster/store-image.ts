@@ -1,9 +1,8 @@
-import { folderOf } from '../../core/backup/folders.ts';
 import { keepAll } from '../../core/backup/retention.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { describeBackups } from '../backup/describe.ts';
-import { seriesOf, storedImage } from '../backup/prepared.ts';
+import { addImages } from '../backup/add-image.ts';
+import { storedImage } from '../backup/prepared.ts';
 import { storeRetry, storeShard } from '../backup/store-steps.ts';
 import { stepPaths, type ExpandPrepared } from './prepared.ts';
 
@@ -28,22 +27,8 @@ export function storeImage(prepared: ExpandPrepared): readonly Step<Services>[] 
       deadlineMs: 600_000,
       retry: storeRetry,
       async run(context) {
-        const { services, signal, jobId } = context;
-        const { backups, database } = services.catalog;
-        const { id: image, takenAt, bytes, newBytes } = context.outputOf(stepPaths.image, storedImage);
-        const folder = folderOf(services, seriesOf(place), shardName);
-        const stored = { shardId: target, name: shardName, folder, image, takenAt, bytes, newBytes };
-        await database.write(async (sql) => {
-          // The other shards keep their images, with binary logs that continue from them.
-          const found = await backups.list(sql, id);
-          const newest = found.find((one) => one.storage === storage && one.series === series);
-          if (newest === undefined) return;
-          const others = newest.images.filter(({ shardId }) => shardId !== target);
-          const images = [...others, stored];
-          await backups.insert(sql, { ...newest, job: jobId, takenAt: new Date(takenAt), images });
-        }, signal);
-        const all = await database.read((sql) => backups.list(sql, id), signal);
-        await describeBackups(context, all);
+        const image = context.outputOf(stepPaths.image, storedImage);
+        await addImages(context, place, [{ ...image, shardId: target, name: shardName }]);
         return null;
       },
     },

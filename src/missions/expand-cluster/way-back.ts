@@ -106,7 +106,7 @@ export async function keepWayBack(follower: Follower, way: WayBack): Promise<voi
 }
 
 /** Also works if one of the shards was deleted. */
-async function closeWayBack(follower: Follower, way: WayBack, why: string): Promise<void> {
+export async function closeWayBack(follower: Follower, way: WayBack, why: string): Promise<void> {
   const move = moveOfWay(way);
   const { database, waysBack } = follower.services.catalog;
   const { signal } = follower;

@@ -7,7 +7,7 @@ import { latestTime, type StoredLogs } from '../../core/backup/latest-time.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
-import { clusterId } from '../../core/ids.ts';
+import { clusterId, type ShardId } from '../../core/ids.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
 import { textOf } from '../../engines/sql.ts';
 import { sleep, until as repeatUntil } from '../../core/timing.ts';
@@ -17,6 +17,7 @@ import type { Services } from '../../jobs/services.ts';
 import { archiveHosts } from '../backup-storage/end-archive.ts';
 import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
+import { candidatesOf } from './placement.ts';
 import { stepPaths, type RestorePrepared } from './prepared.ts';
 
 /** In ms; how far the requested time may be in the future. */
@@ -54,7 +55,6 @@ export function latestRestorable(steps: readonly StepView[]): number | undefined
  */
 export function awaitArchive(prepared: RestorePrepared): Step<Services> {
   const { source, until, metadata } = prepared;
-  const folders = [metadata, ...prepared.shards.map(({ image }) => image)].map(({ folder }) => folder);
   return {
     kind: 'step',
     key: 'archive',
@@ -71,6 +71,10 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
       const isNeeded = ({ shard, folder }: Archive): boolean =>
         shard === null ? folder === metadata.folder : shards.some(({ id }) => id === shard);
       const outcomes = await Promise.all(archives.filter(isNeeded).map((one) => awaitOne(context, one)));
+      // The logs of deleted shards have ended. If all are deleted, so is the cluster.
+      const images = candidatesOf(prepared);
+      const existing = images.filter(({ shardId }) => shards.some(({ id }) => id === shardId));
+      const folders = [metadata, ...(existing.length > 0 ? existing : images)].map(({ folder }) => folder);
       const latest = latestTime(folders, outcomes);
       return {
         behind: outcomes.flatMap(({ behind }) => behind ?? []),
@@ -78,6 +82,32 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
       };
     },
   };
+}
+
+/**
+ * Waits until everything that a shard has committed is stored, if its cluster has a backup. For a shard that will be deleted.
+ * @throws KlusterError when the logs cannot be stored
+ */
+export async function awaitStoredLogs(context: Context, shard: ShardId): Promise<void> {
+  const { services, signal } = context;
+  const archives = await services.catalog.database.read((sql) => archivesOf(services, sql), signal);
+  for (const archive of archives.filter((one) => one.shard === shard))
+    await awaitStored(context, archive, await executedNow(context, archive), () => undefined);
+}
+
+async function awaitStored(
+  { services, signal }: Context,
+  archive: Archive,
+  wanted: GtidSet,
+  seen: (archived: Archived) => void,
+): Promise<void> {
+  const hosts = await archiveHosts(services, archive, signal);
+  await repeatUntil(signal, archiveMs, `the binary logs of ${archive.folder} to be stored`, async () => {
+    const archived = await readArchived(hosts, archive, signal);
+    seen(archived);
+    const missing = wanted.subtract(archived.gtids);
+    return missing.isEmpty ? true : `${String(missing.size)} transactions are not`;
+  });
 }
 
 interface Outcome extends StoredLogs {
@@ -95,14 +125,8 @@ async function awaitOne(context: Context, archive: Archive): Promise<Outcome> {
   let archived: Archived = { gtids: GtidSet.empty, until: null };
   let executed: GtidSet | null = null;
   try {
-    const wanted = await executedNow(context, archive);
-    executed = wanted;
-    const hosts = await archiveHosts(context.services, archive, signal);
-    await repeatUntil(signal, archiveMs, `the binary logs of ${folder} to be stored`, async () => {
-      archived = await readArchived(hosts, archive, signal);
-      const missing = wanted.subtract(archived.gtids);
-      return missing.isEmpty ? true : `${String(missing.size)} transactions are not`;
-    });
+    executed = await executedNow(context, archive);
+    await awaitStored(context, archive, executed, (now) => (archived = now));
     return { folder, until: askedAt, behind: null };
   } catch (error) {
     signal.throwIfAborted();

@@ -1,8 +1,10 @@
 import { runOperation } from '../../client/agent-operation.ts';
+import type { BackupImage } from '../../core/backup/description.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { shardId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
 import { serial, type Group, type RetryPolicy, type Step } from '../../jobs/plan.ts';
+import { isLastingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sealedPlace } from '../backup/place.ts';
 import { cloneDeadlineMs } from '../nodes/clone-node.ts';
@@ -11,6 +13,7 @@ import { fill, recreateInstance } from '../nodes/life-cycle.ts';
 import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { Cut } from './find-cut.ts';
+import { onlyIf, placementOf } from './placement.ts';
 import { keyOf, stepPaths, type RestoredShard, type RestorePrepared } from './prepared.ts';
 import { resetShard, restartReplication, takeOut } from './reset-shard.ts';
 
@@ -18,23 +21,20 @@ import { resetShard, restartReplication, takeOut } from './reset-shard.ts';
 const restoreDeadlineMs = 48 * 3_600_000;
 const emptyDeadlineMs = 600_000;
 
-/** Damaged data is not retried. */
+/** Each attempt fetches all data again, so errors of the request or of the stored data end the job at once. */
 export const restoreRetry: RetryPolicy = {
   attempts: 5,
   firstDelayMs: 2000,
   maximumDelayMs: 60_000,
   isPassing: (error) =>
-    !(error instanceof KlusterError) ||
-    !['backup_damaged', 'backup_key_wrong', 'backup_too_new', 'restore_time_unreachable'].includes(
-      error.kind,
-    ),
+    !isLastingFault(error) && !(error instanceof KlusterError && error.kind === 'invalid_parameters'),
 };
 
 /**
  * Suspends the health loop for the shards until they are active again. This is undone last, when the shards
  * are empty again.
  */
-export function takeOutStep({ shards }: RestorePrepared): Step<Services> {
+export function takeOutStep(prepared: RestorePrepared): Step<Services> {
   return {
     kind: 'step',
     key: 'take_out',
@@ -42,10 +42,11 @@ export function takeOutStep({ shards }: RestorePrepared): Step<Services> {
     deadlineMs: emptyDeadlineMs,
     retry: restartRetry,
     async run(context) {
-      for (const { id } of shards) await takeOut(context, shardId(id));
+      for (const { id } of placementOf(context, prepared).shards) await takeOut(context, shardId(id));
       return null;
     },
     async undo(context) {
+      const { shards } = placementOf(context, prepared);
       await Promise.all(shards.map(({ id }) => resetShard(context, shardId(id))));
     },
   };
@@ -54,19 +55,27 @@ export function takeOutStep({ shards }: RestorePrepared): Step<Services> {
 const operationKey = ({ jobId }: Context, shard: RestoredShard): string =>
   `restore-${String(jobId)}-shard${String(shard.id)}`;
 
+/** Undefined if the shard gets no data. */
+const imageFor = (
+  context: Context,
+  prepared: RestorePrepared,
+  { id }: RestoredShard,
+): BackupImage | undefined => placementOf(context, prepared).shards.find((shard) => shard.id === id)?.image;
+
 /** Restores the image and the binary logs after it on the primary. */
 export function fetchStep(prepared: RestorePrepared, shard: RestoredShard): Step<Services> {
   const { storage, until } = prepared;
-  const { name, image } = shard;
   return {
     kind: 'step',
     key: `shard_${String(shard.id)}`,
-    title: `fetch the data of ${image.name} for ${name}`,
+    title: `fetch the data for ${shard.name}`,
     weight: 10,
     deadlineMs: restoreDeadlineMs,
     retry: restoreRetry,
     async run(context) {
       const { services, signal } = context;
+      const image = imageFor(context, prepared, shard);
+      if (image === undefined) return null;
       const { primary } = await readShard(services, shardId(shard.id), signal);
       const order = { storage, folder: image.folder, keyOf: keyOf(prepared) };
       const host = services.agents.of(primary);
@@ -93,10 +102,11 @@ export function fetchStep(prepared: RestorePrepared, shard: RestoredShard): Step
 }
 
 /** Copies the data to the other nodes and makes the shard active as a shard of its own cluster. */
-export function serveSteps(shard: RestoredShard): Group<Services> {
+export function serveSteps(prepared: RestorePrepared, shard: RestoredShard): Group<Services> {
+  const getsData = (context: Context): boolean => imageFor(context, prepared, shard) !== undefined;
   return serial(`shard_${String(shard.id)}`, `put ${shard.name} into service`, [
-    copyStep(shard),
-    serveStep(shard),
+    onlyIf(getsData, copyStep(shard)),
+    onlyIf(getsData, serveStep(shard)),
   ]);
 }
 

@@ -5,7 +5,9 @@ import { awaitDefinitions } from '../../engines/postgres/definitions.ts';
 import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { beginMirrors, copyMirrors, setMirrorsOnly, type MirrorOrder } from '../clusters/mirror-steps.ts';
+import type { Context } from '../clusters/orders.ts';
 import { updateComputeNodes, type NamedComp } from '../clusters/update-compute-nodes.ts';
+import { onlyIf, placementOf } from './placement.ts';
 import { stepPaths, type RestorePrepared } from './prepared.ts';
 
 /** In ms; depends on the length of the definitions log. */
@@ -46,10 +48,14 @@ function followStep({ id, name }: NamedComp): Step<Services> {
   };
 }
 
-const spareOrder = ({ target, spare }: RestorePrepared): MirrorOrder => ({
-  cluster: clusterId(target.id),
-  shards: () => spare.map((id) => shardId(id)),
+const spareOrder = (prepared: RestorePrepared): MirrorOrder => ({
+  cluster: clusterId(prepared.target.id),
+  shards: (context) => placementOf(context, prepared).spare.map((id) => shardId(id)),
 });
+
+/** The first shard always gets data, and in jobs of earlier versions all `shards` do. */
+const mayHaveSpare = ({ images, shards, spare }: RestorePrepared): boolean =>
+  spare.length > 0 || (images !== undefined && shards.length > 1);
 
 /**
  * Shards without restored data also lack the mirrored tables. Until they have them, compute nodes must use
@@ -57,7 +63,7 @@ const spareOrder = ({ target, spare }: RestorePrepared): MirrorOrder => ({
  */
 export function setSpareAside(prepared: RestorePrepared): readonly (Step<Services> | Group<Services>)[] {
   const { cluster, shards } = spareOrder(prepared);
-  if (prepared.spare.length === 0) return [];
+  if (!mayHaveSpare(prepared)) return [];
   const aside: Step<Services> = {
     kind: 'step',
     key: 'set_aside',
@@ -76,7 +82,7 @@ export function setSpareAside(prepared: RestorePrepared): readonly (Step<Service
  * Copies the mirrored tables to the shards without restored data, so that they can be used like the others.
  */
 export function mirrorToSpare(prepared: RestorePrepared): readonly Group<Services>[] {
-  if (prepared.spare.length === 0) return [];
+  if (!mayHaveSpare(prepared)) return [];
   const order = spareOrder(prepared);
   const join: Step<Services> = {
     kind: 'step',
@@ -88,11 +94,13 @@ export function mirrorToSpare(prepared: RestorePrepared): readonly Group<Service
       return null;
     },
   };
+  const steps = [beginMirrors(order), copyMirrors(order), join];
+  const hasSpare = (context: Context): boolean => order.shards(context).length > 0;
   return [
-    serial('mirror', 'copy the mirrored tables to the shards without data', [
-      beginMirrors(order),
-      copyMirrors(order),
-      join,
-    ]),
+    serial(
+      'mirror',
+      'copy the mirrored tables to the shards without data',
+      steps.map((step) => onlyIf(hasSpare, step)),
+    ),
   ];
 }

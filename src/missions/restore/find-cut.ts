@@ -2,14 +2,19 @@ import Type, { type Static } from 'typebox';
 import { BackupPlace, withBackupPlace } from '../../agent/operations/backup-place.ts';
 import { requireReachable } from '../../agent/operations/replay-archive.ts';
 import { writtenShards } from '../../catalog/commit-log.ts';
-import { consistentCut, type LoggedStep, type ShardTail } from '../../core/backup/consistent-cut.ts';
+import {
+  consistentCut,
+  uncertainTransactions,
+  type CutInput,
+  type ShardTail,
+} from '../../core/backup/consistent-cut.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
-import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
+import type { SqlSession } from '../../engines/sql.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
 import { LogStore } from '../../vault/logs/log-store.ts';
-import { readTail } from '../../vault/logs/read-tail.ts';
+import { readTail, type Tail } from '../../vault/logs/read-tail.ts';
 import { planReplay, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
 
 /** A shard of the restored cluster. */
@@ -73,25 +78,6 @@ export async function planCut(wish: CutWish, signal: AbortSignal): Promise<Plann
 }
 
 /**
- * @param session on the metadata of the restored time
- * @throws KlusterError restore_time_unreachable when a shard was added after the backup
- */
-export async function requireShards(
-  session: SqlSession,
-  cluster: number,
-  known: readonly CutShard[],
-): Promise<void> {
-  const rows = await session.rows('SELECT id, name FROM shards WHERE db_cluster_id = ? ORDER BY id', [
-    cluster,
-  ]);
-  const added = rows.filter((row) => known.every(({ shard }) => shard !== numberOf(row, 'id')));
-  if (added.length === 0) return;
-  const names = added.map((row) => textOf(row, 'name')).join(', ');
-  const why = `the last backup before this time lacks ${names}, which was added after it: choose a time before that, or after the next backup`;
-  throw new KlusterError('restore_time_unreachable', why);
-}
-
-/**
  * Recent transactions with a commit decision at the restored time.
  * @param session on the metadata of that time
  */
@@ -115,19 +101,41 @@ export async function findCut(
 ): Promise<Static<typeof Cut>> {
   const { wish, from } = planned;
   const tails: ShardTail[] = [];
+  let isCompressed = false;
   for (const shard of planned.shards) {
     await requireArchived(session, planned, shard, signal);
-    const steps = await tailOf(shard, from, wish, signal);
+    const { steps, hasCompressed } = await tailOf(shard, from, wish, signal);
+    isCompressed ||= hasCompressed;
     tails.push({ shard: shard.shard, steps, knownFrom: Math.max(from, shard.imageAt) + marginUs });
   }
   const time = { from: from - marginUs, until: wish.until + tailUs };
   const decisions = await writtenShards(session, wish.cluster, time);
   const { ends, commits, aborts } = consistentCut({ tails, decisions, decided });
+  if (isCompressed) await requireCertain(session, wish, { tails, decisions, decided }, ends.size > 0);
   return {
     ends: [...ends].map(([shard, { gtid, committedAt }]) => ({ shard, before: gtid, at: committedAt })),
     commits: [...commits],
     aborts: [...aborts],
   };
+}
+
+/**
+ * @param isCut whether the logs of a shard end early, maybe before prepares that cannot be read
+ * @throws KlusterError restore_time_unreachable
+ */
+async function requireCertain(
+  session: SqlSession,
+  { cluster, until }: CutWish,
+  input: CutInput,
+  isCut: boolean,
+): Promise<void> {
+  const from = Math.max(...input.tails.map(({ knownFrom }) => knownFrom));
+  const recent = from >= until ? [] : (await writtenShards(session, cluster, { from, until })).keys();
+  if (!isCut && uncertainTransactions({ ...input, decided: new Set(recent) }).length === 0) return;
+  throw new KlusterError(
+    'restore_time_unreachable',
+    `the binary logs before ${restoreTimeText(until)} have compressed transactions (binlog_transaction_compression), and it is unknown whether a transaction over several shards is complete in them: choose another time, such as a second earlier`,
+  );
 }
 
 /** @throws KlusterError restore_time_unreachable when the logs do not reach the restored time */
@@ -180,7 +188,7 @@ function tailOf(
   from: number,
   { until, secret }: CutWish,
   signal: AbortSignal,
-): Promise<readonly LoggedStep[]> {
+): Promise<Tail> {
   return withBackupPlace(place, secret, (opened) =>
     readTail(new LogStore(opened), { steps: plan.steps, from, until }, signal),
   );
@@ -202,7 +210,7 @@ async function requireArchived(
   if (since >= until) return;
   const written = await writtenShards(session, wish.cluster, { from: since, until, shard: shard.shard });
   if (written.size === 0) return;
-  const known = new Set((await tailOf(shard, reaches - tailUs, wish, signal)).map(({ name }) => name));
+  const known = new Set((await tailOf(shard, reaches - tailUs, wish, signal)).steps.map(({ name }) => name));
   if ([...written.keys()].every((name) => known.has(name))) return;
   throw new KlusterError(
     'restore_time_unreachable',

@@ -18,6 +18,7 @@ import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { Awaited } from './archive-step.ts';
 import { Cut } from './find-cut.ts';
+import { candidatesOf, place, placementOf, type Placement } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
 import { pastOfCluster } from './read-past.ts';
 
@@ -32,7 +33,7 @@ async function pastOf(
   prepared: RestorePrepared,
   branches: readonly string[] = [],
 ): Promise<Static<typeof pastOfCluster>> {
-  const { source, storage, until, metadata, shards, importedId = source.id } = prepared;
+  const { source, storage, until, metadata, importedId = source.id } = prepared;
   const { services, signal } = context;
   const { operations: host } = services.metadata;
   const instanceId = await services.metadata.workshop();
@@ -41,7 +42,7 @@ async function pastOf(
   const isFirst = branches.length === 0;
   const behind = context.outputOf(stepPaths.archive, Awaited)?.behind ?? [];
   const places = await Promise.all(
-    (isFirst ? shards : []).map(async ({ image: { shardId: shard, folder, image } }) => {
+    (isFirst ? candidatesOf(prepared) : []).map(async ({ shardId: shard, folder, image }) => {
       const executed = behind.find((one) => one.folder === folder)?.executed;
       return { shard, place: await placeOf(folder), image, ...(executed !== undefined && { executed }) };
     }),
@@ -74,15 +75,16 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
     deadlineMs,
     retry: restoreRetry,
     async run(context) {
-      const { cut, versions = [] } = await pastOf(context, prepared);
-      await requireVersions(context, prepared, versions);
+      const { cut, versions = [], used, moves = [] } = await pastOf(context, prepared);
+      const placement = place(prepared, used);
+      await requireVersions(context, placement, versions);
       for (const { shard, at } of cut.ends) {
-        const name = prepared.shards.find(({ image }) => image.shardId === shard)?.image.name ?? '';
+        const name = placement.shards.find(({ image }) => image.shardId === shard)?.image.name ?? '';
         await context.note(
           `${name} is restored until ${restoreTimeText(at)} only: a transaction of that time was not stored by all of its shards`,
         );
       }
-      return cut;
+      return { ...cut, ...(used !== undefined && { used }), moves };
     },
     async undo(context) {
       const { operations } = context.services.metadata;
@@ -95,7 +97,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
 /** @throws KlusterError backup_too_new */
 async function requireVersions(
   { services, signal }: Context,
-  { shards }: RestorePrepared,
+  { shards }: Placement,
   versions: readonly string[],
 ): Promise<void> {
   for (const { id, name } of shards) {
@@ -131,12 +133,13 @@ export function endInDoubtStep(prepared: RestorePrepared): Step<Services> {
       const { services, signal } = context;
       const { commits, aborts } = context.outputOf(stepPaths.cut, Cut);
       const recent = new Set([...commits, ...aborts]);
-      const all = new Set(prepared.shards.flatMap(({ id }) => preparedAt(context, id)));
+      const { shards } = placementOf(context, prepared);
+      const all = new Set(shards.flatMap(({ id }) => preparedAt(context, id)));
       // Older transactions, left by a compute node or a shard that was down for long.
       const older = [...all].filter((name) => !recent.has(name));
       const decided = older.length === 0 ? [] : (await pastOf(context, prepared, older)).commits;
       const committed = new Set([...commits, ...decided]);
-      for (const { id } of prepared.shards) {
+      for (const { id } of shards) {
         const now = await readShard(services, shardId(id), signal);
         await now.access.mysql(now.primary, signal, async (session) => {
           for (const name of preparedAt(context, id))
@@ -150,7 +153,7 @@ export function endInDoubtStep(prepared: RestorePrepared): Step<Services> {
 
 /** Point of no return: from here on compute nodes apply the definitions that they find. */
 export function defineStep(prepared: RestorePrepared): Step<Services> {
-  const { target, shards } = prepared;
+  const { target } = prepared;
   return {
     kind: 'step',
     key: 'define',
@@ -159,6 +162,7 @@ export function defineStep(prepared: RestorePrepared): Step<Services> {
     async run(context) {
       const { catalog } = context.services;
       const { definitions } = await pastOf(context, prepared);
+      const { shards } = placementOf(context, prepared);
       const numbers = new Map(shards.map(({ id, image }) => [image.shardId, shardId(id)]));
       const cluster = { id: clusterId(target.id), name: target.name, shards: numbers };
       return { entry: await adoptDefinitions(catalog, cluster, definitions, context.signal) };

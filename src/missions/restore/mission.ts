@@ -1,5 +1,6 @@
 import { Check } from 'typebox/value';
 import type { Backup } from '../../catalog/backups.ts';
+import { shardImages } from '../../core/backup/description.ts';
 import { parseRestoreTime, restoreTimeText } from '../../core/backup/restore-time.ts';
 import { KlusterError, violationsError } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
@@ -18,7 +19,9 @@ import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
 import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
 import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
 import { clusterRestoreParas, type ClusterRestoreParas } from './parameters.ts';
+import { requireShardCount } from './placement.ts';
 import { restorePrepared, type RestorePrepared } from './prepared.ts';
+import { settleMoves } from './settle-moves.ts';
 
 /** Restores a cluster at a given time into an empty cluster. */
 export const clusterRestore = defineMission<Services>()({
@@ -45,7 +48,13 @@ export const clusterRestore = defineMission<Services>()({
         prepared.shards.map((shard) => fetchStep(prepared, shard)),
       ),
       endInDoubtStep(prepared),
-      parallel('serve', 'put the shards into service', prepared.shards.map(serveSteps)),
+      parallel(
+        'serve',
+        'put the shards into service',
+        prepared.shards.map((shard) => serveSteps(prepared, shard)),
+      ),
+      // The steps of a job must not change while it runs, also not by an update of Kluster.
+      ...(prepared.images === undefined ? [] : [settleMoves(prepared)]),
       ...setSpareAside(prepared),
       pointOfNoReturn,
       defineStep(prepared),
@@ -71,9 +80,8 @@ export const clusterRestore = defineMission<Services>()({
 
 interface Chosen {
   readonly until: number;
-  /** The first time that can be restored, in µs since 1970. */
-  readonly earliest: number;
   readonly backup: Backup;
+  readonly oldest: Backup;
 }
 
 /**
@@ -89,7 +97,7 @@ async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Pro
     throw violationsError([violation('restore_time', text, 'must be at most ten minutes in the future')]);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));
   const backup = chooseBackup(backups, source, until);
-  return { until, backup, earliest: (backups.at(-1) ?? backup).takenAt.getTime() * 1000 };
+  return { until, backup, oldest: backups.at(-1) ?? backup };
 }
 
 function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules {
@@ -107,50 +115,51 @@ function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules 
 
 async function prepareRestore(context: Context, paras: ClusterRestoreParas): Promise<RestorePrepared> {
   const { services, signal } = context;
-  const { until, backup, earliest } = await backupFor(services, paras);
+  const { until, backup, oldest } = await backupFor(services, paras);
   const whole = await requireWholeCluster(services, rulesOf(services, paras), signal);
   const { cluster, comps } = whole;
   const metadata = backup.images.find(({ shardId }) => shardId === 0);
   if (metadata === undefined)
     throw new KlusterError('metadata', `backup ${String(backup.job)} is incomplete`);
-  const shards = await pairs(context, whole, backup);
-  const used = new Set(shards.map(({ id }) => id));
-  const spare = whole.shards.map(({ id }) => Number(id)).filter((id) => !used.has(id));
-  if (spare.length > 0 && comps.length === 0) {
-    const rule = `must have a compute node, or no more than ${String(shards.length)} shards`;
-    throw violationsError([violation('dst_cluster_id', cluster.id, rule)]);
-  }
+  const source = { id: backup.clusterId, name: backup.clusterName };
+  const target = { id: cluster.id, name: cluster.name };
+  requireShardCount(
+    { source, target },
+    { needed: await lastingShards(context, oldest), found: whole.shards.length },
+  );
+  await requireNoTables(context, whole);
+  const images = shardImages(backup);
+  const shards = whole.shards.flatMap(({ id, name }, index) => {
+    const image = images[index];
+    return image === undefined ? [] : [{ id, name, image }];
+  });
   return {
-    source: { id: backup.clusterId, name: backup.clusterName },
+    source,
     ...(backup.importedId === null ? {} : { importedId: backup.importedId }),
     isEncrypted: backup.isEncrypted,
-    target: { id: cluster.id, name: cluster.name },
+    target,
     storage: backup.storage,
     until,
-    earliest,
+    earliest: oldest.takenAt.getTime() * 1000,
+    images: [...images],
     shards,
-    spare,
+    spare: whole.shards.slice(shards.length).map(({ id }) => id),
     metadata,
     comps: compsToUpdate(comps),
   };
 }
 
-/** Assigns the shards in the order of their numbers. Additional shards of the target stay empty. */
-async function pairs(
+/** The number of shards that the cluster has had from its oldest backup until now: every restore needs them. */
+async function lastingShards({ services, signal }: Context, oldest: Backup): Promise<number> {
+  const { database, shards } = services.catalog;
+  const now = await database.read((sql) => shards.listFull(sql, oldest.clusterId), signal);
+  return now.filter(({ id }) => oldest.images.some(({ shardId }) => shardId === id)).length;
+}
+
+async function requireNoTables(
   { services, signal }: Context,
   { cluster, shards }: WholeCluster,
-  backup: Backup,
-): Promise<RestorePrepared['shards']> {
-  const images = backup.images.filter(({ shardId }) => shardId !== 0);
-  if (shards.length < images.length) {
-    throw violationsError([
-      violation(
-        'dst_cluster_id',
-        cluster.id,
-        `must have at least ${String(images.length)} shards, as ${backup.clusterName} had`,
-      ),
-    ]);
-  }
+): Promise<void> {
   for (const { id, name } of shards) {
     const now = await readShard(services, id, signal);
     const [table] = await now.access.mysql(now.primary, signal, readUserTables);
@@ -158,8 +167,4 @@ async function pairs(
     const found = `${name} has ${table.database}.${table.table}`;
     throw violationsError([violation('dst_cluster_id', cluster.id, `must be an empty cluster: ${found}`)]);
   }
-  return images.flatMap((image, index) => {
-    const shard = shards[index];
-    return shard === undefined ? [] : [{ id: shard.id, name: shard.name, image }];
-  });
 }

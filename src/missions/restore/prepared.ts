@@ -17,7 +17,9 @@ export const restorePrepared = Type.Object({
   until: Type.Integer(),
   /** The earliest time that can be restored, in µs since 1970. Absent in jobs of earlier versions. */
   earliest: Type.Optional(Type.Integer()),
-  /** Each target shard with the image that it gets. */
+  /** Of all shards that the cluster may have had at that time, by their ids. Absent in jobs of earlier versions. */
+  images: Type.Optional(Type.Array(BackupImage)),
+  /** Each target shard that may get data, with the image that it gets if all are needed: see `placement.ts`. */
   shards: Type.Array(Type.Object({ ...named.properties, image: BackupImage })),
   /** Target shards without data. */
   spare: Type.Array(Type.Integer()),

@@ -11,7 +11,8 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseBranchName } from '../../core/global-transaction.ts';
 import { clusterId } from '../../core/ids.ts';
 import { quoteIdentifier } from '../../engines/mysql/quote.ts';
-import { Cut, CutShard, decidedThen, findCut, planCut, requireShards } from './find-cut.ts';
+import { Cut, CutShard, decidedThen, findCut, planCut } from './find-cut.ts';
+import { imagesInUse, PastMove, readPastMoves, readPastShards } from './past-shards.ts';
 
 export const pastOfCluster = Type.Object({
   /** The branches whose transactions had a decision to commit. */
@@ -20,6 +21,9 @@ export const pastOfCluster = Type.Object({
   cut: Cut,
   /** Of the servers that made the images of the shards. Absent in results of earlier versions. */
   versions: Type.Optional(Type.Array(Type.String())),
+  /** Ids of the shards that applications used. Absent in results of earlier versions, like `moves`. */
+  used: Type.Optional(Type.Array(Type.Integer())),
+  moves: Type.Optional(Type.Array(PastMove)),
 });
 
 /**
@@ -57,14 +61,13 @@ export const readPast = defineOperation({
     cluster: Type.Object({ id: Type.Integer(), name: Type.String() }),
     /** Names of prepared branches. */
     branches: Type.Array(Type.String()),
-    /** Shards whose logs must end so that no transaction over several shards is restored partially. */
+    /** Shards of the backup. The logs of those in use must end so that no transaction is restored partially. */
     shards: Type.Array(CutShard),
   }),
   // Not the instance alone: a restore would wait for the end of a backup, or of its test.
   subject: ({ instanceId }) => `past of ${instanceId}`,
   async run({ signal, instances, secret, report }, request) {
     const { instanceId, place, image, until, cluster, branches, shards } = request;
-    const planned = await planCut({ cluster: cluster.name, shards, until, secret }, signal);
     const progress = (done: number, total: number): void => {
       report({ doing: 'fetching', done, total });
     };
@@ -78,7 +81,6 @@ export const readPast = defineOperation({
             await replayArchive(engine, { place: opened, until, report }, signal);
             const { session } = engine;
             await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
-            if (shards.length > 0) await requireShards(session, cluster.id, shards);
             const named = branches.flatMap((name) => {
               const transaction = parseBranchName(name);
               return transaction === undefined ? [] : [{ name, transaction }];
@@ -86,6 +88,12 @@ export const readPast = defineOperation({
             const transactions = named.map(({ transaction }) => transaction);
             const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
             const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
+            const moves = await readPastMoves(session, cluster.id, definitions.log);
+            const used =
+              shards.length === 0
+                ? []
+                : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
+            const planned = await planCut({ cluster: cluster.name, shards: used, until, secret }, signal);
             const decidedRecently = await decidedThen(session, planned);
             await replayAhead(engine, { place: opened, until: until + clockDifferenceUs, report }, signal);
             const later = await readSequences(session, clusterId(cluster.id));
@@ -94,6 +102,8 @@ export const readPast = defineOperation({
               commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
               definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
               versions: planned.shards.map(({ version }) => version),
+              used: used.map(({ shard }) => shard),
+              moves,
             };
           },
         },

@@ -27,6 +27,8 @@ interface Copying {
   readonly prepared: LogicalRestorePrepared;
   /** The temporary cluster with the restored state. */
   readonly past: (context: Context) => ClusterId;
+  /** The ids that its shards had in the backup, in their order. */
+  readonly pastShards: (context: Context) => readonly number[];
   readonly item: RestoredItem;
 }
 
@@ -54,7 +56,11 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
   };
 }
 
-async function copy(context: Context, { prepared, past, item }: Copying, to: ComputeNode): Promise<void> {
+async function copy(
+  context: Context,
+  { prepared, past, pastShards, item }: Copying,
+  to: ComputeNode,
+): Promise<void> {
   const { services, signal } = context;
   const { from: name, to: wanted } = item;
   const restored = past(context);
@@ -85,7 +91,7 @@ async function copy(context: Context, { prepared, past, item }: Copying, to: Com
     schema: wanted.schema,
     table: wanted.table,
     tables: tables.map((table) => ({ ...table })),
-    shards: await shardNumbers(context, prepared, restored),
+    shards: await shardNumbers(context, { ...prepared, sourceShards: pastShards(context) }, restored),
   };
   try {
     const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
@@ -138,7 +144,7 @@ async function requireThere(
  */
 async function shardNumbers(
   { services, signal }: Context,
-  { target, sourceShards }: LogicalRestorePrepared,
+  { target, sourceShards }: { readonly target: number; readonly sourceShards: readonly number[] },
   restored: ClusterId,
 ): Promise<Record<string, string>> {
   const { database, shards } = services.catalog;

@@ -1,4 +1,6 @@
+import Type from 'typebox';
 import { Check } from 'typebox/value';
+import { shardImages } from '../../core/backup/description.ts';
 import { parseTables, tablesText } from '../../core/backup/table-name.ts';
 import { parseRestoreTime, restoreTimeText } from '../../core/backup/restore-time.ts';
 import { temporaryClusterName } from '../../core/backup/temporary-cluster.ts';
@@ -13,10 +15,13 @@ import { outputOf } from '../attachment-parts.ts';
 import { childJob, runJob } from '../child-job.ts';
 import { registeredCluster, stepPaths as creation } from '../create-cluster/prepared.ts';
 import { chooseBackup, restoreViolation as violation } from '../restore/choose-backup.ts';
+import { UsedShards } from '../restore/placement.ts';
+import { stepPaths as restoring } from '../restore/prepared.ts';
 import { requireCluster } from '../shard-parameters.ts';
 import type { Context } from '../clusters/orders.ts';
 import { copyStep } from './copy-step.ts';
 import { requireFreeNames } from './require-free-names.ts';
+import { requireKnownTables } from './require-known-tables.ts';
 import { logicalRestoreParas, type LogicalRestoreParas, type RestoredEntry } from './parameters.ts';
 import {
   copiedItem,
@@ -25,6 +30,9 @@ import {
   type Moment,
   type RestoredItem,
 } from './prepared.ts';
+
+/** Output of the step that restores the temporary cluster; null in jobs of earlier versions. */
+const restoredShards = Type.Union([UsedShards, Type.Null()]);
 
 const createMs = 1_800_000;
 const restoreMs = 48 * 3_600_000;
@@ -59,6 +67,7 @@ export const logicalRestore = defineMission<Services>()({
 
   async prepare({ services, signal }, paras) {
     const prepared = await decide(services, paras);
+    await requireKnownTables({ services, signal }, prepared);
     await requireFreeNames({ services, signal }, prepared);
     return prepared;
   },
@@ -111,10 +120,9 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
     await requireCluster(catalog, sql, target);
     return catalog.backups.list(sql, source);
   });
-  for (const { micros } of wanted) chooseBackup(backups, source, micros);
-  // The one with the most shards, because the cluster may have had more of them at the requested time.
-  const [sourceShards = []] = backups
-    .map(({ images }) => images.flatMap(({ shardId }) => (shardId === 0 ? [] : [shardId])))
+  // The backup with the most shards: the temporary cluster has room for each of the requested times.
+  const [sourceShards = []] = wanted
+    .map(({ micros }) => shardImages(chooseBackup(backups, source, micros)).map(({ shardId }) => shardId))
     .toSorted((left, right) => right.length - left.length);
   const moments = [...groupBy(wanted, ({ time }) => time)].map(([time, items]) => ({
     time,
@@ -136,6 +144,8 @@ function momentSteps(
   const past = (context: Context) =>
     clusterId(context.outputOf(`logical_restore/${groupKey(number)}/create`, registeredCluster).clusterId);
   const { source, sourceShards } = prepared;
+  const pastShards = (context: Context): readonly number[] =>
+    context.outputOf(`logical_restore/${groupKey(number)}/restore`, restoredShards)?.used ?? sourceShards;
   return serial(groupKey(number), `restore what is of ${time}`, [
     childJob({
       key: 'create',
@@ -164,8 +174,12 @@ function momentSteps(
         dst_cluster_id: String(past(context)),
         restore_time: time,
       }),
+      result: (job) => {
+        const used = outputOf(job, restoring.cut, UsedShards)?.used;
+        return used === undefined ? null : { used };
+      },
     }),
-    ...items.map((item, index) => copyStep(copyKey(index), { prepared, past, item })),
+    ...items.map((item, index) => copyStep(copyKey(index), { prepared, past, pastShards, item })),
     childJob({
       key: 'remove',
       title: 'delete the temporary cluster',

@@ -15,6 +15,12 @@ export interface TailWish {
   readonly until: number;
 }
 
+export interface Tail {
+  readonly steps: readonly LoggedStep[];
+  /** Whether some transactions are compressed. They may be prepares, which `steps` then lacks. */
+  readonly hasCompressed: boolean;
+}
+
 /**
  * Reads the transactions over several shards at the end of a replay.
  * @throws KlusterError backup_damaged
@@ -23,7 +29,8 @@ export async function readTail(
   store: LogStore,
   { steps, from, until }: TailWish,
   signal: AbortSignal,
-): Promise<readonly LoggedStep[]> {
+): Promise<Tail> {
+  let hasCompressed = false;
   const found: LoggedStep[] = [];
   const kept = new KeptTransactions({ until });
   for (const step of steps.flatMap((one) => laterPart(one, from))) {
@@ -35,7 +42,9 @@ export async function readTail(
       for (const transaction of reader.push(bytes)) {
         const { branch, committedAt } = transaction;
         // Ignores older transactions in the same piece, because the rest of that time was not read.
-        if (!kept.keeps(step, transaction) || branch === null || committedAt < from) continue;
+        if (!kept.keeps(step, transaction) || committedAt < from) continue;
+        hasCompressed ||= transaction.isCompressed === true;
+        if (branch === null) continue;
         const gtid = gtidText(transaction);
         // Another log may contain the same transaction.
         if (parseBranchName(branch.name) !== undefined && step.gtids.contains(GtidSet.parse(gtid)))
@@ -44,7 +53,7 @@ export async function readTail(
       if (kept.isOver) break;
     }
   }
-  return found;
+  return { steps: found, hasCompressed };
 }
 
 /**

@@ -277,6 +277,10 @@ test('single tables return, also beside the existing ones', async () => {
   // The sequence of the existing table must not go back to its old value.
   await query(source, "INSERT INTO others (v) SELECT 'new' FROM generate_series(1, 50)");
   const entry = (table: string) => ({ db_table: `postgres_$$_public.${table}`, restore_time: moment });
+  const unknown = { src_cluster_id: String(source), dst_cluster_id: String(source), ...entry('order') };
+  await expect(installation.client.preview({ job_type: 'logical_restore', paras: unknown })).rejects.toThrow(
+    'must name a table that cluster',
+  );
   const copied = { ...entry('others'), new_db_table: 'postgres_$$_public.copies' };
   const job = await installation.run('logical_restore', {
     src_cluster_id: String(source),

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   consistentCut,
+  uncertainTransactions,
   type ConsistentCut,
   type LoggedStep,
   type ShardTail,
@@ -119,4 +120,20 @@ test('with exact clocks and complete logs, exactly the transactions committed be
     }),
     { numRuns: 1000 },
   );
+});
+
+test('where prepares are compressed, a commit that a shard does not show is uncertain', () => {
+  const commit = (name: string): LoggedStep => ({ step: 'commit', name, gtid: name, committedAt: 10 });
+  const uncertain = (second: readonly LoggedStep[], decided: readonly string[]) =>
+    uncertainTransactions({
+      tails: [
+        { shard: 1, knownFrom: 0, steps: [commit('a'), commit('b')] },
+        { shard: 2, knownFrom: 0, steps: second },
+      ],
+      decisions: new Map(['a', 'b', 'c'].map((name) => [name, [1, 2]])),
+      decided: new Set(decided),
+    });
+  expect(uncertain([commit('a'), commit('b')], ['a', 'b'])).toEqual([]);
+  expect(uncertain([commit('a')], ['a'])).toEqual(['b']);
+  expect(uncertain([commit('a'), commit('b')], ['a', 'b', 'c'])).toEqual(['c']);
 });

@@ -34,7 +34,7 @@ it('earlier commits are left out, also if they are in the same piece', async () 
   const plan = planReplay(await store.history(never), { from: GtidSet.empty, until: null });
   const until = steps.at(-1)?.committedAt ?? 0;
   for (const { committedAt: from } of steps) {
-    const tail = await readTail(store, { steps: plan.steps, from, until }, never);
+    const { steps: tail } = await readTail(store, { steps: plan.steps, from, until }, never);
     expect(tail).toMatchObject(steps.filter(({ committedAt }) => committedAt >= from));
     expect(tail.every(({ committedAt }) => committedAt >= from)).toBe(true);
   }

@@ -1,0 +1,237 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { JobJson } from '../../src/core/rest-types.ts';
+import { textOf } from '../../src/engines/sql.ts';
+import { CatalogProbe, eventually } from '../support/catalog-probe.ts';
+import { succeeds } from '../support/command-line.ts';
+import { expectHealthy } from '../support/healthy.ts';
+import { TestInstallation } from '../support/installation.ts';
+import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
+import { timeAfterCommits } from '../support/time-after-commits.ts';
+
+vi.setConfig({ testTimeout: 900_000 });
+
+const waitMs = 180_000;
+let installation: TestInstallation;
+let probe: CatalogProbe;
+
+beforeAll(async () => {
+  installation = await TestInstallation.start(await scratchDirectory(), { network: '127.0.87', machines: 1 });
+  probe = await CatalogProbe.open(installation.home);
+  const path = join(await ownDirectory(), 'backups');
+  await installation.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
+});
+afterAll(async () => {
+  await probe?.close();
+  await installation?.close();
+});
+
+async function createCluster(shards: number, more: Record<string, string> = {}): Promise<string> {
+  const small = { ha_mode: 'no_rep', nodes: '1', comps: '1', dbcfg: '1', max_connections: '50' };
+  const job = await installation.done('create_cluster', { ...small, shards: String(shards), ...more });
+  return String(Number(job.attachment?.['cluster_id']));
+}
+
+/** The column `v` of the last statement. */
+async function query(cluster: string, ...statements: readonly string[]): Promise<readonly string[]> {
+  const [comp] = (await probe.cluster(Number(cluster))).comps;
+  if (comp === undefined) throw new Error('the cluster has no compute node');
+  return probe.onCompute(comp, async (session) => {
+    let rows: readonly string[] = [];
+    for (const statement of statements)
+      rows = (await session.query(statement)).map((row) => textOf(row, 'v'));
+    return rows;
+  });
+}
+
+const shardsOf = async (cluster: string): Promise<readonly string[]> =>
+  (await probe.cluster(Number(cluster))).shards.map(({ id }) => String(id));
+
+const content =
+  "SELECT 't' || id AS v FROM t UNION ALL SELECT 'u' || id FROM u UNION ALL SELECT 'm' || id FROM m ORDER BY 1";
+let lastId = 0;
+
+async function filledCluster(shards: number, more: Record<string, string> = {}): Promise<string> {
+  const cluster = await createCluster(shards, more);
+  const [first = ''] = await shardsOf(cluster);
+  await query(
+    cluster,
+    ...['t', 'u'].map((name) => `CREATE TABLE ${name} (id int PRIMARY KEY) WITH (shard = ${first})`),
+    'CREATE TABLE m (id int PRIMARY KEY) WITH (shard = all)',
+  );
+  await write(cluster);
+  return cluster;
+}
+
+interface Moment {
+  readonly cluster: string;
+  readonly time: string;
+  readonly rows: readonly string[];
+}
+
+/** Adds a row to each table. */
+async function write(cluster: string): Promise<Moment> {
+  lastId += 1;
+  const inserts = ['t', 'u', 'm'].map((name) => `INSERT INTO ${name} VALUES (${String(lastId)})`);
+  const rows = await query(cluster, ...inserts, content);
+  return { cluster, rows, time: await timeAfterCommits() };
+}
+
+async function expectRestored({ cluster, time, rows }: Moment, shards: number): Promise<void> {
+  const target = await createCluster(shards);
+  await installation.done('cluster_restore', {
+    src_cluster_id: cluster,
+    dst_cluster_id: target,
+    restore_time: time,
+  });
+  expect(await query(target, content)).toEqual(rows);
+  expect((await write(target)).rows).toHaveLength(rows.length + 3);
+  await installation.done('delete_cluster', { cluster_id: target });
+}
+
+const backUp = (cluster: string): Promise<JobJson> =>
+  installation.done('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
+
+async function untilCutover(job: number): Promise<void> {
+  await eventually(async () => {
+    expect((await installation.client.job(job)).notes.join()).toContain('when set_cutover says so');
+  }, waitMs);
+}
+
+async function cutOver(cluster: string, job: number): Promise<void> {
+  const paras = { cluster_id: cluster, move_id: String(job), cutover: 'automatic' };
+  await installation.emit({ version: '1.0', job_type: 'set_cutover', paras });
+  expect(await installation.ended(job)).toMatchObject({ status: 'done', error: null });
+}
+
+test('moves, a move back and a deleted shard', async () => {
+  const cluster = await filledCluster(2);
+  const [first = '', second = ''] = await shardsOf(cluster);
+  const move = (table: string, from: string, to: string) =>
+    installation.done('expand_cluster', {
+      cluster_id: cluster,
+      src_shard_id: from,
+      dst_shard_id: to,
+      table_list: `postgres.public.${table}`,
+    });
+  const moved = await move('t', first, second);
+  await backUp(cluster);
+  const back = await installation.done('move_back', { cluster_id: cluster, move_id: String(moved.job_id) });
+  const movedBack = await write(cluster);
+
+  const paras = { cluster_id: cluster, shard_id: second };
+  const { error } = await installation.run('delete_shard', paras);
+  expect(error?.message).toMatch(
+    `a way back for postgres.public.t (move_back of job ${String(back.job_id)}) until 2`,
+  );
+  expect(error?.hint).toContain('drop_old_tables 1');
+  await installation.done('delete_shard', { ...paras, drop_old_tables: '1' });
+  const deleted = await write(cluster);
+
+  await expectRestored(movedBack, 2);
+  await expectRestored(deleted, 1);
+  await installation.done('verify_backup', { cluster_id: cluster });
+  await expectHealthy(installation.client);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
+
+test('a cancelled split, a split and an added shard after the last backup', async () => {
+  const cluster = await filledCluster(1);
+  const [first = ''] = await shardsOf(cluster);
+  await backUp(cluster);
+  const split = { cluster_id: cluster, shard_id: first, table_list: 'postgres.public.t', cutover: 'manual' };
+  const cancelled = await installation.submit('split_shard', split);
+  await untilCutover(cancelled);
+  const waiting = await write(cluster);
+  await installation.client.cancel(cancelled);
+  await installation.ended(cancelled);
+  const discarded = await write(cluster);
+  await installation.done('verify_backup', { cluster_id: cluster });
+  await installation.done('split_shard', { ...split, cutover: 'automatic' });
+  await installation.done('add_shards', { cluster_id: cluster, shards: '1', nodes: '1' });
+  const added = await write(cluster);
+
+  await expectRestored(waiting, 2);
+  await expectRestored(discarded, 1);
+  await expectRestored(added, 3);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
+
+test('repairs run while a move waits for its cutover, and logs of rebuilt nodes can be restored', async () => {
+  const cluster = await filledCluster(2, { ha_mode: 'rbr', nodes: '3' });
+  const [first = '', second = ''] = await shardsOf(cluster);
+  const nodeOf = async (state: string) => {
+    const [row] = await probe.rows(
+      'SELECT hostaddr, port FROM shard_nodes WHERE shard_id = ? AND member_state = ?',
+      [first, state],
+    );
+    return { hostaddr: String(row?.['hostaddr']), port: String(row?.['port']) };
+  };
+  await backUp(cluster);
+  const move = await installation.submit('expand_cluster', {
+    cluster_id: cluster,
+    src_shard_id: first,
+    dst_shard_id: second,
+    table_list: 'postgres.public.t',
+    cutover: 'manual',
+  });
+  await untilCutover(move);
+
+  const home = installation.home.directory;
+  const holder = `waiting for cluster:${cluster}, held by job ${String(move)}`;
+  const accepted = await succeeds(
+    home,
+    'add-shards',
+    '--cluster-id',
+    cluster,
+    '--shards',
+    '1',
+    '--nodes',
+    '3',
+  );
+  expect(accepted).toContain(holder);
+  const queued = Number(/job (\d+) accepted/.exec(accepted)?.[1]);
+  const status = await installation.emit({ version: '1.0', job_type: 'get_status', job_id: String(queued) });
+  expect(status).toMatchObject({ status: 'ongoing', error_info: holder });
+
+  const shard = { cluster_id: cluster, shard_id: first };
+  await installation.done('rebuild_node', {
+    ...shard,
+    rb_nodes: [{ ...(await nodeOf('replica')), need_backup: '0' }],
+    allow_pull_from_master: '1',
+  });
+  await write(cluster);
+  const { hostaddr, port } = await nodeOf('source');
+  await installation.done('manual_switch', { ...shard, master_hostaddr: `${hostaddr}_${port}` });
+  await write(cluster);
+  await installation.done('control_instance', {
+    ...(await nodeOf('replica')),
+    machine_type: 'storage',
+    control: 'restart',
+  });
+  await installation.done('add_nodes', { cluster_id: cluster, shard_id: second, nodes: '1' });
+  await write(cluster);
+  await installation.client.cancel(queued);
+  await cutOver(cluster, move);
+  await expectRestored(await write(cluster), 2);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
+
+test('a group accepts a transaction above 150 MB, also from the restore of a table', async () => {
+  const cluster = await createCluster(1, { ha_mode: 'mgr', nodes: '3', backup_encrypt_key: '123' });
+  await query(
+    cluster,
+    'CREATE TABLE large (id int PRIMARY KEY, v text)',
+    'INSERT INTO large SELECT n, repeat(md5(n::text), 320) FROM generate_series(1, 16000) n',
+  );
+  await backUp(cluster);
+  await installation.done('logical_restore', {
+    src_cluster_id: cluster,
+    dst_cluster_id: cluster,
+    db_table: 'postgres.public.large',
+    new_db_table: 'postgres.public.again',
+    restore_time: await timeAfterCommits(),
+  });
+  expect(await query(cluster, 'SELECT sum(length(v))::text AS v FROM again')).toEqual(['163840000']);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
