@@ -369,12 +369,6 @@ export const errorCatalogue = {
     meaning: 'The shard still has tables.',
     hint: 'Move the tables that the message names to other shards with expand_cluster. Then delete the shard.',
   },
-  shard_keeps_old_tables: {
-    code: 70504,
-    status: 409,
-    meaning: 'The shard keeps old copies of tables that were moved to other shards.',
-    hint: 'To end the way back now and give up the old copies, repeat delete_shard with drop_old_tables 1. The moved tables stay as they are.',
-  },
   cluster_has_definitions: {
     code: 70001,
     status: 409,

@@ -26,4 +26,10 @@ export const moveErrors = {
     meaning: 'A table that was copied to another shard has different rows there. It stays on its old shard.',
     hint: 'Retry the job. If it happens again, report it with the log of the manager and of the agents.',
   },
+  shard_keeps_old_tables: {
+    code: 70504,
+    status: 409,
+    meaning: 'The shard keeps old copies of tables that were moved to other shards.',
+    hint: 'To end the way back now and give up the old copies, repeat delete_shard with drop_old_tables 1. The moved tables stay as they are.',
+  },
 } as const;

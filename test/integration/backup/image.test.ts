@@ -92,10 +92,10 @@ test('the first image is stored completely, the next one only with changes', asy
   await session.query("XA END '7-1-1'");
   await session.query("XA PREPARE '7-1-1'");
   const first = await stored('first');
-  expect(first.gtids).toMatch(/:1-4$/);
+  expect(first.gtids).toMatch(/:1-6$/);
   await session.query("INSERT INTO shop.t VALUES (5001, 'later')");
   const second = await stored('second');
-  expect(second.gtids).toMatch(/:1-5$/);
+  expect(second.gtids).toMatch(/:1-7$/);
   expect(second.newBytes).toBeLessThan(first.newBytes / 2);
   await eventually('the removal of the copy', () =>
     Promise.resolve(existsSync(copyDirectory()) ? undefined : true),

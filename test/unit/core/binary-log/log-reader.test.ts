@@ -54,6 +54,8 @@ describe('a binary log', () => {
       [server, 12, undefined, undefined],
       [server, 13, 'commit', name(8)],
     ]);
+    const compressed = new LogReader('mixed').push(mixed).filter(({ isCompressed }) => isCompressed === true);
+    expect(compressed.map(({ number }) => number)).toEqual([11, 12]);
     expect(reader.head?.previous.toString()).toBe('');
     expect(reader.head).toMatchObject({ bytes: 158, createdAt: Date.UTC(2026, 11, 17, 22, 17, 35) / 1000 });
     expect(reader.end).toBe(mixed.length);
