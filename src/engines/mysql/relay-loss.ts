@@ -42,6 +42,8 @@ export async function removeRelayLoss(session: SqlSession, mark: string): Promis
   await session.query(`SET GLOBAL ${variable} = ''`);
 }
 
+type Owner = Pick<EngineUser, 'uid' | 'gid'>;
+
 const recordOf = ({ directories }: MysqlLayout): string => join(directories[0], 'synced-relay-logs');
 
 /** Writes the relay logs to the disk, and returns their names and sizes as a text that is never empty. */
@@ -61,12 +63,12 @@ const acknowledges = async ({ data }: MysqlLayout): Promise<boolean> =>
   (await persistedValue(data, 'rpl_semi_sync_replica_enabled')) === 'ON';
 
 /** For a process that the agent has seen end, for whatever reason: the machine still has all that it has written. */
-export async function secureRelayLogs(layout: MysqlLayout, user: EngineUser): Promise<void> {
+export async function secureRelayLogs(layout: MysqlLayout, user: Owner): Promise<void> {
   if (await acknowledges(layout)) await replaceFile(recordOf(layout), await syncedLogs(layout), user);
 }
 
 /** Before a start: marks a replica unless its relay logs were secured after its last run, and are unchanged. */
-export async function markRelayLoss(layout: MysqlLayout, user: EngineUser): Promise<void> {
+export async function markRelayLoss(layout: MysqlLayout, user: Owner): Promise<void> {
   const recorded = (await readPlainFile(recordOf(layout))) ?? '';
   if ((await acknowledges(layout)) && recorded !== (await syncedLogs(layout))) {
     const value = `${markStart} (${randomUUID()})'`;

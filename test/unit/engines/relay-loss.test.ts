@@ -1,0 +1,50 @@
+import { mkdir, truncate, writeFile } from 'node:fs/promises';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { layoutBelow } from '../../../src/engines/mysql/layout.ts';
+import { persistedValue } from '../../../src/engines/mysql/persisted-variables.ts';
+import { markRelayLoss, parseRelayLoss, secureRelayLogs } from '../../../src/engines/mysql/relay-loss.ts';
+import { ownDirectory } from '../../support/scratch.ts';
+
+async function server(acknowledges: 'ON' | 'OFF') {
+  const layout = layoutBelow(await ownDirectory());
+  await Promise.all([mkdir(layout.data), mkdir(layout.binlog)]);
+  const variables = { rpl_semi_sync_replica_enabled: { Value: acknowledges } };
+  await writeFile(
+    join(layout.data, 'mysqld-auto.cnf'),
+    JSON.stringify({ Version: 2, mysql_dynamic_variables: variables }),
+  );
+  const log = join(layout.binlog, 'relay-kunlun_repl.000002');
+  await writeFile(log, 'some events');
+  return {
+    log,
+    seenToEnd: (): Promise<void> => secureRelayLogs(layout, userInfo()),
+    async start(): Promise<string | null> {
+      await markRelayLoss(layout, userInfo());
+      return parseRelayLoss({ relay_loss: (await persistedValue(layout.data, 'init_replica')) ?? '' });
+    },
+  };
+}
+
+test('a replica is marked unless the agent has seen its last process end, and stays marked', async () => {
+  const replica = await server('ON');
+  await replica.seenToEnd();
+  expect(await replica.start()).toBeNull();
+  const mark = await replica.start();
+  expect(mark).not.toBeNull();
+  await replica.seenToEnd();
+  expect(await replica.start()).toBe(mark);
+  expect(await replica.start()).not.toBe(mark);
+});
+
+test('a replica whose relay log has become shorter is marked', async () => {
+  const replica = await server('ON');
+  await replica.seenToEnd();
+  await truncate(replica.log, 4);
+  expect(await replica.start()).not.toBeNull();
+});
+
+test('a server that acknowledges nothing is never marked', async () => {
+  expect(await (await server('OFF')).start()).toBeNull();
+});
