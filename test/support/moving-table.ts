@@ -1,7 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import type { StorageNode } from '../../src/core/model.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
+import type { CatalogProbe } from './catalog-probe.ts';
 import type { TestInstallation } from './installation.ts';
 
 /** Checks which DDL works while the job moves the table `here` of `shard`. */
@@ -22,6 +24,40 @@ export async function expectOwnDefinition(own: SqlSession, job: number, shard: n
   );
 }
 
+/** Checks that a move of the table `here` is refused for what somebody has done directly in MySQL. */
+export async function expectObstacles(
+  installation: TestInstallation,
+  probe: CatalogProbe,
+  cluster: number,
+): Promise<void> {
+  const [from, to] = (await probe.cluster(cluster)).shards;
+  // The replica may become the primary during the move.
+  const [source, later] = [from?.primary, to?.replicas[0]];
+  const paras = {
+    cluster_id: cluster,
+    src_shard_id: from?.id,
+    dst_shard_id: to?.id,
+    table_list: 'postgres.public.here',
+  };
+  const on = (node: StorageNode | undefined, statement: string) =>
+    probe.onStorage(node ?? expect.fail('there is no such node'), (session) => session.query(statement));
+  const table = '`postgres_$$_public`.by_hand';
+  await on(later, 'SET GLOBAL binlog_transaction_compression = ON');
+  await on(source, `CREATE TABLE ${table} (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES here (id))`);
+  try {
+    const { error_info: text } = await installation.emit({
+      version: '1.0',
+      job_type: 'expand_cluster',
+      paras,
+    });
+    expect(text).toContain('binlog_transaction_compression must be OFF');
+    expect(text).toMatch(/public\.here.*a foreign key in MySQL links it to postgres_\$\$_public\.by_hand/);
+  } finally {
+    await on(later, 'SET GLOBAL binlog_transaction_compression = OFF');
+    await on(source, `DROP TABLE ${table}`);
+  }
+}
+
 /** Names of the files in which the agents store their operations. */
 export async function storedOperations({ machines }: TestInstallation): Promise<readonly string[]> {
   const names = machines.map(({ stateDirectory }) => readdir(join(stateDirectory, 'operations')));
@@ -40,6 +76,9 @@ export function unusualTables(shard: number): readonly string[] {
     'ALTER TABLE "We$ird Näme" DROP COLUMN gone',
     `CREATE TABLE large (id int PRIMARY KEY, v text) ${place}`,
     "INSERT INTO large SELECT i, repeat('x', 2000) FROM generate_series(1, 5000) i",
+    `CREATE TABLE post (id int PRIMARY KEY, email text, tags text[], code inet UNIQUE) ${place}`,
+    'CREATE UNIQUE INDEX ON post (lower(email))',
+    `INSERT INTO post VALUES (1, 'Ä@example.org', '{a,"é b"}', '::1')`,
     `CREATE TABLE keyless (a int, b text) ${place}`,
     "INSERT INTO keyless VALUES (1, 'x'), (1, 'x'), (NULL, NULL)",
     `CREATE TABLE parted (id int, v text) PARTITION BY RANGE (id)`,

@@ -191,6 +191,7 @@ class Follower {
     if (branch?.step === 'prepare') return this.#prepare(transaction, branch);
     const prepared = branch === null ? undefined : this.#prepared.get(branch.name);
     if (branch !== null) this.#prepared.delete(branch.name);
+    await applier.expect((prepared?.transaction ?? transaction).length);
     if (prepared === undefined) {
       await this.#changes(transaction, (changes) => applier.add(changes));
       return applier.finish([transaction]);

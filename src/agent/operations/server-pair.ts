@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox';
 import { unseal } from '../../core/seal.ts';
 import { withMysql } from '../../engines/mysql/connection.ts';
+import { withLargePackets } from '../../engines/mysql/large-packets.ts';
 import type { SqlAddress, SqlSession } from '../../engines/sql.ts';
 import { parseBody } from '../bodies.ts';
 import type { OperationContext } from './operation.ts';
@@ -34,5 +35,10 @@ export function openerOf(
 ): Opener {
   const text = unseal(secret, 'operation-passwords', request.sealedAccount);
   const account = parseBody(Account, JSON.parse(text));
-  return (server, work, options) => withMysql({ ...request[server], ...account, ...options }, signal, work);
+  return (server, work, options) =>
+    (server === 'to' ? withLargePackets : withMysql)(
+      { ...request[server], ...account, ...options },
+      signal,
+      work,
+    );
 }

@@ -1,4 +1,5 @@
 import type { WorkerPool } from '../../core/worker-pool.ts';
+import { atTable } from '../../engines/mysql/at-table.ts';
 import { requireLastCopy, type CopyToken } from '../../engines/mysql/copy-token.ts';
 import {
   averageBytes,
@@ -11,7 +12,6 @@ import {
   readRange,
   replaceRows,
   within,
-  type Condition,
   type Key,
   type KeyRange,
   type Row,
@@ -86,7 +86,11 @@ export class CopyInRanges {
     return this.#rows;
   }
 
-  async copy(doing: string, table: CopiedTable): Promise<void> {
+  copy(doing: string, table: CopiedTable): Promise<void> {
+    return atTable(table.from, () => this.#copy(doing, table));
+  }
+
+  async #copy(doing: string, table: CopiedTable): Promise<void> {
     const { guide, workers, own, report, rest } = this.#options;
     const columns = await readColumns(guide, table.from);
     const pass = { ...table, own, columns, end: await highestKey(guide, table.from, columns) };
@@ -124,7 +128,10 @@ export class CopyInRanges {
 }
 
 /** The range without rows that were added during the pass. */
-const known = ({ end }: Pass, { after, upTo }: KeyRange): KeyRange => ({ after, upTo: upTo ?? end });
+const known = ({ end }: Pick<Pass, 'end'>, { after, upTo }: KeyRange): KeyRange => ({
+  after,
+  upTo: upTo ?? end,
+});
 
 /** @returns the rows that were written, in pieces */
 async function* copyRange(
@@ -136,15 +143,23 @@ async function* copyRange(
   const there = await digestOf(target, to, within(columns, range));
   const isEmpty = there.startsWith('0 ');
   if (!isEmpty && there === (await digestOf(source, from, within(columns, known(pass, range))))) return;
+  // In pieces of their own, because the copy may have many more rows here than the source has now.
+  if (!isEmpty)
+    for await (const piece of pieces(target, { from: to, columns, end: null }, range))
+      await writeOwn(target, pass, () => deleteRange(target, to, within(columns, piece)));
   for await (const piece of pieces(source, pass, range)) {
     const rows = await readRange(source, from, { columns, where: within(columns, known(pass, piece)) });
-    await replaceRange(target, pass, { rows, former: isEmpty ? null : within(columns, piece) });
+    await writeOwn(target, pass, () => replaceRows(target, to, { columns, rows }));
     yield rows;
   }
 }
 
 /** Halves the range until its pieces are small enough. */
-async function* pieces(source: SqlSession, pass: Pass, range: KeyRange): AsyncGenerator<KeyRange> {
+async function* pieces(
+  source: SqlSession,
+  pass: Pick<Pass, 'from' | 'columns' | 'end'>,
+  range: KeyRange,
+): AsyncGenerator<KeyRange> {
   const { from, columns } = pass;
   const { after, upTo } = known(pass, range);
   const { count, bytes } = await measureRange(source, from, {
@@ -163,18 +178,13 @@ async function* pieces(source: SqlSession, pass: Pass, range: KeyRange): AsyncGe
   yield* pieces(source, pass, { after: middle, upTo: range.upTo });
 }
 
-/** @param former where the copy may have rows that must be replaced; null: nowhere */
-async function replaceRange(
-  target: SqlSession,
-  { to, own, columns }: Pass,
-  { rows, former }: { readonly rows: readonly Row[]; readonly former: Condition | null },
-): Promise<void> {
+/** One transaction, which fails if a later copy has begun. */
+async function writeOwn(target: SqlSession, { own }: Pass, write: () => Promise<void>): Promise<void> {
   for (let deadlocks = 0; ; deadlocks += 1) {
     try {
       await target.query('START TRANSACTION');
       await requireLastCopy(target, own);
-      if (former !== null) await deleteRange(target, to, former);
-      await replaceRows(target, to, { columns, rows });
+      await write();
       await target.query('COMMIT', { timeoutMs: rangeMs });
       return;
     } catch (error) {

@@ -3,7 +3,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { EngineSqlError } from '../../engines/sql-error.ts';
 import { isUniqueViolation, type Targets } from './follower.ts';
 import type { WorkerPool } from '../../core/worker-pool.ts';
-import { fewestRows, fittingCount } from './batch-size.ts';
+import { bytesOfRows, fewestRows, fittingCount, smallPieces } from './batch-size.ts';
 import type { CopiedRow, SourcePart } from './source-part.ts';
 import type { TargetTable } from './target-table.ts';
 
@@ -55,22 +55,19 @@ export async function copyRows(order: CopyOrder): Promise<void> {
 async function* batches({ part, after }: CopyOrder): AsyncGenerator<Batch> {
   let count = fewestRows;
   let last = after;
-  for (let number = 0; ; number += 1) {
+  for (let number = 0; ;) {
     const rows = await part.next(last, count);
     const end = rows.at(-1);
     if (end === undefined) return;
-    yield { number, rows };
+    for (const piece of smallPieces(rows)) {
+      yield { number, rows: piece };
+      number += 1;
+    }
     if (rows.length < count) return;
     last = end.key;
-    count = fittingCount(rows.length, bytesOf(rows));
+    count = fittingCount(rows.length, bytesOfRows(rows));
   }
 }
-
-const bytesOf = (rows: readonly CopiedRow[]): number =>
-  rows.reduce(
-    (sum, { values }) => sum + values.reduce((length, value) => length + (value?.length ?? 0) + 8, 0),
-    0,
-  );
 
 /**
  * Inserts a row, or skips it if a unique value conflicts with a row that was copied before. In general the

@@ -4,6 +4,7 @@ import { GtidSet } from '../../core/gtid-set.ts';
 import { sleep } from '../../core/timing.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import { chunks, type WorkerPool } from '../../core/worker-pool.ts';
+import { smallPieces } from './batch-size.ts';
 import { readSourceLog, type LogReading } from './source-log.ts';
 import type { SourcePart } from './source-part.ts';
 import type { SourceShards } from './source-shards.ts';
@@ -128,7 +129,7 @@ export class Follower {
     });
     try {
       await workers.each(pieces, async (targets, { part, keys }) => {
-        await targets.get(part.table)?.insert(await part.rows(keys));
+        for (const rows of smallPieces(await part.rows(keys))) await targets.get(part.table)?.insert(rows);
       });
       return null;
     } catch (error) {

@@ -152,22 +152,27 @@ export async function nextKey(
 const valuesOf = (row: SqlRow, names: readonly string[]): readonly SqlParameter[] =>
   names.map((name) => row[name] ?? null);
 
+/** For the length of a value, in statements and in binary logs. */
+const bytesBesideValue = 4;
+
 /** Number and size of the rows. */
 export async function measureRange(
   session: SqlSession,
   table: TableName,
   { columns, where }: { readonly columns: TableColumns; readonly where: Condition },
 ): Promise<{ readonly count: number; readonly bytes: number }> {
-  // The text of a row is NULL if it is too long.
+  const sums = columns.stored.map(
+    (name, index) => `COALESCE(SUM(LENGTH(${quoteIdentifier(name)})), 0) AS b${String(index)}`,
+  );
   const [row] = await session.rows(
-    `SELECT COUNT(*) AS n, COALESCE(SUM(COALESCE(LENGTH(CONCAT_WS('', ${listed(columns.stored)})), @@max_allowed_packet)), 0) AS bytes
-       FROM ${quoteTable(table)} WHERE ${where.text}`,
+    `SELECT COUNT(*) AS n, ${sums.join(', ')} FROM ${quoteTable(table)} WHERE ${where.text}`,
     where.parameters,
     { timeoutMs: rangeMs },
   );
-  return row === undefined
-    ? { count: 0, bytes: 0 }
-    : { count: numberOf(row, 'n'), bytes: numberOf(row, 'bytes') };
+  if (row === undefined) return { count: 0, bytes: 0 };
+  const count = numberOf(row, 'n');
+  const values = sums.reduce((sum, _, index) => sum + numberOf(row, `b${String(index)}`), 0);
+  return { count, bytes: values + count * sums.length * bytesBesideValue };
 }
 
 export async function readRange(

@@ -1,6 +1,7 @@
 import { numberOf, textOf, type SqlSession } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { quoteIdentifier } from './quote.ts';
+import { runShownDefinition } from './shown-definition.ts';
 import { ownSchemas, type TableName } from './user-tables.ts';
 
 /**
@@ -69,7 +70,7 @@ async function definitionOf(session: SqlSession, what: string, column: string): 
 
 export async function define(session: SqlSession, definitions: readonly string[]): Promise<void> {
   for (const definition of definitions) {
-    await session.query(definition, { timeoutMs: definitionTimeoutMs });
+    await runShownDefinition(session, definition, definitionTimeoutMs);
   }
 }
 

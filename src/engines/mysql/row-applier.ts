@@ -100,6 +100,14 @@ export class RowApplier {
     return this.#isStored;
   }
 
+  /**
+   * Begins a transaction of the log that has this size. A large one is committed alone: it was within the limit of a group
+   * for transactions, but may exceed it together with others.
+   */
+  async expect(bytes: number): Promise<void> {
+    if (bytes >= batchBytes) await this.commit();
+  }
+
   async add(changes: readonly Buffer[]): Promise<void> {
     for (const change of changes) {
       if (this.#statementBytes > 0 && this.#statementBytes + change.length > statementBytes)

@@ -1,6 +1,8 @@
 import { numberOf, textOf, type SqlSession } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
+import { atTable } from './at-table.ts';
 import { quoteIdentifier, quoteTable } from './quote.ts';
+import { runShownDefinition } from './shown-definition.ts';
 import { oldTablesDatabase, type TableName } from './user-tables.ts';
 
 /**
@@ -93,8 +95,8 @@ export async function makeEmptyCopy(
   const { definition } = await definitionOf(session, from);
   await copyDatabase(session, there, from.database);
   await there.query(`CREATE DATABASE IF NOT EXISTS ${quoteIdentifier(to.database)}`);
-  await there.query(`DROP TABLE IF EXISTS ${quoteTable(to)}`);
-  await there.query(`CREATE TABLE ${quoteTable(to)} ${definition}`);
+  await dropTables(there, [to]);
+  await runShownDefinition(there, `CREATE TABLE ${quoteTable(to)} ${definition}`);
 }
 
 /** From now on an empty table waits for imported files. */
@@ -128,7 +130,9 @@ export async function linkCopies(
       .filter((text) => !known.foreignKeys.some((one) => nameOf(one) === nameOf(text)));
     if (missing.length === 0) continue;
     const added = missing.map((text) => `ADD ${text}`).join(', ');
-    await there.query(`ALTER TABLE ${quoteTable(to)} ${added}`, { timeoutMs: wholeTableMs });
+    await atTable(from, () =>
+      there.query(`ALTER TABLE ${quoteTable(to)} ${added}`, { timeoutMs: wholeTableMs }),
+    );
   }
   await there.query('SET SESSION foreign_key_checks = 1');
 }

@@ -23,11 +23,8 @@ export async function digestOf(
     `SELECT COLUMN_NAME AS name FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? ORDER BY ORDINAL_POSITION`,
     [table.database, table.table],
   );
-  // CONCAT_WS skips NULL, so NULL is marked separately.
-  const cells = columns.flatMap((row) => {
-    const name = quoteIdentifier(textOf(row, 'name'));
-    return [`ISNULL(${name})`, name];
-  });
+  // The values themselves cannot be joined: their collations may differ, and a text beyond max_allowed_packet is NULL.
+  const cells = columns.map((row) => `COALESCE(CRC32(${quoteIdentifier(textOf(row, 'name'))}), -1)`);
   const row = `CRC32(CONCAT_WS('#', ${cells.join(', ')}))`;
   const [digest] = await session.rows(
     `SELECT CONCAT(COUNT(*), ' rows, ', COALESCE(BIT_XOR(${row}), 0), ' ', COALESCE(SUM(${row}), 0)) AS digest FROM ${quoteTable(table)} WHERE ${where.text}`,

@@ -14,6 +14,7 @@ import { readShard, type ShardNow } from '../nodes/shard-now.ts';
 import { defaultReverseSeconds, tableCode, type ExpandParas } from './parameters.ts';
 import { movingTables, namedTables, namesOf, violation } from './named-tables.ts';
 import type { ExpandPrepared, MovingTable } from './prepared.ts';
+import { requireMovable } from './require-movable.ts';
 import { requireNoOtherMove } from './unfinished-moves.ts';
 import { bytesOf, wayOf } from './way.ts';
 
@@ -44,6 +45,7 @@ export async function chooseTables(
     signal,
   );
   await requireNoOtherMove(services, { clusterId: source.cluster.id, tables });
+  await requireMovable({ source, target }, tables, signal);
   await requireRoom(services, { target, tables }, signal);
   return {
     clusterId: source.cluster.id,

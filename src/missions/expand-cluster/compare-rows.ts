@@ -1,5 +1,6 @@
 import { runOperation } from '../../client/agent-operation.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { atTable } from '../../engines/mysql/at-table.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
 import { nextKey, readColumns, within, type Key } from '../../engines/mysql/key-ranges.ts';
 import { readPosition } from '../../engines/mysql/row-applier.ts';
@@ -83,7 +84,9 @@ async function followUntil(context: Context, move: Move, moment: string): Promis
 
 async function compare(move: Move, old: SqlSession, fresh: SqlSession): Promise<void> {
   for (const table of move.tables) {
-    const [there, here] = await Promise.all([digestOf(old, table), digestOf(fresh, table.copy)]);
+    const [there, here] = await atTable(table, () =>
+      Promise.all([digestOf(old, table), digestOf(fresh, table.copy)]),
+    );
     if (there === here) continue;
     throw new KlusterError(
       'moved_rows_differ',

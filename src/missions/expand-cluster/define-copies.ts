@@ -1,13 +1,16 @@
 import { recordMove, setMoveStage } from '../../catalog/table-moves.ts';
 import { runOperation } from '../../client/agent-operation.ts';
 import { colonAddress, isInUse, type HostPort } from '../../core/model.ts';
+import { atTable } from '../../engines/mysql/at-table.ts';
 import { executedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
 import {
   dropTables,
   expectFiles,
   hasFormerColumns,
+  linkCopies,
   makeEmptyCopy,
   rebuildTable,
+  unlinkTables,
 } from '../../engines/mysql/table-copies.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { Step } from '../../jobs/plan.ts';
@@ -71,7 +74,7 @@ async function rebuildForFiles(context: Context, move: Move): Promise<void> {
       await context.note(
         `${tableText(table)} is rebuilt first, because it has dropped or added columns in its files`,
       );
-      await rebuildTable(session, table);
+      await atTable(table, () => rebuildTable(session, table));
     }
   });
 }
@@ -81,10 +84,15 @@ export async function makeCopies(context: Context, move: Move, way: Way['kind'])
   const { source, target } = await shardsOf(context, move);
   await source.access.mysql(source.primary, context.signal, (session) =>
     target.access.mysql(target.primary, context.signal, async (there) => {
-      for (const { copy: to, ...from } of move.tables) {
-        await makeEmptyCopy(session, there, { from, to });
-        if (way === 'physical') await expectFiles(there, to);
-      }
+      const copies = move.tables.map(({ copy: to, ...from }) => ({ from, to }));
+      for (const copy of copies) await atTable(copy.from, () => makeEmptyCopy(session, there, copy));
+      // Only a trial: the copies get their foreign keys when they have all rows, which may be hours later.
+      await linkCopies(session, there, copies);
+      await unlinkTables(
+        there,
+        copies.map(({ to }) => to),
+      );
+      if (way === 'physical') for (const { to } of copies) await expectFiles(there, to);
     }),
   );
   if (way === 'physical') await awaitReplicas(context, target);

@@ -1,4 +1,5 @@
 import { setMoveStage } from '../../catalog/table-moves.ts';
+import { atTable } from '../../engines/mysql/at-table.ts';
 import { importTable, linkCopies } from '../../engines/mysql/table-copies.ts';
 import { storePosition } from '../../engines/mysql/row-applier.ts';
 import type { Step } from '../../jobs/plan.ts';
@@ -33,7 +34,7 @@ export function importFiles(prepared: ExpandPrepared): Step<Services> {
       await target.access.mysql(target.primary, context.signal, async (session) => {
         // First, because it ends copies of rows that were given up.
         await storePosition(session, move.forward.position, gtids);
-        for (const { copy } of move.tables) await importTable(session, copy);
+        for (const table of move.tables) await atTable(table, () => importTable(session, table.copy));
         await source.access.mysql(source.primary, context.signal, (there) =>
           linkCopies(there, session, copies),
         );

@@ -15,12 +15,14 @@ import { cutover } from '../expand-cluster/cutover.ts';
 import { recordTables } from '../expand-cluster/define-copies.ts';
 import { followChanges } from '../expand-cluster/follow-changes.ts';
 import { unfollow } from '../expand-cluster/follower.ts';
-import { followingOf, moveOf } from '../expand-cluster/move.ts';
+import { followingOf, moveOf, shardsOf } from '../expand-cluster/move.ts';
 import { defaultReverseSeconds, reverseWindow } from '../expand-cluster/parameters.ts';
 import { expandPrepared, stepPaths, type ExpandPrepared } from '../expand-cluster/prepared.ts';
+import { requireMovable } from '../expand-cluster/require-movable.ts';
 import { awaitRoutes, cleanUp } from '../expand-cluster/settle.ts';
 import { switchShards } from '../expand-cluster/switch.ts';
 
+const admitMs = 20_000;
 const code = 70_027;
 const codes = { missing: code, invalid: code };
 
@@ -47,7 +49,13 @@ export const moveBack = defineMission<Services>()({
   doneText: 'move back successfully',
 
   async admit(services, given) {
-    await decide(services, given);
+    const first = await decide(services, given);
+    const signal = AbortSignal.timeout(admitMs);
+    const { source: target, target: source } = await shardsOf(
+      { services, signal },
+      moveOf({ jobId: jobId(given.move_id) }, first),
+    );
+    await requireMovable({ source, target }, first.tables, signal);
     return { admitted: true, locks: [`cluster:${String(given.cluster_id)}`, backupLock(given.cluster_id)] };
   },
 

@@ -8,6 +8,7 @@ import { mebibyte, requireHealthy, roomFactor } from '../expand-cluster/choose-t
 import { movingTables, namedTables, namesOf, violation } from '../expand-cluster/named-tables.ts';
 import { tableCode } from '../expand-cluster/parameters.ts';
 import type { MovingTable } from '../expand-cluster/prepared.ts';
+import { requireMovable } from '../expand-cluster/require-movable.ts';
 import { requireNoOtherMove } from '../expand-cluster/unfinished-moves.ts';
 import { readShard, type ShardNow } from '../nodes/shard-now.ts';
 import { groupsOf, loadsOf } from '../rebalance/plan-moves.ts';
@@ -41,6 +42,7 @@ export async function chooseHalf(services: Services, paras: SplitParas, signal: 
   const bytes = uses.reduce((sum, use) => sum + use.bytes, 0);
   const tables = await movingTables(source, { chosen: chosenTables(paras, known, uses), uses }, signal);
   await requireNoOtherMove(services, { clusterId: source.cluster.id, tables });
+  await requireMovable({ source }, tables, signal);
   return {
     source,
     tables,

@@ -4,8 +4,10 @@ import { withPatientLocks } from '../../../src/agent/row-copy/patient-locks.ts';
 import { WorkerPool } from '../../../src/core/worker-pool.ts';
 import { withMysql } from '../../../src/engines/mysql/connection.ts';
 import { beginCopy } from '../../../src/engines/mysql/copy-token.ts';
+import { withLargePackets } from '../../../src/engines/mysql/large-packets.ts';
 import { quoteTable } from '../../../src/engines/mysql/quote.ts';
 import { storePosition } from '../../../src/engines/mysql/row-applier.ts';
+import { makeEmptyCopy } from '../../../src/engines/mysql/table-copies.ts';
 import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
@@ -163,6 +165,69 @@ it('rows that are much larger than the others are copied in several pieces', asy
     });
     expect(copied).toBe(3020);
     expect(Math.max(...sizes)).toBeLessThan(9 * 1024 * 1024);
+    await expectEqual(guide);
+  });
+});
+
+it('a checksum notices each changed value, whatever the collations and lengths of the columns are', async () => {
+  const definition = `(id int PRIMARY KEY, a longtext COLLATE utf8mb4_0900_bin, b longtext COLLATE utf8mb4_general_ci, j json)`;
+  await withTables(definition, async (guide) => {
+    const long = "REPEAT('x', @@max_allowed_packet DIV 2 + 1)";
+    await guide.query("INSERT INTO copies.`rows` VALUES (1, '', '', '[]')");
+    const digests = new Set([await digestOf(guide, to)]);
+    const changes = ['a = NULL', "j = '[1]'", `a = ${long}, b = ${long}`, "j = '[2]'"];
+    for (const change of changes) {
+      await guide.query(`UPDATE copies.\`rows\` SET ${change}`);
+      digests.add(await digestOf(guide, to));
+    }
+    expect(digests.size).toBe(changes.length + 1);
+  });
+});
+
+it('a copy of a table has the same unique indexes on expressions', async () => {
+  const table = { database: 'origin', table: 'indexed' };
+  await withSessions(2, async ([maker, copier]) => {
+    if (maker === undefined || copier === undefined) throw new TypeError('no sessions');
+    // As a compute node does.
+    await maker.query('SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin');
+    await maker.query(`CREATE TABLE origin.indexed (id int PRIMARY KEY, \`_utf8mb4'v'\` varchar(9) DEFAULT '_utf8mb4''',
+      UNIQUE ((CASE WHEN REGEXP_LIKE(HEX(\`_utf8mb4'v'\`), '^61') THEN 'a' ELSE 'A' END)))`);
+    await makeEmptyCopy(copier, copier, { from: table, to });
+    await copier.query("INSERT INTO copies.`rows` VALUES (1, 'a'), (2, DEFAULT)");
+    await expect(copier.query("INSERT INTO copies.`rows` VALUES (3, 'ab')")).rejects.toMatchObject({
+      errno: 1062,
+    });
+    expect(await copier.query('SELECT * FROM copies.`rows` WHERE id = 2')).toEqual([
+      { id: 2, "_utf8mb4'v'": "_utf8mb4'" },
+    ]);
+  });
+});
+
+it('a connection for copies sends more than the server allows others, and leaves its limit as it was', async () => {
+  const { database: _, ...address } = server.options('mysql');
+  await withSessions(1, async ([session]) => {
+    await session?.query('SET GLOBAL max_allowed_packet = 65536');
+    try {
+      const send = () =>
+        withLargePackets(address, AbortSignal.timeout(60_000), (own) =>
+          own.query(`SELECT LENGTH('${'x'.repeat(100_000)}') AS n`),
+        );
+      expect(await Promise.all([send(), send()])).toEqual([[{ n: 100_000 }], [{ n: 100_000 }]]);
+      expect(await session?.query('SELECT @@GLOBAL.max_allowed_packet AS n')).toEqual([{ n: 65_536 }]);
+    } finally {
+      await session?.query('SET GLOBAL max_allowed_packet = DEFAULT');
+    }
+  });
+});
+
+it('rows that the source has lost are deleted from the copy in small transactions', async () => {
+  await withTables('(id int PRIMARY KEY, v longtext)', async (guide, pass) => {
+    await guide.query(`INSERT INTO copies.\`rows\` ${numbers(20)} SELECT i, REPEAT('x', 1000000) FROM n`);
+    const commits = async () =>
+      Number((await guide.query("SHOW GLOBAL STATUS LIKE 'Com_commit'"))[0]?.['Value']);
+    const before = await commits();
+    await pass();
+    expect((await commits()) - before).toBeGreaterThan(3);
     await expectEqual(guide);
   });
 });

@@ -12,6 +12,7 @@ import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { accounts, money, writeMoving, writtenTables, type Written } from '../../support/moving-writer.ts';
 import {
+  expectObstacles,
   expectOwnDefinition,
   pauseCopyOfFiles,
   storedOperations,
@@ -231,6 +232,8 @@ describe('a move is refused before anything is changed', () => {
     expect(reply['error_info']).toContain(field);
     expect(reply['error_info']).toContain(rule);
   });
+
+  it('if a server could let it fail at its end', () => expectObstacles(installation, probe, id));
 });
 
 describe('a transaction that uses the table', () => {
@@ -390,13 +393,13 @@ describe('a table of its own kind', () => {
     await session(0, async (own) => {
       for (const statement of unusualTables(first)) await own.query(statement);
     });
-    const tables = ['"We$ird Näme"', 'keyless', 'parted', 'people', 'pets'];
+    const tables = ['"We$ird Näme"', 'keyless', 'parted', 'people', 'pets', 'post'];
     const before = await Promise.all(tables.map(content));
     // The compute node gets the missed changes when it is back.
     const [, away] = (await probe.cluster(id)).comps;
     const order = { hostaddr: away?.hostaddr, port: String(away?.port) };
     await installation.done('control_instance', { ...order, control: 'stop' });
-    const names = ['We$ird Näme', 'keyless', 'parted', 'people', 'pets'].map(
+    const names = ['We$ird Näme', 'keyless', 'parted', 'people', 'pets', 'post'].map(
       (name) => `postgres.public.${name}`,
     );
     const files = await move([...names, 'postgres.public.large'].join(','), first, second);
@@ -415,6 +418,9 @@ describe('a table of its own kind', () => {
       expect(await own.rows('SELECT id FROM pets')).toEqual([{ id: 1 }]);
       await expect(own.query('INSERT INTO pets VALUES (3, 77)')).rejects.toMatchObject({
         sqlState: '23503',
+      });
+      await expect(own.query("INSERT INTO post VALUES (2, 'ä@EXAMPLE.org')")).rejects.toMatchObject({
+        sqlState: '23505',
       });
       await own.query('ALTER TABLE keyless ADD COLUMN c int DEFAULT 5; DROP TABLE parted');
     });
