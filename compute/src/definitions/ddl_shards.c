@@ -24,6 +24,7 @@
 #include "write/violation.h"
 #include "base/quote.h"
 #include "remote/remote.h"
+#include "table/mirrors.h"
 #include "table/shape_doubt.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -276,12 +277,8 @@ fill_added_column(const KlusterTableShape *before, const KlusterTableShape *afte
 bool
 kluster_has_rows(const KlusterTableShape *place)
 {
-	ListCell *cell;
-
-	foreach(cell, kluster_shards_of(place))
-		if (has_rows(place, (uint32) lfirst_int(cell)))
-			return true;
-	return false;
+	/* The first mirror has all rows. The list of the others cannot be read while writers are locked out. */
+	return has_rows(place, place->mirrored ? kluster_first_mirror() : place->shard);
 }
 
 static void
