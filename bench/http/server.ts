@@ -108,6 +108,7 @@ const app = await createServer<undefined>({
   probeMetadata: async () => undefined,
   events: noEvents,
   series: noSeries,
+  namedClusters: () => Promise.resolve([]),
   clustersNamed: async () => [],
   countJobs: async () => [],
   tokens: tokenStub(),

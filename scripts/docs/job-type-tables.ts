@@ -1,3 +1,4 @@
+import type { FieldMetadata } from '../../src/core/parameters/fields.ts';
 import { documentedJobTypes } from '../../src/http/documented-job-types.ts';
 import { immediateJobs, missions } from '../../src/manager/job-types.ts';
 
@@ -19,7 +20,7 @@ interface ParameterSchema {
   readonly maxLength?: number;
   readonly items?: { readonly type?: string };
   readonly 'x-kluster-pattern-rule'?: string;
-  readonly 'x-kluster'?: { readonly codes: Readonly<Record<string, number>>; readonly secret: boolean };
+  readonly 'x-kluster'?: FieldMetadata;
 }
 
 interface ParasSchema {
@@ -31,8 +32,10 @@ const cell = (text: string): string => text.replaceAll('|', '\\|').replaceAll('\
 
 function valueRule(schema: ParameterSchema): string {
   if (schema.enum !== undefined) return schema.enum.map((word) => `\`${word}\``).join(', ');
+  const unit = schema['x-kluster']?.unit;
   switch (schema.type) {
     case 'integer':
+      if (unit !== undefined) return `${String(schema.minimum)} to ${String(schema.maximum)} ${unit}`;
       if (schema.not !== undefined) return `1 to ${String(schema.maximum)}, or -1`;
       return `${String(schema.minimum)} to ${String(schema.maximum)}`;
     case 'number':
@@ -52,7 +55,7 @@ function valueRule(schema: ParameterSchema): string {
 }
 
 function codesOf(schema: ParameterSchema): string {
-  const codes = Object.values(schema['x-kluster']?.codes ?? {});
+  const codes = Object.values({ ...schema['x-kluster']?.codes });
   return [...new Set(codes)].toSorted((left, right) => left - right).join(', ');
 }
 

@@ -117,6 +117,12 @@ export class Clusters {
     return sql.rows(`${selectClusters} WHERE nick_name = ? ORDER BY id`, [nickName], parseCluster);
   }
 
+  /** By name or nick name, never by id; several if they have the same nick name. */
+  async findCalled(sql: Sql, name: string): Promise<readonly Cluster[]> {
+    const byName = await this.findByName(sql, name);
+    return byName === undefined ? this.findByNickName(sql, name) : [byName];
+  }
+
   list(sql: Sql): Promise<readonly Cluster[]> {
     return sql.rows(`${selectClusters} ORDER BY id`, [], parseCluster);
   }

@@ -1,6 +1,7 @@
 import { userInfo } from 'node:os';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { urlHost } from '../core/url-host.ts';
+import { parseAddress } from '../core/parameters/address.ts';
 import { readGroupState } from '../manager/group-file.ts';
 import { defaultHomeDirectory, homeAt, type Home } from '../manager/home.ts';
 import { unlessForbidden } from '../manager/json-file.ts';
@@ -70,6 +71,20 @@ export interface ManagerAddress {
   readonly trust: () => Promise<ServerTrust>;
 }
 
+/**
+ * URLs of managers, separated by commas. `host:port`, as `status` lists them, gets this scheme.
+ * @throws KlusterError usage
+ */
+export function typedUrls(text: string, scheme: string): readonly string[] {
+  return text.split(',').map((one) => {
+    const { hostaddr, port } = parseAddress(one) ?? {};
+    if (hostaddr !== undefined && port !== undefined)
+      return `${scheme}://${urlHost(hostaddr)}:${String(port)}`;
+    if (URL.canParse(one.trim())) return one.trim();
+    throw new KlusterError('usage', `${one} is not a URL such as http://10.0.0.1:35001, and not host:port`);
+  });
+}
+
 /** The address of the manager: --url, or KLUSTER_URL, or the configuration of the home. */
 export async function managerAddress(context: CliContext, options: GlobalOptions): Promise<ManagerAddress> {
   const { environment } = context;
@@ -78,10 +93,9 @@ export async function managerAddress(context: CliContext, options: GlobalOptions
   const config = await unlessForbidden(readHomeConfig(homeOf(context, options)));
   const token = environment['KLUSTER_TOKEN'] ?? plainToken(config);
   const home = homeOf(context, options);
-  const url = named ?? (await managerUrls(home, config)).join(',');
-  for (const one of url.split(',')) {
-    if (!URL.canParse(one.trim())) throw new KlusterError('usage', `${one} is not a URL`);
-  }
+  const urls =
+    named === undefined ? await managerUrls(home, config) : typedUrls(named, apiScheme(config ?? {}));
+  const url = urls.join(',');
   const trust = (): Promise<ServerTrust> => serverTrust({ environment, home, config }, options);
   // Finds wrong options at once.
   await trust();

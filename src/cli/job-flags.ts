@@ -6,6 +6,9 @@ import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import { KlusterError, violationsError, type Violation } from '../core/errors/kluster-error.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
+import { withAnyIds } from '../core/parameters/names.ts';
+import { isUnit, unitExamples } from '../core/parameters/quantity.ts';
+import { idKindOf } from '../core/parameters/id-names.ts';
 
 /** The data of a job type that the command line needs. */
 export interface JobCommand {
@@ -59,7 +62,10 @@ function isObjectList(schema: object): boolean {
 
 function description(schema: object, required: boolean): string {
   const summary = property(schema, 'description');
+  const metadata = property(schema, metadataKeyword);
+  const unit = isJsonObject(metadata) ? metadata['unit'] : undefined;
   const notes = [
+    ...(isUnit(unit) ? [unitExamples(unit)] : []),
     ...(placeholder(schema) === '<list>' ? ['separated by commas'] : []),
     ...(isSecret(schema) ? ['a file with the value; - for standard input'] : []),
     ...(required ? ['required'] : []),
@@ -80,7 +86,7 @@ export function addJobFlags(command: Command, job: JobCommand): void {
   for (const [parameter, schema] of parametersOf(job)) {
     const flags = isSecret(schema)
       ? `--${flagName(parameter)}-file <file>`
-      : `--${flagName(parameter)} ${placeholder(schema)}`;
+      : `--${flagName(parameter)} ${idKindOf(parameter) === undefined ? placeholder(schema) : '<id or name>'}`;
     const option = new Option(flags, description(schema, required.has(parameter)));
     const words = property(schema, 'enum');
     // Only for completion and help. The parameter parser ignores case and reports all errors together.
@@ -116,7 +122,7 @@ export async function parasFromFlags(job: JobCommand, command: Command): Promise
     given[parameter] =
       isSecret(schema) && typeof value === 'string' ? await secretIn(value) : (value as Json);
   }
-  const result = parseParameters(job.paras, given);
+  const result = parseParameters(job.paras, withAnyIds(job.paras, given));
   if (!result.ok) {
     const [first, ...rest] = result.violations;
     throw violationsError([asFlag(first), ...rest.map(asFlag)]);

@@ -4,8 +4,9 @@ import { MetadataDatabase } from '../catalog/database.ts';
 import { isTemporaryCluster } from '../core/backup/temporary-cluster.ts';
 import { hasCode } from '../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
-import { clusterId } from '../core/ids.ts';
 import { colonAddress, type Cluster, type HostPort } from '../core/model.ts';
+import { parseHostPort } from '../core/parameters/address.ts';
+import { called, type Named } from '../core/parameters/names.ts';
 import { isSuperReadOnly } from '../engines/mysql/read-only.ts';
 import { withMysql } from '../engines/mysql/connection.ts';
 import type { ProxyKind } from '../engines/proxy-kind.ts';
@@ -81,16 +82,18 @@ type WantedInCluster = {
   | { readonly kind: 'compute'; readonly comp: Chosen; readonly application: boolean }
   /** Beside this compute node. */
   | { readonly kind: 'beside'; readonly proxy: ProxyKind; readonly comp: Chosen }
-  /** The primary, or a node with this id. */
-  | { readonly kind: 'storage'; readonly shard: Chosen; readonly node: number | null }
+  /** The primary, or a node with this id or address. */
+  | { readonly kind: 'storage'; readonly shard: Chosen; readonly node: Chosen }
 );
 
 type WantedServer = { readonly kind: 'metadata' } | WantedInCluster;
 
-function idOf(option: string, text: string): number {
-  if (!/^[1-9]\d{0,14}$/.test(text))
-    throw usageError(`${option} must be a positive whole number, got ${text}`);
-  return Number(text);
+/** @throws KlusterError usage */
+function nodeOf(text: string): string {
+  if (/^[1-9][0-9]{0,14}$/.test(text) || parseHostPort(text) !== undefined) return text;
+  throw usageError(
+    `--node must be a positive whole number or an address such as 10.0.0.1:57001, got ${text}`,
+  );
 }
 
 /** The server selected by the options. Invalid options are reported before any connection is opened. */
@@ -115,7 +118,7 @@ export function wantedServer(choice: ServerChoice): WantedServer {
     kind: 'storage',
     cluster,
     shard: shard === true ? null : shard,
-    node: node === undefined ? null : idOf('--node', node),
+    node: node === undefined ? null : nodeOf(node),
   };
 }
 
@@ -211,7 +214,10 @@ async function addressOf(
   const of = `cluster ${wanted.cluster ?? nickName}`;
   return catalog.database.read(async (sql) => {
     if (wanted.kind === 'compute') {
-      const comps = await catalog.computeNodes.list(sql, { clusterId });
+      const comps = (await catalog.computeNodes.list(sql, { clusterId })).map((comp) => ({
+        ...comp,
+        at: comp,
+      }));
       const serving = comps.filter(({ status }) => status === 'active');
       return chosen(
         { what: 'compute node', of },
@@ -223,7 +229,7 @@ async function addressOf(
       const proxies = await catalog.proxies.list(sql, clusterId);
       const named = proxies
         .filter(({ kind }) => kind === wanted.proxy.name)
-        .map((proxy) => ({ ...proxy, id: proxy.compId, name: proxy.compName }));
+        .map((proxy) => ({ ...proxy, id: proxy.compId, name: proxy.compName, at: proxy }));
       const serving = named.filter(({ status }) => status === 'active');
       return chosen(
         { what: wanted.proxy.name, of },
@@ -234,15 +240,17 @@ async function addressOf(
     const shards = await catalog.shards.list(sql, clusterId);
     const shard = chosen({ what: 'shard', of }, wanted.shard, shards);
     const nodes = await catalog.storageNodes.list(sql, { shardId: shard.id });
-    const node = nodes.find(({ id, memberState }) =>
-      wanted.node === null ? memberState === 'source' : id === wanted.node,
-    );
+    const named = nodes.map((one) => ({ ...one, name: colonAddress(one), at: one }));
+    const [node] =
+      wanted.node === null
+        ? nodes.filter(({ memberState }) => memberState === 'source')
+        : called(named, wanted.node);
     if (node !== undefined) return node;
     throw new KlusterError(
       'instance_address_unknown',
       wanted.node === null
         ? `${shard.name} of ${of} has no primary; name a node with --node`
-        : `${shard.name} of ${of} has no storage node ${String(wanted.node)}; its nodes are ${nodes.map(({ id }) => String(id)).join(', ')}`,
+        : `${shard.name} of ${of} has no storage node ${wanted.node}; its nodes are ${nodes.map(({ id }) => String(id)).join(', ')}`,
     );
   }, signal);
 }
@@ -251,14 +259,13 @@ async function addressOf(
  * The item with this id or name, or the first one.
  * @throws KlusterError with a list of the existing items
  */
-export function chosen<T extends { readonly id: number; readonly name: string }>(
+export function chosen<T extends Named>(
   { what, of }: { readonly what: string; readonly of: string },
   wanted: Chosen,
   all: readonly T[],
 ): T {
   const inOrder = all.toSorted((one, other) => one.id - other.id);
-  const found =
-    wanted === null ? inOrder[0] : inOrder.find(({ id, name }) => name === wanted || String(id) === wanted);
+  const [found] = wanted === null ? inOrder : called(inOrder, wanted);
   if (found !== undefined) return found;
   const existing = inOrder.map(({ id, name }) => `${name} (id ${String(id)})`).join(', ');
   throw new KlusterError(
@@ -283,12 +290,7 @@ export function onlyCluster(all: readonly Cluster[]): Cluster {
 /** Finds a cluster by id, name, or unique nick name. */
 export async function findCluster(catalog: Catalog, idOrName: string, signal: AbortSignal): Promise<Cluster> {
   return catalog.database.read(async (sql) => {
-    const byId = /^[1-9]\d{0,14}$/.test(idOrName)
-      ? await catalog.clusters.find(sql, clusterId(Number(idOrName)))
-      : undefined;
-    const found = byId ?? (await catalog.clusters.findByName(sql, idOrName));
-    if (found !== undefined) return found;
-    const [cluster, ...others] = await catalog.clusters.findByNickName(sql, idOrName);
+    const [cluster, ...others] = called(await catalog.clusters.list(sql), idOrName);
     if (cluster === undefined) throw new KlusterError('cluster_not_found', `there is no cluster ${idOrName}`);
     if (others.length > 0) {
       const ids = [cluster, ...others].map(({ id }) => String(id)).join(', ');

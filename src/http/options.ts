@@ -4,6 +4,7 @@ import type { Metric } from 'prom-client';
 import type Type from 'typebox';
 import type { Json } from '../core/json.ts';
 import type { AuditEntryJson, AuditVerdictJson } from '../core/rest-types.ts';
+import type { NamedCluster } from '../core/parameters/names.ts';
 import type { ImmediateJob } from '../jobs/immediate.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
 import type { AnyMission } from '../jobs/mission.ts';
@@ -54,6 +55,8 @@ export interface ServerOptions<Services> {
    * to no cluster.
    */
   readonly clustersNamed: (schema: Type.TObject, paras: Json) => Promise<readonly (number | null)[]>;
+  /** What has a name that may stand for its id. */
+  readonly namedClusters: () => Promise<readonly NamedCluster[]>;
   /** For /metrics. */
   readonly countJobs: (signal: AbortSignal) => Promise<readonly JobCount[]>;
   /** Further metrics. */

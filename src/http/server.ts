@@ -10,6 +10,7 @@ import Fastify, {
 import { TlsServer, transportOf } from '../agent/tls-server.ts';
 import { bearerToken } from '../core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { metadataKeyword } from '../core/parameters/fields.ts';
 import { checkAccess, tokenReader, type Caller } from './access.ts';
 import { Emit, emitPath, sendFailure } from './emit/emit.ts';
 import { addClusterLimits } from './cluster-limits.ts';
@@ -40,6 +41,7 @@ import { addScrapeTargets } from './rest/scrape-targets.ts';
 import { addTableRoutes } from './rest/tables.ts';
 import { addTopologyRoutes } from './rest/topology.ts';
 import { Sessions, type Session } from './sessions.ts';
+import { addTypedInput } from './typed-input.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -226,7 +228,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
     forceCloseConnections: 'idle',
     return503OnClosing: true,
     routerOptions: { ignoreTrailingSlash: true },
-    ajv: { customOptions: { allErrors: true } },
+    ajv: { customOptions: { allErrors: true, keywords: [metadataKeyword] } },
   });
   app.setSerializerCompiler(() => (value: unknown) => JSON.stringify(value));
   if (certificate !== undefined) addTlsCheck(app);
@@ -268,6 +270,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
     addOpenApi(scope, jobTypes);
     await scope.register(
       async (rest) => {
+        addTypedInput(rest, options);
         addJobRoutes(rest, { server: options, jobTypes, streams });
         addTopologyRoutes(rest, options);
         addTableRoutes(rest, options);

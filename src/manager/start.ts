@@ -3,6 +3,7 @@ import { pino, type Logger } from 'pino';
 import type { Metric } from 'prom-client';
 import { Catalog } from '../catalog/catalog.ts';
 import { clustersOf } from '../catalog/clusters-of.ts';
+import { namedClusters } from '../catalog/named-clusters.ts';
 import type { MachineSecret } from '../catalog/machine-secret.ts';
 import { MetadataCluster } from '../catalog/metadata-cluster.ts';
 import { hasCode } from '../core/errors/has-code.ts';
@@ -229,7 +230,7 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
       ...metrics,
       ...clusterMetrics(services, archives, () => elector.isLeader()),
     ],
-    clustersNamed: clustersNamed(reading),
+    ...clusterLookups(reading),
     countJobs: (signal) => (elector.isLeader() ? countJobs(services.catalog, signal) : Promise.resolve([])),
     tokens: tokenDirectory(reading),
     audit: auditLog(services, logger),
@@ -248,10 +249,13 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
   return url;
 }
 
-const clustersNamed =
-  (source: { readonly catalog: Catalog }): ServerOptions<Services>['clustersNamed'] =>
-  (schema, paras) =>
-    source.catalog.database.read((sql) => clustersOf(sql, references(schema, paras)));
+const clusterLookups = (source: {
+  readonly catalog: Catalog;
+}): Pick<ServerOptions<Services>, 'clustersNamed' | 'namedClusters'> => ({
+  clustersNamed: (schema, paras) =>
+    source.catalog.database.read((sql) => clustersOf(sql, references(schema, paras))),
+  namedClusters: () => source.catalog.database.read((sql) => namedClusters(source.catalog, sql)),
+});
 
 /** The certificate of the API, which is read again until the manager ends; undefined with plain HTTP. */
 async function keptCertificate({ resources, ...options }: Assembly): Promise<ApiCertificate | undefined> {

@@ -13,6 +13,7 @@ const most = 500;
 export function degradeTime(description: string): Type.TInteger {
   return integer({
     description: `${description} At least ${String(least)}. Has no effect while conf_degrade_state is OFF.`,
+    unit: 'seconds',
     minimum: 0,
     maximum: most,
     codes: { invalid: 70_005 },

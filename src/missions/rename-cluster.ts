@@ -2,7 +2,6 @@ import Type from 'typebox';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Sql } from '../catalog/sql.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
-import { clusterId } from '../core/ids.ts';
 import type { Cluster } from '../core/model.ts';
 import { integer, text } from '../core/parameters/fields.ts';
 import { defineImmediateJob } from '../jobs/immediate.ts';
@@ -21,7 +20,8 @@ const renameClusterParas = Type.Object({
   cluster_name: Type.Optional(
     text({
       names: 'cluster',
-      description: 'Generated name of the cluster. Either this or cluster_id is required.',
+      description:
+        'Generated name or present nick name of the cluster. Either this or cluster_id is required.',
       maxLength: 120,
       codes: { invalid: 70_503 },
     }),
@@ -75,11 +75,15 @@ async function findCluster(
   sql: Sql,
   { cluster_id: id, cluster_name: name }: Type.Static<typeof renameClusterParas>,
 ): Promise<Cluster> {
-  const found =
-    id === undefined
-      ? await catalog.clusters.findByName(sql, name ?? '')
-      : await catalog.clusters.find(sql, clusterId(id));
-  if (found !== undefined && (name === undefined || name === found.name)) return found;
+  const named =
+    name === undefined ? await catalog.clusters.list(sql) : await catalog.clusters.findCalled(sql, name);
+  const [found, another] = named.filter((cluster) => id === undefined || cluster.id === id);
+  if (another !== undefined)
+    throw new KlusterError(
+      'cluster_not_found',
+      `several clusters have the nick name ${name}: give cluster_id`,
+    );
+  if (found !== undefined) return found;
   const wanted = [
     ...(id === undefined ? [] : [`id ${String(id)}`]),
     ...(name === undefined ? [] : [`name ${name}`]),

@@ -50,7 +50,7 @@ export const getClusterDetail = defineImmediateJob<Services>()({
     cluster_name: Type.Optional(
       text({
         names: 'cluster',
-        description: 'name of the cluster (cluster_<seconds>_<number>)',
+        description: 'name of the cluster (cluster_<seconds>_<number>), or its nick name',
         codes: { invalid: 70_502 },
         example: 'cluster_1659333382_000001',
         maxLength: 120,
@@ -62,7 +62,16 @@ export const getClusterDetail = defineImmediateJob<Services>()({
   async answer({ catalog }, { cluster_name: name }, signal) {
     if (name === undefined) return edition;
     const trees = await clusterTrees(catalog, signal);
-    const tree = trees.find(({ cluster }) => cluster.name === name);
+    const [found, another] = await catalog.database.read(
+      (sql) => catalog.clusters.findCalled(sql, name),
+      signal,
+    );
+    if (another !== undefined)
+      throw new KlusterError(
+        'cluster_not_found',
+        `Several clusters have the nick name ${JSON.stringify(name)}; use the generated name`,
+      );
+    const tree = trees.find(({ cluster }) => cluster.id === found?.id);
     if (tree !== undefined) return detail(tree);
     throw new KlusterError('cluster_not_found', `There is no cluster with the name ${JSON.stringify(name)}`);
   },

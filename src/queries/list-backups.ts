@@ -12,7 +12,12 @@ export const listBackups = defineImmediateJob<Services>()({
   summary: 'List the backups of clusters, also of deleted ones',
   paras: Type.Object({
     cluster_id: Type.Optional(
-      identifier({ description: 'Only of this cluster.', codes: { invalid: 70_516 }, example: '1' }),
+      identifier({
+        description: 'Only of this cluster.',
+        codes: { invalid: 70_516 },
+        example: '1',
+        alsoDeleted: true,
+      }),
     ),
   }),
   example: {},

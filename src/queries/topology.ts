@@ -18,6 +18,7 @@ import type {
 } from '../core/rest-types.ts';
 import type { ClusterTablesJson } from '../core/tables-json.ts';
 import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/topology-json.ts';
+import { called } from '../core/parameters/names.ts';
 import type { ArchiveState, ArchiveStates } from '../ha/watch/archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';
 import { agentReports, type HostInstances } from './agent-reports.ts';
@@ -224,9 +225,8 @@ function archiveJson(state: ArchiveState | null): ShardJson['archive'] {
 }
 
 function findCluster(trees: readonly ClusterTree[], idOrName: string): ClusterTree {
-  const byName = trees.find(({ cluster }) => cluster.name === idOrName || String(cluster.id) === idOrName);
-  if (byName !== undefined) return byName;
-  const [tree, ...others] = trees.filter(({ cluster }) => cluster.nickName === idOrName);
+  const named = trees.map((one) => ({ ...one.cluster, tree: one }));
+  const [tree, ...others] = called(named, idOrName).map((one) => one.tree);
   if (tree === undefined) {
     throw new KlusterError('cluster_not_found', `There is no cluster ${JSON.stringify(idOrName)}`);
   }

@@ -112,6 +112,7 @@ export async function startTestServer(change: Partial<ServerOptions<unknown>> = 
     events: noEvents,
     series: noSeries,
     clustersNamed: async () => [],
+    namedClusters: async () => [],
     countJobs: async () => [{ jobType: 'create_sample', status: 'done', count: 3 }],
     tokens: tokenStub(),
     audit: auditStub(),

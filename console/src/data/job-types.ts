@@ -1,3 +1,4 @@
+import { idKindOf } from '../../../src/core/parameters/id-names.ts';
 import { client } from './client.ts';
 
 /** A parameter, read from its schema in /api/openapi.json. So new job types need no code here. */
@@ -29,7 +30,9 @@ const text = (value: unknown): string => (typeof value === 'string' ? value : ''
 const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 const numberOr = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);
 
-function inputOf(schema: Members): Parameter['input'] {
+function inputOf(name: string, schema: Members): Parameter['input'] {
+  // Browsers allow only digits in a field for numbers, but these may be a name or have a unit.
+  if (idKindOf(name) !== undefined || 'unit' in members(schema['x-kluster'])) return { kind: 'text' };
   const words = list(schema['enum']).map(String);
   if (words.length > 0) return { kind: 'choice', words };
   switch (schema['type']) {
@@ -68,7 +71,7 @@ function jobTypeOf(name: string, schema: Members): JobType | undefined {
       description: text(described['description']),
       required: required.has(parameter),
       secret: members(described['x-kluster'])['secret'] === true,
-      input: inputOf(described),
+      input: inputOf(parameter, described),
       example: exampleOf(list(described['examples'])[0]),
     };
   });

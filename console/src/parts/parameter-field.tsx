@@ -1,3 +1,4 @@
+import { idKindOf } from '../../../src/core/parameters/id-names.ts';
 import type { Parameter } from '../data/job-types.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
@@ -67,7 +68,6 @@ function Input({ parameter, value, onChange }: FieldProps) {
         <input
           {...common}
           type="number"
-          list={/(^|_)cluster_id$/.test(parameter.name) ? clusterListId : undefined}
           min={input.minimum}
           max={input.maximum}
           step="any"
@@ -83,6 +83,7 @@ function Input({ parameter, value, onChange }: FieldProps) {
         <input
           {...common}
           type={secret ? 'password' : 'text'}
+          list={idKindOf(parameter.name) === 'cluster' ? clusterListId : undefined}
           autoComplete={secret ? 'new-password' : 'off'}
           placeholder={secret ? '' : example}
           onChange={(event) => onChange(event.target.value)}

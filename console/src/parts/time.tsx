@@ -13,8 +13,9 @@ function useTimeText(): (iso: string, options?: { readonly precise?: boolean }) 
       hour: '2-digit',
       minute: '2-digit',
       second: '2-digit',
-      hour12: false,
-      timeZoneName: 'short',
+      hourCycle: 'h23',
+      // An offset can be pasted into a request; an abbreviation such as BST is ambiguous.
+      timeZoneName: zone === 'utc' ? 'short' : 'shortOffset',
       ...(precise && { fractionalSecondDigits: 3 }),
       ...(zone === 'utc' && { timeZone: 'UTC' }),
     }).format(new Date(iso));

@@ -13,6 +13,7 @@ import {
   homeOf,
   managerUrls,
   type AgentOptions,
+  typedUrls,
   type CliContext,
   type GlobalOptions,
   type RunningAgent,
@@ -20,7 +21,7 @@ import {
 import { boundingOwnLog } from '../own-log.ts';
 import { serveUntilSignal, type RunningServer } from '../serve.ts';
 import { remark, type Terminal } from '../terminal.ts';
-import { positiveNumber } from './job.ts';
+import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 
 interface AgentCommandOptions extends GlobalOptions {
   readonly hostaddr?: string;
@@ -33,7 +34,11 @@ export function addAgentCommand(program: Command, context: CliContext): void {
   program
     .command('agent')
     .description('Run the agent of this machine in the foreground')
-    .option('--hostaddr <address>', 'address of this machine for the manager (default: from config.json)')
+    .option(
+      '--hostaddr <address>',
+      'address of this machine for the manager (default: from config.json)',
+      hostWithoutPort,
+    )
     .option('--port <number>', 'port of the agent (default: from config.json, or 35002)', positiveNumber)
     .option(
       '--manager <url>',
@@ -54,7 +59,7 @@ async function runAgent(context: CliContext, options: AgentCommandOptions): Prom
   const port = options.port ?? config?.agentPort ?? defaultPorts.agent;
   // Read for every attempt, because a manager can get another port at its restart.
   const managers = async (): Promise<readonly string[]> => {
-    if (options.manager !== undefined) return options.manager.split(',').map((url) => url.trim());
+    if (options.manager !== undefined) return typedUrls(options.manager, 'http');
     const current = await readHomeConfig(home);
     return current === undefined ? keys.urls : managerUrls(home, current, 'http');
   };

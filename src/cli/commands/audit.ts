@@ -4,7 +4,7 @@ import { connectManager, type CliContext, type GlobalOptions } from '../context.
 import { CommandExit, exitCodes } from '../exit.ts';
 import { formatTable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
-import { positiveNumber } from './job.ts';
+import { positiveNumber } from '../option-values.ts';
 
 interface AuditOptions extends GlobalOptions {
   readonly json?: boolean;

@@ -3,7 +3,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { isJsonObject, type Json } from '../../core/json.ts';
 import type { DoctorJson } from '../../core/rest-types.ts';
 import { connectManager, userName, type CliContext, type GlobalOptions } from '../context.ts';
-import { CommandExit, exitCodeOf, usageError } from '../exit.ts';
+import { CommandExit, exitCodeOf } from '../exit.ts';
 import type { ManagerApi } from '../manager-api.ts';
 import { printable } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
@@ -26,13 +26,10 @@ export function addDoctorCommand(program: Command, context: CliContext): void {
         'For each difference, print what to do. Changes nothing.\n\n' +
         'Exit codes: 0 no difference, 1 differences, 2 something could not be checked.',
     )
-    .option('--cluster <id>', 'check only this cluster')
+    .option('--cluster <id or name>', 'check only this cluster')
     .option('--json', 'print JSON, for programs')
     .action(async (_options: unknown, command: Command) => {
       const options = command.optsWithGlobals<DoctorOptions>();
-      if (options.cluster !== undefined && !/^\d+$/.test(options.cluster)) {
-        throw usageError(`--cluster takes the id of a cluster, not ${options.cluster}`);
-      }
       const report = await ask(await connectManager(context, options), options.cluster).catch(
         (error: unknown) => couldNotCheck(context, error),
       );

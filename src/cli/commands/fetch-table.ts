@@ -1,9 +1,10 @@
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
-import { parseRestoreTime, restoreTimeText } from '../../core/backup/restore-time.ts';
+import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { tableCopiesFolder } from '../../core/backup/table-copies.ts';
 import { fullTableName } from '../../core/backup/table-name.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { parseTime, timeRule } from '../../core/parameters/time.ts';
 import { listTableCopies, readTableCopy, type TableCopy } from '../../vault/table-copies.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { usageError } from '../exit.ts';
@@ -32,8 +33,8 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
     const options = command.optsWithGlobals<FetchOptions>();
     const { dbTable: tables, time } = options;
     const names = new Set([tables, fullTableName(tables)]);
-    const until = time === undefined ? Infinity : parseRestoreTime(time);
-    if (until === undefined) throw usageError(`--time must be a time such as 2026-12-17 12:00:00`);
+    const until = time === undefined ? Infinity : parseTime(time);
+    if (until === undefined) throw usageError(`--time ${timeRule}`);
     const { interrupted: signal, terminal } = context;
     const home = homeOf(context, options);
     const found = await withCatalog(home, signal, async (catalog) => {

@@ -1,10 +1,11 @@
-import { InvalidArgumentError, Option, type Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { JobJson, JobLineJson, JobSummaryJson } from '../../core/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
 import { outcomeLine, waitingText } from '../watch-job.ts';
 import { followJob } from '../follow-job.ts';
+import { positiveNumber } from '../option-values.ts';
 
 interface ListOptions extends GlobalOptions {
   readonly limit: number;
@@ -28,11 +29,6 @@ const columns: readonly Column<JobSummaryJson>[] = [
   { title: 'submitted', value: (job) => job.submitted_at.slice(0, 19).replace('T', ' ') },
   { title: 'error', value: (job) => job.error?.message },
 ];
-
-export function positiveNumber(text: string): number {
-  if (!/^[1-9]\d{0,14}$/.test(text)) throw new InvalidArgumentError('It must be a positive whole number.');
-  return Number(text);
-}
 
 /** `kluster job list|show|log|watch|cancel|retry`. */
 export function addJobCommands(program: Command, context: CliContext): void {

@@ -21,7 +21,7 @@ import { chooseConfig, type ChosenByUser } from '../up/choose-config.ts';
 import { lockHome } from '../up/lock-home.ts';
 import { setUpForGroup, setUpMachine } from '../up/set-up-machine.ts';
 import { runJob } from '../follow-job.ts';
-import { positiveNumber } from './job.ts';
+import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 import { describeMayFail } from './status.ts';
 import { addListCommand, machineColumns } from './topology.ts';
 import { completeHome } from './up.ts';
@@ -67,6 +67,7 @@ export function addMachineCommands(program: Command, context: CliContext): void 
     .option(
       '--hostaddr <address>',
       'address of this machine (default: the one that it reaches the others from)',
+      hostWithoutPort,
     )
     .option('--port <number>', 'port of the API (default 35001, or the next free one)', positiveNumber)
     .option(

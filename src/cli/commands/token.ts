@@ -4,7 +4,7 @@ import type { TokenJson } from '../../core/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
-import { positiveNumber } from './job.ts';
+import { positiveDays } from '../option-values.ts';
 
 interface TokenOptions extends GlobalOptions {
   readonly json?: boolean;
@@ -37,7 +37,7 @@ export function addTokenCommands(program: Command, context: CliContext): void {
         .choices(roles)
         .makeOptionMandatory(),
     )
-    .option('--days <number>', 'number of days until it expires; default: never', positiveNumber)
+    .option('--days <number>', 'number of days until it expires; default: never', positiveDays)
     .option(
       '--clusters <ids>',
       'ids or names of the only clusters that it may use, separated by commas; default: the whole installation',

@@ -22,7 +22,7 @@ import { ensureServer } from '../up/servers.ts';
 import { setUpMachine } from '../up/set-up-machine.ts';
 import { stopOutdated } from '../up/stop-outdated.ts';
 import { summary } from '../up/summary.ts';
-import { positiveNumber } from './job.ts';
+import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 
 interface UpOptions extends GlobalOptions, ChosenByUser {
   readonly cluster: boolean;
@@ -38,8 +38,8 @@ export function addUpCommand(program: Command, context: CliContext): void {
   program
     .command('up')
     .description('Start Kluster on this machine, and create a first cluster')
-    .option('--hostaddr <address>', 'address of this machine (default 127.0.0.1)')
-    .option('--bind <address>', 'address on which the API listens (default: hostaddr)')
+    .option('--hostaddr <address>', 'address of this machine (default 127.0.0.1)', hostWithoutPort)
+    .option('--bind <address>', 'address on which the API listens (default: hostaddr)', hostWithoutPort)
     .option('--port <number>', 'port of the API (default 35001, or the next free one)', positiveNumber)
     .option(
       '--agent-port <number>',

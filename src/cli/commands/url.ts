@@ -20,7 +20,7 @@ export function addServerOptions(command: Command): Command {
     )
     .option('--comp <id or name>', 'another compute node, such as comp2')
     .option('--shard [id or name]', 'the primary of a shard, such as shard_2 (default: the first shard)')
-    .option('--node <id>', 'with --shard: the storage node with this id')
+    .option('--node <id or address>', 'with --shard: another storage node than the primary')
     .option('--application', "on a compute node: use the application's account");
   for (const option of proxyOptions()) command.addOption(option);
   return command;

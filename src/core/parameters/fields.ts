@@ -1,4 +1,7 @@
 import Type from 'typebox';
+import type { TextForm } from './forms.ts';
+import type { Unit } from './quantity.ts';
+import { timeRule } from './time.ts';
 
 /**
  * Functions for the parameters of job types. Each returns a TypeBox schema, from which types, OpenAPI and
@@ -27,20 +30,30 @@ export interface FieldOptions {
    * that are limited to clusters.
    */
   readonly names?: 'cluster' | 'node';
+  /** For the id of a cluster: the name of a deleted cluster that has backups counts too. */
+  readonly alsoDeleted?: boolean;
+  /** What a number counts. The value may then have another unit of the same kind, such as `1G` or `2h`. */
+  readonly unit?: Unit;
+  readonly form?: TextForm;
 }
 
 /** The additional keyword of these schemas. */
-export interface FieldMetadata {
-  readonly codes: FieldCodes;
+export interface FieldMetadata extends Omit<FieldOptions, 'description' | 'example'> {
   readonly secret: boolean;
-  readonly names?: 'cluster' | 'node';
 }
 
 export const metadataKeyword = 'x-kluster';
 
 function annotations(options: FieldOptions): Record<string, unknown> {
-  const { codes, secret = false, names } = options;
-  const metadata: FieldMetadata = { codes, secret, ...(names !== undefined && { names }) };
+  const { codes, secret = false, names, alsoDeleted, unit, form } = options;
+  const metadata: FieldMetadata = {
+    codes,
+    secret,
+    ...(names !== undefined && { names }),
+    ...(alsoDeleted !== undefined && { alsoDeleted }),
+    ...(unit !== undefined && { unit }),
+    ...(form !== undefined && { form }),
+  };
   return {
     description: options.description,
     [metadataKeyword]: metadata,
@@ -114,9 +127,19 @@ export function choice<const Word extends string>(
   return Type.Unsafe<Word>({ ...annotations(options), type: 'string', enum: [...words] });
 }
 
-/** An IPv4 or IPv6 address or a host name, as stored in the catalog. */
+/** A time, which jobs read with `parseTime`. */
+export function moment(options: FieldOptions): Type.TString {
+  return Type.String({
+    ...annotations({ ...options, form: 'time' }),
+    maxLength: 64,
+    'x-kluster-pattern-rule': timeRule,
+  });
+}
+
+/** An IPv4 or IPv6 address or a host name, as stored in the catalog. That of a node may bring its port. */
 export function hostAddress(options: FieldOptions): Type.TString {
   return text({
+    form: options.names === 'node' ? 'server' : 'host',
     ...options,
     maxLength: 255,
     pattern: '^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$',

@@ -1,7 +1,12 @@
 import type Type from 'typebox';
 import type { Violation } from '../errors/kluster-error.ts';
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
+import { parseAddress, withoutUrlPassword } from './address.ts';
+import { booleanRule, parseBoolean } from './boolean.ts';
 import { metadataKeyword, type FieldCodes, type FieldMetadata } from './fields.ts';
+import { addressParts, spelled } from './forms.ts';
+import { parseQuantity, unitExamples } from './quantity.ts';
+import { parseTime, timeRule } from './time.ts';
 
 /** The keywords of JSON Schema that `fields.ts` uses. */
 interface FieldSchema {
@@ -48,6 +53,25 @@ function codesOf(schema: FieldSchema): FieldCodes {
   return schema[metadataKeyword]?.codes ?? { invalid: codeWithoutField };
 }
 
+/** A number with a unit as a number of the parameter's unit, and any text in the spelling that jobs expect. */
+function asExpected(schema: FieldSchema, text: string): string {
+  const { unit, form } = schema[metadataKeyword] ?? {};
+  if (unit !== undefined) return String(parseQuantity(text, unit) ?? text.trim());
+  return form === undefined ? text : spelled(form, text);
+}
+
+/** The rule that a text breaks although it has the pattern of its parameter. */
+function brokenForm(schema: FieldSchema, text: string): string | undefined {
+  const { form } = schema[metadataKeyword] ?? {};
+  if (form === 'time' && parseTime(text) === undefined) return timeRule;
+  if (form === 'host' && parseAddress(text)?.port !== undefined)
+    return 'must be an IP address or a host name, without a port';
+  return undefined;
+}
+
+const withoutPassword = <T>(value: T): T | string =>
+  typeof value === 'string' ? withoutUrlPassword(value, hiddenValue) : value;
+
 class Parser {
   readonly violations: Violation[] = [];
 
@@ -55,7 +79,7 @@ class Parser {
   private secret = false;
 
   private report(field: string, value: unknown, rule: string, code: number): undefined {
-    const shown = this.secret ? hiddenValue : shownValue(value);
+    const shown = this.secret ? hiddenValue : shownValue(withoutPassword(value));
     this.violations.push({ field, value: value === undefined ? undefined : shown, rule, code });
     return undefined;
   }
@@ -92,16 +116,22 @@ class Parser {
   }
 
   private parseChoice(words: readonly string[], value: Json, field: string, codes: FieldCodes) {
-    const word = typeof value === 'string' ? value.trim().toLowerCase() : undefined;
-    const found = words.find((candidate) => candidate.toLowerCase() === word);
+    // Commands have hyphens where the API has underscores.
+    const word = isScalar(value) ? String(value).trim().toLowerCase().replaceAll('-', '_') : '';
+    const meaning = parseBoolean(word);
+    const found =
+      words.find((candidate) => candidate.toLowerCase().replaceAll('-', '_') === word) ??
+      words.find((candidate) => meaning !== undefined && parseBoolean(candidate) === meaning);
     return found ?? this.report(field, value, `must be one of ${words.join(', ')}`, codes.invalid);
   }
 
   private parseNumber(form: NumberForm, schema: FieldSchema, value: Json, field: string) {
     const codes = codesOf(schema);
     const { minimum = 0, maximum = Number.MAX_SAFE_INTEGER } = schema;
-    const rule = `must be a ${form.name} ${rangeText(schema, value, field)}`;
-    const digits = typeof value === 'number' ? String(value) : typeof value === 'string' ? value.trim() : '';
+    const { unit } = schema[metadataKeyword] ?? {};
+    const range = rangeText(schema, value, field);
+    const rule = `must be a ${form.name} ${unit === undefined ? range : `of ${unit} ${range} (${unitExamples(unit)})`}`;
+    const digits = isScalar(value) ? asExpected(schema, String(value).trim()) : '';
     if (!form.pattern.test(digits)) return this.report(field, value, rule, codes.invalid);
     const number = Number(digits);
     if (number < minimum || number > maximum || number === schema.not?.const) {
@@ -111,12 +141,15 @@ class Parser {
   }
 
   private parseText(schema: FieldSchema, value: Json, field: string, codes: FieldCodes) {
-    const content = typeof value === 'number' ? String(value) : value;
-    if (typeof content !== 'string') return this.report(field, value, 'must be text', codes.invalid);
+    const given = typeof value === 'number' ? String(value) : value;
+    if (typeof given !== 'string') return this.report(field, value, 'must be text', codes.invalid);
+    const content = asExpected(schema, given);
     // The engines cannot store these characters, and file names cannot contain them.
     if (/[\0\p{Surrogate}]/u.test(content)) {
       return this.report(field, value, 'must not contain NUL or half of a surrogate pair', codes.invalid);
     }
+    const broken = brokenForm(schema, content);
+    if (broken !== undefined) return this.report(field, value, broken, codes.invalid);
     const { minLength = 0, maxLength = Number.MAX_SAFE_INTEGER, pattern } = schema;
     if (content.length < minLength || content.length > maxLength) {
       const rule = `must have ${String(minLength)} to ${String(maxLength)} characters`;
@@ -134,10 +167,8 @@ class Parser {
   }
 
   private parseFlag(value: Json, field: string, codes: FieldCodes) {
-    const word = isScalar(value) ? String(value).trim().toLowerCase() : '';
-    if (['1', 'true', 'on', 'yes'].includes(word)) return true;
-    if (['0', 'false', 'off', 'no'].includes(word)) return false;
-    return this.report(field, value, 'must be 0 or 1', codes.invalid);
+    const meaning = isScalar(value) ? parseBoolean(String(value)) : undefined;
+    return meaning ?? this.report(field, value, booleanRule, codes.invalid);
   }
 
   private parseList(schema: FieldSchema, value: Json, field: string, codes: FieldCodes) {
@@ -166,8 +197,35 @@ class Parser {
     }
   }
 
-  parseObject(schema: FieldSchema, value: Json, field: string, codes: FieldCodes): JsonObject | undefined {
-    if (!isJsonObject(value)) return this.report(field, value, 'must be a JSON object', codes.invalid);
+  /** Moves what an address has besides its host into the other parameters, which must not contradict it. */
+  private withAddressParts({ properties = {} }: FieldSchema, given: JsonObject, field: string): JsonObject {
+    const members: Record<string, Json | undefined> = { ...given };
+    for (const [key, property] of Object.entries(properties)) {
+      const [text, form] = [given[key], property[metadataKeyword]?.form];
+      const parts =
+        typeof text === 'string' && form !== undefined ? addressParts(form, text, given) : undefined;
+      if (parts === undefined) continue;
+      if ('rule' in parts) {
+        this.report(`${field}.${key}`, text, parts.rule, codesOf(property).invalid);
+        members[key] = null;
+        continue;
+      }
+      members[key] = parts.hostaddr;
+      for (const [name, part] of Object.entries({ ...parts.defaults, ...parts.stated })) {
+        const [own, ownSchema] = [given[name] ?? '', properties[name]];
+        if (own === '' || ownSchema === undefined || part === undefined) members[name] = part;
+        else if (name in parts.stated && (new Parser().parse(ownSchema, own, name) ?? part) !== part) {
+          const rule = `must be left out or agree with ${key}, which says ${shownValue(part)}`;
+          this.report(`${field}.${name}`, own, rule, codesOf(ownSchema).invalid);
+        }
+      }
+    }
+    return members;
+  }
+
+  parseObject(schema: FieldSchema, given: Json, field: string, codes: FieldCodes): JsonObject | undefined {
+    if (!isJsonObject(given)) return this.report(field, given, 'must be a JSON object', codes.invalid);
+    const value = this.withAddressParts(schema, given, field);
     const required = new Set(schema.required);
     const parsed: Record<string, Json> = {};
     for (const [key, property] of Object.entries(schema.properties ?? {})) {
@@ -269,7 +327,7 @@ export function redactSecrets(schema: Type.TObject, paras: Json | undefined): Js
   return Object.fromEntries(
     Object.entries(normalised).map(([key, value]) => [
       key,
-      properties[key]?.[metadataKeyword]?.secret === true ? hiddenValue : value,
+      properties[key]?.[metadataKeyword]?.secret === true ? hiddenValue : withoutPassword(value),
     ]),
   );
 }

@@ -1,19 +1,13 @@
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import type { HostPort } from '../model.ts';
 import { metadataKeyword } from './fields.ts';
+import { idKindOf } from './id-names.ts';
 
 /** An object of a cluster that a parameter identifies. */
 export type Reference =
   | { readonly kind: 'cluster' | 'shard' | 'comp'; readonly id: number }
   | { readonly kind: 'cluster name'; readonly name: string }
   | { readonly kind: 'node'; readonly at: HostPort };
-
-/** Parameters with these names are the same in all job types, for example `src_cluster_id`. */
-const idNames = [
-  [/(^|_)cluster_id$/, 'cluster'],
-  [/(^|_)shard_id$/, 'shard'],
-  [/(^|_)comp_id$/, 'comp'],
-] as const;
 
 /** All references in the parameters of a job type, also in lists. `schema`: of `paras`. */
 export function references(schema: unknown, paras: Json | undefined): readonly Reference[] {
@@ -28,7 +22,7 @@ export function references(schema: unknown, paras: Json | undefined): readonly R
 
 function named(name: string, property: Json | undefined, paras: JsonObject): readonly Reference[] {
   const value = paras[name];
-  const [, kind] = idNames.find(([pattern]) => pattern.test(name)) ?? [];
+  const kind = idKindOf(name);
   // Words such as `all` become NaN, which is the id of nothing.
   if (kind !== undefined) return [{ kind, id: Number(value) }];
   const metadata = isJsonObject(property) ? property[metadataKeyword] : undefined;

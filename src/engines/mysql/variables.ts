@@ -3,6 +3,7 @@ import type { FormerValue, SettingChange } from '../settings.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../sql.ts';
 import { quoteIdentifier } from './quote.ts';
+import { variableValue } from './variable-value.ts';
 
 const wholeNumber = /^-?\d{1,20}$/;
 const decimalNumber = /^-?\d{1,20}\.\d{1,10}$/;
@@ -91,10 +92,12 @@ async function setVariable(
   session: SqlSession,
   scope: 'PERSIST' | 'PERSIST_ONLY' | 'GLOBAL',
   name: string,
-  { value, valueType }: SettingChange,
+  { value: given, valueType }: SettingChange,
 ): Promise<void> {
   const present = await globalVariable(session, name);
-  const numeric = valueType === 'number' || (valueType === undefined && isNumber(present.value));
+  const value = variableValue(present, given);
+  const numeric =
+    valueType === 'number' || ((valueType === undefined || value !== given) && isNumber(present.value));
   await session.execute(`SET ${scope} ${componentName(present.found)} = ${placeholder(value, numeric)}`, [
     value,
   ]);

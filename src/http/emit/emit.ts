@@ -1,7 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
 import { auditedJob } from '../audited.ts';
-import { requireClustersFor } from '../cluster-limits.ts';
 import { answerImmediately } from '../immediate.ts';
 import { callerGone } from '../caller-gone.ts';
 import { parseJsonBody } from '../json-body.ts';
@@ -11,6 +10,7 @@ import { requestOrigin } from '../request-origin.ts';
 import { requireRoleFor } from '../roles.ts';
 import { logAccepted, logFailure } from '../request-log.ts';
 import type { ServerOptions } from '../options.ts';
+import { permittedParas } from '../typed-input.ts';
 import { parseEnvelope, type Envelope } from './envelope.ts';
 import { readBody } from './read-body.ts';
 import { acceptReply, failedReply, fullReply, type ReplyContext } from './replies.ts';
@@ -88,12 +88,12 @@ export class Emit<Services> {
     reply: FastifyReply,
   ): Promise<string> {
     requireRoleFor(request, definition);
-    await requireClustersFor(request, definition, { paras: envelope.paras, server: this.options });
+    const paras = await permittedParas(request, definition, { paras: envelope.paras, server: this.options });
     requireLeaderFor(definition, this.options.leadership);
     if (definition.kind === 'immediate') {
       const attachment = await answerImmediately(definition.job, {
         services: this.options.services,
-        paras: envelope.paras,
+        paras,
         gone: callerGone(reply),
       });
       const { jobType } = definition.job;
@@ -102,7 +102,7 @@ export class Emit<Services> {
     const origin = requestOrigin(request);
     const id = await this.options.jobs.submit({
       jobType: definition.mission.jobType,
-      paras: envelope.paras,
+      paras,
       request: envelope.request,
       userName: envelope.userName === '' ? request.caller.name : envelope.userName,
       ...origin,

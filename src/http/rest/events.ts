@@ -11,15 +11,14 @@ import type { EventNews } from '../event-directory.ts';
 import type { ServerOptions } from '../options.ts';
 import { logFailure } from '../request-log.ts';
 import { streamEvents, type OpenStreams, type ServerSentEvent } from './event-stream.ts';
-import { momentOf } from './moment.ts';
+import { momentInQuery, momentOf } from './moment.ts';
 import { restError } from './problem.ts';
 import { errorResponses as errors } from './schemas.ts';
+import { clusterInRoute } from '../typed-input.ts';
 
 const tags = ['events'];
 const eventNumber = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
-const clusterFilter = Type.Optional(
-  Type.Integer({ minimum: 1, maximum: 4_294_967_295, description: 'only events of this cluster' }),
-);
+const clusterFilter = Type.Optional(clusterInRoute('only events of this cluster'));
 
 const streamQuery = Type.Object({
   after: Type.Optional(eventNumber),
@@ -36,29 +35,15 @@ const listQuery = Type.Object({
 });
 
 const topologyQuery = Type.Object({
-  cluster: Type.Optional(
-    Type.Integer({ minimum: 1, maximum: 4_294_967_295, description: 'only this cluster' }),
-  ),
+  cluster: Type.Optional(clusterInRoute('only this cluster')),
   detail: Type.Unsafe<'all' | 'trouble'>({
     type: 'string',
     enum: ['all', 'trouble'],
     default: 'all',
     description: 'trouble: only shards and compute nodes with problems',
   }),
-  whole: Type.Optional(
-    Type.Integer({
-      minimum: 1,
-      maximum: 4_294_967_295,
-      description: 'with detail=trouble: everything of this cluster nevertheless',
-    }),
-  ),
-  at: Type.Optional(
-    Type.String({
-      format: 'date-time',
-      maxLength: 40,
-      description: 'the state at this moment, such as 2026-12-23T14:02:11Z; default: now',
-    }),
-  ),
+  whole: Type.Optional(clusterInRoute('with detail=trouble: everything of this cluster nevertheless')),
+  at: momentInQuery('the state at this moment, such as 2026-12-23T14:02:11Z; default: now'),
 });
 
 const anyEvent = Type.Object(

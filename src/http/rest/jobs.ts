@@ -8,7 +8,7 @@ import type { JobView } from '../../jobs/mission.ts';
 import { attachmentOf } from '../attachment.ts';
 import { audited, auditedJob } from '../audited.ts';
 import { callerGone } from '../caller-gone.ts';
-import { maySee, requireClustersFor, requireParsedClusters } from '../cluster-limits.ts';
+import { maySee, requireParsedClusters } from '../cluster-limits.ts';
 import { checkedUserName } from '../emit/envelope.ts';
 import { answerImmediately, checkedOnly } from '../immediate.ts';
 import type { JobDefinition, JobTypes } from '../job-types.ts';
@@ -17,6 +17,7 @@ import { logAccepted, logFailure } from '../request-log.ts';
 import type { AuditLog, ServerOptions } from '../options.ts';
 import { requestOrigin } from '../request-origin.ts';
 import { requireRole, requireRoleFor } from '../roles.ts';
+import { permittedParas } from '../typed-input.ts';
 import { streamEvents, type OpenStreams, type ServerSentEvent } from './event-stream.ts';
 import { jobEventJson, jobJson, jobSummaryJson, previewJson } from './job-json.ts';
 import { restError } from './problem.ts';
@@ -87,9 +88,9 @@ class JobRoutes<Services> {
     const definition = this.jobTypes.find(request.body.job_type);
     if (request.query.preview) {
       requireRoleFor(request, definition);
-      await requireClustersFor(request, definition, { paras, server: this.server });
+      const permitted = await permittedParas(request, definition, { paras, server: this.server });
       requireLeaderFor(definition, this.server.leadership);
-      return this.preview(definition, paras);
+      return this.preview(definition, permitted);
     }
     const job = { definition, paras, userName: request.body.user_name };
     return auditedJob(this.asked(request), job, (became) =>
@@ -116,12 +117,12 @@ class JobRoutes<Services> {
     const body = request.body as Json & { readonly paras?: Json };
     const { user_name: userName } = request.body;
     requireRoleFor(request, definition);
-    await requireClustersFor(request, definition, { paras: body.paras, server: this.server });
+    const paras = await permittedParas(request, definition, { paras: body.paras, server: this.server });
     requireLeaderFor(definition, this.server.leadership);
     if (definition.kind === 'immediate') {
       const attachment = await answerImmediately(definition.job, {
         services: this.server.services,
-        paras: body.paras,
+        paras,
         gone: callerGone(reply),
       });
       return { job_type: definition.job.jobType, status: 'done', attachment };
@@ -129,7 +130,7 @@ class JobRoutes<Services> {
     const origin = requestOrigin(request);
     const id = await this.server.jobs.submit({
       jobType: definition.mission.jobType,
-      paras: body.paras,
+      paras,
       request: body,
       userName: checkedUserName(userName ?? request.caller.name),
       ...origin,

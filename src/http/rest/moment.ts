@@ -1,12 +1,14 @@
+import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { parseTime, timeRule } from '../../core/parameters/time.ts';
 
-/**
- * A time in a request. The schema also allows leap seconds, which a Date cannot have.
- * @throws KlusterError bad_request
- */
+/** A time in the query of a route, for `momentOf`. */
+export const momentInQuery = (description: string): Type.TOptional<Type.TString> =>
+  Type.Optional(Type.String({ maxLength: 64, description, examples: ['2026-12-23T14:02:11Z'] }));
+
+/** @throws KlusterError bad_request */
 export function momentOf(name: string, text: string): Date {
-  const moment = new Date(text);
-  if (Number.isNaN(moment.getTime()))
-    throw new KlusterError('bad_request', `${name} must be a time such as 2026-12-23T14:02:11Z, got ${text}`);
-  return moment;
+  const micros = parseTime(text);
+  if (micros !== undefined) return new Date(Math.floor(micros / 1000));
+  throw new KlusterError('bad_request', `${name} ${timeRule} (in a URL, + is written %2B), got ${text}`);
 }

@@ -2,6 +2,8 @@ import Type from 'typebox';
 import type { JsonObject } from '../../core/json.ts';
 import { proxyProtocols, type ProxyProtocol } from '../../core/model.ts';
 import { roles, type Role } from '../../core/roles.ts';
+import { metadataKeyword } from '../../core/parameters/fields.ts';
+import { clusterInRoute } from '../typed-input.ts';
 
 /**
  * Schemas of the REST interface. Fastify validates requests with them, and the OpenAPI document is created
@@ -34,9 +36,7 @@ export const jobListQuery = Type.Object({
   lock: Type.Optional(
     Type.String({ maxLength: 300, description: 'only jobs that hold or want this lock, e.g. cluster:7' }),
   ),
-  cluster: Type.Optional(
-    Type.Integer({ minimum: 1, maximum: 4_294_967_295, description: 'only jobs of this cluster' }),
-  ),
+  cluster: Type.Optional(clusterInRoute('only jobs of this cluster')),
 });
 
 export const jobRequest = Type.Object({
@@ -185,6 +185,7 @@ export const tokenRequest = Type.Object({
       minimum: 1,
       maximum: 3650,
       description: 'number of days until it expires; default: never',
+      [metadataKeyword]: { unit: 'days' },
     }),
   ),
   clusters: Type.Optional(

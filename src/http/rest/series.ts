@@ -4,17 +4,16 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress } from '../../core/model.ts';
 import { nodesOf } from '../../core/nodes-of.ts';
 import type { SeriesJson } from '../../core/rest-types.ts';
+import { spelled } from '../../core/parameters/forms.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, visibleTopology } from '../cluster-limits.ts';
 import type { EventDirectory } from '../event-directory.ts';
 import type { ServerOptions } from '../options.ts';
-import { momentOf } from './moment.ts';
+import { momentInQuery, momentOf } from './moment.ts';
 import * as schemas from './schemas.ts';
 
 const hourMs = 3_600_000;
 const mostNodes = 200;
-const moment = (description: string) =>
-  Type.Optional(Type.String({ format: 'date-time', maxLength: 40, description }));
 const names = (description: string) =>
   Type.String({ maxLength: 12_000, pattern: '^[^,]+(,[^,]+)*$', description });
 
@@ -22,8 +21,8 @@ const query = Type.Object({
   node: names(
     `ip:port of a node, or the address of a machine. Several, at most ${String(mostNodes)}, are separated by commas`,
   ),
-  from: moment('default: one hour before `to`. Figures are kept for 24 hours'),
-  to: moment('default: now'),
+  from: momentInQuery('default: one hour before `to`. Figures are kept for 24 hours'),
+  to: momentInQuery('default: now'),
   figures: Type.Optional(names('such as transactions,lag; default: all')),
   points: Type.Integer({
     minimum: 1,
@@ -67,7 +66,7 @@ const figures = Type.Object({
 
 /** @throws KlusterError bad_request */
 function listedNodes(text: string): readonly string[] {
-  const nodes = [...new Set(text.split(','))];
+  const nodes = [...new Set(text.split(',').map((node) => spelled('ip:port', node)))];
   if (nodes.length <= mostNodes) return nodes;
   throw new KlusterError(
     'bad_request',

@@ -10,9 +10,10 @@ import type { ServerOptions } from '../options.ts';
 import { requireRole } from '../roles.ts';
 import type { SqlConsole } from '../../queries/sql/sql-console.ts';
 import { errorResponses as errors, nullable } from './schemas.ts';
+import { clusterInRoute } from '../typed-input.ts';
 
 const tags = ['sql'];
-const clusterParams = Type.Object({ id: Type.Integer({ minimum: 1, maximum: 4_294_967_295 }) });
+const clusterParams = Type.Object({ id: clusterInRoute('the cluster') });
 const transactionId = Type.String({ format: 'uuid' });
 
 const statementRequest = Type.Object({

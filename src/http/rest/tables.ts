@@ -5,8 +5,9 @@ import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import type { ServerOptions } from '../options.ts';
 import { errorResponses as errors, nullable } from './schemas.ts';
+import { clusterInRoute } from '../typed-input.ts';
 
-const params = Type.Object({ id: Type.Integer({ minimum: 1, maximum: 4_294_967_295 }) });
+const params = Type.Object({ id: clusterInRoute('the cluster') });
 const querystring = Type.Object({
   limit: Type.Integer({ minimum: 1, maximum: 10_000, default: 500, description: 'maximum number of tables' }),
 });

@@ -6,6 +6,7 @@ import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import type { ServerOptions } from '../options.ts';
 import * as schemas from './schemas.ts';
+import { clusterInRoute } from '../typed-input.ts';
 
 const tags = ['topology'];
 const errors = schemas.errorResponses;
@@ -16,7 +17,7 @@ const nameParams = Type.Object({
   }),
 });
 
-const failoverQuery = Type.Object({ cluster: Type.Integer({ minimum: 1, maximum: 4_294_967_295 }) });
+const failoverQuery = Type.Object({ cluster: clusterInRoute('the cluster') });
 
 /** `/machines`, `/clusters`, `/status`: the objects of the installation and their state. */
 export function addTopologyRoutes<Services>(app: FastifyInstance, server: ServerOptions<Services>): void {

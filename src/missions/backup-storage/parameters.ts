@@ -23,7 +23,9 @@ export const backupStorageParas = Type.Object({
   }),
   hostaddr: Type.Optional(
     hostAddress({
-      description: 'Address of the server. Not for directories.',
+      description:
+        'The server: host, host:port, or a URL such as https://host:port/bucket/path. Not for directories.',
+      form: 'storage server',
       codes,
       example: '192.168.0.135',
     }),
@@ -36,6 +38,7 @@ export const backupStorageParas = Type.Object({
   ),
   standby_hostaddr: Type.Optional(
     hostAddress({
+      form: 'standby server',
       description: 'For HDFS with two NameNodes: address of the other one.',
       codes,
       example: '192.168.0.136',

@@ -23,6 +23,7 @@ export const updateColdbackPeriod = defineMission<Services>()({
     time_period_str: text({
       description:
         'HH:MM:SS-HH:MM:SS in UTC. The daily backup starts in this period, or as soon as possible after it.',
+      form: 'window',
       maxLength: 17,
       codes: { invalid: 70_516 },
       example: '01:00:00-02:00:00',

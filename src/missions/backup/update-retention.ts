@@ -17,6 +17,7 @@ export const updateBackupRetention = defineImmediateJob<Services>()({
     cluster_id: identifier({ description: 'The cluster.', codes: { missing: code, invalid: code } }),
     days: integer({
       description: 'The cluster can be restored to any time in this number of days.',
+      unit: 'days',
       minimum: 1,
       maximum: 3650,
       codes: { missing: code, invalid: code },

@@ -41,6 +41,7 @@ export const createClusterParas = Type.Object({
   max_storage_size: Type.Optional(
     integer({
       description: 'Maximum size of a storage node, GiB. It is only stored for consoles.',
+      unit: 'GiB',
       minimum: 0,
       maximum: 1_000_000,
       codes: { invalid: 70_078 },
@@ -82,6 +83,7 @@ export const createClusterParas = Type.Object({
   innodb_size: Type.Optional(
     integer({
       description: 'InnoDB buffer pool of a storage node, MiB. Default: depends on dbcfg.',
+      unit: 'MiB',
       minimum: 1,
       maximum: mebibytesMaximum,
       codes: { invalid: 70_081, range: 70_082 },
@@ -91,6 +93,7 @@ export const createClusterParas = Type.Object({
   rocksdb_block_cache_size_M: Type.Optional(
     integer({
       description: 'Has no effect: MySQL has no RocksDB.',
+      unit: 'MiB',
       minimum: 0,
       maximum: mebibytesMaximum,
       codes: { invalid: 70_005 },
@@ -149,6 +152,7 @@ export const createClusterParas = Type.Object({
   data_storage_MB: Type.Optional(
     integer({
       description: 'Free disk space that the data of a storage node need, MiB.',
+      unit: 'MiB',
       minimum: 0,
       maximum: mebibytesMaximum,
       codes: { invalid: 70_005 },
@@ -157,6 +161,7 @@ export const createClusterParas = Type.Object({
   log_storage_MB: Type.Optional(
     integer({
       description: 'Free disk space that the logs of a storage node need, MiB.',
+      unit: 'MiB',
       minimum: 0,
       maximum: mebibytesMaximum,
       codes: { invalid: 70_005 },

@@ -85,13 +85,9 @@ async function findCluster(
     rule,
     code: 70_097,
   });
-  const byName = await catalog.clusters.findByName(sql, name);
-  if (byName !== undefined) return byName;
-  const [byNickName, another] = await catalog.clusters.findByNickName(sql, name);
-  if (byNickName === undefined) return violation('must be the name of a cluster');
-  return another === undefined
-    ? byNickName
-    : violation('several clusters have this nick name: give cluster_id');
+  const [found, another] = await catalog.clusters.findCalled(sql, name);
+  if (found === undefined) return violation('must be the name of a cluster');
+  return another === undefined ? found : violation('several clusters have this nick name: give cluster_id');
 }
 
 async function readCluster(

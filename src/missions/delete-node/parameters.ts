@@ -14,6 +14,7 @@ export const deleteNodeParas = Type.Object({
     }),
   ),
   hostaddr: hostAddress({
+    form: 'server',
     description: 'Address of the node.',
     codes: { invalid: 70_170 },
     example: '127.0.0.1',

@@ -7,6 +7,7 @@ const code = 70_027;
 export const cutover = text({
   description:
     'When applications are switched to the other shard: automatic (as soon as the copies are complete), manual (after set_cutover), or daily between two times in UTC. Until then the copies get every change, and other jobs of the cluster wait, also its backups.',
+  form: 'word or window',
   maxLength: 11,
   pattern: `^(automatic|manual|${time}-${time})$`,
   patternRule: 'must be automatic, manual, or two times in UTC like 02:00-04:30',

@@ -10,6 +10,7 @@ export const reverseWindow = Type.Optional(
   integer({
     description:
       'Seconds after the move in which move_back can return the tables. Until then the old tables get all changes too. 0: never. Default: 3600.',
+    unit: 'seconds',
     codes,
     minimum: 0,
     maximum: 30 * 86_400,
@@ -68,6 +69,7 @@ export const expandParas = Type.Object({
   pv_limit: Type.Optional(
     integer({
       description: 'Maximum speed of the copy to each node, MiB per second. Default: no limit.',
+      unit: 'MiB/s',
       codes,
       minimum: 1,
       maximum: 1_000_000,

@@ -16,7 +16,7 @@ export const createMachineParas = Type.Object({
   logdir: Type.Optional(paths('Binary log directories of storage nodes', 70_055)),
   wal_log_dir: Type.Optional(paths('Redo log directories of storage nodes', 70_056)),
   comp_datadir: Type.Optional(paths('Data directories of compute nodes', 70_061)),
-  total_mem: measured('Memory that nodes may use, MiB', 70_057),
+  total_mem: measured('Memory that nodes may use, MiB', 70_057, 'MiB'),
   total_cpu_cores: measured('Logical CPU cores that nodes may use', 70_058),
 });
 

@@ -1,5 +1,6 @@
 import type Type from 'typebox';
 import { hostAddress, text, type FieldCodes } from '../../core/parameters/fields.ts';
+import { unitExamples, type Unit } from '../../core/parameters/quantity.ts';
 
 /** Parameters that several machine jobs share; the error codes differ between the job types. */
 
@@ -49,13 +50,17 @@ export function paths(what: string, code: number): Type.TString {
 }
 
 /** Digits, or empty: then the value is measured by the machine's agent. */
-export function measured(what: string, code: number): Type.TString {
+export function measured(what: string, code: number, unit?: Unit): Type.TString {
   return text({
+    ...(unit !== undefined && { unit }),
     description: `${what}. Empty or 0: what the agent reports.`,
     minLength: 0,
     maxLength: 9,
     pattern: '^\\d*$',
-    patternRule: 'must be a whole number, or empty',
+    patternRule:
+      unit === undefined
+        ? 'must be a whole number, or empty'
+        : `must be a whole number of ${unit} (${unitExamples(unit)}), or empty`,
     codes: { invalid: code },
     example: '8192',
   });

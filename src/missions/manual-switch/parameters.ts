@@ -4,8 +4,9 @@ import { identifierOrMetadata, text } from '../../core/parameters/fields.ts';
 const nodeAddress = {
   maxLength: 270,
   pattern: '^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?_[0-9]{1,5}$',
-  patternRule: 'must be the address and the port of a node, as in 192.168.0.2_57001',
-};
+  patternRule: 'must be the address and the port of a node, as in 192.168.0.2:57001',
+  form: 'ip_port',
+} as const;
 
 export const manualSwitchParas = Type.Object({
   cluster_id: identifierOrMetadata({
@@ -21,14 +22,14 @@ export const manualSwitchParas = Type.Object({
   master_hostaddr: text({
     ...nodeAddress,
     description:
-      'The present primary, as ip_port. So a request that is sent twice moves the primary only once.',
+      'The present primary, as ip:port or ip_port. So a request that is sent twice moves the primary only once.',
     codes: { invalid: 70_026 },
     example: '192.168.0.2_57001',
   }),
   assign_hostaddr: Type.Optional(
     text({
       ...nodeAddress,
-      description: 'The new primary, as ip_port. Default: the least delayed replica.',
+      description: 'The new primary, as ip:port or ip_port. Default: the least delayed replica.',
       codes: { invalid: 70_032 },
       example: '192.168.0.3_57001',
     }),

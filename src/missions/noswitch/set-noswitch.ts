@@ -8,6 +8,7 @@ const setNoswitchParas = Type.Object({
   ...scopeParas,
   timeout: integer({
     description: 'Seconds until automatic failover is allowed again.',
+    unit: 'seconds',
     minimum: 1,
     maximum: 31_536_000,
     codes: { invalid: 70_005 },

@@ -7,6 +7,7 @@ const managerAddress = {
   maxLength: 270,
   pattern: '^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?:[0-9]{1,5}(:[0-9]{1,5})?$',
   patternRule: 'must be ip:port or ip:port:index, with the port of the API or of the consensus',
+  form: 'ip:port',
   example: '127.0.0.1:35001',
 } as const;
 

@@ -10,6 +10,7 @@ import {
 
 const rebuiltNode = Type.Object({
   hostaddr: hostAddress({
+    form: 'server',
     description: 'Address of the node.',
     codes: { invalid: 70_037 },
     example: '192.168.0.125',
@@ -34,7 +35,8 @@ const rebuiltNode = Type.Object({
   ),
   pv_limit: Type.Optional(
     integer({
-      description: 'Maximum speed of the copy, MB/s. Default: 0, no limit.',
+      description: 'Maximum speed of the copy, MiB per second. Default: 0, no limit.',
+      unit: 'MiB/s',
       minimum: 0,
       maximum: 1_048_576,
       codes: { invalid: 70_005 },
@@ -70,6 +72,7 @@ export const rebuildNodeParas = Type.Object({
   allow_replica_delay: Type.Optional(
     integer({
       description: 'Maximum delay of the replica that is copied, in seconds. Default: 30.',
+      unit: 'seconds',
       minimum: 0,
       maximum: 86_400,
       codes: { invalid: 70_005 },

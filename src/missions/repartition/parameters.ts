@@ -33,6 +33,7 @@ export const repartitionParas = Type.Object({
   del_resv_day: Type.Optional(
     integer({
       description: 'Days until the old tables are dropped. Default: 7.',
+      unit: 'days',
       minimum: 0,
       maximum: 3650,
       codes,

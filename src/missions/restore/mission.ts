@@ -1,9 +1,10 @@
 import { Check } from 'typebox/value';
 import type { Backup } from '../../catalog/backups.ts';
 import { shardImages } from '../../core/backup/description.ts';
-import { parseRestoreTime, restoreTimeText } from '../../core/backup/restore-time.ts';
+import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { KlusterError, violationsError } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
+import { parseTime, timeRule } from '../../core/parameters/time.ts';
 import { readUserTables } from '../../engines/mysql/user-tables.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial } from '../../jobs/plan.ts';
@@ -90,9 +91,8 @@ interface Chosen {
  */
 async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Promise<Chosen> {
   const { src_cluster_id: source, restore_time: text } = paras;
-  const until = parseRestoreTime(text);
-  if (until === undefined)
-    throw violationsError([violation('restore_time', text, 'must be a time such as 2026-12-17 12:00:00')]);
+  const until = parseTime(text);
+  if (until === undefined) throw violationsError([violation('restore_time', text, timeRule)]);
   if (until > (Date.now() + longestWaitMs) * 1000)
     throw violationsError([violation('restore_time', text, 'must be at most ten minutes in the future')]);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));

@@ -1,11 +1,12 @@
 import Type from 'typebox';
-import { identifier, text } from '../../core/parameters/fields.ts';
+import { identifier, moment } from '../../core/parameters/fields.ts';
 
 const codes = { missing: 70_516, invalid: 70_516 };
 
 export const clusterRestoreParas = Type.Object({
   src_cluster_id: identifier({
     description: 'The cluster that was backed up. It may be deleted already.',
+    alsoDeleted: true,
     codes,
     example: '1',
   }),
@@ -15,9 +16,8 @@ export const clusterRestoreParas = Type.Object({
     codes,
     example: '2',
   }),
-  restore_time: text({
+  restore_time: moment({
     description: 'The time to restore, in UTC or as ISO 8601 with an offset. Later commits are left out.',
-    maxLength: 40,
     codes,
     example: '2026-12-17 12:00:00',
   }),

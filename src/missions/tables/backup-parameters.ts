@@ -18,6 +18,7 @@ const names = text({
 const window = text({
   description:
     'Time of a daily backup in UTC, HH:MM:SS-HH:MM:SS. Without it, a daily backup of these tables ends; if there is none, they are backed up once.',
+  form: 'window',
   maxLength: 17,
   codes,
   example: '01:00:00-02:00:00',

@@ -2,12 +2,13 @@ import Type from 'typebox';
 import { Check } from 'typebox/value';
 import { shardImages } from '../../core/backup/description.ts';
 import { parseTables, tablesText } from '../../core/backup/table-name.ts';
-import { parseRestoreTime, restoreTimeText } from '../../core/backup/restore-time.ts';
+import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { temporaryClusterName } from '../../core/backup/temporary-cluster.ts';
 import { KlusterError, violationsError } from '../../core/errors/kluster-error.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { clusterId } from '../../core/ids.ts';
 import { isJsonObject, type JsonObject } from '../../core/json.ts';
+import { parseTime } from '../../core/parameters/time.ts';
 import { defineMission, type JobView } from '../../jobs/mission.ts';
 import { serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -111,7 +112,7 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
       const [field, value] = from === undefined ? ['db_table', table] : ['new_db_table', renamed];
       throw violationsError([violation(field, value, `must name a ${scope}, such as ${exampleOf[scope]}`)]);
     }
-    const micros = parseRestoreTime(time);
+    const micros = parseTime(time);
     if (micros === undefined || micros > Date.now() * 1000)
       throw violationsError([violation('restore_time', time, 'must be a time that has passed')]);
     return { time: restoreTimeText(micros), micros, from, to };

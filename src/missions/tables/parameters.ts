@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { tableScopes } from '../../core/backup/table-name.ts';
-import { choice, identifier, text } from '../../core/parameters/fields.ts';
+import { choice, identifier, moment, text } from '../../core/parameters/fields.ts';
 
 const codes = { missing: 70_516, invalid: 70_516 };
 
@@ -11,9 +11,8 @@ const names = text({
   codes,
   example: 'postgres_$$_public.t1',
 });
-const time = text({
+const time = moment({
   description: 'The time to restore, in UTC or as ISO 8601 with an offset.',
-  maxLength: 40,
   codes,
   example: '2026-12-17 12:00:00',
 });
@@ -32,7 +31,11 @@ const entry = Type.Object({
 });
 
 export const logicalRestoreParas = Type.Object({
-  src_cluster_id: identifier({ description: 'The cluster whose backups have the tables.', codes }),
+  src_cluster_id: identifier({
+    description: 'The cluster whose backups have the tables.',
+    codes,
+    alsoDeleted: true,
+  }),
   dst_cluster_id: identifier({
     description: 'The cluster that gets the tables. It can be the same one.',
     codes,

@@ -123,6 +123,7 @@ beforeAll(async () => {
     events: noEvents,
     series: noSeries,
     clustersNamed: async () => [],
+    namedClusters: async () => [],
     countJobs: async () => [],
     tokens: tokenStub(),
     audit: auditStub(),

@@ -13,7 +13,7 @@ describe('the server selected on the command line', () => {
       shard: '3',
       node: null,
     });
-    expect(wantedServer({ cluster: '7', shard: '3', node: '9' })).toMatchObject({ shard: '3', node: 9 });
+    expect(wantedServer({ cluster: '7', shard: '3', node: '9' })).toMatchObject({ shard: '3', node: '9' });
   });
 
   test('is the first compute node, or the first shard, when none is named', () => {
