@@ -35,6 +35,10 @@ const npmArguments = [
   '--ignore-scripts',
   '--no-audit',
   '--no-fund',
+  // Scripts inherit the options of the npm command that runs them.
+  '--global=false',
+  '--location=project',
+  '--dry-run=false',
 ];
 const tsc = join('node_modules', 'typescript', 'bin', 'tsc');
 /** Joins the compiled modules of the program. */
@@ -56,6 +60,7 @@ const tasks = {
   up: (args) => [buildConsole, ['bin/kluster', 'up', ...args]],
   down: (args) => [['bin/kluster', 'down', ...args]],
   console: () => [buildConsole],
+  pack: () => [buildConsole],
   setup: (args) => [['bin/kluster', 'setup', ...args]],
   test: (args) => [setUpForTests, buildConsole, ['node_modules/vitest/vitest.mjs', 'run', ...args]],
   'test:long': (args) => [
@@ -206,6 +211,12 @@ function build(lock, quietly) {
 
 /** @param {string} task */
 function prepare(task) {
+  // A package must not contain what was compiled from sources that no longer exist.
+  if (task === 'pack')
+    whileLocked(() => {
+      for (const name of ['src', '.tsbuildinfo', '.kluster-build'])
+        rmSync(join(root, 'dist', name), { recursive: true, force: true });
+    });
   if (!isStamped(installStamp, wantedInstall()) || !isStamped(buildStamp, wantedBuild())) {
     whileLocked((lock) => {
       install(lock);
