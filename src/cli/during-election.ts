@@ -3,7 +3,7 @@ import { until } from '../core/timing.ts';
 
 /** In ms; long, because a machine that is joined is busy, and may cause several elections. */
 const patienceMs = 60_000;
-const passingKinds: ReadonlySet<string> = new Set(['not_leader', 'manager_unreachable']);
+const passingKinds: ReadonlySet<string> = new Set(['not_leader', 'manager_unreachable', 'metadata']);
 
 /** Repeats a request until a leader has executed it. The request must be repeatable. */
 export async function duringElection<T>(signal: AbortSignal, request: () => Promise<T>): Promise<T> {

@@ -23,6 +23,7 @@ import { setUpMachine } from '../up/set-up-machine.ts';
 import { stopOutdated } from '../up/stop-outdated.ts';
 import { summary } from '../up/summary.ts';
 import { hostWithoutPort, positiveNumber } from '../option-values.ts';
+import { duringElection } from '../during-election.ts';
 
 interface UpOptions extends GlobalOptions, ChosenByUser {
   readonly cluster: boolean;
@@ -95,8 +96,10 @@ export async function completeHome(context: CliContext, { home, options, ports }
 
   const api = await connectManager(context, { home: home.directory, url: managerUrl(config) });
   const installation = { context, api, home, config };
+  // Managers are healthy as soon as one leads, but it may still have to repair the metadata cluster.
+  await duringElection(context.interrupted, () => api.machines());
   const before = options.cluster ? await findQuickstart(api) : undefined;
-  if (options.registers !== false) await register(installation);
+  if (options.registers !== false) await duringElection(context.interrupted, () => register(installation));
   const cluster = options.cluster ? await ensureQuickstart(installation) : undefined;
   if (options.cluster) await ensureBackupPlace(installation);
   await waitUntilServing(installation);

@@ -13,6 +13,7 @@ import type { ManagerApi } from '../manager-api.ts';
 import { remark } from '../terminal.ts';
 import { portRanges } from './choose-config.ts';
 import { followJob } from '../follow-job.ts';
+import { duringElection } from '../during-election.ts';
 
 /** Nick name of the cluster that `kluster up` creates. */
 const quickstartName = 'quickstart';
@@ -218,7 +219,7 @@ async function notServingNow(api: ManagerApi): Promise<readonly string[]> {
 export async function waitUntilServing({ api, context }: Installation): Promise<void> {
   const deadline = performance.now() + servingDeadlineMs;
   for (;;) {
-    const missing = await notServingNow(api);
+    const missing = await duringElection(context.interrupted, () => notServingNow(api));
     if (missing.length === 0) return;
     if (performance.now() > deadline) {
       throw new KlusterError(
