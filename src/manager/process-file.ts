@@ -5,9 +5,13 @@ import { KlusterError } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
 import { bootId } from '../engines/boot-id.ts';
 import { identityOf, isAlive, sendSignal, type ProcessIdentity } from '../engines/process-identity.ts';
-import { readJsonFile, writeJsonFile } from './json-file.ts';
+import { replaceFile } from '../engines/replace-file.ts';
+import { readJsonFile, readTextFile, writeJsonFile } from './json-file.ts';
 
-/** A file that identifies the process that serves a home. */
+/**
+ * Identifies the process that serves a home. It is in a file beside the pid file, which has only the number, as shells
+ * expect. Earlier versions wrote it into the pid file itself.
+ */
 const processSchema = Type.Object(
   {
     pid: Type.Integer({ minimum: 1 }),
@@ -29,9 +33,22 @@ export interface ServingProcess extends ProcessIdentity {
   readonly version?: string;
 }
 
+export const recordFileOf = (pidFile: string): string => pidFile.replace(/(\.pid)?$/, '.json');
+
+async function readRecord(file: string): Promise<Type.Static<typeof processSchema> | undefined> {
+  const isEarlier = (await readTextFile(file))?.startsWith('{') ?? false;
+  return readJsonFile(isEarlier ? file : recordFileOf(file), processSchema);
+}
+
+/** Removes a pid file with its record. */
+export async function forgetProcess(file: string): Promise<void> {
+  await rm(file, { force: true });
+  await rm(recordFileOf(file), { force: true });
+}
+
 /** The process that the file names, if it still runs. */
 export async function readLiveProcess(file: string): Promise<ServingProcess | undefined> {
-  const identity = await readJsonFile(file, processSchema);
+  const identity = await readRecord(file);
   if (identity === undefined || !isAlive(identity)) return undefined;
   // Services start at nearly the same time with nearly the same pids at each boot.
   return identity.boot === undefined || identity.boot === (await bootId()) ? identity : undefined;
@@ -52,21 +69,23 @@ export async function recordThisProcess(file: string, role: string): Promise<() 
   }
   const own = identityOf(process.pid);
   if (own === null) throw new Error('/proc does not show this process: is it mounted?');
-  await writeJsonFile<typeof processSchema>(file, {
+  await writeJsonFile<typeof processSchema>(recordFileOf(file), {
     ...own,
     boot: await bootId(),
     version: packageVersion(),
   });
+  await replaceFile(file, `${String(process.pid)}\n`);
   return async () => {
-    const current = await readJsonFile(file, processSchema);
-    if (current?.pid === process.pid) await rm(file, { force: true });
+    const current = await readRecord(file);
+    if (current?.pid === process.pid) await forgetProcess(file);
   };
 }
 
 /** Adds the port of this process to its record, so that clients can check which home a server belongs to. */
 export async function recordListening(file: string, port: number): Promise<void> {
-  const own = await readJsonFile(file, processSchema);
-  if (own?.pid === process.pid) await writeJsonFile<typeof processSchema>(file, { ...own, port });
+  const own = await readRecord(file);
+  if (own?.pid === process.pid)
+    await writeJsonFile<typeof processSchema>(recordFileOf(file), { ...own, port });
 }
 
 const pollMs = 25;

@@ -11,6 +11,7 @@ import { readHomeConfig, writeHomeConfig, type HomeConfig } from '../../src/mana
 import { kluster, status, succeeds } from '../support/command-line.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';
+import { recordFileOf } from '../../src/manager/process-file.ts';
 
 const hostaddr = '127.0.6.21';
 
@@ -132,7 +133,7 @@ describe('kluster up and down', () => {
 
   test('after an update, `upgrade` starts the agent and the manager again, and nothing else', async () => {
     const before = await status(first);
-    const files = [homeAt(first).managerPidFile, homeAt(first).agentPidFile];
+    const files = [homeAt(first).managerPidFile, homeAt(first).agentPidFile].map(recordFileOf);
     for (const file of files) {
       const running = JSON.parse(await readFile(file, 'utf8')) as object;
       await writeFile(file, JSON.stringify({ ...running, version: '0.0.1' }));

@@ -16,6 +16,7 @@ import { removeUnits } from '../service/systemd.ts';
 import { serverRoles } from '../service/units.ts';
 import { lockHome } from '../up/lock-home.ts';
 import { stopServer } from '../up/servers.ts';
+import { recordFileOf } from '../../manager/process-file.ts';
 
 interface DownOptions extends GlobalOptions {
   readonly purge?: boolean;
@@ -110,8 +111,7 @@ async function removeHome(home: Home, keepBackups: boolean): Promise<void> {
     dirname(home.targetsFile),
     ...(keepBackups ? [] : [home.backupDirectory]),
     home.configFile,
-    home.managerPidFile,
-    home.agentPidFile,
+    ...[home.managerPidFile, home.agentPidFile].flatMap((file) => [file, recordFileOf(file)]),
   ];
   for (const part of parts) await removeTree(part);
 }

@@ -1,10 +1,9 @@
-import { rm } from 'node:fs/promises';
 import { withDeadline } from '../../core/abort.ts';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import type { Home } from '../../manager/home.ts';
 import { managerUrl, type HomeConfig } from '../../manager/home-config.ts';
-import { endProcess, readLiveProcess } from '../../manager/process-file.ts';
+import { endProcess, forgetProcess, readLiveProcess } from '../../manager/process-file.ts';
 import type { CliContext } from '../context.ts';
 import { isService, systemctl } from '../service/systemd.ts';
 import { unitName, type ServerRole } from '../service/units.ts';
@@ -136,7 +135,7 @@ export async function stopServer(
   if (running === undefined) return false;
   const orderly = await endProcess(running, stopGraceMs);
   remark(terminal, orderly ? `${role} stopped` : `${role} did not stop and was killed`);
-  await rm(file, { force: true });
+  await forgetProcess(file);
   return true;
 }
 

@@ -177,6 +177,8 @@ describe('process records', () => {
     expect(await endProcess(other, 5000)).toBe(true);
     const release = await recordThisProcess(home.managerPidFile, 'manager');
     expect((await readLiveProcess(home.managerPidFile))?.pid).toBe(process.pid);
+    // For `kill $(cat manager.pid)`.
+    expect(await readFile(home.managerPidFile, 'utf8')).toBe(`${String(process.pid)}\n`);
     await release();
     expect(await readLiveProcess(home.managerPidFile)).toBeUndefined();
   });
