@@ -7,6 +7,7 @@ import {
   parseMachineKeys,
   type MachineKeys,
 } from '../core/machine-keys.ts';
+import { savedText } from '../core/saved-text.ts';
 
 const leastSecretLength = 16;
 
@@ -23,8 +24,8 @@ export interface AgentSecrets {
  * @throws KlusterError configuration
  */
 export async function readKeys(path: string, hostaddr?: string): Promise<AgentSecrets> {
-  const text = (
-    await readFile(path, 'utf8').catch((error: unknown) => {
+  const text = savedText(
+    await readFile(path).catch((error: unknown) => {
       throw new KlusterError(
         'configuration',
         `The keys of this machine cannot be read: ${errorText(error)}`,
@@ -32,7 +33,7 @@ export async function readKeys(path: string, hostaddr?: string): Promise<AgentSe
           cause: error,
         },
       );
-    })
+    }),
   ).trim();
   if (isMachineKeys(text)) {
     const keys = parseMachineKeys(text);

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import type Type from 'typebox';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
@@ -9,6 +9,7 @@ import { parseParameters } from '../core/parameters/parse.ts';
 import { withAnyIds } from '../core/parameters/names.ts';
 import { isUnit, unitExamples } from '../core/parameters/quantity.ts';
 import { idKindOf } from '../core/parameters/id-names.ts';
+import { savedText } from '../core/saved-text.ts';
 
 /** The data of a job type that the command line needs. */
 export interface JobCommand {
@@ -132,8 +133,8 @@ export async function parasFromFlags(job: JobCommand, command: Command): Promise
 
 /** Passwords have one line; keys in PEM format have several (RFC 7468). */
 async function secretIn(path: string): Promise<string> {
-  const content = path === '-' ? await text(process.stdin) : await readFile(path, 'utf8');
-  return content.startsWith('-----BEGIN ') ? content : (content.split(/\r?\n/)[0] ?? '');
+  const content = savedText(path === '-' ? await buffer(process.stdin) : await readFile(path));
+  return content.startsWith('-----BEGIN ') ? content : (content.split('\n')[0] ?? '');
 }
 
 /** `paras.storage_iplists[1]` → `--storage-iplists[1]`. */

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../core/errors/has-code.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
+import { savedText } from '../core/saved-text.ts';
 import { authorityFingerprint } from '../leadership/own-certificate.ts';
 import type { Home } from '../manager/home.ts';
 import type { HomeConfig } from '../manager/home-config.ts';
@@ -45,7 +46,7 @@ export async function apiFingerprint(home: Home, { tls }: HomeConfig): Promise<s
   if (tls === undefined) return undefined;
   try {
     if (tls === 'own') return await authorityFingerprint(home.managersDirectory);
-    return new X509Certificate(await readFile(tls.certificate)).fingerprint256;
+    return new X509Certificate(savedText(await readFile(tls.certificate))).fingerprint256;
   } catch (error) {
     // Another user's home, or a manager that was never started.
     if (hasCode(error, 'EACCES', 'ENOENT')) return undefined;
@@ -65,7 +66,7 @@ function parseFingerprint(text: string): string {
 
 async function readAuthorities(file: string): Promise<string> {
   try {
-    return await readFile(file, 'utf8');
+    return savedText(await readFile(file));
   } catch (error) {
     throw new KlusterError('usage', `the certificate cannot be read: ${errorText(error)}`, { cause: error });
   }

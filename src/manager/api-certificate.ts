@@ -4,6 +4,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Logger } from 'pino';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
+import { savedText } from '../core/saved-text.ts';
 import type { ServerCertificate } from '../http/options.ts';
 import { ensureApiCertificate } from '../leadership/own-certificate.ts';
 import type { Home } from './home.ts';
@@ -34,7 +35,7 @@ async function readText(home: Home, config: HomeConfig): Promise<CertificateText
     return { cert: pem, key: pem };
   }
   const { certificate, key } = config.tls;
-  return { cert: await readFile(certificate, 'utf8'), key: await readFile(key, 'utf8') };
+  return { cert: savedText(await readFile(certificate)), key: savedText(await readFile(key)) };
 }
 
 interface Options {

@@ -3,12 +3,13 @@ import type Type from 'typebox';
 import Value from 'typebox/value';
 import { hasCode } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { savedText } from '../core/saved-text.ts';
 import { replaceFile } from '../engines/replace-file.ts';
 
 /** The content of a file; `undefined` if it does not exist. */
 export async function readTextFile(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, 'utf8');
+    return savedText(await readFile(path));
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return undefined;
     throw error;

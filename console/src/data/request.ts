@@ -1,4 +1,5 @@
 import type { Json } from '../../../src/core/json.ts';
+import { shellWord } from '../../../src/core/shell-words.ts';
 import type { JobType } from './job-types.ts';
 
 export type Values = Readonly<Record<string, string>>;
@@ -7,8 +8,8 @@ type Paras = Readonly<Record<string, Json>>;
 /** Converts the entered texts to parameters of the API, which accepts numbers, booleans and lists as text. */
 export function parasOf({ parameters }: JobType, values: Values): Paras {
   return Object.fromEntries(
-    parameters.flatMap(({ name, input }): readonly (readonly [string, Json])[] => {
-      const value = values[name]?.trim() ?? '';
+    parameters.flatMap(({ name, input, secret }): readonly (readonly [string, Json])[] => {
+      const value = (secret ? values[name] : values[name]?.trim()) ?? '';
       if (value === '') return [];
       return [[name, input.kind === 'json' ? jsonOr(value) : value]];
     }),
@@ -25,10 +26,6 @@ function jsonOr(text: string): Json {
 }
 
 const asText = (value: Json): string => (typeof value === 'string' ? value : JSON.stringify(value));
-
-/** Quotes a word for the shell if necessary. */
-const shellWord = (word: string): string =>
-  /^[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 const flagOf = (name: string): string => `--${name.replaceAll('_', '-').toLowerCase()}`;
 

@@ -1,4 +1,5 @@
 import type { StatementResultJson } from '../../../src/client/index.ts';
+import { spreadsheetCsv } from '../../../src/core/csv.ts';
 import { useWords } from '../data/settings.tsx';
 
 /** The answer to an SQL statement. */
@@ -55,11 +56,5 @@ export function ResultTable({ result }: { readonly result: StatementResultJson }
   );
 }
 
-/** RFC 4180. NULL is an empty field, and an empty text a quoted one, as in PostgreSQL's COPY. */
-const csvField = (value: string | null): string =>
-  value === null ? '' : value === '' || /[",\r\n]/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
-
-function csvUrl({ columns, rows }: StatementResultJson): string {
-  const lines = [columns.map(({ name }) => name), ...rows].map((row) => row.map(csvField).join(','));
-  return `data:text/csv;charset=utf-8,${encodeURIComponent(`${lines.join('\r\n')}\r\n`)}`;
-}
+const csvUrl = ({ columns, rows }: StatementResultJson): string =>
+  `data:text/csv;charset=utf-8,${encodeURIComponent(spreadsheetCsv(columns, rows))}`;

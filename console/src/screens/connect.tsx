@@ -1,4 +1,5 @@
 import type { ClusterMapJson } from '../../../src/client/index.ts';
+import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';
 import { CopyLine } from '../parts/copy.tsx';
 
@@ -9,7 +10,7 @@ export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
   if (comp === undefined) return <p className="quiet">{words.map.noCompute}</p>;
   const { hostaddr } = comp;
   const port = String(comp.port);
-  const name = cluster.nick_name || String(cluster.cluster_id);
+  const name = clusterWord(cluster);
   const lines = [
     ['psql', `psql "$(kluster url --cluster ${name} --application)"`],
     ['JDBC', `jdbc:postgresql://${hostaddr}:${port}/postgres?user=abc&password=…`],

@@ -8,6 +8,7 @@ import type {
 } from '../../../src/client/index.ts';
 import { serverHealth } from '../../../src/core/health.ts';
 import { conditionText, statusText, storageTone, toneOf } from '../data/health.ts';
+import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';
 import { ActionButton, type Action } from '../parts/action-button.tsx';
 import { CopyLine } from '../parts/copy.tsx';
@@ -106,7 +107,7 @@ function StoragePanel(props: {
 }) {
   const words = useWords();
   const { cluster, shard, node } = props;
-  const name = cluster.nick_name || String(cluster.cluster_id);
+  const name = clusterWord(cluster);
   return (
     <aside className="card panel">
       <h2>

@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { oldDataFolder, oldDataImage, parseOldDataName } from '../../core/backup/old-data.ts';
+import { shellWords } from '../../core/shell-words.ts';
 import { flushTree } from '../../engines/file-tree.ts';
 import { findMysql, type MysqlInstallation } from '../../engines/installation.ts';
 import { readHomeConfig } from '../../manager/home-config.ts';
@@ -10,7 +11,6 @@ import { withStoredFolder } from '../stored-folder.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { usageError } from '../exit.ts';
 import { printLine } from '../terminal.ts';
-import { shellWords } from '../up/summary.ts';
 
 interface FetchOptions extends GlobalOptions {
   readonly storage: string;

@@ -3,6 +3,7 @@ import { open, realpath } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { readKeys } from '../../agent/read-keys.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { shellWords } from '../../core/shell-words.ts';
 import { foreignWriter } from '../../engines/foreign-writer.ts';
 import { ensureHome, homeAt, type Home } from '../../manager/home.ts';
 import { defaultPorts, readHomeConfig } from '../../manager/home-config.ts';
@@ -12,7 +13,6 @@ import { serverRoles, unitName, type Service } from '../service/units.ts';
 import { printLine } from '../terminal.ts';
 import { lockHome } from '../up/lock-home.ts';
 import { ensureServer, logFileOf, stopServer, type WantedServer } from '../up/servers.ts';
-import { shellWords } from '../up/summary.ts';
 
 /** `kluster service`: agent and manager as systemd services, so that they start with the machine. */
 export function addServiceCommands(program: Command, context: CliContext): void {

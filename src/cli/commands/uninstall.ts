@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { shellWords } from '../../core/shell-words.ts';
 import { packagedRoot, packageRoot } from '../../engines/package-root.ts';
 import type { Home } from '../../manager/home.ts';
 import { enginesRun, installedPrograms, removePrograms } from '../../setup/remove-programs.ts';
@@ -11,7 +12,6 @@ import { usageError } from '../exit.ts';
 import { printLine, remark } from '../terminal.ts';
 import { neededData } from '../uninstall/needed-data.ts';
 import { otherHomes } from '../uninstall/other-homes.ts';
-import { shellWords } from '../up/summary.ts';
 import { down } from './down.ts';
 
 interface UninstallOptions extends GlobalOptions {

@@ -1,6 +1,7 @@
 import { access, constants, realpath } from 'node:fs/promises';
 import { basename, delimiter, join, relative } from 'node:path';
 import type { ClusterJson } from '../../core/rest-types.ts';
+import { shellWords } from '../../core/shell-words.ts';
 import { consolePath } from '../../http/console.ts';
 import { defaultHomeDirectory, type Home } from '../../manager/home.ts';
 import { managerUrl, type HomeConfig } from '../../manager/home-config.ts';
@@ -9,13 +10,6 @@ import { apiFingerprint } from '../server-trust.ts';
 import { logFileOf } from './servers.ts';
 
 type PrintContext = Pick<CliContext, 'program' | 'environment'>;
-
-/** Quotes words for the shell where necessary. */
-export function shellWords(words: readonly string[]): string {
-  return words
-    .map((word) => (/^[\w./:@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
-    .join(' ');
-}
 
 /** The file that the user's shell would run for this name. */
 async function onPath(program: string, environment: NodeJS.ProcessEnv): Promise<string | undefined> {

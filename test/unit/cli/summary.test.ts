@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { CliContext } from '../../../src/cli/context.ts';
-import { shellWords, summary } from '../../../src/cli/up/summary.ts';
+import { summary } from '../../../src/cli/up/summary.ts';
 import type { ClusterJson } from '../../../src/core/rest-types.ts';
+import { shellWords } from '../../../src/core/shell-words.ts';
 import { defaultHomeDirectory, homeAt } from '../../../src/manager/home.ts';
 
 const config = {
