@@ -67,14 +67,18 @@ export async function readDefinitions(
   clusterName: string,
   id: ClusterId,
 ): Promise<ClusterDefinitions> {
-  const roles = await session.rows(
-    'SELECT DISTINCT user_name, passwd FROM comp_nodes WHERE db_cluster_id = ?',
+  // With XPanel, the application's role is in `extra_props`: see `recordXpanelRole`.
+  const rows = await session.rows(
+    `SELECT COALESCE(JSON_VALUE(extra_props, '$.application'), user_name) AS user_name, passwd,
+            JSON_VALUE(extra_props, '$.verifier') AS verifier
+       FROM comp_nodes WHERE db_cluster_id = ?`,
     [id],
   );
+  const roles = new Map(rows.map((row) => [textOf(row, 'user_name'), row]));
   return {
-    applicationRoles: roles.map((row) => ({
-      user: textOf(row, 'user_name'),
-      verifier: scramVerifier(textOf(row, 'passwd')),
+    applicationRoles: [...roles].map(([user, row]) => ({
+      user,
+      verifier: textOrNull(row, 'verifier') ?? scramVerifier(textOf(row, 'passwd')),
     })),
     log: await readLog(session, definitionLogTable(clusterName)),
     sequences: await readSequences(session, id),

@@ -6,6 +6,7 @@ import { addCertificateCommand } from './commands/certificate.ts';
 import { addCompletionCommand } from './commands/completion.ts';
 import { addConnectCommand } from './commands/connect.ts';
 import { addConsoleCommand } from './commands/console.ts';
+import { addPrepareXpanelCommand } from './commands/prepare-xpanel.ts';
 import { addDoctorCommand } from './commands/doctor.ts';
 import { addDownCommand } from './commands/down.ts';
 import { addDumpCommand } from './commands/dump.ts';
@@ -72,6 +73,7 @@ ${exitCodeHelp}`,
   addAgentCommand(program, context);
   program.commandsGroup('Show and connect:');
   addConsoleCommand(program, context);
+  addPrepareXpanelCommand(program, context);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
   addVersionCommand(program, context);

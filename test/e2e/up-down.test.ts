@@ -4,7 +4,14 @@ import { readFile, readdir, symlink, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { createConnection } from 'mysql2/promise';
+import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readDefinitions } from '../../src/catalog/definitions.ts';
+import { serverAccess } from '../../src/cli/server-access.ts';
+import { clusterId } from '../../src/core/ids.ts';
+import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { knownTls } from '../../src/manager/server-authority.ts';
 import type { StatusJson } from '../../src/core/rest-types.ts';
 import { ensureHome, homeAt } from '../../src/manager/home.ts';
 import { readHomeConfig, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
@@ -103,6 +110,78 @@ describe('kluster up and down', () => {
       await succeeds(first, 'url', ...server),
     );
     expect(await succeeds(first, 'url', '--metadata')).toMatch(/^mysql:\/\/\w+:\w+@127\.0\.6\.21:\d+\//);
+  });
+
+  test('commands take names, addresses, units and words as people type them', async () => {
+    const nodes = (await status(first)).clusters[0]?.shards[0]?.nodes ?? [];
+    const primary = `${hostaddr}:${String(nodes.find(({ role }) => role === 'source')?.port)}`;
+    const shard = ['--cluster-id', 'quickstart', '--shard-id', 'shard_1'];
+    await succeeds(first, 'manual-switch', '--dry-run', ...shard, '--master-hostaddr', primary);
+    for (const [variable, typed, stored] of [
+      ['slow_query_log', 'true', 'ON'],
+      ['tmp_table_size', '64M', '67108864'],
+    ] as const) {
+      const which = ['--hostaddr', primary, '--variable', variable];
+      await succeeds(first, 'set-variable', ...which, '--value', typed);
+      expect(JSON.parse(await succeeds(first, 'get-variable', ...which))).toMatchObject({ value: stored });
+    }
+  });
+
+  test('after prepare-xpanel, the statements of XPanel work, also on a later compute node', async () => {
+    await succeeds(first, 'prepare-xpanel');
+    await succeeds(first, 'prepare-xpanel');
+    await succeeds(first, 'add-comps', '--cluster-id', 'quickstart', '--comps', '1', '--watch');
+    const { metadata, clusters } = await status(first);
+    const pgx = { user: 'pgx', password: 'pgx_pwd', database: 'kunlun_metadata_db' };
+    const session = await createConnection({ host: hostaddr, port: metadata.nodes[0]?.port ?? 0, ...pgx });
+    try {
+      await session.query("update cluster_alarm_info set status = 'handled'");
+      await session.query('update cluster_alarm_user set threshold = 1');
+      await session.query('create table if not exists shard_max_dalay (id int primary key)');
+      await expect(session.query('delete from shards')).rejects.toThrow('denied');
+      const [users] = await session.query(`select count(u.id) as count, u.id, cluster_creata_priv as may
+        from kunlun_dba_tools_db.kunlun_user u join kunlun_dba_tools_db.kunlun_role_assign on user_id = u.id
+        join kunlun_dba_tools_db.kunlun_role_privilege r on r.id = role_id where password = 'super_dba'`);
+      expect(users).toEqual([{ count: 1, id: 1, may: 'Y' }]);
+      const [accounts] = await session.query('select distinct user_name, passwd from comp_nodes');
+      expect(accounts).toEqual([{ user_name: 'kluster_xpanel', passwd: 'kluster_xpanel' }]);
+    } finally {
+      await session.end();
+    }
+    const later = clusters[0]?.comps.at(-1);
+    for (const { port } of clusters[0]?.comps ?? []) {
+      const login = { user: 'kluster_xpanel', password: 'kluster_xpanel', database: 'postgres' };
+      const client = new Client({ host: hostaddr, port, ...login });
+      await client.connect();
+      try {
+        const { rows } = await client.query(
+          'select relname, t1.name from pg_shard t1 join pg_class t2 on t2.relshardid = t1.id where relshardid != 0',
+        );
+        expect(rows).toEqual([{ relname: 'dumped', name: 'shard_1' }]);
+        await expect(client.query('select * from dumped')).rejects.toThrow('permission denied');
+      } finally {
+        await client.end();
+      }
+    }
+    // Backups still get the application's role.
+    const home = homeAt(first);
+    const { signal } = new AbortController();
+    const server = { ...(await serverAccess(home, { metadata: true }, signal)), tlsOf: await knownTls(home) };
+    const { applicationRoles } = await withMysql(server, signal, async (own) => {
+      await own.query('USE kunlun_metadata_db');
+      return readDefinitions(own, clusters[0]?.cluster_name ?? '', clusterId(clusters[0]?.cluster_id ?? 0));
+    });
+    expect(applicationRoles).toEqual([{ user: 'abc', verifier: expect.stringMatching(/^SCRAM-SHA-256/) }]);
+    await succeeds(
+      first,
+      'delete-comp',
+      '--cluster-id',
+      'quickstart',
+      '--comp-id',
+      later?.comp_name ?? '',
+      '--watch',
+    );
+    expect(await succeeds(first, 'doctor', '--cluster', 'quickstart')).toContain('No differences');
   });
 
   test('version shows what each machine runs', async () => {

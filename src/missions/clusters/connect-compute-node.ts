@@ -1,9 +1,11 @@
+import { recordXpanelRole, usesXpanel } from '../../catalog/xpanel.ts';
 import type { WantedTopology } from '../../catalog/topology.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
 import { defineApplicationRole } from '../../engines/postgres/application-role.ts';
 import { readShardIdentity } from '../../engines/postgres/shards.ts';
+import { defineXpanelRole } from '../../engines/postgres/xpanel-role.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { pushTopology } from '../../ha/act/push-topology.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -25,6 +27,10 @@ export async function connectComputeNode(
   );
   const { application } = await readClusterAccounts(services, topology.cluster_id, signal);
   await access.postgres(at, signal, (session) => defineApplicationRole(session, application));
+  if (await catalog.database.read(usesXpanel, signal)) {
+    await access.postgres(at, signal, defineXpanelRole);
+    await catalog.database.write((sql) => recordXpanelRole(sql, id, application), signal);
+  }
   await pushTopology(catalog, id, signal);
   await access.postgres(at, signal, (session) => readShards(session, { topology, at }));
 }
