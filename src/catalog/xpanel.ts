@@ -17,8 +17,15 @@ const privileges = [
   ...['add', 'drop', 'edit'].map((verb) => `role_${verb}`),
   ...['shard', 'storage_node', 'compute_node'].flatMap((part) => [`${part}_create`, `${part}_drop`]),
   ...['backup_service', 'storage', 'compute'].flatMap((part) => [`${part}_enable`, `${part}_disable`]),
-  ...['cluster_creata', 'cluster_drop', 'expand_cluster', 'shrink_cluster', 'backup', 'restore'],
-  ...['machine', 'machine_add', 'machine_drop'],
+  'cluster_creata',
+  'cluster_drop',
+  'expand_cluster',
+  'shrink_cluster',
+  'backup',
+  'restore',
+  'machine',
+  'machine_add',
+  'machine_drop',
 ].map((name) => `${name}_priv`);
 
 const times = `create_time timestamp NULL DEFAULT CURRENT_TIMESTAMP,
@@ -54,8 +61,12 @@ const firstUser = [
 /** Tables of the metadata database that XPanel fills. It sends CREATE TABLE IF NOT EXISTS before it uses them. */
 const ownTables = [
   ...['info', 'user', 'message_config', 'push_log'].map((name) => `cluster_alarm_${name}`),
-  ...['cluster_cdc_server', 'cluster_cdc_worker', 'cluster_es_conf', 'cluster_meta_info'],
-  ...['shard_max_dalay', 'rcr_max_dalay'],
+  'cluster_cdc_server',
+  'cluster_cdc_worker',
+  'cluster_es_conf',
+  'cluster_meta_info',
+  'shard_max_dalay',
+  'rcr_max_dalay',
 ];
 
 /** Creates the account, the database and the first user of XPanel. Whatever exists stays as it is. */

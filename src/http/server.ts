@@ -158,6 +158,12 @@ function addJsonParser(app: FastifyInstance): void {
   });
 }
 
+const apiInfo = {
+  title: 'Kluster manager',
+  version: '1.0',
+  description: 'Creates distributed SQL clusters on stock MySQL and PostgreSQL, and keeps them running.',
+};
+
 function addOpenApi<Services>(app: FastifyInstance, jobTypes: JobTypes<Services>): void {
   let document: string | undefined;
   app.get(
@@ -242,12 +248,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
     convertConstToEnum: false,
     openapi: {
       openapi: '3.1.0',
-      info: {
-        title: 'Kluster manager',
-        version: '1.0',
-        description:
-          'Creates distributed SQL clusters on stock MySQL and PostgreSQL, and keeps them running.',
-      },
+      info: apiInfo,
       components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
       security: [{ token: [] }],
     },

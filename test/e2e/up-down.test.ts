@@ -45,6 +45,78 @@ async function processesOf(home: string): Promise<readonly string[]> {
   return commands.filter((command) => command.includes(home)).map((command) => command.replaceAll('\0', ' '));
 }
 
+async function typeAsPeople(directory: string): Promise<void> {
+  const nodes = (await status(directory)).clusters[0]?.shards[0]?.nodes ?? [];
+  const primary = `${hostaddr}:${String(nodes.find(({ role }) => role === 'source')?.port)}`;
+  const shard = ['--cluster-id', 'quickstart', '--shard-id', 'shard_1'];
+  await succeeds(directory, 'manual-switch', '--dry-run', ...shard, '--master-hostaddr', primary);
+  for (const [variable, typed, stored] of [
+    ['slow_query_log', 'true', 'ON'],
+    ['tmp_table_size', '64M', '67108864'],
+  ] as const) {
+    const which = ['--hostaddr', primary, '--variable', variable];
+    await succeeds(directory, 'set-variable', ...which, '--value', typed);
+    expect(JSON.parse(await succeeds(directory, 'get-variable', ...which))).toMatchObject({ value: stored });
+  }
+}
+
+async function connectXpanel(directory: string): Promise<void> {
+  await succeeds(directory, 'prepare-xpanel');
+  await succeeds(directory, 'prepare-xpanel');
+  await succeeds(directory, 'add-comps', '--cluster-id', 'quickstart', '--comps', '1', '--watch');
+  const { metadata, clusters } = await status(directory);
+  const pgx = { user: 'pgx', password: 'pgx_pwd', database: 'kunlun_metadata_db' };
+  const session = await createConnection({ host: hostaddr, port: metadata.nodes[0]?.port ?? 0, ...pgx });
+  try {
+    await session.query("update cluster_alarm_info set status = 'handled'");
+    await session.query('update cluster_alarm_user set threshold = 1');
+    await session.query('create table if not exists shard_max_dalay (id int primary key)');
+    await expect(session.query('delete from shards')).rejects.toThrow('denied');
+    const [users] = await session.query(`select count(u.id) as count, u.id, cluster_creata_priv as may
+        from kunlun_dba_tools_db.kunlun_user u join kunlun_dba_tools_db.kunlun_role_assign on user_id = u.id
+        join kunlun_dba_tools_db.kunlun_role_privilege r on r.id = role_id where password = 'super_dba'`);
+    expect(users).toEqual([{ count: 1, id: 1, may: 'Y' }]);
+    const [accounts] = await session.query('select distinct user_name, passwd from comp_nodes');
+    expect(accounts).toEqual([{ user_name: 'kluster_xpanel', passwd: 'kluster_xpanel' }]);
+  } finally {
+    await session.end();
+  }
+  const later = clusters[0]?.comps.at(-1);
+  for (const { port } of clusters[0]?.comps ?? []) {
+    const login = { user: 'kluster_xpanel', password: 'kluster_xpanel', database: 'postgres' };
+    const client = new Client({ host: hostaddr, port, ...login });
+    await client.connect();
+    try {
+      const { rows } = await client.query(
+        'select relname, t1.name from pg_shard t1 join pg_class t2 on t2.relshardid = t1.id where relshardid != 0',
+      );
+      expect(rows).toEqual([{ relname: 'dumped', name: 'shard_1' }]);
+      await expect(client.query('select * from dumped')).rejects.toThrow('permission denied');
+    } finally {
+      await client.end();
+    }
+  }
+  // Backups still get the application's role.
+  const home = homeAt(directory);
+  const { signal } = new AbortController();
+  const server = { ...(await serverAccess(home, { metadata: true }, signal)), tlsOf: await knownTls(home) };
+  const { applicationRoles } = await withMysql(server, signal, async (own) => {
+    await own.query('USE kunlun_metadata_db');
+    return readDefinitions(own, clusters[0]?.cluster_name ?? '', clusterId(clusters[0]?.cluster_id ?? 0));
+  });
+  expect(applicationRoles).toEqual([{ user: 'abc', verifier: expect.stringMatching(/^SCRAM-SHA-256/) }]);
+  await succeeds(
+    directory,
+    'delete-comp',
+    '--cluster-id',
+    'quickstart',
+    '--comp-id',
+    later?.comp_name ?? '',
+    '--watch',
+  );
+  expect(await succeeds(directory, 'doctor', '--cluster', 'quickstart')).toContain('No differences');
+}
+
 describe('kluster up and down', () => {
   let first: string;
   let second: string;
@@ -112,77 +184,8 @@ describe('kluster up and down', () => {
     expect(await succeeds(first, 'url', '--metadata')).toMatch(/^mysql:\/\/\w+:\w+@127\.0\.6\.21:\d+\//);
   });
 
-  test('commands take names, addresses, units and words as people type them', async () => {
-    const nodes = (await status(first)).clusters[0]?.shards[0]?.nodes ?? [];
-    const primary = `${hostaddr}:${String(nodes.find(({ role }) => role === 'source')?.port)}`;
-    const shard = ['--cluster-id', 'quickstart', '--shard-id', 'shard_1'];
-    await succeeds(first, 'manual-switch', '--dry-run', ...shard, '--master-hostaddr', primary);
-    for (const [variable, typed, stored] of [
-      ['slow_query_log', 'true', 'ON'],
-      ['tmp_table_size', '64M', '67108864'],
-    ] as const) {
-      const which = ['--hostaddr', primary, '--variable', variable];
-      await succeeds(first, 'set-variable', ...which, '--value', typed);
-      expect(JSON.parse(await succeeds(first, 'get-variable', ...which))).toMatchObject({ value: stored });
-    }
-  });
-
-  test('after prepare-xpanel, the statements of XPanel work, also on a later compute node', async () => {
-    await succeeds(first, 'prepare-xpanel');
-    await succeeds(first, 'prepare-xpanel');
-    await succeeds(first, 'add-comps', '--cluster-id', 'quickstart', '--comps', '1', '--watch');
-    const { metadata, clusters } = await status(first);
-    const pgx = { user: 'pgx', password: 'pgx_pwd', database: 'kunlun_metadata_db' };
-    const session = await createConnection({ host: hostaddr, port: metadata.nodes[0]?.port ?? 0, ...pgx });
-    try {
-      await session.query("update cluster_alarm_info set status = 'handled'");
-      await session.query('update cluster_alarm_user set threshold = 1');
-      await session.query('create table if not exists shard_max_dalay (id int primary key)');
-      await expect(session.query('delete from shards')).rejects.toThrow('denied');
-      const [users] = await session.query(`select count(u.id) as count, u.id, cluster_creata_priv as may
-        from kunlun_dba_tools_db.kunlun_user u join kunlun_dba_tools_db.kunlun_role_assign on user_id = u.id
-        join kunlun_dba_tools_db.kunlun_role_privilege r on r.id = role_id where password = 'super_dba'`);
-      expect(users).toEqual([{ count: 1, id: 1, may: 'Y' }]);
-      const [accounts] = await session.query('select distinct user_name, passwd from comp_nodes');
-      expect(accounts).toEqual([{ user_name: 'kluster_xpanel', passwd: 'kluster_xpanel' }]);
-    } finally {
-      await session.end();
-    }
-    const later = clusters[0]?.comps.at(-1);
-    for (const { port } of clusters[0]?.comps ?? []) {
-      const login = { user: 'kluster_xpanel', password: 'kluster_xpanel', database: 'postgres' };
-      const client = new Client({ host: hostaddr, port, ...login });
-      await client.connect();
-      try {
-        const { rows } = await client.query(
-          'select relname, t1.name from pg_shard t1 join pg_class t2 on t2.relshardid = t1.id where relshardid != 0',
-        );
-        expect(rows).toEqual([{ relname: 'dumped', name: 'shard_1' }]);
-        await expect(client.query('select * from dumped')).rejects.toThrow('permission denied');
-      } finally {
-        await client.end();
-      }
-    }
-    // Backups still get the application's role.
-    const home = homeAt(first);
-    const { signal } = new AbortController();
-    const server = { ...(await serverAccess(home, { metadata: true }, signal)), tlsOf: await knownTls(home) };
-    const { applicationRoles } = await withMysql(server, signal, async (own) => {
-      await own.query('USE kunlun_metadata_db');
-      return readDefinitions(own, clusters[0]?.cluster_name ?? '', clusterId(clusters[0]?.cluster_id ?? 0));
-    });
-    expect(applicationRoles).toEqual([{ user: 'abc', verifier: expect.stringMatching(/^SCRAM-SHA-256/) }]);
-    await succeeds(
-      first,
-      'delete-comp',
-      '--cluster-id',
-      'quickstart',
-      '--comp-id',
-      later?.comp_name ?? '',
-      '--watch',
-    );
-    expect(await succeeds(first, 'doctor', '--cluster', 'quickstart')).toContain('No differences');
-  });
+  test('commands take names, addresses and units', () => typeAsPeople(first));
+  test('XPanel works after prepare-xpanel, also with a later compute node', () => connectXpanel(first));
 
   test('version shows what each machine runs', async () => {
     const versions: unknown = JSON.parse(await succeeds(first, 'version', '--json'));

@@ -1,6 +1,6 @@
 /**
  * Tables as named by a console: a table `db_$$_schema.table`, a schema `db_$$_schema`, or a database `db`.
- * People can also write `db.schema.table`.
+ * People can also write `db.schema.table` and `db.schema`.
  */
 export interface NamedTables {
   readonly database: string;
@@ -35,7 +35,9 @@ export function fullTableName(text: string): string {
 
 /** Undefined if the text does not match the scope. */
 export function parseTables(given: string, scope: TableScope): NamedTables | undefined {
-  const text = scope === 'table' ? fullTableName(given) : given;
+  const isShortSchema = scope === 'schema' && !given.includes(separator) && given.split('.').length === 2;
+  const full = isShortSchema ? given.split('.').join(separator) : given;
+  const text = scope === 'table' ? fullTableName(given) : full;
   const [database = '', rest, ...more] = text.split(separator);
   if (!isName(database) || more.length > 0) return undefined;
   if (scope === 'db') return rest === undefined ? { database, schema: null, table: null } : undefined;

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { isDailyWindow } from '../../core/backup/daily-window.ts';
-import { fullTableName, parseTables, tableScopes, type TableScope } from '../../core/backup/table-name.ts';
+import { parseTables, tableScopes, tablesText, type TableScope } from '../../core/backup/table-name.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import { choice, identifier, text } from '../../core/parameters/fields.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
@@ -72,12 +72,13 @@ export function backupEntries(paras: LogicalBackupParas): readonly BackupEntry[]
   if (given.length === 0) report('backup', undefined, 'is required, or db_table');
   const entries = given.map(({ db_table: tables, backup_time: daily = '' }, index) => {
     const place = backup === undefined ? '' : `backup[${String(index)}].`;
-    if (parseTables(tables, scope) === undefined) report(`${place}db_table`, tables, `must name a ${scope}`);
+    const named = parseTables(tables, scope);
+    if (named === undefined) report(`${place}db_table`, tables, `must name a ${scope}`);
     if (daily !== '' && !isDailyWindow(daily))
       report(`${place}backup_time`, daily, 'must be a window such as 01:00:00-02:00:00');
     if (given.findIndex((one) => one.db_table === tables) < index)
       report(`${place}db_table`, tables, 'must not be given twice');
-    return { tables: scope === 'table' ? fullTableName(tables) : tables, scope, window: daily };
+    return { tables: named === undefined ? tables : tablesText(named), scope, window: daily };
   });
   const [first, ...others] = violations;
   if (first !== undefined) throw violationsError([first, ...others]);

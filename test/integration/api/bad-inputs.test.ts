@@ -306,7 +306,7 @@ describe('clusters and their nodes', () => {
     ['delete_cluster', {}, '70096', /cluster_id or cluster_name is required/],
     ['delete_cluster', { cluster_id: '999' }, '70098', /"?999"?: must be the id of a cluster/],
     ['delete_cluster', { cluster_id: '-1' }, '70098', /whole number/],
-    ['delete_cluster', { cluster_id: '1 OR 1=1' }, '70098', /whole number/],
+    ['delete_cluster', { cluster_id: '1 OR 1=1' }, '70098', /the id or the name of a cluster/],
     ['delete_cluster', { cluster_name: 'nobody' }, '70097', /must be the name of a cluster/],
     ['rename_cluster', { cluster_name: 'nobody', nick_name: 'x' }, '70503', /nobody/],
     ['rename_cluster', { nick_name: 'x' }, '70503', /cluster_name is required/],

@@ -14,6 +14,7 @@ test.each([
 test('db.schema.table is the same table, and the full form is for names with dots', () => {
   const tables = { database: 'shop', schema: 'public', table: 'orders' };
   expect(parseTables('shop.public.orders', 'table')).toEqual(tables);
+  expect(parseTables('shop.public', 'schema')).toEqual({ ...tables, table: null });
   expect(fullTableName('shop.public.orders')).toBe('shop_$$_public.orders');
   expect(fullTableName('shop_$$_public.a.b')).toBe('shop_$$_public.a.b');
 });
