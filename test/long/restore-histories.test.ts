@@ -349,6 +349,7 @@ test('every type, index and constraint returns by logical_restore and from a cop
   );
   await query(cluster, 'DROP TABLE was.rich');
   await succeeds(home, 'connect', '--cluster', cluster, '--', '-X', '-v', 'ON_ERROR_STOP=1', '-f', file);
+  await succeeds(home, 'connect', '--cluster', cluster, '--', '-c', 'GRANT SELECT ON was.rich TO PUBLIC');
   expect(await query(cluster, richIn('was'))).toEqual(expected);
   await installation.done('delete_cluster', { cluster_id: cluster });
 });

@@ -1,7 +1,10 @@
 import Type from 'typebox';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { instanceId } from '../../core/ids.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
+import { readTablesWithoutFiles } from '../../engines/mysql/user-tables.ts';
 import { preparedBranches } from '../../engines/mysql/xa.ts';
+import type { SqlSession } from '../../engines/sql.ts';
 import { BackupPlace, withBackupPlace } from './backup-place.ts';
 import { fetchInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
@@ -35,6 +38,7 @@ export const restoreImageOperation = defineOperation({
             fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, started),
           async (engine) => {
             await replayArchive(engine, { place: opened, until, before, report }, started);
+            await requireFiles(engine.session);
             found.gtids = await executedGtids(engine.session);
             found.prepared = [...(await preparedBranches(engine.session))];
           },
@@ -45,3 +49,17 @@ export const restoreImageOperation = defineOperation({
     return found;
   },
 });
+
+/**
+ * Logs do not have the files that a move has imported. Only the image that the move has stored has them, and a restore
+ * begins with an older one if that image has failed its test.
+ * @throws KlusterError restore_time_unreachable
+ */
+async function requireFiles(session: SqlSession): Promise<void> {
+  const tables = await readTablesWithoutFiles(session);
+  if (tables.length === 0) return;
+  throw new KlusterError(
+    'restore_time_unreachable',
+    `the image is older than the move of ${tables.join(', ')}, and later ones have failed their tests: choose a time before the move, or after the next backup`,
+  );
+}

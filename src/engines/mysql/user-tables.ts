@@ -31,6 +31,16 @@ export async function readUserTables(session: SqlSession): Promise<readonly Tabl
   return rows.map((row) => ({ database: textOf(row, 'db'), table: textOf(row, 'name') }));
 }
 
+/** Tables of applications that wait for imported files, as `database/table`. */
+export async function readTablesWithoutFiles(session: SqlSession): Promise<readonly string[]> {
+  const rows = await session.rows(
+    `SELECT NAME AS name FROM information_schema.INNODB_TABLESPACES
+      WHERE STATE = 'discarded' AND SUBSTRING_INDEX(NAME, '/', 1) NOT IN (?, ?) ORDER BY NAME`,
+    [copiesDatabase, oldTablesDatabase],
+  );
+  return rows.map((row) => textOf(row, 'name'));
+}
+
 /** The names of old tables that applications now use on another shard. */
 export async function readOldTables(session: SqlSession): Promise<readonly string[]> {
   const rows = await session.rows(

@@ -231,6 +231,12 @@ test('logs lead from an image to any moment after it', async () => {
   const until = Date.now() * 1000;
   await pause(20);
   await session.query('DROP TABLE shop.t');
+  await session.query('CREATE TABLE shop.imported (id int PRIMARY KEY)');
+  await session.query('ALTER TABLE shop.imported DISCARD TABLESPACE');
+  await pause(20);
+  const withoutFiles = Date.now() * 1000;
+  await pause(20);
+  await session.query('DROP TABLE shop.imported');
   const [[{ executed }]] = (await session.query('SELECT @@GLOBAL.gtid_executed AS executed')) as unknown as [
     [{ executed: string }],
   ];
@@ -239,6 +245,11 @@ test('logs lead from an image to any moment after it', async () => {
     const gtids = facts?.['gtids'];
     const stored = GtidSet.parse(typeof gtids === 'string' ? gtids : '');
     return stored.contains(GtidSet.parse(executed)) || undefined;
+  });
+  const request = { instanceId: target, place, image: id, until: withoutFiles };
+  await expect(operation('restore-image', 'without-files', request)).rejects.toMatchObject({
+    kind: 'restore_time_unreachable',
+    message: expect.stringContaining('shop/imported') as string,
   });
   await operation('restore-image', 'before', { instanceId: target, place, image: id, until });
   const restored = await management(22_520);
