@@ -1,3 +1,5 @@
+import { parseBoolean } from '../core/parameters/boolean.ts';
+
 /** The values of one setting with which Kluster keeps its promises. */
 export interface SettingRule {
   /** Completes "must be …", and can be given to set_variable. */
@@ -16,8 +18,16 @@ export function oneOf(values: readonly [string, ...string[]], why: string): Sett
   return { wanted: first === '' ? 'empty' : first, why, allows };
 }
 
-export const on = (why: string): SettingRule => oneOf(['ON', '1', 'true', 'yes'], why);
-export const off = (why: string): SettingRule => oneOf(['OFF', '0', 'false', 'no'], why);
+export const on = (why: string): SettingRule => ({
+  wanted: 'ON',
+  why,
+  allows: (value) => parseBoolean(value) === true,
+});
+export const off = (why: string): SettingRule => ({
+  wanted: 'OFF',
+  why,
+  allows: (value) => parseBoolean(value) === false,
+});
 
 export function atLeast(least: bigint, why: string): SettingRule {
   const allows = (value: string): boolean => /^\d+$/u.test(value) && BigInt(value) >= least;

@@ -1,6 +1,7 @@
 import { brokenRule } from '../setting-rules.ts';
 import { refusals } from '../settings.ts';
 import { variableRules } from './variable-rules.ts';
+import { withoutUnit } from './variable-value.ts';
 
 const { roles, durability, replication, address, programs, files } = refusals;
 
@@ -62,5 +63,8 @@ export function whyRefused(given: string, value: string): string | undefined {
   const name = given.replace('slave', 'replica');
   if (name === groupLimit) return undefined;
   if (Object.hasOwn(variables, name)) return variables[name];
-  return prefixes.find(([prefix]) => name.startsWith(prefix))?.[1] ?? brokenRule(variableRules, name, value);
+  return (
+    prefixes.find(([prefix]) => name.startsWith(prefix))?.[1] ??
+    brokenRule(variableRules, name, withoutUnit(name, value))
+  );
 }

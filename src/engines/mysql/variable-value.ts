@@ -33,6 +33,9 @@ export function variableValue(
   throw new KlusterError('variable_write', `the value must be ${rule}, got ${given}`);
 }
 
+/** The number that a value with a unit stands for; any other value as it is. */
+export const withoutUnit = (name: string, given: string): string => withUnit(name, given).value ?? given;
+
 function withUnit(
   name: string,
   given: string,

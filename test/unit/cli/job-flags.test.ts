@@ -116,6 +116,12 @@ describe('flags of a job type', () => {
       await writeFile(file, 's3cret word\nsecond line\n');
       const given = await paras(job, '--shards', '1', '--ha-mode', 'mgr', '--computer-password-file', file);
       expect(given).toMatchObject({ computer_password: 's3cret word' });
+      for (const encoding of ['utf8', 'utf16le'] as const) {
+        await writeFile(file, '\uFEFFs3cret word\r\n', encoding);
+        expect(
+          await paras(job, '--shards', '1', '--ha-mode', 'mgr', '--computer-password-file', file),
+        ).toEqual(given);
+      }
     } finally {
       await rm(directory, { recursive: true, force: true });
     }

@@ -9,6 +9,8 @@ test.each([
   ['mysql', 'binlog_error_action', '0', 'abort_server'],
   ['mysql', 'sql_select_limit', '10', '18446744073709551615'],
   ['mysql', 'max_allowed_packet', '1024', '1073741824'],
+  ['mysql', 'max_allowed_packet', '63M', '64M'],
+  ['mysql', 'foreign_key_checks', 'f', 't'],
   ['postgres', 'synchronous_commit', 'of', 'local'],
 ] as const)('%s refuses %s = %s, and lets it be set back', (engine, name, harmful, safe) => {
   expect(serverSettings[engine].whyRefused(name, harmful)).toContain('it must be');

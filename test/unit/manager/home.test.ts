@@ -114,6 +114,15 @@ describe('config.json', () => {
     });
   });
 
+  test.each(['utf8', 'utf16le'] as const)('is read as editors on Windows save it in %s', async (encoding) => {
+    await writeFile(
+      home.configFile,
+      `\uFEFF${JSON.stringify(config, null, 2).replaceAll('\n', '\r\n')}`,
+      encoding,
+    );
+    expect(await readHomeConfig(home)).toMatchObject(config);
+  });
+
   test('this machine can reach the URL of the manager', () => {
     expect(managerUrl(config)).toBe('http://127.0.6.1:26001');
     expect(managerUrl({ ...config, bind: '0.0.0.0', hostaddr: '10.0.0.7' })).toBe('http://10.0.0.7:26001');
