@@ -20,7 +20,7 @@ export function shapeCases({
   return [
     ['add_shards', 'cluster_id', undefined, '70119', /is missing/],
     ['add_shards', 'cluster_id', '999', '70119', /must be the id of a cluster/],
-    ['add_shards', 'cluster_id', '1 OR 1=1', '70119', /whole number/],
+    ['add_shards', 'cluster_id', '1 OR 1=1', '70119', /the id or the name of a cluster/],
     ['add_shards', 'shards', undefined, '70120', /is missing/],
     ['add_shards', 'shards', 'many', '70120', /whole number from 1 to 256/],
     ['add_shards', 'shards', '0', '70121', /from 1/],
@@ -40,7 +40,7 @@ export function shapeCases({
     ['delete_shard', 'shard_id', undefined, '70140', /is missing/],
     ['delete_shard', 'shard_id', '999', '70140', /must be a shard of cluster \d+, which has \d+ \(shard_1\)/],
     ['delete_shard', 'shard_id', {}, '70140', /whole number/],
-    ['delete_comp', 'cluster_id', 'x', '70132', /whole number/],
+    ['delete_comp', 'cluster_id', 'x', '70132', /the id or the name of a cluster/],
     ['delete_comp', 'cluster_id', '999', '70132', /must be the id of a cluster/],
     ['delete_comp', 'comp_id', undefined, '70133', /is missing/],
     ['delete_comp', 'comp_id', '999', '70133', /must be a compute node of cluster/],
