@@ -1,0 +1,47 @@
+import { expect, onTestFailed, test, afterAll } from 'vitest';
+import { Lifetimes } from '../support/lifetime/lifetime.ts';
+
+/** Such as `7`, `1-20` or `3,8-10`. */
+const seeds = (process.env['KLUSTER_TEST_LIFETIMES'] ?? '1-4').split(',').flatMap((part) => {
+  const [first = 0, last = first] = part.split('-').map(Number);
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index);
+});
+const [jobs, restores] = [10, 3];
+
+let lifetimes: Lifetimes | undefined;
+afterAll(() => lifetimes?.close());
+
+/** Replicas cost much time, so most clusters have none. */
+function haModeOf(seed: number) {
+  if (seed % 20 === 0) return 'mgr';
+  return seed % 4 === 0 ? 'rbr' : 'no_rep';
+}
+
+test.for(seeds)(
+  'a cluster and its restores equal PostgreSQL after random jobs (seed %i)',
+  { timeout: 3_600_000 },
+  async (seed) => {
+    const log = (line: string): void =>
+      void process.stdout.write(`${new Date().toISOString().slice(11, 19)} seed ${String(seed)}: ${line}\n`);
+    // What a failed cluster leaves behind must not disturb the next one.
+    onTestFailed(async ({ task }) => {
+      // At once, because the report comes only after the last seed.
+      for (const { message, diff = '' } of task.result?.errors ?? []) log(`FAILED: ${message}\n${diff}`);
+      await lifetimes?.close();
+      lifetimes = undefined;
+    });
+    lifetimes ??= await Lifetimes.start('127.0.96');
+    const lived = await lifetimes.live({
+      seed,
+      haMode: haModeOf(seed),
+      disturbed: 0.35,
+      jobs,
+      restores,
+      log,
+    });
+    expect(lived.commits).toBeGreaterThan(jobs);
+    log(
+      `passed with ${String(lived.jobs)} jobs, ${String(restores)} restores, ${String(lived.commits)} commits`,
+    );
+  },
+);

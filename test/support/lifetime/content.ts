@@ -1,0 +1,31 @@
+import type { Client } from 'pg';
+
+/** The definitions, and the rows of each table, as sorted texts. */
+export type Content = Readonly<Record<string, readonly string[]>>;
+
+const own = "relnamespace IN ('public'::regnamespace, '\"Other schema\"'::regnamespace)";
+
+const definitions = `
+  WITH own AS (SELECT oid, oid::regclass || ' ' AS name FROM pg_class WHERE ${own} AND relkind IN ('r', 'p'))
+  SELECT name || attname || ' ' || format_type(atttypid, atttypmod) || ' ' || attnotnull AS v
+    FROM own JOIN pg_attribute ON attrelid = own.oid WHERE attnum > 0 AND NOT attisdropped
+  UNION ALL SELECT name || 'index ' || indisunique FROM own JOIN pg_index ON indrelid = own.oid
+  UNION ALL SELECT name || pg_get_constraintdef(c.oid) FROM own JOIN pg_constraint c ON conrelid = own.oid
+    WHERE conparentid = 0
+  UNION ALL SELECT name || tgname FROM own JOIN pg_trigger ON tgrelid = own.oid WHERE NOT tgisinternal`;
+
+async function texts(session: Client, query: string): Promise<readonly string[]> {
+  const { rows } = await session.query<{ v: string }>(query);
+  return rows.map(({ v }) => v).toSorted();
+}
+
+export async function contentOf(session: Client): Promise<Content> {
+  const content: Record<string, readonly string[]> = { definitions: await texts(session, definitions) };
+  const tables = `SELECT oid::regclass::text AS v FROM pg_class WHERE ${own} AND relkind = 'r'`;
+  for (const table of await texts(session, tables))
+    content[table] = await texts(
+      session,
+      `SELECT left(whole, 1000) || ' ' || md5(whole) AS v FROM (SELECT t::text AS whole FROM ONLY ${table} t OFFSET 0) AS texts`,
+    );
+  return content;
+}

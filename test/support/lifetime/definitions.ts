@@ -1,0 +1,78 @@
+import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
+import { text } from './column-types.ts';
+import type { Life } from './life.ts';
+import { layouts, nameOf, type Layout, type Table } from './tables.ts';
+
+export async function createTable(life: Life, layout: Layout, columns: number): Promise<Table> {
+  const table = life.maker.table(columns);
+  await life.twins.define(life.maker.create(table, layout, await life.shardIds()));
+  await addSome(life, table);
+  life.tables.push(table);
+  await life.writer.fill(table);
+  return table;
+}
+
+/** Adds some indexes, constraints and triggers, and perhaps a foreign key. */
+export async function addSome(life: Life, table: Table): Promise<void> {
+  const { maker, random } = life;
+  for (const addition of random.shuffled(maker.additions(table)).slice(0, 3))
+    await life.tryToDefine(addition);
+  await addForeignKey(life, table);
+}
+
+async function addForeignKey(life: Life, table: Table): Promise<void> {
+  const parents = life.tables.filter((one) => one.isReferable && one !== table);
+  if (table.parent !== null || parents.length === 0 || life.random.next() < 0.3) return;
+  const parent = life.random.pick(parents);
+  if (await life.tryToDefine(life.maker.foreignKey(table, parent))) table.parent = parent;
+}
+
+/** Also drops the foreign keys that refer to it. */
+export async function dropTable({ twins, tables }: Life, table: Table): Promise<void> {
+  await twins.define([`DROP TABLE ${nameOf(table)} CASCADE`]);
+  tables.splice(tables.indexOf(table), 1);
+  for (const other of tables) if (other.parent === table) other.parent = null;
+}
+
+type Change = (life: Life, table: Table) => Promise<unknown>;
+
+const alter = (life: Life, table: Table, how: string): Promise<boolean> =>
+  life.tryToDefine(`ALTER TABLE ${nameOf(table)} ${how}`);
+
+/** Kinds of DDL. Each keeps the description of the table up to date. */
+export const changes: readonly Change[] = [
+  (life) => createTable(life, life.random.pick(layouts), 4),
+  (life, table) => (life.tables.length > 4 ? dropTable(life, table) : Promise.resolve()),
+  (life, table) => life.tryToDefine(life.random.pick(life.maker.additions(table))),
+  (life, table) => life.tryToDefine(`TRUNCATE ${nameOf(table)}`),
+  addForeignKey,
+  async (life, table) => {
+    const column = life.maker.column();
+    const { sql, value } = column.type;
+    const filled = life.random.pick(['', `DEFAULT ${quoteText(value(7))}`]);
+    if (await alter(life, table, `ADD COLUMN ${column.name} ${sql} ${filled}`)) table.columns.push(column);
+  },
+  async (life, table) => {
+    const [column] = table.columns;
+    if (column && (await alter(life, table, `DROP COLUMN ${column.name}`))) table.columns.shift();
+  },
+  async (life, table) => {
+    const [column] = table.columns;
+    const name = quoteIdentifier(life.maker.name());
+    if (column && (await alter(life, table, `RENAME COLUMN ${column.name} TO ${name}`)))
+      table.columns[0] = { ...column, name };
+  },
+  async (life, table) => {
+    const [column] = table.columns;
+    if (column && (await alter(life, table, `ALTER COLUMN ${column.name} TYPE text`)))
+      table.columns[0] = { ...column, type: text };
+  },
+  async (life, table) => {
+    const name = life.maker.name();
+    if (await alter(life, table, `RENAME TO ${quoteIdentifier(name)}`)) table.name = name;
+  },
+  async (life, table) => {
+    const schema = table.schema === 'public' ? 'Other schema' : 'public';
+    if (await alter(life, table, `SET SCHEMA ${quoteIdentifier(schema)}`)) table.schema = schema;
+  },
+];

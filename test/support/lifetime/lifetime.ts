@@ -1,0 +1,177 @@
+import { join } from 'node:path';
+import type { Client } from 'pg';
+import { expect } from 'vitest';
+import { CatalogProbe } from '../catalog-probe.ts';
+import { expectHealthy } from '../healthy.ts';
+import { ProcessInstallation } from '../installation-process.ts';
+import { startPostgresServer, type PostgresServer } from '../postgres-server.ts';
+import { ownDirectory, scratchDirectory } from '../scratch.ts';
+import { actions, type ActionName } from './actions.ts';
+import { commonObjects } from './column-types.ts';
+import { contentOf } from './content.ts';
+import { createTable } from './definitions.ts';
+import { runJob } from './jobs.ts';
+import { Life, type Moment, type Plan } from './life.ts';
+import { commonTables, layouts, nameOf } from './tables.ts';
+import { connect, Twins } from './twins.ts';
+
+export interface Lifetime extends Plan {
+  /** Default: random ones, until `jobs` jobs have run. */
+  readonly actions?: readonly ActionName[];
+  readonly jobs: number;
+  readonly restores: number;
+}
+
+/** Together these tables have every column type. */
+const firstTables = 5;
+const columnsOfEach = 12;
+/** The number of shards does not change while these run, so a moment in their middle can be restored too. */
+const withMiddle: ReadonlySet<ActionName> = new Set(['move', 'backup', 'switchover']);
+
+/** An installation and a plain PostgreSQL, in which clusters live one after the other. */
+export class Lifetimes {
+  readonly #installation: ProcessInstallation;
+  readonly #probe: CatalogProbe;
+  readonly #plain: PostgresServer;
+
+  private constructor(installation: ProcessInstallation, probe: CatalogProbe, plain: PostgresServer) {
+    this.#installation = installation;
+    this.#probe = probe;
+    this.#plain = plain;
+  }
+
+  static async start(network: string): Promise<Lifetimes> {
+    const installation = await ProcessInstallation.start(await scratchDirectory(), { network, machines: 1 });
+    const paras = { name: 'lifetimes', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') };
+    await runJob(installation, { jobType: 'create_backup_storage', paras });
+    const plain = await startPostgresServer(`${network}.2`, 5432, { parameters: ['fsync=off'] });
+    return new Lifetimes(installation, await CatalogProbe.open(installation.home), plain);
+  }
+
+  async close(): Promise<void> {
+    await this.#plain.stop();
+    await this.#probe.close();
+    await this.#installation.end();
+  }
+
+  /** @returns the number of jobs that have changed the cluster or backed it up, and of the writer's commits */
+  async live(lifetime: Lifetime): Promise<{ readonly jobs: number; readonly commits: number }> {
+    const { haMode, seed } = lifetime;
+    const nodes = haMode === 'no_rep' ? '1' : '3';
+    const cluster = await this.#createCluster({ ha_mode: haMode, nodes, shards: '2', comps: '2' });
+    const twins = new Twins(await this.#plainDatabase(`seed_${String(seed)}`), await this.#sessions(cluster));
+    const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
+    try {
+      await begin(life);
+      for (const name of actionsOf(life, lifetime)) await act(life, name);
+    } finally {
+      await twins.close();
+    }
+    const [last, ...earlier] = life.moments.toReversed();
+    const moments = [last ?? expect.fail('no moment'), ...life.random.shuffled(earlier)];
+    for (const moment of moments.slice(0, lifetime.restores)) await this.#restore(life, moment);
+    await this.#deleteCluster(cluster);
+    return { jobs: life.jobs, commits: life.writer.committed };
+  }
+
+  async #restore({ cluster, plan, tables }: Life, { name, time, shards, content }: Moment): Promise<void> {
+    plan.log(`restore to ${time}, ${name}`);
+    const target = await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards, comps: '1' });
+    const paras = { src_cluster_id: cluster, dst_cluster_id: target, restore_time: time };
+    await runJob(this.#installation, { jobType: 'cluster_restore', paras });
+    for (const session of await this.#sessions(target)) {
+      try {
+        expect(await contentOf(session), `the restore to the moment ${name}`).toEqual(content);
+        for (const table of tables) await expectNewSerial(session, nameOf(table));
+      } finally {
+        await session.end();
+      }
+    }
+    // A restored cluster has no ways back, but keeps their old tables for the operator.
+    await expectHealthy(this.#installation.client, undefined, ({ findings }) =>
+      findings.every(({ what }) => what === 'old_tables_kept'),
+    );
+    await this.#deleteCluster(target);
+  }
+
+  async #createCluster(shape: Readonly<Record<string, string | number>>): Promise<number> {
+    const paras = { ...shape, dbcfg: '1', max_connections: '50' };
+    const { attachment } = await runJob(this.#installation, { jobType: 'create_cluster', paras });
+    return Number(attachment?.['cluster_id']);
+  }
+
+  async #deleteCluster(cluster: number): Promise<void> {
+    await runJob(this.#installation, { jobType: 'delete_cluster', paras: { cluster_id: cluster } });
+  }
+
+  /** One for each compute node. */
+  async #sessions(cluster: number): Promise<readonly Client[]> {
+    const account = await this.#probe.account(cluster, 'compute_superuser');
+    const { comps } = await this.#probe.cluster(cluster);
+    return Promise.all(
+      comps.map(({ hostaddr: host, port }) => connect({ host, port, ...account, database: 'postgres' })),
+    );
+  }
+
+  async #plainDatabase(database: string): Promise<Client> {
+    const { hostaddr: host, port, user, password } = this.#plain.address;
+    const first = await connect({ host, port, user, password, database: 'postgres' });
+    await first.query(`CREATE DATABASE ${first.escapeIdentifier(database)}`);
+    await first.end();
+    return connect({ host, port, user, password, database });
+  }
+}
+
+/** The first tables, and the first backup. */
+async function begin(life: Life): Promise<void> {
+  await life.twins.define([...commonObjects, ...commonTables]);
+  const others = life.random.shuffled(layouts.filter((layout) => layout !== 'mirrored'));
+  for (const layout of life.random
+    .shuffled(['plain', 'plain', 'mirrored', ...others] as const)
+    .slice(0, firstTables))
+    await createTable(life, layout, columnsOfEach);
+  // Only tables of this size are moved as files, and only from a replica.
+  if (life.plan.haMode !== 'no_rep')
+    await life.twins.define([
+      'CREATE TABLE ballast (id int PRIMARY KEY, v text)',
+      "INSERT INTO ballast SELECT i, repeat('x', 100000) FROM generate_series(1, 90) i",
+    ]);
+  await life.writer.during(() => life.job('manual_backup_cluster', { cluster_id: life.cluster }, false));
+  await life.check('the first backup');
+}
+
+function* actionsOf(life: Life, { actions: given, jobs }: Lifetime): Generator<ActionName> {
+  yield* given ?? [];
+  const names = Object.keys(actions).filter((name): name is ActionName => name in actions);
+  while (life.jobs < jobs)
+    for (const name of life.random.shuffled<ActionName>([...names, 'ddl', 'move']))
+      if (life.jobs < jobs) yield name;
+}
+
+async function act(life: Life, name: ActionName): Promise<void> {
+  life.plan.log(name);
+  const before = life.jobs;
+  const middle = withMiddle.has(name)
+    ? setTimeout(
+        () => void life.writer.between(() => life.remember(`during ${name}`)),
+        life.random.between(200, 3000),
+      )
+    : undefined;
+  try {
+    await life.writer.during(() => actions[name](life));
+  } finally {
+    clearTimeout(middle);
+  }
+  if (life.jobs > before || name === 'ddl' || name === 'failover') await life.check(name);
+}
+
+/** A restored sequence returns no value twice. */
+async function expectNewSerial(session: Client, table: string): Promise<void> {
+  const known = await session.query('SELECT WHERE to_regclass($1) IS NOT NULL', [table]);
+  if (known.rowCount === 0) return;
+  const { rows } = await session.query(
+    `SELECT serial FROM ${table} WHERE serial >= (SELECT nextval(pg_get_serial_sequence($1, 'serial')))`,
+    [table],
+  );
+  expect(rows, `the sequence of ${table}`).toEqual([]);
+}
