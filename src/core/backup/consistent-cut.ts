@@ -93,6 +93,35 @@ export function uncertainTransactions({ tails, decisions, decided }: CutInput): 
   );
 }
 
+/** What the log of a shard has up to the requested time, and for a while after it. */
+export interface LogAhead {
+  readonly shard: number;
+  /** The transactions with a step in it. */
+  readonly names: ReadonlySet<string>;
+  /** In µs since 1970. It has every step of the transactions that another shard has prepared before this time. */
+  readonly completeUntil: number;
+}
+
+/**
+ * The decisions without the shards on which a transaction has changed no row, as with an UPDATE that finds none. MySQL does not
+ * log such a branch, so it looks like one that was lost, unless the log is known to be complete.
+ */
+export function withoutEmptyBranches(
+  { tails, decisions }: Pick<CutInput, 'tails' | 'decisions'>,
+  logs: readonly LogAhead[],
+): CutInput['decisions'] {
+  const times = new Map<string, number>();
+  for (const { name, committedAt } of tails.flatMap(({ steps }) => steps))
+    times.set(name, Math.min(committedAt, times.get(name) ?? committedAt));
+  const isEmpty = (name: string, shard: number): boolean => {
+    const log = logs.find((one) => one.shard === shard);
+    return log !== undefined && !log.names.has(name) && (times.get(name) ?? Infinity) <= log.completeUntil;
+  };
+  return new Map(
+    [...decisions].map(([name, shards]) => [name, shards.filter((shard) => !isEmpty(name, shard))]),
+  );
+}
+
 type KeptSteps = readonly (readonly [ShardTail, readonly LoggedStep[]])[];
 
 function namesOf(kept: KeptSteps, wanted: LoggedStep['step']): ReadonlySet<string> {

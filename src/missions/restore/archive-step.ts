@@ -37,6 +37,8 @@ type Behind = Type.Static<typeof Behind>;
 export const Awaited = Type.Union([
   Type.Object({
     behind: Type.Array(Behind),
+    /** The folders that have everything that their shards had committed. Absent in jobs of earlier versions. */
+    complete: Type.Optional(Type.Array(Type.String())),
     /** The latest time that can be restored, in µs since 1970; absent if it is unknown. */
     latest: Type.Optional(Type.Integer()),
   }),
@@ -76,8 +78,13 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
       const existing = images.filter(({ shardId }) => shards.some(({ id }) => id === shardId));
       const folders = [metadata, ...(existing.length > 0 ? existing : images)].map(({ folder }) => folder);
       const latest = latestTime(folders, outcomes);
+      // delete_shard waits until the logs are stored.
+      const deleted = existing.length > 0 ? images.filter((image) => !existing.includes(image)) : [];
       return {
         behind: outcomes.flatMap(({ behind }) => behind ?? []),
+        complete: [...outcomes.filter(({ isComplete }) => isComplete), ...deleted].map(
+          ({ folder }) => folder,
+        ),
         ...(latest !== null && { latest: Math.floor(latest) }),
       };
     },
@@ -112,6 +119,7 @@ async function awaitStored(
 
 interface Outcome extends StoredLogs {
   readonly behind: Behind | null;
+  readonly isComplete: boolean;
 }
 
 /**
@@ -127,12 +135,12 @@ async function awaitOne(context: Context, archive: Archive): Promise<Outcome> {
   try {
     executed = await executedNow(context, archive);
     await awaitStored(context, archive, executed, (now) => (archived = now));
-    return { folder, until: askedAt, behind: null };
+    return { folder, until: askedAt, behind: null, isComplete: true };
   } catch (error) {
     signal.throwIfAborted();
     await context.note(`the last transactions of ${folder} may be missing: ${errorText(error)}`);
     const behind = executed === null ? null : { folder, executed: executed.toString() };
-    return { folder, until: archived.until, behind };
+    return { folder, until: archived.until, behind, isComplete: false };
   }
 }
 

@@ -5,7 +5,9 @@ import { writtenShards } from '../../catalog/commit-log.ts';
 import {
   consistentCut,
   uncertainTransactions,
+  withoutEmptyBranches,
   type CutInput,
+  type LogAhead,
   type ShardTail,
 } from '../../core/backup/consistent-cut.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
@@ -24,6 +26,8 @@ export const CutShard = Type.Object({
   image: Type.String(),
   /** All transactions that the shard has committed; only if its logs could not be stored in time. */
   executed: Type.Optional(Type.String()),
+  /** Whether everything that the shard had committed after the restored time is known to be stored. */
+  isComplete: Type.Optional(Type.Boolean()),
 });
 type CutShard = Static<typeof CutShard>;
 
@@ -109,7 +113,11 @@ export async function findCut(
     tails.push({ shard: shard.shard, steps, knownFrom: Math.max(from, shard.imageAt) + marginUs });
   }
   const time = { from: from - marginUs, until: wish.until + tailUs };
-  const decisions = await writtenShards(session, wish.cluster, time);
+  const written = await writtenShards(session, wish.cluster, time);
+  const ahead: LogAhead[] = [];
+  for (const shard of written.size === 0 || isCompressed ? [] : planned.shards)
+    ahead.push(...(await readAhead(shard, planned, signal)));
+  const decisions = withoutEmptyBranches({ tails, decisions: written }, ahead);
   const { ends, commits, aborts } = consistentCut({ tails, decisions, decided });
   if (isCompressed) await requireCertain(session, wish, { tails, decisions, decided }, ends.size > 0);
   return {
@@ -194,6 +202,29 @@ function tailOf(
   );
 }
 
+/** Returns nothing if the logs after the restored time are damaged or incomplete, which must not prevent the restore. */
+async function readAhead(
+  { shard, place, image, isComplete }: PlannedShard,
+  { from, wish }: PlannedCut,
+  signal: AbortSignal,
+): Promise<readonly LogAhead[]> {
+  const until = wish.until + tailUs;
+  try {
+    return await withBackupPlace(place, wish.secret, async (opened) => {
+      const store = new LogStore(opened);
+      const { gtids } = await new ImageStore(opened).manifest(image, signal);
+      const plan = planReplay(await store.history(signal), { from: GtidSet.parse(gtids), until });
+      const { steps, hasCompressed } = await readTail(store, { steps: plan.steps, from, until }, signal);
+      const completeUntil = isComplete === true && plan.gap === null ? Infinity : plan.reaches - marginUs;
+      return hasCompressed ? [] : [{ shard, names: new Set(steps.map(({ name }) => name)), completeUntil }];
+    });
+  } catch (error) {
+    signal.throwIfAborted();
+    if (error instanceof KlusterError && error.kind === 'backup_damaged') return [];
+    throw error;
+  }
+}
+
 /**
  * Checks that the logs of a shard end early because nothing was written, not because they were not stored.
  * @throws KlusterError restore_time_unreachable
@@ -207,7 +238,7 @@ async function requireArchived(
   const { reaches, imageAt, place } = shard;
   const until = from + marginUs;
   const since = Math.max(reaches - tailUs, imageAt) + marginUs;
-  if (since >= until) return;
+  if (since >= until || shard.isComplete === true) return;
   const written = await writtenShards(session, wish.cluster, { from: since, until, shard: shard.shard });
   if (written.size === 0) return;
   const known = new Set((await tailOf(shard, reaches - tailUs, wish, signal)).steps.map(({ name }) => name));

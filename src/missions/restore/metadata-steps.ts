@@ -40,11 +40,17 @@ async function pastOf(
   const placeOf = (folder: string): Promise<JsonObject> =>
     sealedPlace(context, host, { storage, folder, keyOf: keyOf(prepared) });
   const isFirst = branches.length === 0;
-  const behind = context.outputOf(stepPaths.archive, Awaited)?.behind ?? [];
+  const { behind = [], complete = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
   const places = await Promise.all(
     (isFirst ? candidatesOf(prepared) : []).map(async ({ shardId: shard, folder, image }) => {
       const executed = behind.find((one) => one.folder === folder)?.executed;
-      return { shard, place: await placeOf(folder), image, ...(executed !== undefined && { executed }) };
+      return {
+        shard,
+        place: await placeOf(folder),
+        image,
+        isComplete: complete.includes(folder),
+        ...(executed !== undefined && { executed }),
+      };
     }),
   );
   const request = {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   consistentCut,
   uncertainTransactions,
+  withoutEmptyBranches,
   type ConsistentCut,
   type LoggedStep,
   type ShardTail,
@@ -136,4 +137,25 @@ test('where prepares are compressed, a commit that a shard does not show is unce
   expect(uncertain([commit('a'), commit('b')], ['a', 'b'])).toEqual([]);
   expect(uncertain([commit('a')], ['a'])).toEqual(['b']);
   expect(uncertain([commit('a'), commit('b')], ['a', 'b', 'c'])).toEqual(['c']);
+});
+
+test.each([
+  ['changed no row', [], 100, []],
+  ['was prepared after the requested time', ['1-1-1'], 100, [1]],
+  ['may not have been stored', [], 5, [1]],
+])('a transaction with a branch that %s ends the logs of these shards', (_, later, completeUntil, ended) => {
+  const steps = (['prepare', 'commit'] as const).map((step, index): LoggedStep => ({
+    step,
+    name: '1-1-1',
+    gtid: `a:${String(index)}`,
+    committedAt: 10 + index,
+  }));
+  const tails = [
+    { shard: 1, knownFrom: 0, steps },
+    { shard: 2, knownFrom: 0, steps: [] },
+  ];
+  const decisions = withoutEmptyBranches({ tails, decisions: new Map([['1-1-1', [1, 2]]]) }, [
+    { shard: 2, names: new Set(later), completeUntil },
+  ]);
+  expect([...consistentCut({ tails, decisions, decided: new Set() }).ends.keys()]).toEqual(ended);
 });
