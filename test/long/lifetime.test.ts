@@ -1,4 +1,4 @@
-import { expect, onTestFailed, test, afterAll } from 'vitest';
+import { expect, onTestFailed, test } from 'vitest';
 import { Lifetimes } from '../support/lifetime/lifetime.ts';
 
 /** Such as `7`, `1-20` or `3,8-10`. */
@@ -7,9 +7,6 @@ const seeds = (process.env['KLUSTER_TEST_LIFETIMES'] ?? '1-4').split(',').flatMa
   return Array.from({ length: last - first + 1 }, (_, index) => first + index);
 });
 const [jobs, restores] = [10, 3];
-
-let lifetimes: Lifetimes | undefined;
-afterAll(() => lifetimes?.close());
 
 /** Replicas cost much time, so most clusters have none. */
 function haModeOf(seed: number) {
@@ -23,25 +20,27 @@ test.for(seeds)(
   async (seed) => {
     const log = (line: string): void =>
       void process.stdout.write(`${new Date().toISOString().slice(11, 19)} seed ${String(seed)}: ${line}\n`);
-    // What a failed cluster leaves behind must not disturb the next one.
-    onTestFailed(async ({ task }) => {
-      // At once, because the report comes only after the last seed.
+    // At once, because the report comes only after the last seed.
+    onTestFailed(({ task }) => {
       for (const { message, diff = '' } of task.result?.errors ?? []) log(`FAILED: ${message}\n${diff}`);
-      await lifetimes?.close();
-      lifetimes = undefined;
     });
-    lifetimes ??= await Lifetimes.start('127.0.96');
-    const lived = await lifetimes.live({
-      seed,
-      haMode: haModeOf(seed),
-      disturbed: 0.35,
-      jobs,
-      restores,
-      log,
-    });
-    expect(lived.commits).toBeGreaterThan(jobs);
-    log(
-      `passed with ${String(lived.jobs)} jobs, ${String(restores)} restores, ${String(lived.commits)} commits`,
-    );
+    // An installation of its own, so that a seed fails in the same way alone and after others.
+    const lifetimes = await Lifetimes.start('127.0.96');
+    try {
+      const lived = await lifetimes.live({
+        seed,
+        haMode: haModeOf(seed),
+        disturbed: 0.35,
+        jobs,
+        restores,
+        log,
+      });
+      expect(lived.commits).toBeGreaterThan(jobs);
+      log(
+        `passed with ${String(lived.jobs)} jobs, ${String(restores)} restores, ${String(lived.commits)} commits`,
+      );
+    } finally {
+      await lifetimes.close();
+    }
   },
 );
