@@ -6,7 +6,7 @@ import { firstRow, textOf, textOrNull } from '../../src/catalog/sql.ts';
 import { KlusterError } from '../../src/core/errors/kluster-error.ts';
 import type { JobId } from '../../src/core/ids.ts';
 import type { Json, JsonObject } from '../../src/core/json.ts';
-import { addressList, text } from '../../src/core/parameters/fields.ts';
+import { text } from '../../src/core/parameters/fields.ts';
 import { JobEngine, type JobEngineOptions } from '../../src/jobs/engine.ts';
 import type { JobEvent } from '../../src/jobs/job-event.ts';
 import { defineMission, type JobView } from '../../src/jobs/mission.ts';
@@ -32,7 +32,7 @@ const codes = { invalid: 70_005 };
 
 const paras = Type.Object({
   script: text({ description: 'name of the script', codes, maxLength: 64 }),
-  locks: Type.Optional(addressList({ description: 'lock names', codes })),
+  locks: Type.Optional(Type.Array(text({ description: 'the name of a lock', codes, maxLength: 64 }))),
   passwd: Type.Optional(text({ description: 'a secret', codes, maxLength: 64, secret: true })),
 });
 
