@@ -224,6 +224,9 @@ apply_now(const KlusterLoggedEntry *entry)
 	Oid role = role_of(entry->role);
 
 	set_for_entry("search_path", entry->search_path);
+	/* The first compute node has made these checks, unless its session had turned them off, as every dump does. */
+	set_for_entry("check_function_bodies", "off");
+	set_for_entry("row_security", "on");
 	SetSessionAuthorization(session, superuser_arg(session));
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(role, context | SECURITY_RESTRICTED_OPERATION);

@@ -21,9 +21,25 @@
 #include "base/compat.h"
 #include "definitions/ddl_entry.h"
 
-/* Settings that change the meaning of a definition's text. */
-static const char *const meaningful_settings[] = {"TimeZone", "DateStyle", "IntervalStyle",
-												  "standard_conforming_strings"};
+/*
+ * Settings that decide what a definition does. The usual value is left out of an entry, so that compute nodes of a
+ * version that does not know the setting can apply it.
+ */
+static const struct
+{
+	const char *name;
+	const char *usual; /* NULL: none */
+} meaningful_settings[] = {
+	{"TimeZone", NULL},
+	{"DateStyle", "ISO, MDY"},
+	{"IntervalStyle", "postgres"},
+	{"standard_conforming_strings", "on"},
+	{"array_nulls", "on"},
+	{"backslash_quote", "safe_encoding"},
+	{"transform_null_equals", "off"},
+	{"xmloption", "content"},
+	{"timezone_abbreviations", "Default"},
+};
 
 static bool
 is_temporary_relation(const RangeVar *name)
@@ -276,7 +292,7 @@ bool
 kluster_is_meaningful_setting(const char *name)
 {
 	for (size_t i = 0; i < lengthof(meaningful_settings); i++)
-		if (strcmp(meaningful_settings[i], name) == 0)
+		if (strcmp(meaningful_settings[i].name, name) == 0)
 			return true;
 	return false;
 }
@@ -301,12 +317,15 @@ settings_text(void)
 	initStringInfo(&out);
 	for (size_t i = 0; i < lengthof(meaningful_settings); i++)
 	{
-		const char *value = GetConfigOption(meaningful_settings[i], false, false);
-		const char *usual = GetConfigOptionResetString(meaningful_settings[i]);
+		const char *name = meaningful_settings[i].name;
+		const char *usual = meaningful_settings[i].usual;
+		const char *value = GetConfigOption(name, false, false);
 
-		check_setting(meaningful_settings[i], value);
-		if (strcmp(meaningful_settings[i], "TimeZone") == 0 || strcmp(value, usual) != 0)
-			appendStringInfo(&out, "%s%s=%s", out.len > 0 ? ";" : "", meaningful_settings[i], value);
+		check_setting(name, value);
+		/* The value at the start of the session is not enough: it can come from the role or the client. */
+		if (usual == NULL || strcmp(value, usual) != 0 ||
+			strcmp(value, GetConfigOptionResetString(name)) != 0)
+			appendStringInfo(&out, "%s%s=%s", out.len > 0 ? ";" : "", name, value);
 	}
 	return out.data;
 }

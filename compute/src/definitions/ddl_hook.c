@@ -10,7 +10,6 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_database.h"
 #include "commands/defrem.h"
 #include "commands/extension.h"
 #include "foreign/foreign.h"
@@ -31,6 +30,7 @@
 #include "definitions/ddl_alter.h"
 #include "definitions/ddl_applied.h"
 #include "definitions/ddl_create.h"
+#include "definitions/ddl_database.h"
 #include "definitions/ddl_domain.h"
 #include "definitions/ddl_drop.h"
 #include "definitions/ddl_entry.h"
@@ -423,64 +423,13 @@ create_rule(const Call *call, const RuleStmt *statement)
 	pass_on_as_ordinary(call, relid, AccessExclusiveLock);
 }
 
-/* The locale of this database, which all databases of a cluster share: `column` is its collation or ctype. */
-static char *
-locale_of_database(AttrNumber column)
-{
-	HeapTuple tuple = SearchSysCache1(DATABASEOID, ObjectIdGetDatum(MyDatabaseId));
-	bool is_null;
-	char *locale;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "database %u is not in the catalogs", MyDatabaseId);
-	locale = TextDatumGetCString(SysCacheGetAttr(DATABASEOID, tuple, column, &is_null));
-	ReleaseSysCache(tuple);
-	return locale;
-}
-
-static void
-require_locale(const char *wanted, AttrNumber column)
-{
-	char *locale = locale_of_database(column);
-
-	if (strcmp(wanted, locale) == 0)
-		return;
-	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("a database of the cluster cannot have the locale \"%s\"", wanted),
-					errdetail("All databases of the cluster have the locale \"%s\".", locale),
-					errhint("Leave LOCALE, LC_COLLATE and LC_CTYPE out.")));
-}
-
-/*
- * template1 is template0 with this extension. Tools name template0 because PostgreSQL demands it for a locale
- * of one's own.
- */
 static void
 create_database(const Call *call, CreatedbStmt *statement)
 {
-	ListCell *cell;
+	KlusterLocale locale = kluster_adapt_database(statement);
 
-	foreach(cell, statement->options)
-	{
-		DefElem *option = lfirst_node(DefElem, cell);
-		char *value = option->arg == NULL ? NULL : defGetString(option);
-		bool is_locale = strcmp(option->defname, "locale") == 0;
-
-		if (value == NULL)
-			continue;
-		if (is_locale || strcmp(option->defname, "lc_collate") == 0)
-			require_locale(value, Anum_pg_database_datcollate);
-		if (is_locale || strcmp(option->defname, "lc_ctype") == 0)
-			require_locale(value, Anum_pg_database_datctype);
-		if (strcmp(option->defname, "template") != 0 || strcmp(value, "template1") == 0)
-			continue;
-		if (strcmp(value, "template0") != 0)
-			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-							errmsg("a database of the cluster cannot be a copy of database \"%s\"", value),
-							errhint("Leave TEMPLATE out.")));
-		option->arg = (Node *) makeString(pstrdup("template1"));
-	}
 	pass_on(call);
+	kluster_set_locale(statement->dbname, &locale);
 }
 
 static void

@@ -359,7 +359,7 @@ test('ALTER TABLE tells the command that moves a table, if the role must not mov
   await sql.query(`DROP TABLE "it's"`);
 });
 
-test('a database has the locale of all others, and is no copy of one', async () => {
+test('a database cannot have the locale of a language, and is no copy of another', async () => {
   await expect(
     sql.query("CREATE DATABASE other LOCALE 'de_DE.UTF-8' TEMPLATE template0"),
   ).rejects.toMatchObject({
