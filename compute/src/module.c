@@ -21,6 +21,7 @@
 #include "read/row_security.h"
 #include "write/deferred_key.h"
 #include "write/modify.h"
+#include "write/pending.h"
 #include "read/scan.h"
 #include "read/system_column.h"
 #include "base/settings.h"
@@ -59,6 +60,7 @@ _PG_init(void)
 	kluster_shown_kind_init();
 	kluster_dump_init();
 	kluster_modify_end_init();
+	kluster_pending_init();
 	kluster_row_security_init();
 	kluster_system_column_init();
 	kluster_scan_init();

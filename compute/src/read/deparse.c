@@ -132,12 +132,27 @@ deparse_list(KlusterDeparse *deparse, const char *prefix, List *expressions)
 	}
 }
 
+/*
+ * MySQL sorts JSON values together with their rows, and fails if a row does not fit into the sort buffer. It allocates
+ * only as much of the buffer as the rows need.
+ */
+static const char *
+select_keyword(const KlusterSelect *select)
+{
+	ListCell *cell;
+
+	foreach(cell, select->pathkeys == NIL ? NIL : select->targets)
+		if (type_is_array_domain(exprType(lfirst(cell))))
+			return "SELECT /*+ SET_VAR(sort_buffer_size = 256M) */ ";
+	return "SELECT ";
+}
+
 void
 kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	StringInfo sql = &deparse->out->sql;
 
-	deparse_list(deparse, "SELECT ", select->targets);
+	deparse_list(deparse, select_keyword(select), select->targets);
 	appendStringInfoString(sql, select->targets == NIL ? "SELECT 1 FROM " : " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);

@@ -65,21 +65,40 @@ kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
 
 /* In a finished plan, the columns of other tables have the special number OUTER_VAR. */
 static bool
-check_returned(Node *node, void *relid)
+find_returned(Node *node, void *columns)
 {
 	if (node == NULL)
 		return false;
-	if (IsA(node, Var) && !IS_SPECIAL_VARNO(((Var *) node)->varno) && ((Var *) node)->varattno < 0 &&
-		((Var *) node)->varattno != TableOidAttributeNumber)
-		refuse(*(Oid *) relid, ((Var *) node)->varattno);
-	return expression_tree_walker(node, check_returned, relid);
+	if (IsA(node, Var) && !IS_SPECIAL_VARNO(((Var *) node)->varno) && ((Var *) node)->varattno < 0)
+		*(List **) columns = lappend_int(*(List **) columns, ((Var *) node)->varattno);
+	return expression_tree_walker(node, find_returned, columns);
+}
+
+static List *
+returned_system_columns(const ModifyTable *plan)
+{
+	List *columns = NIL;
+
+	if (plan != NULL && plan->returningLists != NIL)
+		(void) find_returned(linitial(plan->returningLists), &columns);
+	return columns;
+}
+
+bool
+kluster_returns_xmax(const ModifyTable *plan)
+{
+	return list_member_int(returned_system_columns(plan), MaxTransactionIdAttributeNumber);
 }
 
 void
 kluster_check_returning(const ModifyTable *plan, Oid relid)
 {
-	if (plan != NULL && plan->returningLists != NIL)
-		(void) check_returned(linitial(plan->returningLists), &relid);
+	ListCell *cell;
+
+	foreach(cell, returned_system_columns(plan))
+		if (lfirst_int(cell) != TableOidAttributeNumber &&
+			(lfirst_int(cell) != MaxTransactionIdAttributeNumber || plan->operation != CMD_INSERT))
+			refuse(relid, (AttrNumber) lfirst_int(cell));
 }
 
 static void

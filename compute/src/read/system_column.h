@@ -19,7 +19,10 @@ extern void kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel);
 /* Does the query name the ctid of this table? */
 extern bool kluster_names_ctid(PlannerInfo *root, Index table);
 
-/* Raises an error if RETURNING has a system column of the changed table, other than tableoid. `plan`: NULL for COPY. */
+/* Does RETURNING have xmax, by which applications tell inserted rows from updated ones? `plan`: NULL for COPY. */
+extern bool kluster_returns_xmax(const ModifyTable *plan);
+
+/* Raises an error if RETURNING has a system column of the changed table, other than tableoid and the xmax of an INSERT. */
 extern void kluster_check_returning(const ModifyTable *plan, Oid relid);
 
 /* Refuses currtid2() from now on, which would raise an internal error. Called once when the module is loaded. */

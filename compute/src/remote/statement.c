@@ -170,7 +170,7 @@ with_preamble_at(KlusterConnection *connection, const char *sql, int level)
 static char *
 with_preamble(KlusterConnection *connection, const char *sql)
 {
-	return with_preamble_at(connection, sql, GetCurrentTransactionNestLevel());
+	return with_preamble_at(connection, sql, kluster_writing_level());
 }
 
 void
@@ -184,7 +184,7 @@ kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
 	free_rows(connection);
 	connection->explained = 0;
 	connection->in_reply = true;
-	connection->reply_level = GetCurrentTransactionNestLevel();
+	connection->reply_level = kluster_writing_level();
 	connection->in_next = false;
 	connection->waits = mysql_real_query_start(&outcome.failed, connection->mysql, text, strlen(text));
 	connection->sending = (connection->waits & MYSQL_WAIT_WRITE) != 0;
@@ -647,7 +647,7 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 KlusterResult *
 kluster_query(KlusterConnection *connection, const char *sql)
 {
-	KlusterResult *result = kluster_query_start(connection, sql, GetCurrentTransactionNestLevel());
+	KlusterResult *result = kluster_query_start(connection, sql, kluster_writing_level());
 
 	(void) kluster_columns(result);
 	return result;

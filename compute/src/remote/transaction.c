@@ -44,6 +44,24 @@
 /* In ms; pause before a refused statement is sent again. A new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
 
+static int writing_level = 0;
+
+int
+kluster_write_at_level(int level)
+{
+	int before = writing_level;
+
+	Assert(level >= 0 && level <= GetCurrentTransactionNestLevel());
+	writing_level = level;
+	return before;
+}
+
+int
+kluster_writing_level(void)
+{
+	return writing_level != 0 ? writing_level : GetCurrentTransactionNestLevel();
+}
+
 TimestampTz
 kluster_cleanup_end(void)
 {
@@ -85,7 +103,7 @@ kluster_activate(KlusterConnection *connection)
 		return;
 	connection->active = true;
 	connection->in_new_tables = true;
-	connection->level = GetCurrentTransactionNestLevel();
+	connection->level = kluster_writing_level();
 }
 
 static KlusterConnection *

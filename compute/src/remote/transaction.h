@@ -55,4 +55,13 @@ extern bool kluster_commit_so_far(void);
 /* two_phase.c: rolls back. Never fails. */
 extern void kluster_roll_back_shards(void);
 
+/*
+ * Lets the following changes belong to an outer subtransaction, which has made them earlier; 0: to the current one.
+ * Returns the former value, which the caller must restore, also after an error.
+ */
+extern int kluster_write_at_level(int level);
+
+/* The nesting level of the subtransaction to which changes belong. */
+extern int kluster_writing_level(void);
+
 #endif

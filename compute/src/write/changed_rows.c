@@ -33,8 +33,7 @@ static bool
 changes_one_of(const Query *query, List *relids)
 {
 	ListCell *cell;
-	bool changes = query->commandType == CMD_UPDATE || query->commandType == CMD_DELETE ||
-				   (query->onConflict != NULL && query->onConflict->action == ONCONFLICT_UPDATE);
+	bool changes = query->commandType != CMD_SELECT;
 
 	foreach(cell, changes ? tables_of(query) : NIL)
 		if (list_member_oid(relids, lfirst_oid(cell)))

@@ -10,7 +10,7 @@
 #include "nodes/pathnodes.h"
 #include "utils/hsearch.h"
 
-/* Does another part of the statement update or delete rows of the table that this part changes? */
+/* Does another part of the statement insert, update or delete rows of the table that this part changes? */
 extern bool kluster_shares_table(PlannerInfo *root);
 
 /* The rows of the table that any part of the statement has changed, by their WHERE clause (row_digest.h). */

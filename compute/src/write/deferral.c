@@ -71,7 +71,6 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
 	deferral->estate = estate;
 	deferral->slot = MakeSingleTupleTableSlot(fields, &TTSOpsMinimalTuple);
-	deferral->changes = tuplestore_begin_heap(false, false, work_mem);
 	dlist_push_tail(&deferrals, &deferral->link);
 	deferral->forget.func = forget;
 	deferral->forget.arg = deferral;
@@ -90,6 +89,13 @@ kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
 
 	if (deferral == NULL)
 		deferral = begin(estate);
+	if (deferral->changes == NULL)
+	{
+		MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
+
+		deferral->changes = tuplestore_begin_heap(false, false, work_mem);
+		MemoryContextSwitchTo(caller);
+	}
 	values[FIELD_SHARD] = Int64GetDatum((int64) change->shard);
 	values[FIELD_RELATION] = ObjectIdGetDatum(change->relation);
 	values[FIELD_ONE_ROW] = BoolGetDatum(one_row);
@@ -131,14 +137,18 @@ void
 kluster_send_deferred(EState *estate)
 {
 	Deferral *deferral = find(estate);
+	Tuplestorestate *changes;
 
 	if (deferral == NULL || deferral->changes == NULL)
 		return;
-	while (tuplestore_gettupleslot(deferral->changes, true, false, deferral->slot))
+	/* Taken first, because sending can run a query, which asks for pending changes again. */
+	changes = deferral->changes;
+	deferral->changes = NULL;
+	while (tuplestore_gettupleslot(changes, true, false, deferral->slot))
 	{
 		CHECK_FOR_INTERRUPTS();
 		send_kept(deferral->slot);
 	}
-	tuplestore_end(deferral->changes);
-	deferral->changes = NULL;
+	ExecClearTuple(deferral->slot);
+	tuplestore_end(changes);
 }

@@ -18,7 +18,7 @@
 /* Defers a change to the end of the statement. `one_row`: raise an error if it affects more than one row. */
 extern void kluster_defer(EState *estate, const KlusterChange *change, bool one_row);
 
-/* Sends the deferred changes, if there are any. Call it when all rows of the statement were read. */
+/* Sends the deferred changes, if there are any. pending.h says when. */
 extern void kluster_send_deferred(EState *estate);
 
 /* Raises an error if a change by a row's key has affected several rows. */

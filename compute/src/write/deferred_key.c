@@ -14,6 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "remote/transaction.h"
 #include "write/deferred_key.h"
 
 /* What SET CONSTRAINTS has said; a later one replaces an earlier one. */
@@ -66,7 +67,7 @@ kluster_put_off(KlusterKeyCheck *check)
 	Pending *entry = palloc0(sizeof(Pending));
 
 	entry->check = check;
-	entry->level = GetCurrentTransactionNestLevel();
+	entry->level = kluster_writing_level();
 	pending = lappend(pending, entry);
 }
 

@@ -30,6 +30,7 @@
 #include "read/shippable.h"
 #include "table/compute_key.h"
 #include "table/deferrable_key.h"
+#include "write/modify_state.h"
 #include "write/targets.h"
 
 /* The items of fdw_private. */
@@ -316,12 +317,15 @@ kluster_iterate_direct(ForeignScanState *node)
 		.sql = sql,
 	};
 	uint64 affected;
+	bool defers = kluster_start_scans(node->ss.ps.state) && !direct->counts;
 
-	if (kluster_start_scans(node->ss.ps.state) && !direct->counts)
+	kluster_send_collected(node->ss.ps.state);
+	if (defers)
 	{
 		kluster_defer(node->ss.ps.state, &change, false);
 		return ExecClearTuple(node->ss.ss_ScanTupleSlot);
 	}
+	kluster_send_deferred(node->ss.ps.state);
 	affected = kluster_change(&change);
 	if (direct->counts)
 		node->ss.ps.state->es_processed += affected;

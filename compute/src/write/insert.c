@@ -4,6 +4,8 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/partition.h"
 #include "executor/executor.h"
@@ -21,6 +23,7 @@
 #include "write/modify_state.h"
 #include "base/quote.h"
 #include "base/settings.h"
+#include "write/pending.h"
 #include "write/reference_log.h"
 #include "write/transition.h"
 #include "write/arbiter.h"
@@ -178,6 +181,7 @@ void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
 	prepare_conflicts(modify, plan, target);
+	modify->returns_xmax = kluster_returns_xmax(plan);
 	/*
 	 * Rows are not collected if there are triggers, which must see the earlier rows, or if conflicts must be
 	 * counted.
@@ -205,6 +209,8 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 	MemoryContext caller = MemoryContextSwitchTo(state->ps.state->es_query_cxt);
 	KlusterModify *modify;
 
+	if (plan == NULL)
+		kluster_begin_copy(state->ps.state);
 	kluster_check_returning(plan, RelationGetRelid(target->ri_RelationDesc));
 	modify = kluster_new_modify(state->ps.state, target, kluster_all_columns(target->ri_RelationDesc));
 	modify->owner = state;
@@ -248,7 +254,8 @@ kluster_batch_rows(ResultRelInfo *target)
 int
 kluster_copied_rows(ResultRelInfo *target)
 {
-	if (target->ri_FdwState != NULL && kluster_inserter(target)->collects)
+	if (target->ri_FdwState != NULL &&
+		(kluster_inserter(target)->collects || !kluster_may_batch(kluster_inserter(target)->estate)))
 		return 1;
 	return kluster_batch_rows(target);
 }
@@ -354,6 +361,7 @@ kluster_send_rows(KlusterModify *modify)
 		.key_values = modify->key_values,
 	};
 
+	modify->is_sending = true;
 	if (modify->rows > 0)
 		kluster_before_change(modify);
 	if (modify->rows > 0 && modify->defers)
@@ -378,6 +386,7 @@ kluster_send_rows(KlusterModify *modify)
 		modify->conflicts->searches = NIL;
 	}
 	modify->rows = 0;
+	modify->is_sending = false;
 	forget_unique_keys(modify);
 	return stored;
 }
@@ -430,6 +439,7 @@ is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 
 	if (modify->conflicts == NULL || modify->written_keys == NIL)
 		return false;
+	kluster_before_change(modify);
 	caller = MemoryContextSwitchTo(modify->scratch);
 	excluded = kluster_must_skip(modify->written_keys, modify->arbiters, slot);
 	MemoryContextSwitchTo(caller);
@@ -437,8 +447,8 @@ is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 	return excluded;
 }
 
-TupleTableSlot *
-kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
+static TupleTableSlot *
+store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 {
 	KlusterModify *modify = kluster_inserter(target);
 
@@ -461,6 +471,21 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	if (is_full(modify))
 		kluster_send_waiting(estate, modify);
 	return slot;
+}
+
+TupleTableSlot *
+kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
+{
+	TupleTableSlot *stored = store_row(estate, target, slot);
+	TupleTableSlot *returned;
+
+	if (stored == NULL || !kluster_inserter(target)->returns_xmax)
+		return stored;
+	/* As in PostgreSQL, a row that ON CONFLICT has updated keeps the lock of this transaction. */
+	returned = ExecCopySlot(ExecGetReturningSlot(estate, target), stored);
+	HeapTupleHeaderSetXmax(ExecFetchSlotHeapTuple(returned, true, NULL)->t_data,
+						   stored == slot ? InvalidTransactionId : GetCurrentTransactionId());
+	return returned;
 }
 
 TupleTableSlot **

@@ -28,6 +28,7 @@
 #include "base/quote.h"
 #include "read/row_digest.h"
 #include "read/row_identity.h"
+#include "write/pending.h"
 #include "write/reference_log.h"
 #include "write/row_movement.h"
 #include "read/scan.h"
@@ -186,6 +187,12 @@ kluster_before_change(KlusterModify *modify)
 		modify->defers =
 			kluster_start_scans(modify->estate) && !modify->has_triggers && modify->conflicts == NULL;
 	modify->scans_started = true;
+	kluster_check_pending(modify->estate);
+	/* Collected rows keep their order among themselves (kluster_send_waiting). */
+	if (!modify->collects)
+		kluster_send_collected(modify->estate);
+	if (!modify->defers)
+		kluster_send_deferred(modify->estate);
 }
 
 static void

@@ -7,9 +7,9 @@
 #include "executor/executor.h"
 #include "lib/ilist.h"
 
-#include "write/deferral.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
+#include "write/pending.h"
 #include "write/reference_log.h"
 
 static ExecutorFinish_hook_type previous_finish = NULL;
@@ -84,12 +84,24 @@ kluster_send_waiting(EState *estate, KlusterModify *last)
 }
 
 void
-kluster_finish_changes(EState *estate)
+kluster_send_collected(EState *estate)
 {
 	dlist_iter at;
 
-	kluster_send_waiting(estate, NULL);
-	kluster_send_deferred(estate);
+	dlist_foreach(at, &kept)
+	{
+		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
+
+		if (modify->estate == estate && modify->collects && modify->rows > 0 && !modify->is_sending)
+			(void) kluster_send_rows(modify);
+	}
+}
+
+void
+kluster_await_rows(EState *estate)
+{
+	dlist_iter at;
+
 	dlist_foreach(at, &kept)
 	{
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
@@ -99,6 +111,16 @@ kluster_finish_changes(EState *estate)
 		kluster_await_change(modify->table->shard);
 		modify->unanswered = false;
 	}
+}
+
+void
+kluster_finish_changes(EState *estate)
+{
+	dlist_iter at;
+
+	kluster_check_pending(estate);
+	kluster_send_pending(estate);
+	kluster_await_rows(estate);
 	/* After the rows of all tables, because a statement can remove a duplicate in another part of it. */
 	dlist_foreach(at, &kept)
 	{

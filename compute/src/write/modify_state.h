@@ -30,6 +30,7 @@ typedef struct KlusterModify
 	List *searched;				  /* KlusterArbiters for KlusterConflicts.searches */
 	struct KlusterUpsert *upsert; /* DO UPDATE; NULL: DO NOTHING, or without */
 	bool collects;				  /* rows wait in `statement`, also when PostgreSQL gives them one by one */
+	bool is_sending;			  /* they are on their way, and must not be sent again */
 	int rows;					  /* that wait */
 	bool unanswered;			  /* rows were sent, and nobody has asked whether they are stored */
 	TupleTableSlot *first;		  /* a copy of the first of them, for errors */
@@ -47,6 +48,7 @@ typedef struct KlusterModify
 	ModifyTableState *owner; /* the same, but never NULL */
 	struct KlusterModify
 		*inserter; /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
+	bool returns_xmax;
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
 	bool has_triggers;		  /* they may look at the table, so changes cannot wait */
@@ -63,7 +65,7 @@ extern List *kluster_all_columns(Relation relation);
 
 extern KlusterModify *kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns);
 
-/* Call it before each change, so that the statement does not read its own changes. */
+/* Call it before each change, so that the statement does not read its own changes, and earlier ones come first. */
 extern void kluster_before_change(KlusterModify *modify);
 
 /* Checks a new or existing row against the policies for row level security. PostgreSQL does so only for its own tables. */
@@ -112,6 +114,12 @@ extern void kluster_begin_waiting(KlusterModify *modify);
  * including those of `last` (NULL: all). The order matters because a row may refer to an earlier one.
  */
 extern void kluster_send_waiting(EState *estate, KlusterModify *last);
+
+/* The same for all tables, as far as their rows only wait to be sent together. */
+extern void kluster_send_collected(EState *estate);
+
+/* Waits until the shards have stored the rows that the statement has sent. */
+extern void kluster_await_rows(EState *estate);
 
 /*
  * Sends everything that was deferred to the end of the statement, if there is anything, and waits for the

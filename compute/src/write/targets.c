@@ -5,6 +5,10 @@
 
 #include <mysqld_error.h>
 
+#include "access/table.h"
+#include "catalog/pg_type.h"
+#include "parser/parse_coerce.h"
+#include "parser/scansup.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
@@ -91,6 +95,52 @@ check_warnings(KlusterConnection *connection, const KlusterChange *change)
 	kluster_close(warnings);
 }
 
+/* Does this message of MySQL name a text column of the table? Rounded numbers get the same message. */
+static bool
+names_text_column(Oid relid, const char *message)
+{
+	Relation relation = table_open(relid, NoLock);
+	bool names = false;
+
+	for (int i = 0; !names && i < RelationGetDescr(relation)->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), i);
+
+		names =
+			!column->attisdropped && TypeCategory(column->atttypid) == TYPCATEGORY_STRING &&
+			strstr(message, psprintf("column '%s' at", kluster_column_name(relid, column->attnum))) != NULL;
+	}
+	table_close(relation, NoLock);
+	return names;
+}
+
+/* MySQL cuts white space that does not fit into a column, also in strict mode, and only leaves a note. */
+static void
+check_nothing_cut(KlusterConnection *connection, const KlusterChange *change)
+{
+	KlusterResult *notes;
+	char **values;
+	unsigned long *lengths;
+
+	if (mysql_warning_count(kluster_mysql(connection)) == 0)
+		return;
+	notes = kluster_query(connection, "SHOW WARNINGS");
+	while (kluster_fetch(notes, &values, &lengths))
+		if (atoi(values[1]) == WARN_DATA_TRUNCATED && names_text_column(change->relation, values[2]))
+			kluster_raise_violation(change->relation, change->row, ER_DATA_TOO_LONG, pstrdup(values[2]));
+	kluster_close(notes);
+}
+
+/* Could a literal of this INSERT end with white space? */
+static bool
+may_be_cut(const char *sql)
+{
+	for (const char *quote = strchr(sql, '\''); quote != NULL; quote = strchr(quote + 1, '\''))
+		if (quote > sql && (scanner_isspace(quote[-1]) || quote[-1] == '\v'))
+			return true;
+	return false;
+}
+
 void
 kluster_append_duplicate_lock(StringInfo out, const char *column)
 {
@@ -154,10 +204,12 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 	if (access == KLUSTER_INSERT)
 		kluster_journal_insert(connection, sql);
 	kluster_blame(connection, NULL);
-	if (change->conflicts != NULL)
-		check_warnings(connection, change);
 	if (change->locks_duplicate && mysql_insert_id(kluster_mysql(connection)) == DUPLICATE_ID)
 		affected = 0;
+	if (change->conflicts != NULL)
+		check_warnings(connection, change);
+	else
+		check_nothing_cut(connection, change);
 	if (unchecked != NULL)
 		kluster_check_unchecked(unchecked, affected);
 	return affected;
@@ -229,9 +281,9 @@ kluster_change_later(const KlusterChange *change)
 	List *others;
 	ListCell *cell;
 
-	if (change->key_values != NIL)
+	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
 	{
-		/* It may have to be repeated in another way, so its answer is needed now. */
+		/* It may have to be repeated in another way or leave a note, so its answer is needed now. */
 		(void) execute(change, change->shard, KLUSTER_INSERT);
 		return;
 	}

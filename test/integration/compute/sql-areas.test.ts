@@ -16,6 +16,7 @@ import { inheritanceAreas } from '../../support/inheritance-areas.ts';
 import { newColumnAreas } from '../../support/new-column-areas.ts';
 import { partitionQueryAreas } from '../../support/partition-query-areas.ts';
 import { partitionedKeyAreas } from '../../support/partitioned-key-areas.ts';
+import { pendingChangeAreas } from '../../support/pending-change-areas.ts';
 import { queryAreas } from '../../support/query-areas.ts';
 import { rowChangeAreas } from '../../support/row-change-areas.ts';
 import { rowSecurityAreas } from '../../support/row-security-areas.ts';
@@ -52,6 +53,7 @@ const areas = {
   ...newColumnAreas,
   ...derivedTableAreas,
   ...rowChangeAreas,
+  ...pendingChangeAreas,
   ...storedTextAreas,
   ...rowSecurityAreas,
   'errors of definitions': definitionErrors,
@@ -80,10 +82,7 @@ test('unsupported statements are refused with a clear error and change nothing',
       'cannot execute MERGE',
     ],
     ['DELETE FROM refused WHERE ctid IN (SELECT ctid FROM refused LIMIT 1)', 'system column "ctid"'],
-    [
-      'INSERT INTO refused (n) VALUES (2) ON CONFLICT (id) DO UPDATE SET n = 3 RETURNING xmax = 0',
-      'system column "xmax"',
-    ],
+    ['UPDATE refused SET n = 3 RETURNING xmax = 0', 'system column "xmax"'],
     ['INSERT INTO refused_parts VALUES (2, 1) RETURNING ctid', 'system column "ctid"'],
     ['SELECT xmin FROM refused_parts', 'system column "xmin"'],
     ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
@@ -390,6 +389,25 @@ test('columns of any length can have a unique index, also a partial one', async 
   const long = `INSERT INTO mail VALUES (repeat('x', 513), false)`;
   await expect(sql.query(long)).rejects.toMatchObject({ code: '54000', column: 'address' });
   await sql.query('DROP TABLE mail');
+});
+
+test('white space that does not fit into a key is an error, and is not cut', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE link (id int PRIMARY KEY, url text UNIQUE, other text, price numeric(5,1));
+    INSERT INTO link VALUES (1, 'fits  ', repeat('x', 768) || ' ', 1)`);
+  for (const statement of [
+    "INSERT INTO link VALUES (2, repeat('x', 768) || '   ')",
+    "BEGIN; INSERT INTO link VALUES (2, 'a'); INSERT INTO link VALUES (3, 'b'), (4, repeat('x', 768) || chr(10))",
+    "INSERT INTO link VALUES (1, repeat('x', 768) || ' ') ON CONFLICT (id) DO UPDATE SET url = excluded.url",
+    "UPDATE link SET url = repeat('x', 768) || ' '",
+    'UPDATE link SET url = other',
+  ]) {
+    await expect(sql.query(statement), statement).rejects.toMatchObject({ code: '54000', column: 'url' });
+    await sql.query('ROLLBACK');
+  }
+  await sql.query('UPDATE link SET price = price + 0.26');
+  expect(await column(sql, 'SELECT url || price FROM link')).toEqual(['fits  1.3']);
+  await sql.query('DROP TABLE link');
 });
 
 test('node-postgres: parameters, named statements, and its own types', async () => {

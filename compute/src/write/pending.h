@@ -1,0 +1,33 @@
+/*
+ * pending.h: the one rule for changes that are not sent yet.
+ *
+ * Rows of an INSERT are collected (insert.c), and changes can be deferred (deferral.h). Whatever would see them in
+ * PostgreSQL sends them first, in their order:
+ *
+ * - another change of their statement that does not wait behind them (kluster_before_change);
+ * - a statement of a trigger or a volatile function, when it starts;
+ * - the end of their statement (modify_end.c).
+ */
+#ifndef KLUSTER_PENDING_H
+#define KLUSTER_PENDING_H
+
+#include "postgres.h"
+
+#include "nodes/execnodes.h"
+
+/* Sends the collected rows of a statement, and then its deferred changes. */
+extern void kluster_send_pending(EState *estate);
+
+/* For COPY, which has no ExecutorStart. Sends the changes of outer statements. */
+extern void kluster_begin_copy(EState *estate);
+
+/* May PostgreSQL keep rows of the statement for a batch? Nothing here can send such rows early. */
+extern bool kluster_may_batch(EState *estate);
+
+/* Raises the error of a change that was sent for a function, which may have caught the error. */
+extern void kluster_check_pending(EState *estate);
+
+/* Registers the hooks; called once when the module is loaded. */
+extern void kluster_pending_init(void);
+
+#endif
