@@ -32,7 +32,9 @@ const codes = { invalid: 70_005 };
 
 const paras = Type.Object({
   script: text({ description: 'name of the script', codes, maxLength: 64 }),
-  locks: Type.Optional(Type.Array(text({ description: 'the name of a lock', codes, maxLength: 64 }))),
+  locks: Type.Optional(
+    Type.Array(text({ description: 'the name of a lock', codes, maxLength: 64 }), { uniqueItems: true }),
+  ),
   passwd: Type.Optional(text({ description: 'a secret', codes, maxLength: 64, secret: true })),
 });
 

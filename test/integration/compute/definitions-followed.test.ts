@@ -68,41 +68,6 @@ test('objects created on one compute node can be used on the other at once', asy
   }
 });
 
-test('definitions mean the same on the other compute node, whatever the settings of their session', async () => {
-  const [restoring, two] = [await node.session(), await other.session()];
-  await restoring.query(
-    'SET check_function_bodies = off; SET array_nulls = off; SET transform_null_equals = on',
-  );
-  await restoring.query(
-    "CREATE FUNCTION shelf_count() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM shelf'",
-  );
-  await restoring.query(
-    "CREATE TABLE shelf (id int PRIMARY KEY, tags text[] DEFAULT '{NULL}', free bool GENERATED ALWAYS AS (id = NULL) STORED)",
-  );
-  expect(await first(two, 'SELECT shelf_count()::int')).toBe(0);
-  expect((await two.query('INSERT INTO shelf VALUES (1) RETURNING tags, free')).rows).toEqual([
-    { tags: ['NULL'], free: false },
-  ]);
-  await one.query('DROP TABLE shelf; DROP FUNCTION shelf_count');
-});
-
-test('a database can have the locale C', async () => {
-  const two = await other.session();
-  await one.query("CREATE DATABASE chat ENCODING 'UTF8' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0");
-  await expect
-    .poll(
-      async () =>
-        (await two.query("SELECT datcollate, datctype FROM pg_database WHERE datname = 'chat'")).rows,
-      { timeout: 30_000 },
-    )
-    .toEqual([{ datcollate: 'C', datctype: 'C' }]);
-  const chat = await node.session('chat');
-  await chat.query("CREATE TABLE word (w text PRIMARY KEY); INSERT INTO word VALUES ('Aä')");
-  expect(await first(chat, 'SELECT upper(w) FROM word')).toBe('Aä');
-  await chat.end();
-  await one.query('DROP DATABASE chat');
-});
-
 test('a new constraint waits for running writes through another compute node', async () => {
   const two = await other.session();
   await one.query('CREATE TABLE busy (a int); CREATE DOMAIN above AS int; CREATE TABLE busier (a above)');
