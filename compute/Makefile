@@ -5,7 +5,7 @@
 MODULE_big = kluster
 EXTENSION = kluster
 DATA = $(wildcard kluster--*.sql)
-OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
+OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c)))
 
 PG_CONFIG ?= pg_config
 MARIADB_CONFIG ?= mariadb_config
@@ -32,7 +32,7 @@ PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
 
 # Every object is rebuilt when any header or the version changes: there are few of them.
-$(OBJS): $(wildcard src/*/*.h) kluster.control
+$(OBJS): $(wildcard src/*.h src/*/*.h src/*/*/*.h) kluster.control
 
 # Symbols of PostgreSQL are missing until a server loads the library. One of our own would never be found.
 all: check-symbols

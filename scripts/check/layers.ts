@@ -50,7 +50,7 @@ const houses: readonly House[] = [
   },
   {
     root: 'compute/src',
-    layers: ['definitions', 'write', 'read', 'table', 'types', 'remote', 'topology', 'base'],
+    layers: ['definitions', 'write', 'constraints', 'read', 'table', 'types', 'remote', 'topology', 'base'],
     files: /\.[ch]$/,
     reference: /^#include "([^"]+\/[^"]+)"/gm,
     target: (_file, reference) => reference,

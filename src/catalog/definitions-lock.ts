@@ -7,7 +7,7 @@ import { withOthers } from './with-others.ts';
 const lockWaitSeconds = 20;
 
 /**
- * Name of the lock that compute nodes use (`lock_name` in `compute/src/definitions/ddl_store.c`).
+ * Name of the lock that compute nodes use (`lock_name` in `compute/src/definitions/log/ddl_store.c`).
  * @param password password of the compute nodes' account on the metadata server
  */
 export function definitionsLock(password: string): string {

@@ -33,7 +33,7 @@ export type SharedSequence = Static<typeof SharedSequence>;
 
 /**
  * Work of an incomplete schema change on a shard, to undo or to complete
- * (`compute/src/definitions/ddl_work.h`).
+ * (`compute/src/definitions/log/ddl_work.h`).
  */
 export const DefinitionIntent = Type.Object({
   token: Digits,

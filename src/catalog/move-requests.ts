@@ -15,7 +15,7 @@ export interface MoveRequest {
   readonly isOld: boolean;
 }
 
-/** Less than ACCEPT_MILLISECONDS in `compute/src/definitions/ddl_move.c`. */
+/** Less than ACCEPT_MILLISECONDS in `compute/src/definitions/tables/ddl_move.c`. */
 const acceptSeconds = 45;
 
 /** The requests without an end, oldest first. */

@@ -62,7 +62,7 @@ const numbersPrefix = 'shards=';
 
 /**
  * Adds a mapping of shard numbers to a logged statement for the compute nodes
- * (`compute/src/definitions/ddl_restored.h`). The statement may already have such a mapping from an earlier
+ * (`compute/src/definitions/log/ddl_restored.h`). The statement may already have such a mapping from an earlier
  * restore.
  */
 export function withShardNumbers(source: string, shards: ShardNumbers): string {

@@ -36,7 +36,7 @@ lowers_like_shard(Oid collation)
 #define UNKNOWN_LETTERS \
 	"C8BA|C8BE|E1B2(89|[9AB])|E2B0AF|EA9E(A[EF]|B)|EA9F[89AB]|F09092|F09093|F09095|F09096|F090B5|F090B6|F096B9|F09EA4"
 
-/* MySQL has no function that raises an error, so a number that is too large does it (write/violation.c). */
+/* MySQL has no function that raises an error, so a number that is too large does it (constraints/violation.c). */
 static bool
 append_lower(KlusterDeparse *deparse, Expr *argument)
 {

@@ -2,7 +2,7 @@
  * compute_key.h: foreign keys that compute nodes enforce, because no shard can. They are called compute keys here.
  *
  * A shard knows neither the rows of other shards, nor partitioned tables, nor PostgreSQL's rules for the columns that an
- * action changes. ddl_foreign_key_place.h decides who enforces a key, and write/reference_log.h enforces it.
+ * action changes. ddl_foreign_key_place.h decides who enforces a key, and constraints/reference_log.h enforces it.
  *
  * The decision is stored: the entry of a compute key depends on the foreign server in pg_depend. It cannot be derived
  * again, because a later move may bring both tables to the same shard, where MySQL still has no such key.

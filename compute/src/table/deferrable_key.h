@@ -2,8 +2,8 @@
  * deferrable_key.h: constraints that the compute node checks, because MySQL cannot.
  *
  * - Primary keys and unique constraints that are DEFERRABLE: PostgreSQL checks them at the end of a statement or at the
- *   commit, MySQL checks a unique key after each row. So MySQL has an ordinary index instead (write/unique_check.h).
- * - Exclusion constraints (write/exclusion_check.h).
+ *   commit, MySQL checks a unique key after each row. So MySQL has an ordinary index instead (constraints/unique_check.h).
+ * - Exclusion constraints (constraints/exclusion_check.h).
  */
 #ifndef KLUSTER_DEFERRABLE_KEY_H
 #define KLUSTER_DEFERRABLE_KEY_H

@@ -3,7 +3,7 @@
  *
  * Rows can only conflict if they are equal in the columns with the operator "=". If a shard can compare these columns,
  * it has an ordinary index on them, so that the check of a row needs to read and lock only the rows with its values
- * (write/exclusion_check.h). Otherwise it reads the whole table.
+ * (constraints/exclusion_check.h). Otherwise it reads the whole table.
  */
 #ifndef KLUSTER_EXCLUSION_H
 #define KLUSTER_EXCLUSION_H

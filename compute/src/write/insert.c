@@ -24,7 +24,7 @@
 #include "base/quote.h"
 #include "base/settings.h"
 #include "write/pending.h"
-#include "write/reference_log.h"
+#include "constraints/reference_log.h"
 #include "write/transition.h"
 #include "write/arbiter.h"
 #include "write/upsert.h"

@@ -10,7 +10,7 @@
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
-#include "write/reference_log.h"
+#include "constraints/reference_log.h"
 
 static ExecutorFinish_hook_type previous_finish = NULL;
 

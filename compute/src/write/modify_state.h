@@ -12,9 +12,9 @@
 
 #include "table/options.h"
 #include "read/row_identity.h"
-#include "write/inserted_keys.h"
+#include "constraints/inserted_keys.h"
 #include "write/targets.h"
-#include "write/written_keys.h"
+#include "constraints/written_keys.h"
 #include "types/value.h"
 
 typedef struct KlusterModify

@@ -10,18 +10,18 @@
 #include "parser/parse_coerce.h"
 #include "parser/scansup.h"
 #include "utils/rel.h"
-#include "utils/relcache.h"
 
 #include "remote/connection.h"
 #include "remote/journal.h"
 #include "table/mirrors.h"
 #include "table/options.h"
+#include "table/table_connection.h"
 #include "table/table_shape.h"
 #include "base/quote.h"
 #include "remote/remote.h"
 #include "write/targets.h"
 #include "write/unchecked.h"
-#include "write/violation.h"
+#include "constraints/violation.h"
 
 /*
  * The insert id that MySQL returns if the row existed already. The number of rows cannot be used, because it
@@ -149,25 +149,6 @@ kluster_append_duplicate_lock(StringInfo out, const char *column)
 	appendStringInfo(out, " = IF(LAST_INSERT_ID(" UINT64_FORMAT ") = 0, NULL, ", DUPLICATE_ID);
 	kluster_append_identifier(out, column);
 	appendStringInfoChar(out, ')');
-}
-
-/* Has this transaction created the table, so that its rows disappear with it after a rollback? */
-static bool
-is_new_table(Oid relid)
-{
-	Relation relation = RelationIdGetRelation(relid);
-	bool is_new = RelationIsValid(relation) && relation->rd_createSubid != InvalidSubTransactionId;
-
-	if (RelationIsValid(relation))
-		RelationClose(relation);
-	return is_new && kluster_is_managed(relid);
-}
-
-KlusterConnection *
-kluster_connection_for(Oid relation, uint32 shard, KlusterAccess access)
-{
-	return is_new_table(relation) ? kluster_connection_for_new_table(shard, access)
-								  : kluster_connection(shard, access);
 }
 
 /* The connection for the change. From now on its errors are reported for this table. */

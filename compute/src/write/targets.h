@@ -52,9 +52,6 @@ typedef struct KlusterChange
  */
 extern void kluster_append_duplicate_lock(StringInfo out, const char *column);
 
-/* The connection for a statement that writes to the table, or locks rows of it. */
-extern KlusterConnection *kluster_connection_for(Oid relation, uint32 shard, KlusterAccess access);
-
 /* Executes the change. Returns the number of affected rows on one shard. */
 extern uint64 kluster_change(const KlusterChange *change);
 

@@ -17,8 +17,8 @@
 #include "table/table_shape.h"
 #include "types/value.h"
 #include "write/change_text.h"
-#include "write/deferred_key.h"
-#include "write/foreign_key_violation.h"
+#include "constraints/deferred_key.h"
+#include "constraints/foreign_key_violation.h"
 #include "write/unchecked.h"
 
 static char *

@@ -28,7 +28,7 @@
 #include "table/mirrors.h"
 #include "write/arbiter.h"
 #include "write/changed_rows.h"
-#include "write/reference_log.h"
+#include "constraints/reference_log.h"
 #include "write/transition.h"
 #include "write/upsert.h"
 

@@ -1,0 +1,356 @@
+/*
+ * deferred_key.c: keys that are DEFERRED.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_constraint.h"
+#include "commands/trigger.h"
+#include "utils/fmgroids.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "remote/transaction.h"
+#include "constraints/deferred_key.h"
+
+/* What SET CONSTRAINTS has said; a later one replaces an earlier one. */
+typedef struct Timing
+{
+	Oid constraint; /* InvalidOid: all */
+	bool deferred;
+	int level; /* nesting level of the subtransaction */
+} Timing;
+
+typedef struct Pending
+{
+	KlusterKeyCheck *check;
+	int level;		/* nesting level of the subtransaction that has changed the rows */
+	int checked_in; /* the one that has checked them; 0: none yet */
+} Pending;
+
+/* In the memory of the transaction. */
+static List *timings = NIL;
+static List *pending = NIL;
+
+bool
+kluster_is_deferred_now(Oid constraint, bool initially)
+{
+	for (int i = list_length(timings) - 1; i >= 0; i--)
+	{
+		const Timing *timing = list_nth(timings, i);
+
+		if (!OidIsValid(timing->constraint) || timing->constraint == constraint)
+			return timing->deferred;
+	}
+	return initially;
+}
+
+static bool
+is_deferred(const KlusterForeignKey *key)
+{
+	return key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
+}
+
+bool
+kluster_can_hold_later(const KlusterForeignKey *key)
+{
+	return key->relid == key->referenced || is_deferred(key);
+}
+
+void
+kluster_put_off(KlusterKeyCheck *check)
+{
+	Pending *entry = palloc0(sizeof(Pending));
+
+	entry->check = check;
+	entry->level = kluster_writing_level();
+	pending = lappend(pending, entry);
+}
+
+void
+kluster_check_values(const KlusterKeyValues *values)
+{
+	MemoryContext caller;
+	KlusterKeyCheck *check;
+
+	if (values->count == 0)
+		return;
+	if (!is_deferred(values->key))
+	{
+		check = kluster_make_key_check(values);
+		check->run(check);
+		return;
+	}
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	kluster_put_off(kluster_make_key_check(values));
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_check_written_key(const KlusterWrittenKey *written)
+{
+	KlusterKeyCheck *check = kluster_make_written_check(written);
+	MemoryContext caller;
+
+	if (!kluster_is_deferred_now(written->key->constraint, written->key->deferred))
+	{
+		check->run(check);
+		return;
+	}
+	if (!check->finds(check))
+		return;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	kluster_put_off(kluster_make_written_check(written));
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+check_now(Pending *entry)
+{
+	if (entry->checked_in != 0)
+		return;
+	/* First, because a trigger can run SET CONSTRAINTS. After an error forget_level() resets it. */
+	entry->checked_in = GetCurrentTransactionNestLevel();
+	entry->check->run(entry->check);
+}
+
+static bool
+exists(const Pending *entry)
+{
+	return SearchSysCacheExists1(CONSTROID, ObjectIdGetDatum(entry->check->constraint));
+}
+
+bool
+kluster_has_pending_check(Oid constraint)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+	{
+		const Pending *entry = lfirst(cell);
+
+		if (entry->checked_in == 0 && entry->check->constraint == constraint)
+			return true;
+	}
+	return false;
+}
+
+bool
+kluster_has_pending_trigger(void)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+		if (((Pending *) lfirst(cell))->checked_in == 0 && ((Pending *) lfirst(cell))->check->is_trigger)
+			return true;
+	return false;
+}
+
+bool
+kluster_has_dropped_unchecked(void)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+		if (((Pending *) lfirst(cell))->checked_in == 0 && !exists(lfirst(cell)))
+			return true;
+	return false;
+}
+
+/* A constraint that was dropped in the meantime needs no check. */
+static void
+check_pending(void)
+{
+	ListCell *cell;
+
+	foreach(cell, pending)
+	{
+		Pending *entry = lfirst(cell);
+
+		if (exists(entry))
+			check_now(entry);
+	}
+}
+
+void
+kluster_check_deferred_keys(void)
+{
+	check_pending();
+	pending = NIL;
+}
+
+/* The deferrable constraints that an index of the catalog finds. */
+static List *
+find_deferrable(Oid index, ScanKey keys, int count)
+{
+	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, index, true, NULL, count, keys);
+	HeapTuple tuple;
+	List *found = NIL;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		if (((Form_pg_constraint) GETSTRUCT(tuple))->condeferrable)
+			found = lappend_oid(found, ((Form_pg_constraint) GETSTRUCT(tuple))->oid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+static List *
+constraints_named(const char *name, Oid namespace)
+{
+	ScanKeyData keys[2];
+
+	ScanKeyInit(&keys[0], Anum_pg_constraint_conname, BTEqualStrategyNumber, F_NAMEEQ, CStringGetDatum(name));
+	ScanKeyInit(&keys[1], Anum_pg_constraint_connamespace, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(namespace));
+	return find_deferrable(ConstraintNameNspIndexId, keys, 2);
+}
+
+/* Adds the constraints of partitions, at any depth. */
+static List *
+with_partitions(List *constraints)
+{
+	for (int i = 0; i < list_length(constraints); i++)
+	{
+		ScanKeyData key;
+
+		ScanKeyInit(&key, Anum_pg_constraint_conparentid, BTEqualStrategyNumber, F_OIDEQ,
+					ObjectIdGetDatum(list_nth_oid(constraints, i)));
+		constraints = list_concat(constraints, find_deferrable(ConstraintParentIndexId, &key, 1));
+	}
+	return constraints;
+}
+
+/* Like PostgreSQL, which takes the constraints of the first schema that has any. */
+static List *
+constraints_meant(const RangeVar *name)
+{
+	List *found = NIL;
+	ListCell *cell;
+
+	if (name->schemaname != NULL)
+		return constraints_named(name->relname, LookupExplicitNamespace(name->schemaname, false));
+	foreach(cell, fetch_search_path(true))
+		if (found == NIL)
+			found = constraints_named(name->relname, lfirst_oid(cell));
+	return found;
+}
+
+static void
+set_timing(Oid constraint, bool deferred)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	Timing *timing = palloc(sizeof(Timing));
+	ListCell *cell;
+
+	timing->constraint = constraint;
+	timing->deferred = deferred;
+	timing->level = GetCurrentTransactionNestLevel();
+	timings = lappend(timings, timing);
+	MemoryContextSwitchTo(caller);
+	if (deferred)
+		return;
+	foreach(cell, pending)
+	{
+		Pending *entry = lfirst(cell);
+
+		if (!OidIsValid(constraint) || entry->check->constraint == constraint)
+			check_now(entry);
+	}
+}
+
+void
+kluster_set_constraints(const ConstraintsSetStmt *statement)
+{
+	ListCell *name;
+	ListCell *cell;
+
+	if (statement->constraints == NIL)
+		set_timing(InvalidOid, statement->deferred);
+	foreach(name, statement->constraints)
+		foreach(cell, with_partitions(constraints_meant(lfirst_node(RangeVar, name))))
+			set_timing(lfirst_oid(cell), statement->deferred);
+}
+
+/* Triggers can change temporary tables that have deferred triggers of PostgreSQL, and these can change sharded tables. */
+static void
+check_all(void)
+{
+	for (int checked = 0; checked < list_length(pending);)
+	{
+		check_pending();
+		checked = list_length(pending);
+		AfterTriggerFireDeferred();
+	}
+}
+
+static void
+at_transaction_event(XactEvent event, void *argument)
+{
+	if (event == XACT_EVENT_PRE_COMMIT)
+		check_all();
+	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
+		return;
+	timings = NIL;
+	pending = NIL;
+}
+
+/*
+ * After a rollback, rows are unchecked again if they were checked in the subtransaction: it may have written the
+ * rows that they refer to.
+ */
+static void
+forget_level(int level)
+{
+	ListCell *cell;
+
+	foreach(cell, timings)
+		if (((Timing *) lfirst(cell))->level >= level)
+			timings = foreach_delete_current(timings, cell);
+	foreach(cell, pending)
+	{
+		Pending *entry = lfirst(cell);
+
+		if (entry->checked_in >= level)
+			entry->checked_in = 0;
+		if (entry->level >= level)
+			pending = foreach_delete_current(pending, cell);
+	}
+}
+
+static void
+leave_level(int level)
+{
+	ListCell *cell;
+
+	foreach(cell, timings)
+		((Timing *) lfirst(cell))->level = Min(((Timing *) lfirst(cell))->level, level - 1);
+	foreach(cell, pending)
+	{
+		Pending *entry = lfirst(cell);
+
+		entry->level = Min(entry->level, level - 1);
+		entry->checked_in = Min(entry->checked_in, level - 1);
+	}
+}
+
+static void
+at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
+{
+	if (event == SUBXACT_EVENT_ABORT_SUB)
+		forget_level(GetCurrentTransactionNestLevel());
+	else if (event == SUBXACT_EVENT_COMMIT_SUB)
+		leave_level(GetCurrentTransactionNestLevel());
+}
+
+void
+kluster_deferred_key_init(void)
+{
+	RegisterXactCallback(at_transaction_event, NULL);
+	RegisterSubXactCallback(at_subtransaction_event, NULL);
+}

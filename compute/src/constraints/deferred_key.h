@@ -1,0 +1,57 @@
+/*
+ * deferred_key.h: keys that are DEFERRED, which means checked at the commit.
+ *
+ * MySQL checks every foreign key at once, and nearly every statement passes. Only when the shard refuses a
+ * statement because of a deferred foreign key, it is executed again without checks (unchecked.h). The values that
+ * it has written or deleted are kept, and checked before the commit (key_check.h).
+ *
+ * MySQL does not check deferrable primary keys and unique constraints. The written values are always checked after the
+ * statement (unique_check.h). If there are duplicates and the key is deferred, they are checked again before the commit.
+ */
+#ifndef KLUSTER_DEFERRED_KEY_H
+#define KLUSTER_DEFERRED_KEY_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+#include "constraints/key_check.h"
+#include "constraints/written_keys.h"
+
+/*
+ * Can rows that violate it now satisfy it when it is checked? Also if it is not deferred but refers to the same
+ * table: PostgreSQL checks it at the end of the statement, MySQL after each row.
+ */
+extern bool kluster_can_hold_later(const KlusterForeignKey *key);
+
+/* Is a deferrable constraint deferred now? `initially`: unless SET CONSTRAINTS has said otherwise. */
+extern bool kluster_is_deferred_now(Oid constraint, bool initially);
+
+/* Leaves a check for the commit. It must be in the memory of the transaction, which is current. */
+extern void kluster_put_off(KlusterKeyCheck *check);
+
+/* Checks the values, at once or at the commit, depending on the foreign key. */
+extern void kluster_check_values(const KlusterKeyValues *values);
+
+/* The same for the values of a deferrable key after a statement. */
+extern void kluster_check_written_key(const KlusterWrittenKey *written);
+
+/* Checks everything now, because the rows are committed next. */
+extern void kluster_check_deferred_keys(void);
+
+/* Does a check of this constraint wait for the commit? */
+extern bool kluster_has_pending_check(Oid constraint);
+
+/* Does a trigger wait for the commit? */
+extern bool kluster_has_pending_trigger(void);
+
+/* Has this transaction dropped a constraint that was not checked yet? */
+extern bool kluster_has_dropped_unchecked(void);
+
+/* SET CONSTRAINTS, after PostgreSQL has accepted it. */
+extern void kluster_set_constraints(const ConstraintsSetStmt *statement);
+
+/* Registers the transaction callbacks. Call it after all others that end transactions, so that it runs first. */
+extern void kluster_deferred_key_init(void);
+
+#endif

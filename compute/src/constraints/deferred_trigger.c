@@ -1,0 +1,196 @@
+/*
+ * deferred_trigger.c: constraint triggers that are DEFERRABLE.
+ */
+#include "postgres.h"
+
+#include "access/heaptoast.h"
+#include "access/table.h"
+#include "commands/trigger.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "base/compat.h"
+#include "constraints/deferred_key.h"
+#include "constraints/deferred_trigger.h"
+
+/* A call of a trigger that waits for the commit. */
+typedef struct Firing
+{
+	KlusterKeyCheck check;
+	Oid relid;
+	Oid trigger;
+	TriggerEvent event;
+	Oid role;
+	int column_count;
+	Oid *types;		  /* of the columns at that time */
+	HeapTuple row;	  /* for an UPDATE the former row */
+	HeapTuple update; /* the new row of an UPDATE; otherwise NULL */
+	Bitmapset *updated_columns;
+} Firing;
+
+/* The trigger as the catalogs have it; NULL if it was dropped. */
+static Trigger *
+find_trigger(const TriggerDesc *triggers, Oid id)
+{
+	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
+		if (triggers->triggers[i].tgoid == id)
+			return &triggers->triggers[i];
+	return NULL;
+}
+
+static void
+call(TriggerData *data)
+{
+	LOCAL_FCINFO(arguments, 0);
+	FmgrInfo function;
+
+	fmgr_info(data->tg_trigger->tgfoid, &function);
+	InitFunctionCallInfoData(*arguments, &function, 0, InvalidOid, (Node *) data, NULL);
+	(void) FunctionCallInvoke(arguments);
+}
+
+/* The kept rows cannot be read with other columns. PostgreSQL refuses such an ALTER TABLE too. */
+static void
+require_same_columns(const Firing *firing, Relation relation)
+{
+	bool same = RelationGetDescr(relation)->natts == firing->column_count;
+
+	for (int i = 0; same && i < firing->column_count; i++)
+		same = TupleDescAttr(RelationGetDescr(relation), i)->atttypid == firing->types[i];
+	if (!same)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+						errmsg("cannot ALTER TABLE \"%s\" because it has pending trigger events",
+							   RelationGetRelationName(relation)),
+						errhint("Run SET CONSTRAINTS ALL IMMEDIATE before the ALTER TABLE.")));
+}
+
+/* NULL for no row. The descriptor is copied, so that the slot needs no release. */
+static TupleTableSlot *
+slot_with(Relation relation, HeapTuple row)
+{
+	if (row == NULL)
+		return NULL;
+	return ExecStoreHeapTuple(row,
+							  MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(relation)),
+													   &TTSOpsHeapTuple),
+							  false);
+}
+
+/* An error restores the role and the snapshot with the end of the (sub)transaction. */
+static void
+call_later(const Firing *firing, Relation relation, Trigger *trigger)
+{
+	TriggerData data = {
+		.type = T_TriggerData,
+		.tg_event = firing->event,
+		.tg_relation = relation,
+		.tg_trigtuple = firing->row,
+		.tg_newtuple = firing->update,
+		.tg_trigger = trigger,
+		.tg_trigslot = slot_with(relation, firing->row),
+		.tg_newslot = slot_with(relation, firing->update),
+		.tg_updatedcols = firing->updated_columns,
+	};
+	Oid user;
+	int context;
+
+	require_same_columns(firing, relation);
+	GetUserIdAndSecContext(&user, &context);
+	if (KLUSTER_TRIGGER_KEEPS_ROLE && user != firing->role)
+		SetUserIdAndSecContext(firing->role, context | SECURITY_LOCAL_USERID_CHANGE);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	call(&data);
+	PopActiveSnapshot();
+	SetUserIdAndSecContext(user, context);
+}
+
+static void
+fire(const KlusterKeyCheck *check)
+{
+	const Firing *firing = (const Firing *) check;
+	MemoryContext scratch =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster trigger", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(scratch);
+	Relation relation = try_table_open(firing->relid, AccessShareLock);
+
+	if (relation != NULL)
+	{
+		/* Copied, because the table's own description can be replaced while the trigger runs. */
+		Trigger *trigger = find_trigger(CopyTriggerDesc(relation->trigdesc), firing->trigger);
+
+		if (trigger != NULL)
+			call_later(firing, relation, trigger);
+		table_close(relation, NoLock);
+	}
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(scratch);
+}
+
+static void
+put_off(const TriggerData *data)
+{
+	TupleDesc columns = RelationGetDescr(data->tg_relation);
+	MemoryContext caller;
+	Firing *firing;
+
+	/* At the commit the trigger would run without the restrictions, possibly as a superuser. */
+	if (InSecurityRestrictedOperation())
+		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+						errmsg("cannot fire deferred trigger within security-restricted operation")));
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	firing = palloc0(sizeof(Firing));
+	firing->check.constraint = data->tg_trigger->tgconstraint;
+	firing->check.is_trigger = true;
+	firing->check.run = fire;
+	firing->relid = RelationGetRelid(data->tg_relation);
+	firing->trigger = data->tg_trigger->tgoid;
+	firing->event = data->tg_event;
+	firing->role = GetUserId();
+	firing->column_count = columns->natts;
+	firing->types = palloc(sizeof(Oid) * (columns->natts + 1));
+	for (int i = 0; i < columns->natts; i++)
+		firing->types[i] = TupleDescAttr(columns, i)->atttypid;
+	/* Flattened, because values from temporary tables can be stored outside of the row. */
+	firing->row = toast_flatten_tuple(data->tg_trigtuple, columns);
+	firing->update = data->tg_newtuple == NULL ? NULL : toast_flatten_tuple(data->tg_newtuple, columns);
+	firing->updated_columns = bms_copy(data->tg_updatedcols);
+	kluster_put_off(&firing->check);
+	MemoryContextSwitchTo(caller);
+}
+
+/* PostgreSQL calls it in place of the trigger's function, at the end of the statement. */
+static Datum
+fire_or_put_off(PG_FUNCTION_ARGS)
+{
+	TriggerData *data = castNode(TriggerData, fcinfo->context);
+	const Trigger *defined = find_trigger(data->tg_relation->trigdesc, data->tg_trigger->tgoid);
+
+	if (defined != NULL && kluster_is_deferred_now(defined->tgconstraint, defined->tginitdeferred))
+		put_off(data);
+	else
+		call(data);
+	return PointerGetDatum(NULL);
+}
+
+void
+kluster_take_deferrable_triggers(ResultRelInfo *target)
+{
+	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
+	{
+		/* The statement has its own copy of the triggers. */
+		Trigger *trigger = &target->ri_TrigDesc->triggers[i];
+
+		if (!trigger->tgdeferrable)
+			continue;
+		trigger->tgdeferrable = false;
+		trigger->tginitdeferred = false;
+		target->ri_TrigFunctions[i] = (FmgrInfo){.fn_addr = fire_or_put_off,
+												 .fn_oid = trigger->tgfoid,
+												 .fn_stats = TRACK_FUNC_ALL,
+												 .fn_mcxt = CurrentMemoryContext};
+	}
+}

@@ -1,0 +1,176 @@
+/*
+ * foreign_key_violation.c: converts foreign key errors of a shard to PostgreSQL's errors.
+ *
+ * MySQL's message is: Cannot add or update a child row: a foreign key constraint fails (`d`.`t`, CONSTRAINT
+ * `n` FOREIGN KEY (`a`, `b`) REFERENCES `u` (`x`, `y`) ON DELETE CASCADE), or: Cannot delete or update a
+ * parent row ... with the same details. The name in MySQL has no meaning, so the foreign key is identified by
+ * the other details. It may belong to a table outside of the statement, if another foreign key has caused the
+ * change.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "fmgr.h"
+#include "lib/stringinfo.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/relcache.h"
+
+#include "base/compat.h"
+#include "table/compute_key.h"
+#include "table/foreign_key.h"
+#include "constraints/foreign_key_violation.h"
+#include "table/options.h"
+#include "base/quote.h"
+#include "table/shape_text.h"
+#include "table/table_shape.h"
+
+static void
+append_columns(StringInfo out, Oid relid, const AttrNumber *columns, int count)
+{
+	for (int i = 0; i < count; i++)
+	{
+		appendStringInfoString(out, i == 0 ? " (" : ", ");
+		kluster_append_identifier(out, kluster_column_name(relid, columns[i]));
+	}
+	appendStringInfoChar(out, ')');
+}
+
+/* When a foreign key is added, MySQL copies the table, and the message names the copy. */
+#define COPY_OF_TABLE ".`#sql"
+
+/* Details of this length may be cut off: MySQL allows 191 bytes, and ends before a character that does not fit. */
+#define DETAIL_BYTES 188
+
+/* Does the message have `text` where `start` stands? What was cut off counts as equal. */
+static bool
+has_part(const char *message, const char *start, const char *text)
+{
+	const char *details = strstr(message, "(`");
+	const char *found = strstr(message, start);
+	bool is_cut = details != NULL && strlen(details) >= DETAIL_BYTES;
+
+	if (found == NULL)
+		return is_cut;
+	return strncmp(found, text, is_cut ? Min(strlen(text), strlen(found) - 1) : strlen(text)) == 0;
+}
+
+/*
+ * Does the message mean this foreign key? MySQL omits the database of the referenced table if both are in the
+ * same one.
+ */
+static bool
+is_meant(const KlusterForeignKey *key, Oid relid, const char *message)
+{
+	KlusterTable *table = kluster_table(key->relid);
+	KlusterTable *referenced = kluster_table(key->referenced);
+	char *from = psprintf("(%s, CONSTRAINT ", kluster_table_text(table->database, table->table));
+	StringInfoData to;
+
+	initStringInfo(&to);
+	appendStringInfoString(&to, " FOREIGN KEY");
+	append_columns(&to, key->relid, key->columns, key->count);
+	appendStringInfoString(&to, " REFERENCES ");
+	if (strcmp(table->database, referenced->database) == 0)
+		kluster_append_identifier(&to, referenced->table);
+	else
+		appendStringInfoString(&to, kluster_table_text(referenced->database, referenced->table));
+	append_columns(&to, key->referenced, key->referenced_columns, key->count);
+	return has_part(message, " FOREIGN KEY (", to.data) &&
+		   (strstr(message, from) != NULL || (key->relid == relid && strstr(message, COPY_OF_TABLE) != NULL));
+}
+
+/* Searches the foreign keys of the table first, because it is nearly always one of these few. */
+KlusterForeignKey *
+kluster_violated_key(Oid relid, const char *message)
+{
+	List *candidates = OidIsValid(relid) ? kluster_foreign_keys_of(relid, 0) : NIL;
+	ListCell *cell;
+
+	foreach(cell, list_concat(candidates, kluster_all_foreign_keys()))
+	{
+		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+
+		/* Temporary tables have PostgreSQL's own foreign keys, and partitioned ones none on a shard. */
+		if (kluster_is_sharded(key->relid) && !kluster_is_compute_key(key->constraint) &&
+			is_meant(key, relid, message))
+			return key;
+	}
+	return NULL;
+}
+
+/* The key of the row as "(a, b)=(1, x)". */
+static char *
+key_of_row(const KlusterForeignKey *key, TupleTableSlot *row)
+{
+	StringInfoData names;
+	StringInfoData values;
+
+	initStringInfo(&names);
+	initStringInfo(&values);
+	for (int i = 0; i < key->count; i++)
+	{
+		bool is_null;
+		Datum value = slot_getattr(row, key->written[i], &is_null);
+		Oid output;
+		bool is_variable;
+
+		getTypeOutputInfo(TupleDescAttr(row->tts_tupleDescriptor, key->written[i] - 1)->atttypid, &output,
+						  &is_variable);
+		appendStringInfo(&names, "%s%s", i == 0 ? "" : ", ", get_attname(key->relid, key->written[i], false));
+		appendStringInfo(&values, "%s%s", i == 0 ? "" : ", ",
+						 is_null ? "null" : OidOutputFunctionCall(output, value));
+	}
+	return psprintf("(%s)=(%s)", names.data, values.data);
+}
+
+static void
+raise_missing(const KlusterForeignKey *key, TupleTableSlot *row)
+{
+	Relation relation = table_open(key->relid, AccessShareLock);
+
+	ereport(ERROR,
+			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
+			 errmsg("insert or update on table \"%s\" violates foreign key constraint \"%s\"",
+					RelationGetRelationName(relation), key->name),
+			 row == NULL ? errdetail("Key is not present in table \"%s\".", get_rel_name(key->referenced))
+						 : errdetail("Key %s is not present in table \"%s\".", key_of_row(key, row),
+									 get_rel_name(key->referenced)),
+			 errtableconstraint(relation, key->name)));
+}
+
+/* Does the foreign key refuse the change? MySQL does not say whether it was an UPDATE or a DELETE. */
+static bool
+is_restricted(const KlusterForeignKey *key)
+{
+	return key->on_delete != FKCONSTR_ACTION_NOACTION && key->on_update != FKCONSTR_ACTION_NOACTION;
+}
+
+static void
+raise_referenced(const KlusterForeignKey *violated)
+{
+	const KlusterForeignKey *key = kluster_defined_foreign_key(violated);
+	Relation relation = table_open(key->relid, AccessShareLock);
+	bool restricted = KLUSTER_NAMES_RESTRICT && is_restricted(key);
+
+	ereport(
+		ERROR,
+		(errcode(restricted ? ERRCODE_RESTRICT_VIOLATION : ERRCODE_FOREIGN_KEY_VIOLATION),
+		 errmsg("update or delete on table \"%s\" violates %sforeign key constraint \"%s\" on table \"%s\"",
+				get_rel_name(key->referenced), restricted ? "RESTRICT setting of " : "", key->name,
+				RelationGetRelationName(relation)),
+		 errdetail("Key is still referenced from table \"%s\".", RelationGetRelationName(relation)),
+		 errtableconstraint(relation, key->name)));
+}
+
+void
+kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message)
+{
+	KlusterForeignKey *key = kluster_violated_key(relid, message);
+
+	if (key == NULL)
+		return;
+	if (strstr(message, "Cannot delete or update a parent row") != NULL)
+		raise_referenced(key);
+	raise_missing(key, relid == key->relid ? row : NULL);
+}

@@ -1,0 +1,138 @@
+/*
+ * key_check.c: checks values of a foreign key after they were written or deleted without a check.
+ */
+#include "postgres.h"
+
+#include "utils/lsyscache.h"
+
+#include "remote/connection.h"
+#include "table/options.h"
+#include "constraints/key_check.h"
+#include "constraints/key_text.h"
+
+/* Values per query. Each row is compared with all of them, to know which one it has. */
+#define VALUES_AT_ONCE 50
+
+typedef struct ReferenceCheck
+{
+	KlusterKeyCheck check; /* first, so that it is found from there */
+	char *name;
+	char *schema; /* of the referencing table */
+	uint32 shard;
+	KlusterKeySide referencing;
+	KlusterKeySide referenced;
+	bool deleted;
+	int count;
+	char **values;
+} ReferenceCheck;
+
+/*
+ * Locks the referenced rows with these values, and removes these values from the list. Returns how many are
+ * left. The query returns the rows, because in READ COMMITTED InnoDB unlocks all others.
+ */
+static int
+lock_referenced(const ReferenceCheck *check, char **values, int count)
+{
+	const KlusterKeySide *side = &check->referenced;
+	StringInfoData sql;
+	KlusterResult *result;
+	char **row;
+	unsigned long *lengths;
+	int left = 0;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT CASE");
+	for (int i = 0; i < count; i++)
+		appendStringInfo(&sql, " WHEN (%s) = %s THEN %d", side->columns, values[i], i);
+	appendStringInfo(&sql, " END FROM %s WHERE ", side->table);
+	kluster_append_is_one_of(&sql, side, values, count);
+	appendStringInfoString(&sql, " FOR SHARE");
+	result = kluster_query(kluster_connection(check->shard, KLUSTER_WRITE), sql.data);
+	while (kluster_fetch(result, &row, &lengths))
+		if (row[0] != NULL)
+			values[atoi(row[0])] = NULL;
+	kluster_close(result);
+	for (int i = 0; i < count; i++)
+		if (values[i] != NULL)
+			values[left++] = values[i];
+	return left;
+}
+
+static bool
+is_referenced(const ReferenceCheck *check, char **values, int count)
+{
+	const KlusterKeySide *side = &check->referencing;
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "SELECT 1 FROM %s WHERE ", side->table);
+	kluster_append_is_one_of(&sql, side, values, count);
+	appendStringInfoString(&sql, " LIMIT 1 FOR SHARE");
+	return kluster_has_row(kluster_connection(check->shard, KLUSTER_WRITE), sql.data);
+}
+
+/* Within ereport(). By name, because the table may be dropped or renamed. */
+static int
+name_constraint(const ReferenceCheck *check)
+{
+	err_generic_string(PG_DIAG_SCHEMA_NAME, check->schema);
+	err_generic_string(PG_DIAG_TABLE_NAME, check->referencing.label);
+	err_generic_string(PG_DIAG_CONSTRAINT_NAME, check->name);
+	return 0;
+}
+
+static void
+raise_violation(const ReferenceCheck *check)
+{
+	if (check->deleted)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
+			 errmsg("update or delete on table \"%s\" violates foreign key constraint \"%s\" on table \"%s\"",
+					check->referenced.label, check->name, check->referencing.label),
+			 errdetail("Key is still referenced from table \"%s\".", check->referencing.label),
+			 name_constraint(check)));
+	ereport(ERROR, (errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
+					errmsg("insert or update on table \"%s\" violates foreign key constraint \"%s\"",
+						   check->referencing.label, check->name),
+					errdetail("Key is not present in table \"%s\".", check->referenced.label),
+					name_constraint(check)));
+}
+
+static void
+run(const KlusterKeyCheck *to_run)
+{
+	const ReferenceCheck *check = (const ReferenceCheck *) to_run;
+
+	for (int done = 0; done < check->count; done += VALUES_AT_ONCE)
+	{
+		char *values[VALUES_AT_ONCE];
+		int count = Min(check->count - done, VALUES_AT_ONCE);
+
+		memcpy(values, &check->values[done], sizeof(char *) * count);
+		count = lock_referenced(check, values, count);
+		if (count > 0 && is_referenced(check, values, count))
+			raise_violation(check);
+	}
+}
+
+KlusterKeyCheck *
+kluster_make_key_check(const KlusterKeyValues *values)
+{
+	const KlusterForeignKey *key = values->key;
+	const KlusterForeignKey *named = values->deleted ? kluster_defined_foreign_key(key) : key;
+	ReferenceCheck *check = palloc0(sizeof(ReferenceCheck));
+
+	check->check.constraint = key->constraint;
+	check->check.run = run;
+	check->name = pstrdup(named->name);
+	check->schema = get_namespace_name(get_rel_namespace(named->relid));
+	check->shard = kluster_table(key->relid)->shard;
+	check->referencing = kluster_key_side(key->relid, key->columns, key->count);
+	check->referencing.label = get_rel_name(named->relid);
+	check->referenced = kluster_key_side(key->referenced, key->referenced_columns, key->count);
+	check->deleted = values->deleted;
+	check->count = values->count;
+	check->values = kluster_distinct_values(&values->text, &check->count);
+	return &check->check;
+}

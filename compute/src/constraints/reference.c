@@ -1,0 +1,156 @@
+/*
+ * reference.c: a compute key as it is seen from a changed table, and the queries for it.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+
+#include "base/relation_facts.h"
+#include "constraints/reference.h"
+
+KlusterReference *
+kluster_reference(Oid constraint, bool at_referenced)
+{
+	KlusterReference *reference = palloc0(sizeof(KlusterReference));
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
+
+	reference->at_referenced = at_referenced;
+	reference->changed = at_referenced ? key->referenced : key->relid;
+	reference->name = key->name;
+	for (int i = 0; i < 2 * key->count; i++)
+		reference->types[i] = get_atttype(reference->changed, (at_referenced ? key->referenced_columns
+																			 : key->columns)[i % key->count]);
+	while (kluster_is_for_referenced_partition(key))
+		key = kluster_read_foreign_key_entry(key->parent);
+	reference->key = key;
+	return reference;
+}
+
+void
+kluster_begin_reference_queries(void)
+{
+	/* There is none during a commit. */
+	PushActiveSnapshot(GetTransactionSnapshot());
+	SPI_connect();
+}
+
+void
+kluster_end_reference_queries(void)
+{
+	SPI_finish();
+	PopActiveSnapshot();
+}
+
+void
+kluster_forget_reference_plans(KlusterReference *reference)
+{
+	memset(reference->texts, 0, sizeof(reference->texts));
+	memset(reference->plans, 0, sizeof(reference->plans));
+}
+
+char *
+kluster_reference_table(Oid relid)
+{
+	return psprintf("%s%s", get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ",
+					kluster_quoted_name(relid));
+}
+
+void
+kluster_append_referencing(StringInfo out, const KlusterReference *reference, const bool *nulls)
+{
+	const KlusterForeignKeyEntry *key = reference->key;
+
+	for (int i = 0; i < key->count; i++)
+	{
+		const char *column = quote_identifier(get_attname(key->relid, key->columns[i], false));
+
+		appendStringInfoString(out, i == 0 ? " WHERE " : " AND ");
+		if (nulls != NULL && nulls[i])
+			appendStringInfo(out, "%s IS NULL", column);
+		else
+			generate_operator_clause(out, psprintf("$%d", i + 1), reference->types[i],
+									 reference->at_referenced ? key->between[i] : key->among_own[i], column,
+									 get_atttype(key->relid, key->columns[i]));
+	}
+}
+
+void
+kluster_append_referenced(StringInfo out, const KlusterReference *reference)
+{
+	const KlusterForeignKeyEntry *key = reference->key;
+
+	for (int i = 0; i < key->count; i++)
+	{
+		AttrNumber column = key->referenced_columns[i];
+
+		appendStringInfoString(out, i == 0 ? " WHERE " : " AND ");
+		generate_operator_clause(out, quote_identifier(get_attname(key->referenced, column, false)),
+								 get_atttype(key->referenced, column),
+								 reference->at_referenced ? key->among_referenced[i] : key->between[i],
+								 psprintf("$%d", i + 1), reference->types[i]);
+	}
+}
+
+static int
+expected_outcome(const KlusterReference *reference, KlusterReferenceQuery query)
+{
+	if (query == KLUSTER_ON_DELETE && reference->key->on_delete == FKCONSTR_ACTION_CASCADE)
+		return SPI_OK_DELETE;
+	return query == KLUSTER_ON_DELETE || query == KLUSTER_ON_UPDATE ? SPI_OK_UPDATE : SPI_OK_SELECT;
+}
+
+/*
+ * AFTER triggers are left to the causing statement, as in PostgreSQL: here they would run as the owner, with the search_path of
+ * the user. Raises an error if a rule has replaced the statement, because the key would be violated without notice.
+ */
+static bool
+execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values, const char *nulls)
+{
+	const char *text = reference->texts[query];
+	int expected = expected_outcome(reference, query);
+
+	if (reference->plans[query] == NULL)
+		reference->plans[query] = SPI_prepare(text, 2 * reference->key->count, reference->types);
+	if (reference->plans[query] == NULL ||
+		SPI_execute_snapshot(reference->plans[query], values, nulls, InvalidSnapshot, InvalidSnapshot, false,
+							 false, query == KLUSTER_FIND_REFERENCING ? 1 : 0) != expected)
+		ereport(ERROR,
+				(errcode(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION),
+				 errmsg("the statement for foreign key \"%s\" has an unexpected result", reference->name),
+				 errhint("A rule of table \"%s\" has probably replaced it.",
+						 get_rel_name(reference->key->relid))));
+	if (query != KLUSTER_ALL_REFERENCING)
+		SPI_freetuptable(SPI_tuptable);
+	return SPI_processed > 0;
+}
+
+bool
+kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery query,
+							const KlusterKeyChange *change)
+{
+	const KlusterForeignKeyEntry *key = reference->key;
+	Datum values[2 * INDEX_MAX_KEYS];
+	char nulls[2 * INDEX_MAX_KEYS];
+	Oid user;
+	int context;
+	bool found;
+
+	for (int i = 0; i < key->count; i++)
+	{
+		values[i] = change->key.values[i];
+		nulls[i] = change->key.nulls[i] ? 'n' : ' ';
+		values[key->count + i] = change->replacement.values[i];
+		nulls[key->count + i] = query != KLUSTER_ON_UPDATE || change->replacement.nulls[i] ? 'n' : ' ';
+	}
+	/* After an error the rollback restores the user. */
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(kluster_owner_of(query == KLUSTER_FIND_REFERENCED ? key->referenced : key->relid),
+						   context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_NOFORCE_RLS);
+	found = execute(reference, query, values, nulls);
+	SetUserIdAndSecContext(user, context);
+	return found;
+}

@@ -1,0 +1,57 @@
+/*
+ * written_keys.h: collects the values that a statement writes into the columns of deferrable keys and exclusion
+ * constraints, and checks them at its end.
+ */
+#ifndef KLUSTER_WRITTEN_KEYS_H
+#define KLUSTER_WRITTEN_KEYS_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "lib/stringinfo.h"
+
+#include "table/deferrable_key.h"
+#include "types/value.h"
+#include "constraints/exclusion_check.h"
+#include "constraints/key_check.h"
+
+/* The values that were written for one key. */
+typedef struct KlusterWrittenKey
+{
+	Oid relid;
+	KlusterDeferrableKey *key;
+	KlusterExclusion *exclusion; /* has the values of an exclusion constraint; otherwise NULL */
+	KlusterCodec **codecs;		 /* of its columns */
+	int count;
+	StringInfoData text; /* like that of KlusterKeyValues */
+	bool has_duplicates; /* were found before the end of the statement, which may still remove them */
+} KlusterWrittenKey;
+
+/* The keys of the table that have any of the columns; NIL if there are none. */
+extern List *kluster_begin_written_keys(Relation relation, const AttrNumber *columns, int count);
+
+/*
+ * Adds the values of a new or changed row. It does not matter whether the shard has stored the row, because only
+ * stored rows are checked. Uses the current memory context for what is not needed later.
+ */
+extern void kluster_add_written_keys(const List *keys, TupleTableSlot *row);
+
+/* Are there so many values that those which are unique already should be forgotten? */
+extern bool kluster_has_many_written_keys(const List *keys);
+
+/* Forgets them. All rows must be stored. */
+extern void kluster_forget_unique_keys(const List *keys);
+
+/* The check of the values, in the current memory context. */
+extern KlusterKeyCheck *kluster_make_written_check(const KlusterWrittenKey *written);
+
+/*
+ * For ON CONFLICT DO NOTHING: does an exclusion constraint forbid the new row? `arbiters`: the indexes of the constraints
+ * that count; NIL: all.
+ */
+extern bool kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row);
+
+/* Call it at the end of the statement, when all rows are stored. */
+extern void kluster_check_written_keys(const List *keys);
+
+#endif

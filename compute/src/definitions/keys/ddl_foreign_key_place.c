@@ -1,0 +1,163 @@
+/*
+ * ddl_foreign_key_place.c: decides whether a shard or the compute nodes enforce a foreign key.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "catalog/pg_class.h"
+#include "commands/trigger.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "definitions/log/ddl_applied.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/tables/ddl_shards.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/compute_key.h"
+#include "table/shape_cascade.h"
+#include "table/table_shape.h"
+#include "constraints/reference_check.h"
+
+void
+kluster_refuse_foreign_key(const char *name, Relation relation, const char *reason)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("foreign key \"%s\" of table \"%s\" is not supported: %s", name,
+						   RelationGetRelationName(relation), reason)));
+}
+
+static bool
+is_partitioned(Relation relation)
+{
+	return relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
+}
+
+void
+kluster_check_linkable(const char *name, Relation relation, Relation table)
+{
+	if (!is_partitioned(table) && !kluster_is_managed(RelationGetRelid(table)))
+		kluster_refuse_foreign_key(name, relation,
+								   psprintf("table \"%s\" has not been made as a table of a shard",
+											RelationGetRelationName(table)));
+}
+
+bool
+kluster_are_on_one_shard(Relation relation, Relation referenced)
+{
+	const KlusterTableShape *other;
+
+	if (is_partitioned(referenced))
+		return false;
+	other = kluster_read_place(RelationGetRelid(referenced));
+	return !other->mirrored && (is_partitioned(relation) ||
+								kluster_read_place(RelationGetRelid(relation))->shard == other->shard);
+}
+
+void
+kluster_take_over_key(Oid constraint)
+{
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
+	ListCell *cell;
+
+	check_stack_depth();
+	if (kluster_is_compute_key(constraint))
+		return;
+	LockRelationOid(key->relid, ShareRowExclusiveLock);
+	LockRelationOid(key->referenced, ShareRowExclusiveLock);
+	kluster_track_change(key->relid);
+	kluster_mark_compute_key(constraint);
+	foreach(cell, kluster_entries_below(constraint))
+		kluster_take_over_key(lfirst_oid(cell));
+	kluster_review_keys(key->relid);
+	kluster_review_keys(key->referenced);
+}
+
+/* The compute node does not see which rows the action of a shard deletes or changes, so it could not check them. */
+static bool
+hides_changes(const KlusterForeignKey *key)
+{
+	bool sets = kluster_sets_columns(key);
+
+	return ((sets || key->on_delete == FKCONSTR_ACTION_CASCADE) &&
+			kluster_compute_keys_to(key->relid) != NIL) ||
+		   (sets && kluster_compute_keys_from(key->relid) != NIL);
+}
+
+void
+kluster_review_keys(Oid relid)
+{
+	ListCell *cell;
+
+	/* Temporary and local tables have PostgreSQL's own foreign keys. */
+	foreach(cell, get_rel_relkind(relid) == RELKIND_RELATION ? NIL : kluster_foreign_keys_of(relid, 0))
+	{
+		const KlusterForeignKey *key;
+
+		if (kluster_is_compute_key(lfirst_oid(cell)))
+			continue;
+		key = kluster_foreign_key(lfirst_oid(cell));
+		if (!kluster_is_sharded(key->referenced))
+			continue;
+		/* A row that moves to another partition would look like a deleted one to the shard. */
+		if (get_rel_relispartition(key->referenced) ||
+			(key->relid == relid && (hides_changes(key) || kluster_could_break_rules(key))))
+			kluster_take_over_key(key->constraint);
+	}
+}
+
+/* With PostgreSQL's own join, unless the user may not read all rows of both tables. */
+static void
+check_rows(const KlusterForeignKeyEntry *key)
+{
+	Trigger trigger = {.tgname = key->name,
+					   .tgconstrrelid = key->referenced,
+					   .tgconstraint = key->constraint};
+	Relation relation = table_open(key->relid, NoLock);
+	Relation referenced = table_open(key->referenced, ShareRowExclusiveLock);
+
+	if (!RI_Initial_Check(&trigger, relation, referenced))
+		kluster_check_all_references(key->constraint);
+	table_close(referenced, NoLock);
+	table_close(relation, NoLock);
+}
+
+static void
+check_table(const KlusterForeignKeyEntry *key)
+{
+	const KlusterTableShape *place = kluster_read_place(key->relid);
+
+	/* MySQL would wait for this transaction itself. */
+	if (kluster_is_shard_in_use(place))
+	{
+		check_rows(key);
+		return;
+	}
+	PG_TRY();
+	{
+		kluster_lock_writers_out(place);
+		if (kluster_has_rows(place))
+			check_rows(key);
+	}
+	PG_FINALLY();
+	{
+		kluster_let_writers_in();
+	}
+	PG_END_TRY();
+}
+
+void
+kluster_check_references(const List *constraints)
+{
+	const ListCell *cell;
+
+	/* Entries of the log were checked when they were defined. */
+	foreach(cell, kluster_replaying() ? NIL : constraints)
+	{
+		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+
+		if (kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
+			check_table(key);
+	}
+}

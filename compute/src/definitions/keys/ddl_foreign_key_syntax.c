@@ -1,0 +1,186 @@
+/*
+ * ddl_foreign_key_syntax.c: finds foreign keys in statements.
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_inherits.h"
+#include "tcop/tcopprot.h"
+#include "utils/lsyscache.h"
+#include "utils/ruleutils.h"
+
+#include "definitions/keys/ddl_foreign_key.h"
+#include "definitions/keys/ddl_index.h"
+#include "table/compute_key.h"
+#include "table/foreign_key.h"
+#include "table/table_shape.h"
+
+bool
+kluster_is_timing(const Constraint *constraint)
+{
+	return constraint->contype == CONSTR_ATTR_DEFERRABLE ||
+		   constraint->contype == CONSTR_ATTR_NOT_DEFERRABLE || constraint->contype == CONSTR_ATTR_DEFERRED ||
+		   constraint->contype == CONSTR_ATTR_IMMEDIATE;
+}
+
+Constraint *
+kluster_constraint_definition(Oid constraint)
+{
+	List *parsed = pg_parse_query(pg_get_constraintdef_command(constraint));
+	AlterTableStmt *statement = castNode(AlterTableStmt, linitial_node(RawStmt, parsed)->stmt);
+
+	return castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def);
+}
+
+Constraint *
+kluster_column_foreign_key(Constraint *constraint, const char *column)
+{
+	constraint->fk_attrs = list_make1(makeString(pstrdup(column)));
+	constraint->initially_valid = true;
+	return constraint;
+}
+
+void
+kluster_take_timing(const List *constraints, Constraint *constraint)
+{
+	bool is_behind = false;
+	const ListCell *cell;
+
+	foreach(cell, constraints)
+	{
+		Constraint *other = lfirst_node(Constraint, cell);
+
+		if (is_behind && !kluster_is_timing(other))
+			break;
+		if (is_behind && (other->contype == CONSTR_ATTR_DEFERRABLE || other->contype == CONSTR_ATTR_DEFERRED))
+			constraint->deferrable = true;
+		if (is_behind && other->contype == CONSTR_ATTR_DEFERRED)
+			constraint->initdeferred = true;
+		is_behind = is_behind || other == constraint;
+	}
+}
+
+static bool
+is_foreign_key(const AlterTableCmd *command)
+{
+	return command->subtype == AT_AddConstraint &&
+		   castNode(Constraint, command->def)->contype == CONSTR_FOREIGN;
+}
+
+bool
+kluster_is_foreign_keys(const Node *part)
+{
+	ListCell *cell;
+
+	if (!IsA(part, AlterTableStmt))
+		return false;
+	foreach(cell, castNode(AlterTableStmt, part)->cmds)
+		if (!is_foreign_key(lfirst_node(AlterTableCmd, cell)))
+			return false;
+	return true;
+}
+
+/*
+ * The shard of the table that the constraint refers to; 0 if it is no foreign key or there is no such table.
+ */
+static uint32
+shard_of(const Constraint *constraint)
+{
+	Oid relid;
+
+	if (constraint->contype != CONSTR_FOREIGN)
+		return 0;
+	relid = RangeVarGetRelid(constraint->pktable, NoLock, true);
+	return OidIsValid(relid) && kluster_is_sharded(relid) ? kluster_read_place(relid)->shard : 0;
+}
+
+/* The shard that can enforce the foreign keys of a new partition; 0 if there is none. */
+static uint32
+inherited_shard(const CreateStmt *statement)
+{
+	Oid parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), NoLock, true);
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(parent) ? kluster_own_foreign_keys(parent) : NIL)
+	{
+		const KlusterForeignKey *key = lfirst(cell);
+
+		if (!kluster_is_compute_key(key->constraint))
+			return kluster_read_place(key->referenced)->shard;
+	}
+	return 0;
+}
+
+uint32
+kluster_referenced_shard(const CreateStmt *statement)
+{
+	uint32 shard = statement->partbound == NULL ? 0 : inherited_shard(statement);
+	ListCell *cell;
+
+	foreach(cell, statement->tableElts)
+	{
+		ListCell *inner;
+
+		if (shard == 0 && IsA(lfirst(cell), Constraint))
+			shard = shard_of(lfirst(cell));
+		if (!IsA(lfirst(cell), ColumnDef))
+			continue;
+		foreach(inner, lfirst_node(ColumnDef, cell)->constraints)
+			if (shard == 0)
+				shard = shard_of(lfirst_node(Constraint, inner));
+	}
+	return shard;
+}
+
+/* All tables that the statement truncates, including partitions. */
+static List *
+truncated_tables(const TruncateStmt *statement)
+{
+	List *relids = NIL;
+	ListCell *cell;
+
+	foreach(cell, statement->relations)
+	{
+		RangeVar *name = lfirst_node(RangeVar, cell);
+		Oid relid = RangeVarGetRelid(name, NoLock, true);
+
+		if (OidIsValid(relid))
+			relids = list_concat_unique_oid(relids, name->inh ? find_all_inheritors(relid, NoLock, NULL)
+															  : list_make1_oid(relid));
+	}
+	return relids;
+}
+
+static void
+check_referencing(Oid relid, const List *truncated)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+
+		if (key->referenced == relid && kluster_has_own_indexes(key->relid) &&
+			!list_member_oid(truncated, key->relid))
+			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+							errmsg("cannot truncate a table referenced in a foreign key constraint"),
+							errdetail("Table \"%s\" references \"%s\".", get_rel_name(key->relid),
+									  get_rel_name(relid)),
+							errhint("Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
+									get_rel_name(key->relid))));
+	}
+}
+
+void
+kluster_check_truncate(const TruncateStmt *statement)
+{
+	List *truncated = truncated_tables(statement);
+	ListCell *cell;
+
+	if (statement->behavior == DROP_CASCADE)
+		return;
+	foreach(cell, truncated)
+		if (kluster_is_sharded(lfirst_oid(cell)))
+			check_referencing(lfirst_oid(cell), truncated);
+}

@@ -1,0 +1,259 @@
+/*
+ * ddl_applied.c: applies entries of the definitions log, and records which entries this database has.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_authid.h"
+#include "commands/dbcommands.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "nodes/parsenodes.h"
+#include "storage/lock.h"
+#include "tcop/tcopprot.h"
+#include "tcop/utility.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/snapmgr.h"
+
+#include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_entry.h"
+#include "definitions/log/ddl_replay.h"
+#include "definitions/log/ddl_restored.h"
+#include "base/elevation.h"
+
+/*
+ * Fields of the advisory lock for transactions that append or apply entries. Users cannot take a lock with
+ * these fields.
+ */
+#define LOCK_CLASS 7
+#define LOCK_KEY 0x6b6c7573
+
+static const KlusterLoggedEntry *applying = NULL;
+
+uint64
+kluster_replay_token(void)
+{
+	return applying == NULL ? 0 : applying->token;
+}
+
+uint32
+kluster_replay_shard(void)
+{
+	return applying == NULL ? 0 : kluster_restored_shard(applying->shard);
+}
+
+bool
+kluster_replaying(void)
+{
+	return applying != NULL;
+}
+
+void
+kluster_lock_applying(void)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, LOCK_KEY, 0, LOCK_CLASS);
+	(void) LockAcquire(&tag, ExclusiveLock, false, false);
+}
+
+/* Runs as the extension's owner, who owns the row. */
+static uint64
+with_progress(const char *sql, uint64 id, bool store)
+{
+	KlusterElevation elevation = kluster_elevate();
+	uint64 found = 0;
+	Oid types[1] = {INT8OID};
+	Datum values[1] = {Int64GetDatum((int64) id)};
+	int expected = store ? SPI_OK_INSERT : SPI_OK_SELECT;
+
+	PushActiveSnapshot(GetTransactionSnapshot());
+	SPI_connect();
+	if (SPI_execute_with_args(sql, store ? 1 : 0, types, values, NULL, false, 0) != expected)
+		elog(ERROR, "cannot access kluster.ddl_progress");
+	if (!store && SPI_processed == 1)
+		found = strtoull(SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1), NULL, 10);
+	SPI_finish();
+	PopActiveSnapshot();
+	kluster_end_elevation(&elevation);
+	return found;
+}
+
+uint64
+kluster_applied(void)
+{
+	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'database'", 0, false);
+}
+
+void
+kluster_store_applied(uint64 id)
+{
+	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('database', $1)"
+						 " ON CONFLICT (scope) DO UPDATE SET op_id = EXCLUDED.op_id",
+						 id, true);
+}
+
+uint64
+kluster_node_applied(void)
+{
+	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'node'", 0, false);
+}
+
+void
+kluster_store_node_applied(uint64 id)
+{
+	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('node', $1)"
+						 " ON CONFLICT (scope) DO UPDATE SET op_id = EXCLUDED.op_id",
+						 id, true);
+}
+
+bool
+kluster_has_adopted_roles(void)
+{
+	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'roles'", 0, false) > 0;
+}
+
+void
+kluster_store_adopted_roles(void)
+{
+	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('roles', $1)", 1, true);
+}
+
+static void
+set_for_entry(const char *name, const char *value)
+{
+	(void) set_config_option(name, value, PGC_SUSET, PGC_S_SESSION, GUC_ACTION_LOCAL, true, ERROR, false);
+}
+
+/*
+ * Applies the settings in the comment at the start of the text: a line of `name=value` pairs, with each value
+ * quoted as an SQL literal.
+ */
+static const char *
+apply_settings(const char *source)
+{
+	const char *start = source + strlen("/*kluster ");
+	const char *end;
+	char *list;
+	char *pair;
+	char *rest;
+
+	if (strncmp(source, "/*kluster ", strlen("/*kluster ")) != 0 || (end = strstr(start, "*/ ")) == NULL)
+		return source;
+	list = pnstrdup(start, end - start);
+	for (pair = strtok_r(list, ";", &rest); pair != NULL; pair = strtok_r(NULL, ";", &rest))
+	{
+		char *value = strchr(pair, '=');
+
+		if (value == NULL)
+			continue;
+		*value++ = '\0';
+		if (strcmp(pair, KLUSTER_RESTORED_SHARDS) == 0)
+		{
+			kluster_set_restored_shards(value);
+			continue;
+		}
+		/* Settings are applied as a superuser, so no others may be allowed here. */
+		if (!kluster_is_meaningful_setting(pair))
+			elog(ERROR, "an entry of the DDL log sets \"%s\"", pair);
+		set_for_entry(pair, value);
+	}
+	return end + strlen("*/ ");
+}
+
+static void
+execute_source(const char *source)
+{
+	ListCell *cell;
+
+	foreach(cell, pg_parse_query(source))
+	{
+		RawStmt *raw = lfirst_node(RawStmt, cell);
+		List *queries;
+		ListCell *query;
+
+		kluster_renumber_shards(raw->stmt);
+		PushActiveSnapshot(GetTransactionSnapshot());
+		queries =
+			pg_plan_queries(pg_analyze_and_rewrite_fixedparams(raw, source, NULL, 0, NULL), source, 0, NULL);
+		PopActiveSnapshot();
+		foreach(query, queries)
+		{
+			PlannedStmt *statement = lfirst_node(PlannedStmt, query);
+
+			if (statement->commandType != CMD_UTILITY)
+				elog(ERROR, "an entry of the DDL log is not a definition");
+			if (kluster_needs_no_replay(statement->utilityStmt))
+				continue;
+			PushActiveSnapshot(GetTransactionSnapshot());
+			ProcessUtility(statement, source, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver,
+						   NULL);
+			if (ActiveSnapshotSet())
+				PopActiveSnapshot();
+			CommandCounterIncrement();
+		}
+	}
+}
+
+/* The role of an entry. There is no replacement for a missing role, because it would own the new objects. */
+static Oid
+role_of(const char *name)
+{
+	Oid role = get_role_oid(name, true);
+
+	if (!OidIsValid(role))
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("role \"%s\", which ran this statement, does not exist on this compute node", name),
+				 errhint("Create the role here, with kluster.local_ddl = on.")));
+	return role;
+}
+
+/*
+ * Executes the entry as the user who defined it. It may call functions of this user in a process that was
+ * started as superuser. The restricted operation prevents them from becoming superuser again.
+ */
+static void
+apply_now(const KlusterLoggedEntry *entry)
+{
+	Oid user;
+	int context;
+	Oid session = role_of(entry->user);
+	Oid role = role_of(entry->role);
+
+	set_for_entry("search_path", entry->search_path);
+	/* The first compute node has made these checks, unless its session had turned them off, as every dump does. */
+	set_for_entry("check_function_bodies", "off");
+	set_for_entry("row_security", "on");
+	SetSessionAuthorization(session, superuser_arg(session));
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(role, context | SECURITY_RESTRICTED_OPERATION);
+	kluster_set_restored_shards(NULL);
+	execute_source(apply_settings(entry->source));
+	SetUserIdAndSecContext(user, context);
+	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
+}
+
+void
+kluster_apply(const KlusterLoggedEntry *entry)
+{
+	StartTransactionCommand();
+	kluster_lock_applying();
+	if (kluster_applied() < entry->id)
+	{
+		applying = entry;
+		PG_TRY();
+		{
+			apply_now(entry);
+		}
+		PG_FINALLY();
+		{
+			applying = NULL;
+		}
+		PG_END_TRY();
+		kluster_store_applied(entry->id);
+	}
+	CommitTransactionCommand();
+}

@@ -1,0 +1,41 @@
+/*
+ * ddl_applied.h: applies entries of the definitions log, and records which entries this database has.
+ */
+#ifndef KLUSTER_DDL_APPLIED_H
+#define KLUSTER_DDL_APPLIED_H
+
+#include "postgres.h"
+
+#include "definitions/log/ddl_store.h"
+
+/* Allows only one transaction of this database to append to the log or to apply an entry, until its end. */
+extern void kluster_lock_applying(void);
+
+/* The last entry that this database has applied. */
+extern uint64 kluster_applied(void);
+
+/* Stores the last entry in this transaction. */
+extern void kluster_store_applied(uint64 id);
+
+/* The same for the whole compute node; stored in database postgres. */
+extern uint64 kluster_node_applied(void);
+extern void kluster_store_node_applied(uint64 id);
+
+/*
+ * Has this compute node searched the log for roles of earlier versions, whose creators must become their
+ * administrators (role_adoption.h)?
+ */
+extern bool kluster_has_adopted_roles(void);
+extern void kluster_store_adopted_roles(void);
+
+/* Token and shard of the entry that is being applied; 0 otherwise. */
+extern uint64 kluster_replay_token(void);
+extern uint32 kluster_replay_shard(void);
+
+/* Is an entry being applied? */
+extern bool kluster_replaying(void);
+
+/* Applies an entry in its own transaction. */
+extern void kluster_apply(const KlusterLoggedEntry *entry);
+
+#endif

@@ -1,0 +1,148 @@
+/*
+ * ddl_work.h: schema changes beyond this PostgreSQL server: statements on the shards, and the definitions log
+ * for the other compute nodes.
+ *
+ * MySQL commits every DDL statement at once, PostgreSQL only at the end of the transaction. The log and the
+ * intents keep both consistent:
+ *
+ * 1. The first schema change of a transaction takes the definitions lock, a user lock on the metadata server.
+ *    So only one transaction of the cluster changes definitions at a time. It first ends the work of a dead
+ *    lock holder (see 5), and waits until this compute node has applied the whole log.
+ * 2. Before a statement is sent to a shard, an intent is stored in the metadata database. It says how to undo
+ *    the statement and which work is deferred to the commit. Then the statement is executed. Destructive
+ *    statements are only stored as deferred work.
+ * 3. Before PostgreSQL commits, one MySQL transaction appends the log entries and deletes the intents without
+ *    deferred work. Its COMMIT is the commit of the schema change. If the transaction has also written rows,
+ *    its commit decision (commit_log.h) is part of the same MySQL transaction. The number of the log entry is
+ *    stored in the PostgreSQL transaction together with the definition.
+ * 4. After the commit the deferred work (DROP TABLE) is executed, and the remaining intents are deleted.
+ *    After a rollback the executed statements are undone.
+ * 5. A new lock holder finds the intents of a dead one. If the log has entries with their token, it executes
+ *    the deferred work; otherwise it undoes the statements. Both can be repeated, because each statement
+ *    writes the intent's mark into the comment of its table, and only a table with this mark is changed back.
+ *
+ * If the process dies:
+ *
+ * - before 2, or between the intent and its statement: the mark does not exist, so nothing is undone.
+ * - between 2 and 3: the next lock holder undoes the statements. PostgreSQL has rolled back by itself.
+ * - between 3 and PostgreSQL's commit: the log has the definition. This compute node applies its own entry
+ *   like the entries of others, because its stored number is lower. The client got no answer, or an error
+ *   that says so.
+ * - during 4: the next lock holder does the rest.
+ *
+ * If the metadata server is replaced or its connection breaks before 3, the transaction takes the lock again
+ * and continues. It fails if another transaction has had the lock meanwhile (ddl_right.h). If this happens
+ * during the COMMIT of 3, the log shows whether it succeeded; if not, it is repeated. A new lock holder first
+ * ends the statement that a former one may still be executing on a shard.
+ */
+#ifndef KLUSTER_DDL_WORK_H
+#define KLUSTER_DDL_WORK_H
+
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+
+#include "table/table_shape.h"
+
+/*
+ * Takes the definitions lock and applies the log on this compute node. Has no effect if the transaction
+ * already holds the lock.
+ */
+extern void kluster_work_begin(void);
+
+/* Returns a mark for the comment of the next table that is created or altered. */
+extern char *kluster_work_mark(void);
+
+/*
+ * The current mark of a table if this transaction has created or altered it, otherwise "". Undoing the next
+ * statement must restore this mark, because earlier statements are only undone on a table with their mark.
+ */
+extern const char *kluster_work_standing_mark(uint32 shard, const char *database, const char *table);
+
+/*
+ * Executes `sql` on a shard now. `undo` reverses it if the table has the comment `mark` (NULL, NULL: nothing
+ * to undo). Deferred work is executed after the commit. It uses the name that the table has then, because
+ * later statements of the transaction may rename it.
+ */
+typedef struct KlusterWork
+{
+	uint32 shard;
+	const char *sql;
+	const char *undo;
+	const char *database; /* name of the table after `sql`; NULL: no table */
+	const char *table;
+	const char *former_database; /* its name before, when `sql` renames it; otherwise NULL */
+	const char *former_table;
+	const char *mark;
+	const char *put_off;   /* deferred: KLUSTER_DROP_TABLE or ALTER TABLE clauses; NULL: nothing */
+	const char *at_commit; /* a complete deferred statement; NULL: none */
+	List *doubts;		   /* see shape_doubt.h */
+} KlusterWork;
+
+#define KLUSTER_DROP_TABLE "DROP TABLE IF EXISTS"
+
+extern void kluster_work_do(const KlusterWork *work);
+
+/*
+ * Would rows that this transaction has written prevent its rollback, if they were committed now? They can violate
+ * a key that it has dropped.
+ */
+extern bool kluster_work_cannot_go_back(void);
+
+/* Is there a deferred DROP for a table with this name? It would conflict with a new table. */
+extern bool kluster_work_drops(uint32 shard, const char *database, const char *table);
+
+/* Renames a table with a deferred DROP, so that its name can be used again. */
+extern void kluster_work_set_aside(uint32 shard, const char *database, const char *table);
+
+/* The data of a definition in the log. */
+typedef struct KlusterLogEntry
+{
+	const char *object_name;
+	const char *schema;
+	const char *object_type; /* of the enum objtype */
+	const char *operation;	 /* of the enum optype */
+	const char *source;		 /* SQL that the other compute nodes execute */
+	const char *settings;	 /* JSON object of settings that matter for it; NULL: none */
+	uint32 shard;			 /* where the tables are that it creates; 0: none, or all */
+
+	/* Set by kluster_work_log(), because the transaction may change them before its commit. */
+	const char *user; /* of the session */
+	const char *role;
+	const char *search_path;
+} KlusterLogEntry;
+
+/* Adds an entry to the log when the transaction commits. */
+extern void kluster_work_log(const KlusterLogEntry *entry);
+
+/* Returns a statement for the metadata server that stores the position of a sequence; NULL: none. */
+typedef char *(*KlusterPositionText)(Oid sequence);
+
+/*
+ * Records that this transaction restarts a sequence. At the commit, its position becomes the position in the
+ * whole cluster, by a statement in the MySQL transaction that appends to the log.
+ */
+extern void kluster_work_restart(Oid sequence, KlusterPositionText position);
+
+/*
+ * Does this transaction restart the sequence? Until the commit only this transaction can use it, and only on
+ * this server.
+ */
+extern bool kluster_work_restarts(Oid sequence);
+
+/*
+ * Identifies the definitions of this transaction in the whole cluster. While an entry is applied, it is the
+ * entry's token.
+ */
+extern uint64 kluster_work_token(void);
+
+/*
+ * Register the transaction callbacks once when the module is loaded. The callback that is registered last is
+ * called first. The log must be written before the rows are committed (_first: after
+ * kluster_transaction_init()). Tables can be dropped only after the remote transactions have released them
+ * (_last: before it).
+ */
+extern void kluster_work_init_last(void);
+extern void kluster_work_init_first(void);
+
+#endif

@@ -1,0 +1,725 @@
+/*
+ * ddl_alter.c: ALTER TABLE of sharded tables.
+ *
+ * PostgreSQL executes the parts that it supports for foreign tables. Keys are removed from the statement and
+ * become entries in the catalogs.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/relation.h"
+#include "access/sysattr.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/namespace.h"
+#include "catalog/partition.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
+#include "commands/cluster.h"
+#include "commands/comment.h"
+#include "commands/defrem.h"
+#include "commands/tablecmds.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
+#include "nodes/makefuncs.h"
+#include "optimizer/optimizer.h"
+#include "parser/parse_coerce.h"
+#include "parser/parse_type.h"
+#include "parser/parse_utilcmd.h"
+#include "storage/lmgr.h"
+#include "tcop/tcopprot.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/ruleutils.h"
+#include "utils/syscache.h"
+
+#include "base/compat.h"
+#include "base/index_parts.h"
+#include "definitions/statements/ddl_alter.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/keys/ddl_exclusion.h"
+#include "definitions/tables/ddl_fill.h"
+#include "definitions/keys/ddl_foreign_key.h"
+#include "definitions/keys/ddl_foreign_key_aside.h"
+#include "definitions/keys/ddl_foreign_key_partition.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/keys/ddl_index.h"
+#include "definitions/tables/ddl_kept.h"
+#include "definitions/tables/ddl_move.h"
+#include "definitions/tables/ddl_policy.h"
+#include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_rows.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/foreign_key.h"
+#include "table/table_shape.h"
+
+/* A key or index to define after PostgreSQL's part of the statement. */
+typedef struct Key
+{
+	Oid relid;
+	IndexStmt *index;
+	Oid exclusion;	   /* the index of an exclusion constraint, after its definition; otherwise InvalidOid */
+	bool is_clustered; /* as the index that it replaces */
+	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
+} Key;
+
+/* Work before and after PostgreSQL's part of the statement. */
+typedef struct Alteration
+{
+	Oid relid;
+	RangeVar *name;		/* says whether partitions and other tables that inherit are meant as well */
+	List *keys;			/* of Key */
+	List *foreign_keys; /* of Constraint, to define after these */
+	List *aside;		/* foreign keys of columns that get another type */
+	Oid attached;		/* a table that becomes a partition */
+	List *hidden;		/* indexes, ... */
+	List *hidden_keys;	/* ... and foreign keys */
+	List *known;		/* of the rows, before the statement */
+} Alteration;
+
+static void
+refuse(Oid relid, const char *what)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot alter sharded table \"%s\": %s", get_rel_name(relid), what)));
+}
+
+static bool
+is_key(const Constraint *constraint)
+{
+	return constraint->contype == CONSTR_PRIMARY || constraint->contype == CONSTR_UNIQUE ||
+		   constraint->contype == CONSTR_EXCLUSION;
+}
+
+static Key *
+add_key(Alteration *alteration, Oid relid, IndexStmt *index)
+{
+	Key *key = palloc0(sizeof(Key));
+
+	key->relid = relid;
+	key->index = index;
+	alteration->keys = lappend(alteration->keys, key);
+	return key;
+}
+
+static List *
+elements_of(const List *names)
+{
+	List *elements = NIL;
+	const ListCell *cell;
+
+	foreach(cell, names)
+	{
+		IndexElem *element = makeNode(IndexElem);
+
+		element->name = strVal(lfirst(cell));
+		elements = lappend(elements, element);
+	}
+	return elements;
+}
+
+/*
+ * The index of a key constraint; `column`: its only column, if the constraint belongs to a column definition.
+ */
+static IndexStmt *
+index_for(const Constraint *constraint, const char *column)
+{
+	IndexStmt *index = makeNode(IndexStmt);
+	List *names = constraint->keys != NIL ? constraint->keys : list_make1(makeString(pstrdup(column)));
+
+	index->idxname = constraint->conname;
+	index->unique = true;
+	index->isconstraint = true;
+	index->primary = constraint->contype == CONSTR_PRIMARY;
+	index->deferrable = constraint->deferrable;
+	index->initdeferred = constraint->initdeferred;
+	index->nulls_not_distinct = constraint->nulls_not_distinct;
+	index->tableSpace = constraint->indexspace;
+	index->options = constraint->options;
+	index->indexIncludingParams = elements_of(constraint->including);
+	index->accessMethod = "btree";
+	index->indexParams = elements_of(names);
+	return index;
+}
+
+static void
+check_constraint(Oid relid, const Constraint *constraint)
+{
+	const char *unsupported = kluster_unsupported_demand(constraint);
+
+	if (unsupported != NULL)
+		refuse(relid, unsupported);
+	if (constraint->contype == CONSTR_EXCLUSION && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+		refuse(relid, "exclusion constraints are not supported on partitioned tables");
+}
+
+static void
+take_column_keys(Alteration *alteration, ColumnDef *column)
+{
+	List *rest = NIL;
+	bool follows_key = false;
+	ListCell *cell;
+
+	foreach(cell, column->constraints)
+	{
+		Constraint *constraint = lfirst_node(Constraint, cell);
+
+		check_constraint(alteration->relid, constraint);
+		follows_key = is_key(constraint) || constraint->contype == CONSTR_FOREIGN ||
+					  (follows_key && kluster_is_timing(constraint));
+		if (!follows_key)
+			rest = lappend(rest, constraint);
+		if (!follows_key || kluster_is_timing(constraint))
+			continue;
+		kluster_take_timing(column->constraints, constraint);
+		if (is_key(constraint))
+			(void) add_key(alteration, alteration->relid, index_for(constraint, column->colname));
+		else
+			alteration->foreign_keys =
+				lappend(alteration->foreign_keys, kluster_column_foreign_key(constraint, column->colname));
+	}
+	column->constraints = rest;
+}
+
+static bool
+is_column(Node *expression, const char *name)
+{
+	ColumnRef *reference = IsA(expression, ColumnRef) ? castNode(ColumnRef, expression) : NULL;
+
+	return reference != NULL && list_length(reference->fields) == 1 &&
+		   IsA(linitial(reference->fields), String) && strcmp(strVal(linitial(reference->fields)), name) == 0;
+}
+
+/*
+ * Does a cast keep every value that a direct cast to the new type gives? (1.5::int)::text is not 1.5::text.
+ */
+static bool
+keeps_values(const TypeCast *cast, const ColumnDef *definition)
+{
+	Oid type;
+	Oid new_type;
+	int32 modifier;
+	int32 new_modifier;
+
+	typenameTypeIdAndMod(NULL, cast->typeName, &type, &modifier);
+	typenameTypeIdAndMod(NULL, definition->typeName, &new_type, &new_modifier);
+	return type == TEXTOID || (modifier < 0 && type == VARCHAROID) ||
+		   (type == new_type && (modifier < 0 || modifier == new_modifier));
+}
+
+/* Is it a chain of casts like column::text::type that gives the same value as a direct cast? */
+static bool
+is_cast(const AlterTableCmd *command, Node *expression)
+{
+	if (expression == NULL || is_column(expression, command->name))
+		return true;
+	return IsA(expression, TypeCast) &&
+		   keeps_values(castNode(TypeCast, expression), castNode(ColumnDef, command->def)) &&
+		   is_cast(command, castNode(TypeCast, expression)->arg);
+}
+
+/* The type of the column after such a chain; each cast must exist. */
+static Oid
+type_of_casts(Oid relid, const AlterTableCmd *command, Node *expression)
+{
+	TypeCast *cast;
+	Oid from;
+	Oid to;
+
+	if (is_column(expression, command->name))
+		return get_atttype(relid, get_attnum(relid, command->name));
+	cast = castNode(TypeCast, expression);
+	from = type_of_casts(relid, command, cast->arg);
+	to = typenameTypeId(NULL, cast->typeName);
+	if (!can_coerce_type(1, &from, &to, COERCION_EXPLICIT))
+		ereport(ERROR, (errcode(ERRCODE_CANNOT_COERCE),
+						errmsg("cannot cast type %s to %s", format_type_be(from), format_type_be(to))));
+	return to;
+}
+
+/* Checks that the cast exists. PostgreSQL does not check this for foreign tables. */
+static void
+check_cast(Oid relid, const AlterTableCmd *command)
+{
+	ColumnDef *definition = castNode(ColumnDef, command->def);
+	Node *casts = definition->raw_default;
+	AttrNumber number = get_attnum(relid, command->name);
+	Oid from;
+	Oid to;
+
+	if (number <= 0)
+		return;
+	if (!is_cast(command, casts))
+		refuse(
+			relid,
+			"if it or a table that inherits from it is foreign or temporary, USING can only contain casts of the column "
+			"to the new type, also by way of text");
+	from = casts == NULL ? get_atttype(relid, number) : type_of_casts(relid, command, casts);
+	to = typenameTypeId(NULL, definition->typeName);
+	if (!can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT))
+		kluster_refuse_conversion(command, to, -1);
+}
+
+/* PostgreSQL checks the cast of a partitioned table itself, and would pass USING on to the partitions. */
+static void
+require_direct_cast(Oid relid, const AlterTableCmd *command)
+{
+	AttrNumber number = get_attnum(relid, command->name);
+	Oid from = number <= 0 ? InvalidOid : get_atttype(relid, number);
+	Oid to = typenameTypeId(NULL, castNode(ColumnDef, command->def)->typeName);
+
+	if (OidIsValid(from) && !can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT))
+		refuse(relid,
+			   "the type of a column of a partitioned table can only be changed to one that needs no USING");
+}
+
+static bool
+has_expressions(Relation index)
+{
+	return kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL;
+}
+
+/* The statement that creates the index again, and the constraint to which it belongs. */
+static IndexStmt *
+definition_of(Relation relation, Relation index, Oid *constraint)
+{
+	AttrMap *same;
+	IndexStmt *statement;
+
+	/* As text, because analysed expressions would keep the former types of their columns. */
+	if (has_expressions(index) && index->rd_index->indisexclusion)
+	{
+		*constraint = get_index_constraint(RelationGetRelid(index));
+		return kluster_index_for_exclusion(kluster_constraint_definition(*constraint));
+	}
+	if (has_expressions(index))
+		return castNode(
+			IndexStmt,
+			linitial_node(RawStmt, pg_parse_query(pg_get_indexdef_string(RelationGetRelid(index))))->stmt);
+	same = make_attrmap(RelationGetDescr(relation)->natts);
+	for (int i = 0; i < same->maplen; i++)
+		same->attnums[i] = (AttrNumber) (i + 1);
+	statement = generateClonedIndexStmt(NULL, index, same, constraint);
+	statement->idxname = pstrdup(RelationGetRelationName(index));
+	return statement;
+}
+
+/* Removes an index. Returns the statement that creates it again. */
+static IndexStmt *
+take_index(Relation relation, Relation index)
+{
+	Oid constraint = InvalidOid;
+	IndexStmt *statement = definition_of(relation, index, &constraint);
+	ObjectAddress object;
+
+	if (OidIsValid(constraint))
+		ObjectAddressSet(object, ConstraintRelationId, constraint);
+	else
+		ObjectAddressSet(object, RelationRelationId, RelationGetRelid(index));
+	index_close(index, NoLock);
+	performDeletion(&object, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	return statement;
+}
+
+static bool
+uses_column(Relation index, AttrNumber column)
+{
+	Bitmapset *used = NULL;
+
+	for (int i = 0; i < index->rd_index->indnatts; i++)
+		if (index->rd_index->indkey.values[i] == column)
+			return true;
+	pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
+	pull_varattnos((Node *) kluster_index_predicate(index), 1, &used);
+	return bms_is_member(column - FirstLowInvalidHeapAttributeNumber, used);
+}
+
+/* Removes an index, which is created again later with its comments. */
+static void
+add_again(Alteration *alteration, Relation relation, Relation index)
+{
+	Oid constraint = get_index_constraint(RelationGetRelid(index));
+	char *comment = GetComment(RelationGetRelid(index), RelationRelationId, 0);
+	char *constraint_comment =
+		OidIsValid(constraint) ? GetComment(constraint, ConstraintRelationId, 0) : NULL;
+	bool is_clustered = index->rd_index->indisclustered;
+	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
+
+	key->index->idxcomment = comment;
+	key->is_clustered = is_clustered;
+	key->constraint_comment = constraint_comment;
+}
+
+/*
+ * Removes the indexes of the column, which are created again later. PostgreSQL would rebuild them, which is
+ * not possible for foreign tables.
+ */
+static void
+set_keys_aside(Alteration *alteration, Oid relid, const char *column)
+{
+	Relation relation = relation_open(relid, AccessExclusiveLock);
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessExclusiveLock);
+
+		/* The index of a partition goes and comes with the index of its parent. */
+		if (uses_column(index, get_attnum(relid, column)) && !index->rd_rel->relispartition)
+			add_again(alteration, relation, index);
+		else
+			index_close(index, NoLock);
+	}
+	relation_close(relation, NoLock);
+	CommandCounterIncrement();
+}
+
+/* Prepares the table, and the tables that inherit the column. */
+static void
+prepare_type_change(Alteration *alteration, const AlterTableCmd *command)
+{
+	List *tables = alteration->name->inh ? find_all_inheritors(alteration->relid, AccessExclusiveLock, NULL)
+										 : list_make1_oid(alteration->relid);
+	ColumnDef *definition = castNode(ColumnDef, command->def);
+	ListCell *cell;
+
+	/* Entries of the log were checked when they were defined. */
+	if (!kluster_replaying() &&
+		!kluster_plan_retyping(tables, command, is_cast(command, definition->raw_default)))
+		check_cast(alteration->relid, command);
+	if (get_rel_relkind(alteration->relid) == RELKIND_PARTITIONED_TABLE)
+		require_direct_cast(alteration->relid, command);
+	definition->raw_default = NULL;
+	foreach(cell, tables)
+		alteration->aside =
+			list_concat(alteration->aside, kluster_set_foreign_keys_aside(lfirst_oid(cell), command->name));
+	foreach(cell, tables)
+		set_keys_aside(alteration, lfirst_oid(cell), command->name);
+}
+
+/* Does the index have the order, collation and operator class that a constraint would give it? */
+static bool
+has_usual_order(Relation relation, Relation index)
+{
+	bool is_null;
+	oidvector *classes = (oidvector *) DatumGetPointer(
+		SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indclass, &is_null));
+
+	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+	{
+		Form_pg_attribute column =
+			TupleDescAttr(RelationGetDescr(relation), index->rd_index->indkey.values[i] - 1);
+
+		if (index->rd_indoption[i] != 0 || index->rd_indcollation[i] != column->attcollation ||
+			classes->values[i] != GetDefaultOpClass(column->atttypid, index->rd_rel->relam))
+			return false;
+	}
+	return true;
+}
+
+static void
+check_usable(Relation relation, Relation index)
+{
+	const char *name = RelationGetRelationName(index);
+
+	if (index->rd_index->indrelid != RelationGetRelid(relation))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("index \"%s\" does not belong to table \"%s\"", name,
+							   RelationGetRelationName(relation))));
+	if (OidIsValid(get_index_constraint(RelationGetRelid(index))))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("index \"%s\" is already associated with a constraint", name)));
+	if (!index->rd_index->indisunique || !kluster_is_plain_index(index))
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("\"%s\" is not a unique index on columns and for all rows", name),
+						errdetail("Cannot create a primary key or unique constraint using such an index.")));
+	/* Version 1.1 accepted such indexes. */
+	if (!kluster_replaying() && !has_usual_order(relation, index))
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("index \"%s\" does not have the order of a constraint", name),
+						errdetail("Cannot create a primary key or unique constraint using such an index.")));
+}
+
+/* The key of a constraint USING INDEX. It replaces the index, with the name of the constraint. */
+static IndexStmt *
+key_from_index(Oid relid, const Constraint *constraint)
+{
+	Relation relation = relation_open(relid, AccessExclusiveLock);
+	Oid found = get_relname_relid(constraint->indexname, RelationGetNamespace(relation));
+	Relation index;
+	IndexStmt *key;
+
+	if (!OidIsValid(found))
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
+						errmsg("index \"%s\" does not exist", constraint->indexname)));
+	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+		refuse(relid, "ADD CONSTRAINT USING INDEX is not supported on partitioned tables");
+	index = index_open(found, AccessExclusiveLock);
+	check_usable(relation, index);
+	key = take_index(relation, index);
+	relation_close(relation, NoLock);
+	CommandCounterIncrement();
+	key->isconstraint = true;
+	key->primary = constraint->contype == CONSTR_PRIMARY;
+	key->deferrable = constraint->deferrable;
+	key->initdeferred = constraint->initdeferred;
+	if (constraint->conname != NULL)
+		key->idxname = constraint->conname;
+	return key;
+}
+
+/* CLUSTER has no effect in a shard, but the catalogs and dumps show the chosen index. `name`: NULL for none. */
+static void
+mark_clustered(Oid relid, const char *name)
+{
+	Relation relation = relation_open(relid, AccessExclusiveLock);
+	Oid index = name == NULL ? InvalidOid : get_relname_relid(name, RelationGetNamespace(relation));
+
+	if (name != NULL && (!OidIsValid(index) || !list_member_oid(RelationGetIndexList(relation), index)))
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
+						errmsg("index \"%s\" for table \"%s\" does not exist", name, get_rel_name(relid))));
+	mark_index_clustered(relation, index, false);
+	relation_close(relation, NoLock);
+}
+
+static void
+attach(Alteration *alteration, const AlterTableCmd *command)
+{
+	PartitionCmd *partition = castNode(PartitionCmd, command->def);
+
+	alteration->attached =
+		RangeVarGetRelidExtended(partition->name, AccessExclusiveLock, 0, RangeVarCallbackOwnsRelation, NULL);
+	kluster_check_attachable(alteration->relid, alteration->attached);
+	kluster_track_change_of_all(alteration->attached);
+	alteration->hidden = kluster_hide_indexes(alteration->relid);
+	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);
+}
+
+/* PostgreSQL would look for the triggers of the inherited foreign keys, which sharded tables do not have. */
+static void
+prepare_detach(Oid relid, const AlterTableCmd *command)
+{
+	Oid partition = RangeVarGetRelid(castNode(PartitionCmd, command->def)->name, AccessExclusiveLock, true);
+
+	if (OidIsValid(partition) && get_rel_relispartition(partition) &&
+		get_partition_parent(partition, true) == relid)
+		kluster_keep_foreign_keys(partition);
+}
+
+/* Prepares a subcommand; false if PostgreSQL must not execute it. */
+static bool
+prepare_command(Alteration *alteration, AlterTableCmd *command)
+{
+	switch (command->subtype)
+	{
+		case AT_AddColumn:
+			if (!command->missing_ok ||
+				get_attnum(alteration->relid, castNode(ColumnDef, command->def)->colname) ==
+					InvalidAttrNumber)
+				take_column_keys(alteration, castNode(ColumnDef, command->def));
+			return true;
+		case AT_AddConstraint:
+		{
+			Constraint *constraint = castNode(Constraint, command->def);
+
+			check_constraint(alteration->relid, constraint);
+			if (constraint->contype == CONSTR_FOREIGN)
+			{
+				alteration->foreign_keys = lappend(alteration->foreign_keys, constraint);
+				return false;
+			}
+			if (is_key(constraint))
+			{
+				(void) add_key(alteration, alteration->relid,
+							   constraint->contype == CONSTR_EXCLUSION
+								   ? kluster_index_for_exclusion(constraint)
+							   : constraint->indexname != NULL ? key_from_index(alteration->relid, constraint)
+															   : index_for(constraint, NULL));
+				return false;
+			}
+			return true;
+		}
+		case AT_AlterConstraint:
+			return !kluster_alter_foreign_key(alteration->relid, command);
+		case AT_AlterColumnType:
+			prepare_type_change(alteration, command);
+			return true;
+		case AT_AttachPartition:
+			if (get_rel_relkind(alteration->relid) != RELKIND_PARTITIONED_TABLE)
+				kluster_refuse_partition(get_rel_name(alteration->relid));
+			attach(alteration, command);
+			return true;
+		case AT_DetachPartition:
+			prepare_detach(alteration->relid, command);
+			return true;
+		case AT_EnableRowSecurity:
+		case AT_DisableRowSecurity:
+		case AT_ForceRowSecurity:
+		case AT_NoForceRowSecurity:
+			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE)
+				return true;
+			kluster_set_row_security(alteration->relid, command->subtype);
+			CommandCounterIncrement();
+			return false;
+		case AT_SetRelOptions:
+		case AT_ResetRelOptions:
+			kluster_refuse_move(alteration->relid, castNode(List, command->def));
+			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE;
+		case AT_ClusterOn:
+		case AT_DropCluster:
+			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE)
+				return true;
+			mark_clustered(alteration->relid, command->name);
+			return false;
+		case AT_DisableTrigAll:
+			if (!kluster_replaying() && kluster_foreign_keys_of(alteration->relid, 0) != NIL)
+				ereport(
+					ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("the foreign keys of table \"%s\" cannot be disabled",
+							get_rel_name(alteration->relid)),
+					 errhint(
+						 "Use DISABLE TRIGGER USER. Make the keys DEFERRABLE, or drop them for the time.")));
+			return true;
+		case AT_SetLogged:
+		case AT_SetUnLogged:
+			/* Concerns the storage of PostgreSQL, which sharded tables do not have. */
+			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE;
+		default:
+			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE ||
+				   !kluster_keep_definition(alteration->relid, command);
+	}
+}
+
+static void
+check_exclusions(const List *keys)
+{
+	const ListCell *cell;
+
+	/* Entries of the log were checked when they were defined. */
+	foreach(cell, kluster_replaying() ? NIL : keys)
+	{
+		const Key *key = lfirst(cell);
+
+		if (OidIsValid(key->exclusion))
+			kluster_check_exclusion(key->relid, key->exclusion);
+	}
+}
+
+static void
+review_keys(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		kluster_review_keys(lfirst_oid(cell));
+}
+
+static void
+finish(const Alteration *alteration)
+{
+	bool adds_keys = alteration->keys != NIL || alteration->foreign_keys != NIL || alteration->aside != NIL;
+	List *references = NIL;
+	ListCell *cell;
+
+	/* Before the shard is changed for new values: it would refuse NOT NULL for a column that its own key sets to NULL. */
+	if (!OidIsValid(alteration->attached))
+		review_keys(alteration->relid);
+	kluster_fill_new_columns(alteration->known, adds_keys);
+	kluster_compute_replaced(adds_keys);
+	if (OidIsValid(alteration->attached))
+	{
+		kluster_show_indexes(alteration->hidden);
+		kluster_show_foreign_keys(alteration->hidden_keys);
+		kluster_inherit_indexes(alteration->relid, alteration->attached);
+		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
+	}
+	foreach(cell, alteration->keys)
+	{
+		Key *key = lfirst(cell);
+		bool excludes = key->index->excludeOpNames != NIL;
+		Oid index;
+
+		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
+		index = kluster_define_index(key->relid, key->index);
+		key->exclusion = excludes ? index : InvalidOid;
+		if (key->is_clustered)
+			mark_clustered(key->relid, get_rel_name(index));
+		if (key->constraint_comment != NULL)
+			CreateComments(get_index_constraint(index), ConstraintRelationId, 0, key->constraint_comment);
+	}
+	references = list_concat(references, kluster_restore_foreign_keys(alteration->aside));
+	foreach(cell, alteration->foreign_keys)
+		references = list_concat(references,
+								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
+															alteration->name->inh));
+	review_keys(alteration->relid);
+	/*
+	 * New columns must exist on the shards before rows are checked. Later they could not be added in some
+	 * isolation levels, because the table was read.
+	 */
+	kluster_track_settle();
+	if (OidIsValid(alteration->attached))
+		kluster_check_attached_partition(alteration->relid, alteration->attached);
+	kluster_check_rows(alteration->known);
+	check_exclusions(alteration->keys);
+	kluster_check_references(references);
+}
+
+static bool
+drops_foreign_key(Oid relid, const AlterTableCmd *command)
+{
+	return command->subtype == AT_DropConstraint &&
+		   list_member_oid(kluster_foreign_keys_of(relid, 0),
+						   get_relation_constraint_oid(relid, command->name, true));
+}
+
+/* Otherwise the change of a column's type would set these keys aside, and bring them back. */
+static void
+drop_foreign_keys_first(Oid relid, AlterTableStmt *statement, KlusterExecute execute)
+{
+	AlterTableStmt *first = copyObject(statement);
+	ListCell *cell;
+
+	first->cmds = NIL;
+	foreach(cell, statement->cmds)
+		if (drops_foreign_key(relid, lfirst_node(AlterTableCmd, cell)))
+		{
+			first->cmds = lappend(first->cmds, lfirst(cell));
+			statement->cmds = foreach_delete_current(statement->cmds, cell);
+		}
+	if (first->cmds == NIL)
+		return;
+	execute((Node *) first);
+	CommandCounterIncrement();
+}
+
+void
+kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
+{
+	Alteration alteration = {.relid = relid, .name = statement->relation};
+	List *commands = NIL;
+	ListCell *cell;
+
+	/* Checked before the lock, because a waiting lock request already blocks others. */
+	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
+	LockRelationOid(relid, AccessExclusiveLock);
+	kluster_track_change_of_all(relid);
+	alteration.known = kluster_known_of_rows(relid);
+	drop_foreign_keys_first(relid, statement, execute);
+	foreach(cell, statement->cmds)
+	{
+		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
+
+		if (prepare_command(&alteration, command))
+			commands = lappend(commands, command);
+	}
+	statement->cmds = commands;
+	if (commands != NIL)
+		execute((Node *) statement);
+	CommandCounterIncrement();
+	finish(&alteration);
+}

@@ -1,0 +1,329 @@
+/*
+ * ddl_create.c: CREATE TABLE for sharded tables.
+ *
+ * PostgreSQL's own analysis expands LIKE, SERIAL, IDENTITY and constraints. Then the table is created as a
+ * foreign table, and its indexes become entries in the catalogs (ddl_index.h).
+ */
+#include "postgres.h"
+
+#include "access/attmap.h"
+#include "access/genam.h"
+#include "access/relation.h"
+#include "access/reloptions.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "commands/comment.h"
+#include "commands/defrem.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_utilcmd.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "base/compat.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/statements/ddl_create.h"
+#include "definitions/keys/ddl_foreign_key.h"
+#include "definitions/keys/ddl_foreign_key_partition.h"
+#include "definitions/keys/ddl_index.h"
+#include "definitions/tables/ddl_kept.h"
+#include "definitions/tables/ddl_place.h"
+#include "definitions/tables/ddl_rows.h"
+#include "base/ddl_settings.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/table_shape.h"
+
+static void
+refuse(const CreateStmt *statement, const char *what)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("table \"%s\" cannot be sharded: %s", statement->relation->relname, what)));
+}
+
+static void
+check_constraint(const CreateStmt *statement, const Constraint *constraint)
+{
+	const char *unsupported = kluster_unsupported_demand(constraint);
+
+	if (unsupported != NULL)
+		refuse(statement, unsupported);
+}
+
+static void
+check_elements(const CreateStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->tableElts)
+	{
+		Node *element = lfirst(cell);
+		ListCell *inner;
+
+		if (IsA(element, Constraint))
+			check_constraint(statement, castNode(Constraint, element));
+		if (!IsA(element, ColumnDef))
+			continue;
+		foreach(inner, castNode(ColumnDef, element)->constraints)
+			check_constraint(statement, lfirst_node(Constraint, inner));
+	}
+}
+
+static void
+check_statement(const CreateStmt *statement)
+{
+	if (statement->tablespacename != NULL)
+		refuse(statement, "TABLESPACE is not supported");
+	if (statement->accessMethod != NULL && strcmp(statement->accessMethod, "heap") != 0)
+		refuse(statement, psprintf("access method %s is not supported", statement->accessMethod));
+	check_elements(statement);
+}
+
+/* Parameters of heap storage are checked and ignored, because shards do not have it. */
+static void
+check_parameters(List *parameters)
+{
+	static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
+
+	(void) heap_reloptions(RELKIND_RELATION,
+						   transformRelOptions((Datum) 0, parameters, NULL, namespaces, true, false), true);
+	(void) heap_reloptions(RELKIND_TOASTVALUE,
+						   transformRelOptions((Datum) 0, parameters, "toast", namespaces, false, false),
+						   true);
+}
+
+/* The value of WITH (shard = ...); NULL without one. Removes all parameters from the statement. */
+static char *
+take_shard(CreateStmt *statement)
+{
+	char *shard = NULL;
+	List *others = NIL;
+	ListCell *cell;
+
+	foreach(cell, statement->options)
+	{
+		DefElem *parameter = lfirst_node(DefElem, cell);
+
+		if (parameter->defnamespace == NULL && strcmp(parameter->defname, "shard") == 0)
+			shard = defGetString(parameter);
+		else
+			others = lappend(others, parameter);
+	}
+	check_parameters(others);
+	statement->options = NIL;
+	return shard;
+}
+
+/* The shard of a referenced table, or else the session's default shard, or else see ddl_place.h. */
+static uint32
+choose_by_itself(const CreateStmt *statement)
+{
+	uint32 shard = kluster_referenced_shard(statement);
+
+	if (shard == 0 && statement->partbound != NULL)
+		return kluster_place_partition();
+	if (shard == 0)
+		shard = (uint32) kluster_default_shard;
+	if (shard == 0)
+		return kluster_place_table(RangeVarGetCreationNamespace(statement->relation));
+	kluster_check_shard(psprintf("%u", shard));
+	return shard;
+}
+
+/* The shard in the log entry. Earlier versions did not store it for the tables of a CREATE SCHEMA. */
+static uint32
+logged_shard(const CreateStmt *statement)
+{
+	uint32 shard = kluster_replay_shard();
+
+	if (shard == 0)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_UNDEFINED_OBJECT),
+			 errmsg("the DDL log has no shard for table \"%s\"", statement->relation->relname),
+			 errhint(
+				 "Write the id of the shard that has the table as target_shard_id into this entry of the log.")));
+	return shard;
+}
+
+/* The shard for the table: from the statement, from the log, or chosen here. */
+static char *
+choose_shard(CreateStmt *statement, uint32 beside)
+{
+	char *shard = take_shard(statement);
+
+	if (shard != NULL)
+	{
+		if (!kluster_replaying())
+			kluster_check_shard(shard);
+		return shard;
+	}
+	if (kluster_replaying())
+		return psprintf("%u", logged_shard(statement));
+	return psprintf("%u", beside != 0 ? beside : choose_by_itself(statement));
+}
+
+/*
+ * Changes the elements of an analysed statement so that they can be analysed again without further changes. The second
+ * analysis adds the columns of an OF type again.
+ */
+static List *
+settled_elements(const CreateStmt *statement)
+{
+	List *elements = NIL;
+	ListCell *cell;
+
+	foreach(cell, statement->tableElts)
+	{
+		ColumnDef *column = copyObject(lfirst_node(ColumnDef, cell));
+
+		column->constraints = NIL;
+		if (!column->is_from_type)
+			elements = lappend(elements, column);
+	}
+	elements = list_concat(elements, statement->constraints);
+	return list_concat(elements, kluster_not_null_constraints(statement));
+}
+
+static CreateForeignTableStmt *
+as_foreign_table(const CreateStmt *statement, const char *shard)
+{
+	CreateForeignTableStmt *foreign = makeNode(CreateForeignTableStmt);
+
+	foreign->base = *statement;
+	foreign->base.type = T_CreateForeignTableStmt;
+	foreign->base.accessMethod = NULL;
+	foreign->servername = KLUSTER_SERVER;
+	foreign->options = list_make2(makeDefElem("shard", (Node *) makeString(pstrdup(shard)), -1),
+								  makeDefElem("managed", (Node *) makeString(pstrdup("true")), -1));
+	return foreign;
+}
+
+/* The new table, for the statements that follow. */
+typedef struct Creation
+{
+	RangeVar *name;
+	Oid relid;
+	Oid parent;	 /* of a partition */
+	char *shard; /* NULL: partitioned */
+	KlusterExecute execute;
+} Creation;
+
+static void
+create_relation(Creation *creation, CreateStmt *statement)
+{
+	List *hidden = OidIsValid(creation->parent) ? kluster_hide_indexes(creation->parent) : NIL;
+	List *hidden_keys = OidIsValid(creation->parent) ? kluster_hide_foreign_keys(creation->parent) : NIL;
+
+	creation->name = statement->relation;
+	statement->tableElts = settled_elements(statement);
+	statement->constraints = NIL;
+	statement->if_not_exists = false;
+	if (creation->shard == NULL)
+		creation->execute((Node *) statement);
+	else
+		creation->execute((Node *) as_foreign_table(statement, creation->shard));
+	kluster_show_indexes(hidden);
+	kluster_show_foreign_keys(hidden_keys);
+	CommandCounterIncrement();
+	creation->relid = RangeVarGetRelid(statement->relation, NoLock, false);
+	if (creation->shard != NULL)
+		kluster_keep_default_identity(creation->relid);
+	kluster_track_creation(creation->relid);
+	if (!OidIsValid(creation->parent))
+		return;
+	kluster_inherit_indexes(creation->parent, creation->relid);
+	(void) kluster_inherit_foreign_keys(creation->parent, creation->relid);
+}
+
+static void
+create_foreign_keys(Oid relid, const AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+		(void) kluster_define_foreign_key(relid, castNode(Constraint, lfirst_node(AlterTableCmd, cell)->def),
+										  true);
+}
+
+static void
+execute_part(Creation *creation, Node *statement)
+{
+	if (kluster_is_foreign_keys(statement))
+		create_foreign_keys(creation->relid, castNode(AlterTableStmt, statement));
+	else if (IsA(statement, CreateStmt))
+		create_relation(creation, castNode(CreateStmt, statement));
+	else if (IsA(statement, IndexStmt))
+		(void) kluster_define_index(creation->relid, castNode(IndexStmt, statement));
+	else
+		creation->execute(statement);
+	CommandCounterIncrement();
+}
+
+static List *
+indexes_like(RangeVar *table, Relation to, const TableLikeClause *like)
+{
+	Relation from = relation_open(like->relationOid, NoLock);
+	AttrMap *map = kluster_map_columns(RelationGetDescr(to), RelationGetDescr(from));
+	List *statements = NIL;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(from))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		IndexStmt *statement = generateClonedIndexStmt(table, index, map, NULL);
+
+		if ((like->options & CREATE_TABLE_LIKE_COMMENTS) != 0)
+			statement->idxcomment = GetComment(lfirst_oid(cell), RelationRelationId, 0);
+		statements = lappend(statements, statement);
+		index_close(index, AccessShareLock);
+	}
+	relation_close(from, NoLock);
+	return statements;
+}
+
+/* Adds what LIKE copies after the table was created. */
+static List *
+expand_like(RangeVar *table, const TableLikeClause *like)
+{
+	List *parts = expandTableLikeClause(table, (TableLikeClause *) like);
+	Relation relation;
+
+	if (KLUSTER_LIKE_GIVES_INDEXES || (like->options & CREATE_TABLE_LIKE_INDEXES) == 0)
+		return parts;
+	relation = relation_openrv(table, NoLock);
+	if (relation->rd_rel->relkind == RELKIND_FOREIGN_TABLE)
+		parts = list_concat(parts, indexes_like(table, relation, like));
+	relation_close(relation, NoLock);
+	return parts;
+}
+
+uint32
+kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, KlusterExecute execute)
+{
+	Creation creation = {.execute = execute};
+	List *parts;
+
+	check_statement(statement);
+	if (statement->partbound != NULL)
+		creation.parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations),
+										   ShareUpdateExclusiveLock, false);
+	if (statement->partspec == NULL)
+		creation.shard = choose_shard(statement, beside);
+	else if (take_shard(statement) != NULL)
+		refuse(statement, "a partitioned table has no shard, its partitions have");
+	parts = transformCreateStmt(statement, source);
+	while (parts != NIL)
+	{
+		Node *part = linitial(parts);
+
+		parts = list_delete_first(parts);
+		if (IsA(part, TableLikeClause))
+			parts = list_concat(expand_like(creation.name, castNode(TableLikeClause, part)), parts);
+		else
+			execute_part(&creation, part);
+	}
+	if (OidIsValid(creation.parent) && OidIsValid(creation.relid))
+		kluster_check_default_partition(creation.parent, creation.relid);
+	return creation.shard == NULL ? 0 : (uint32) strtoul(creation.shard, NULL, 10);
+}

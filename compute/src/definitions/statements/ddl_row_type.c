@@ -1,0 +1,125 @@
+/*
+ * ddl_row_type.c: changes of composite types that sharded tables use.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_class.h"
+#include "nodes/parsenodes.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "definitions/statements/ddl_domain.h"
+#include "definitions/statements/ddl_row_type.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/table_shape.h"
+
+static bool
+has_command(const List *commands, AlterTableType type)
+{
+	const ListCell *cell;
+
+	foreach(cell, commands)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == type)
+			return true;
+	return false;
+}
+
+/* Is the column part of a unique key whose entries depend on the texts of complete values? */
+static bool
+has_text_key(const KlusterTypeUser *user)
+{
+	Relation relation = table_open(user->relid, AccessShareLock);
+	bool found = false;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+			found =
+				found || (index->rd_index->indkey.values[i] == user->column && kluster_has_digest(index, i));
+		index_close(index, AccessShareLock);
+	}
+	table_close(relation, AccessShareLock);
+	return found;
+}
+
+static const KlusterTypeUser *
+user_with_text_key(const List *users)
+{
+	const ListCell *cell;
+
+	foreach(cell, users)
+		if (has_text_key(lfirst(cell)))
+			return lfirst(cell);
+	return NULL;
+}
+
+/* The sharded tables OF this type. */
+static List *
+tables_of_type(Oid type)
+{
+	Relation catalog = table_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	List *tables = NIL;
+	HeapTuple tuple;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_class form = (Form_pg_class) GETSTRUCT(tuple);
+
+		if (form->reloftype == type && kluster_is_sharded(form->oid))
+			tables = lappend_oid(tables, form->oid);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return tables;
+}
+
+static void
+refuse(Oid relid, const char *user)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					get_rel_relkind(relid) == RELKIND_COMPOSITE_TYPE
+						? errmsg("cannot alter type \"%s\" because %s uses it", get_rel_name(relid), user)
+						: errmsg("cannot alter table \"%s\" because %s uses its row type",
+								 get_rel_name(relid), user)));
+}
+
+void
+kluster_check_row_type(Oid relid, const List *commands)
+{
+	Oid type = get_rel_type_id(relid);
+	bool changes_type = has_command(commands, AT_AlterColumnType);
+	const KlusterTypeUser *user;
+	List *users;
+
+	if (!OidIsValid(type) ||
+		!(changes_type || has_command(commands, AT_AddColumn) || has_command(commands, AT_DropColumn)))
+		return;
+	users = kluster_users_of_type(type, true);
+	user = changes_type && users != NIL ? linitial(users) : user_with_text_key(users);
+	if (user != NULL)
+		refuse(relid, psprintf(changes_type ? "column \"%s.%s\"" : "a unique key on column \"%s.%s\"",
+							   get_rel_name(user->relid), get_attname(user->relid, user->column, false)));
+	if (!changes_type)
+		return;
+	users = get_rel_relkind(relid) == RELKIND_COMPOSITE_TYPE ? tables_of_type(type) : NIL;
+	if (users != NIL)
+		refuse(relid, psprintf("table \"%s\"", get_rel_name(linitial_oid(users))));
+}
+
+void
+kluster_track_tables_of_type(Oid relid)
+{
+	ListCell *cell;
+
+	if (!OidIsValid(relid) || get_rel_relkind(relid) != RELKIND_COMPOSITE_TYPE)
+		return;
+	foreach(cell, tables_of_type(get_rel_type_id(relid)))
+		kluster_track_change_of_all(lfirst_oid(cell));
+}

@@ -1,0 +1,334 @@
+/*
+ * ddl_storage.c: statements about PostgreSQL's own storage, for sharded tables.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
+#include "commands/cluster.h"
+#include "commands/defrem.h"
+#include "foreign/fdwapi.h"
+#include "foreign/foreign.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker_internals.h"
+#include "nodes/makefuncs.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "base/compat.h"
+#include "definitions/statements/ddl_storage.h"
+#include "table/dump.h"
+#include "table/table_shape.h"
+
+static bool
+has_option(List *options, const char *name)
+{
+	ListCell *cell;
+
+	foreach(cell, options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, name) == 0)
+			return true;
+	return false;
+}
+
+bool
+kluster_reindexes_concurrently(Node *statement)
+{
+	return IsA(statement, ReindexStmt) &&
+		   has_option(castNode(ReindexStmt, statement)->params, "concurrently");
+}
+
+/* Is it a sharded table, or a partitioned one with only sharded partitions? */
+static bool
+is_sharded(const RangeVar *name)
+{
+	Oid relid = name == NULL ? InvalidOid : RangeVarGetRelid(name, NoLock, true);
+	ListCell *cell;
+
+	if (!OidIsValid(relid))
+		return false;
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_PARTITIONED_TABLE &&
+			!kluster_is_sharded(lfirst_oid(cell)))
+			return false;
+	return true;
+}
+
+static bool
+is_one_sharded(const RangeVar *name)
+{
+	Oid relid = name == NULL ? InvalidOid : RangeVarGetRelid(name, NoLock, true);
+
+	return OidIsValid(relid) && kluster_is_sharded(relid);
+}
+
+/*
+ * The table that pg_dump exports with this statement; NULL if it is another statement. pg_dump reads the rows of foreign
+ * tables with a query, which would also return those of the tables that inherit from it.
+ */
+static RangeVar *
+dumped_table(const CopyStmt *copy)
+{
+	SelectStmt *query = (SelectStmt *) copy->query;
+	RangeVar *table;
+
+	if (!kluster_is_dump() || query == NULL || !IsA(query, SelectStmt) ||
+		list_length(query->fromClause) != 1 || !IsA(linitial(query->fromClause), RangeVar))
+		return NULL;
+	table = linitial_node(RangeVar, query->fromClause);
+	return is_one_sharded(table) ? table : NULL;
+}
+
+/* A sharded table, or an index of one. */
+static bool
+is_in_shard(const RangeVar *name)
+{
+	Oid relid = name == NULL ? InvalidOid : RangeVarGetRelid(name, NoLock, true);
+
+	if (OidIsValid(relid) && get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX)
+		relid = kluster_table_of_index(relid);
+	return OidIsValid(relid) && kluster_is_sharded(relid);
+}
+
+bool
+kluster_is_storage_statement(Node *statement)
+{
+	if (IsA(statement, ReindexStmt))
+		return is_in_shard(castNode(ReindexStmt, statement)->relation);
+	/* Without a table, PostgreSQL would try to rewrite all tables with a marked index, also the sharded ones. */
+	if (IsA(statement, ClusterStmt))
+		return castNode(ClusterStmt, statement)->relation == NULL ||
+			   is_in_shard(castNode(ClusterStmt, statement)->relation);
+	if (IsA(statement, CopyStmt) && !castNode(CopyStmt, statement)->is_from)
+		return is_one_sharded(castNode(CopyStmt, statement)->relation) ||
+			   dumped_table(castNode(CopyStmt, statement)) != NULL;
+	if (IsA(statement, CopyStmt))
+		return has_option(castNode(CopyStmt, statement)->options, "freeze") &&
+			   is_sharded(castNode(CopyStmt, statement)->relation);
+	if (IsA(statement, VacuumStmt) && castNode(VacuumStmt, statement)->is_vacuumcmd)
+	{
+		ListCell *cell;
+
+		foreach(cell, castNode(VacuumStmt, statement)->rels)
+			if (is_sharded(lfirst_node(VacuumRelation, cell)->relation))
+				return true;
+	}
+	return false;
+}
+
+static void
+take_freeze(CopyStmt *copy)
+{
+	ListCell *cell;
+
+	foreach(cell, copy->options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "freeze") == 0)
+			copy->options = foreach_delete_current(copy->options, cell);
+}
+
+/* The columns that COPY writes if none are named. */
+static List *
+copied_columns(Oid relid)
+{
+	Relation relation = table_open(relid, AccessShareLock);
+	List *names = NIL;
+
+	for (int i = 0; i < RelationGetDescr(relation)->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), i);
+
+		if (!column->attisdropped && column->attgenerated == '\0')
+			names = lappend(names, makeString(pstrdup(NameStr(column->attname))));
+	}
+	table_close(relation, NoLock);
+	return names;
+}
+
+static void
+refuse_generated_columns(Oid relid, const List *names)
+{
+	const ListCell *cell;
+
+	foreach(cell, names)
+	{
+		AttrNumber column = get_attnum(relid, strVal(lfirst(cell)));
+
+		if (column > 0 && get_attgenerated(relid, column) != '\0')
+			ereport(ERROR, (errcode(ERRCODE_INVALID_COLUMN_REFERENCE),
+							errmsg("column \"%s\" is a generated column", strVal(lfirst(cell))),
+							errdetail("Generated columns cannot be used in COPY.")));
+	}
+}
+
+/*
+ * Converts COPY table TO, which PostgreSQL supports only for its own tables, to COPY (SELECT ... FROM ONLY table)
+ * TO.
+ */
+static void
+copy_query(CopyStmt *copy)
+{
+	SelectStmt *query = makeNode(SelectStmt);
+	Oid relid = RangeVarGetRelid(copy->relation, AccessShareLock, false);
+	List *names = copy->attlist != NIL ? copy->attlist : copied_columns(relid);
+	ListCell *cell;
+
+	refuse_generated_columns(relid, copy->attlist);
+
+	foreach(cell, names)
+	{
+		ResTarget *target = makeNode(ResTarget);
+		ColumnRef *column = makeNode(ColumnRef);
+
+		column->fields = list_make1(lfirst(cell));
+		column->location = -1;
+		target->val = (Node *) column;
+		target->location = -1;
+		query->targetList = lappend(query->targetList, target);
+	}
+	copy->relation->inh = false;
+	query->fromClause = list_make1(copy->relation);
+	copy->query = (Node *) query;
+	copy->relation = NULL;
+	copy->attlist = NIL;
+}
+
+/* Can the foreign data wrapper collect statistics? */
+static bool
+can_analyze(void)
+{
+	return GetFdwRoutineByServerId(get_foreign_server_oid(KLUSTER_SERVER, false))->AnalyzeForeignTable !=
+		   NULL;
+}
+
+/* PostgreSQL does not see the options if there is nothing to do. */
+static void
+check_vacuum(const VacuumStmt *vacuum)
+{
+	bool full = false;
+	bool toast = true;
+	int workers = 0;
+	ListCell *cell;
+
+	foreach(cell, vacuum->options)
+	{
+		DefElem *option = lfirst_node(DefElem, cell);
+
+		if (strcmp(option->defname, "full") == 0)
+			full = defGetBoolean(option);
+		else if (strcmp(option->defname, "process_toast") == 0)
+			toast = defGetBoolean(option);
+		else if (strcmp(option->defname, "parallel") == 0)
+			workers = option->arg == NULL ? -1 : defGetInt32(option);
+	}
+	if (workers < 0 || workers > MAX_PARALLEL_WORKER_LIMIT)
+		ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR),
+						errmsg("VACUUM needs a number of parallel workers between 0 and %d",
+							   MAX_PARALLEL_WORKER_LIMIT)));
+	if (full && (workers > 0 || !toast))
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("VACUUM FULL cannot run in parallel or without TOAST tables")));
+}
+
+/*
+ * VACUUM has nothing to do, and VACUUM ANALYZE becomes ANALYZE. If the list also has other tables, VACUUM is
+ * executed for these.
+ */
+static bool
+adapt_vacuum(VacuumStmt *vacuum)
+{
+	bool analyze = false;
+	bool verbose = false;
+	List *sharded = NIL;
+	ListCell *cell;
+
+	check_vacuum(vacuum);
+	foreach(cell, vacuum->options)
+	{
+		DefElem *option = lfirst_node(DefElem, cell);
+
+		if (strcmp(option->defname, "analyze") == 0)
+			analyze = defGetBoolean(option);
+		if (strcmp(option->defname, "verbose") == 0)
+			verbose = defGetBoolean(option);
+	}
+	foreach(cell, vacuum->rels)
+	{
+		if (!is_sharded(lfirst_node(VacuumRelation, cell)->relation))
+			continue;
+		sharded = lappend(sharded, lfirst(cell));
+		vacuum->rels = foreach_delete_current(vacuum->rels, cell);
+	}
+	if (vacuum->rels != NIL)
+		return true;
+	vacuum->is_vacuumcmd = false;
+	vacuum->options = verbose ? list_make1(makeDefElem("verbose", NULL, -1)) : NIL;
+	vacuum->rels = sharded;
+	return analyze && can_analyze();
+}
+
+static void
+check_owner(const RangeVar *name)
+{
+	Oid relid = RangeVarGetRelid(name, NoLock, false);
+
+	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), name->relname);
+}
+
+/* The rows stay as they are. The index is marked, so that the next CLUSTER need not name it. */
+static void
+cluster_table(const ClusterStmt *cluster)
+{
+	Relation table;
+	Oid found = InvalidOid;
+	ListCell *cell;
+
+	check_owner(cluster->relation);
+	table = table_openrv(cluster->relation, ShareUpdateExclusiveLock);
+	foreach(cell, RelationGetIndexList(table))
+		if (cluster->indexname == NULL ? get_index_isclustered(lfirst_oid(cell))
+									   : strcmp(get_rel_name(lfirst_oid(cell)), cluster->indexname) == 0)
+			found = lfirst_oid(cell);
+	if (OidIsValid(found))
+		mark_index_clustered(table, found, false);
+	table_close(table, NoLock);
+	if (!OidIsValid(found))
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
+						cluster->indexname == NULL
+							? errmsg("there is no previously clustered index for table \"%s\"",
+									 cluster->relation->relname)
+							: errmsg("index \"%s\" for table \"%s\" does not exist", cluster->indexname,
+									 cluster->relation->relname)));
+}
+
+bool
+kluster_adapt_storage_statement(Node *statement)
+{
+	if (IsA(statement, CopyStmt))
+	{
+		CopyStmt *copy = castNode(CopyStmt, statement);
+
+		if (copy->is_from)
+			take_freeze(copy);
+		else if (copy->query != NULL)
+			dumped_table(copy)->inh = false;
+		else
+			copy_query(copy);
+		return true;
+	}
+	if (IsA(statement, ReindexStmt))
+	{
+		check_owner(castNode(ReindexStmt, statement)->relation);
+		return false;
+	}
+	if (IsA(statement, ClusterStmt))
+	{
+		if (castNode(ClusterStmt, statement)->relation != NULL)
+			cluster_table(castNode(ClusterStmt, statement));
+		return false;
+	}
+	return adapt_vacuum(castNode(VacuumStmt, statement));
+}

@@ -1,0 +1,64 @@
+/*
+ * ddl_moving.c: refuses schema changes of tables that a job is moving to another shard.
+ */
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "base/quote.h"
+#include "definitions/tables/ddl_moving.h"
+#include "definitions/log/ddl_store.h"
+
+/* `condition`: of MySQL, on table_database and table_name. */
+static void
+refuse(const char *label, const char *condition)
+{
+	KlusterMove move;
+
+	if (!kluster_store_find_move(condition, &move))
+		return;
+	ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("cannot execute DDL on \"%s\": job %s is moving table \"%s\" to another shard",
+						   label, move.job, move.table),
+					errhint("Try again when the job has ended.")));
+}
+
+static void
+append_table(StringInfo condition, const char *database, const char *table)
+{
+	appendStringInfoString(condition, condition->len == 0 ? "(table_database, table_name) IN ((" : ", (");
+	kluster_append_literal(condition, database, strlen(database));
+	appendStringInfoString(condition, ", ");
+	kluster_append_literal(condition, table, strlen(table));
+	appendStringInfoChar(condition, ')');
+}
+
+void
+kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	StringInfoData condition;
+
+	initStringInfo(&condition);
+	/* Mirrored tables never move. */
+	if (before != NULL && !before->mirrored)
+		append_table(&condition, before->database, before->table);
+	for (int i = 0; after != NULL && i < after->foreign_key_count; i++)
+		append_table(&condition, after->foreign_keys[i].database, after->foreign_keys[i].table);
+	if (condition.len == 0)
+		return;
+	appendStringInfoChar(&condition, ')');
+	refuse(before == NULL ? after->label : before->label, condition.data);
+}
+
+void
+kluster_refuse_if_moving_from(const char *database)
+{
+	char *prefix = psprintf("%s_$$_", database);
+	StringInfoData condition;
+
+	initStringInfo(&condition);
+	appendStringInfoString(&condition, "LOCATE(");
+	kluster_append_literal(&condition, prefix, strlen(prefix));
+	appendStringInfoString(&condition, ", table_database) = 1");
+	refuse(database, condition.data);
+}

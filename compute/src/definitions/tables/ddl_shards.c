@@ -1,0 +1,402 @@
+/*
+ * ddl_shards.c: creates, changes and drops sharded tables on their shards.
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "access/xact.h"
+#include "catalog/pg_attribute.h"
+#include "lib/stringinfo.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "base/compat.h"
+#include "remote/connection.h"
+#include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_shards.h"
+#include "base/ddl_settings.h"
+#include "definitions/log/ddl_store.h"
+#include "definitions/tables/ddl_value.h"
+#include "definitions/log/ddl_work.h"
+#include "constraints/violation.h"
+#include "base/quote.h"
+#include "remote/remote.h"
+#include "table/mirrors.h"
+#include "table/shape_doubt.h"
+#include "table/shape_foreign_key.h"
+#include "table/shape_text.h"
+#include "table/shape_type.h"
+#include "topology/topology.h"
+#include "remote/transaction.h"
+
+/* The last transaction that has dropped a table after it had read or changed its rows. */
+static TransactionId dropped_used_table = InvalidTransactionId;
+
+typedef struct Search
+{
+	uint32 shard; /* 0: any */
+	bool found;
+} Search;
+
+static void
+find_active(KlusterConnection *connection, void *argument)
+{
+	Search *search = argument;
+
+	if (connection->key.purpose == KLUSTER_DATA && connection->active &&
+		(connection->key.shard == search->shard || search->shard == 0))
+		search->found = true;
+}
+
+static bool
+is_in_use(uint32 shard)
+{
+	Search search = {.shard = shard};
+
+	kluster_each_connection(find_active, &search);
+	return search.found;
+}
+
+bool
+kluster_uses_shards(void)
+{
+	return is_in_use(0);
+}
+
+bool
+kluster_is_shard_in_use(const KlusterTableShape *shape)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_shards_of(shape))
+		if (is_in_use((uint32) lfirst_int(cell)))
+			return true;
+	return false;
+}
+
+void
+kluster_lock_writers_out(const KlusterTableShape *place)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_shards_of(place))
+		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)),
+						psprintf("SET SESSION lock_wait_timeout = %d; LOCK TABLES %s READ",
+								 kluster_ddl_lock_timeout, kluster_table_text(place->database, place->table)),
+						NULL);
+}
+
+static void
+unlock_tables(KlusterConnection *connection, void *argument)
+{
+	if (connection->key.purpose != KLUSTER_DDL || connection->mysql == NULL)
+		return;
+	/* Needed even if the LOCK statement was cancelled, because it may have succeeded. */
+	kluster_settle(connection, kluster_cleanup_end());
+	if (connection->mysql != NULL && !kluster_try_execute(connection, "UNLOCK TABLES", kluster_cleanup_end()))
+		kluster_drop(connection);
+}
+
+void
+kluster_let_writers_in(void)
+{
+	kluster_each_connection(unlock_tables, NULL);
+}
+
+/*
+ * The statement that creates the MySQL database, followed by "; "; empty if the database exists. Even with IF
+ * NOT EXISTS, MySQL would wait for every transaction that has written to one of its tables.
+ */
+static const char *
+ensure_database(uint32 shard, const char *database)
+{
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ");
+	kluster_append_literal(&sql, database, strlen(database));
+	return kluster_has_row(kluster_ddl_connection(shard), sql.data)
+			   ? ""
+			   : psprintf("%s; ", kluster_create_database_text(database));
+}
+
+static void
+create_at_shard(const KlusterTableShape *shape, uint32 shard)
+{
+	char *mark = kluster_work_mark();
+	KlusterWork create = {.shard = shard,
+						  .undo = psprintf("DROP TABLE IF EXISTS %s",
+										   kluster_table_text(shape->database, shape->table)),
+						  .database = shape->database,
+						  .table = shape->table,
+						  .mark = mark};
+
+	kluster_name_foreign_keys(NULL, shape, shard, kluster_work_mark);
+	create.sql =
+		psprintf("%s%s", ensure_database(shard, shape->database), kluster_create_table_text(shape, mark));
+	if (kluster_work_drops(shard, shape->database, shape->table))
+	{
+		/* MySQL would wait for this transaction itself before it renames the dropped table. */
+		if (dropped_used_table == GetTopTransactionId() && is_in_use(shard))
+			kluster_commit_before_ddl(shape->label);
+		kluster_work_set_aside(shard, shape->database, shape->table);
+	}
+	kluster_work_do(&create);
+}
+
+void
+kluster_create_at_shards(const KlusterTableShape *shape)
+{
+	ListCell *cell;
+
+	kluster_work_begin();
+	kluster_refuse_if_moving(NULL, shape);
+	foreach(cell, kluster_shards_of(shape))
+	{
+		uint32 shard = (uint32) lfirst_int(cell);
+
+		/* MySQL locks the referenced table. */
+		if (shape->foreign_key_count > 0 && is_in_use(shard))
+			kluster_commit_before_ddl(shape->label);
+		create_at_shard(shape, shard);
+	}
+}
+
+void
+kluster_drop_at_shards(const KlusterTableShape *place)
+{
+	ListCell *cell;
+
+	kluster_refuse_if_moving(place, NULL);
+	for (LOCKMODE mode = AccessShareLock; mode <= RowExclusiveLock; mode++)
+		if (kluster_holds_lock(place->relid, mode))
+			dropped_used_table = GetTopTransactionId();
+	foreach(cell, kluster_shards_of(place))
+	{
+		KlusterWork drop = {.shard = (uint32) lfirst_int(cell),
+							.database = place->database,
+							.table = place->table,
+							.put_off = KLUSTER_DROP_TABLE};
+
+		kluster_work_do(&drop);
+	}
+}
+
+void
+kluster_drop_database_at_shards(const char *name)
+{
+	const KlusterTopology *topology = kluster_topology();
+	int count = topology->shard_count;
+	uint32 *ids = palloc(sizeof(uint32) * (count + 1));
+
+	for (int i = 0; i < count; i++)
+		ids[i] = topology->shards[i].id;
+	for (int i = 0; i < count; i++)
+	{
+		ListCell *cell;
+
+		foreach(cell, kluster_store_databases_like(ids[i], psprintf("%s_$$_", name)))
+		{
+			StringInfoData sql;
+			KlusterWork drop = {.shard = ids[i]};
+
+			initStringInfo(&sql);
+			appendStringInfoString(&sql, "DROP DATABASE IF EXISTS ");
+			kluster_append_identifier(&sql, lfirst(cell));
+			drop.at_commit = sql.data;
+			kluster_work_do(&drop);
+		}
+	}
+}
+
+static bool
+has_rows(const KlusterTableShape *shape, uint32 shard)
+{
+	return kluster_has_row(kluster_ddl_connection(shard),
+						   psprintf("SELECT 1 FROM %s LIMIT 1",
+									kluster_table_text(shape->database, shape->table)));
+}
+
+/* Within ereport(): adds the name of the column to the error. */
+static int
+blame_column(const KlusterTableShape *shape, AttrNumber number)
+{
+	Relation relation = relation_open(shape->relid, NoLock);
+
+	errtablecol(relation, number);
+	relation_close(relation, NoLock);
+	return 0;
+}
+
+static void
+put_off_values(const KlusterTableShape *after, KlusterColumnShape *column)
+{
+	column->is_filled = true;
+	/* For the time until the rows get their own values. */
+	column->initial = column->not_null ? kluster_any_literal(column->form, column->base_type) : NULL;
+	if (column->not_null && column->initial == NULL)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("column \"%s\" of table \"%s\" cannot be NOT NULL at once, because it needs a different "
+					"value in each existing row",
+					column->name, after->label),
+			 errhint(column->is_replaced
+						 ? "Use ALTER COLUMN ... DROP NOT NULL, change the type, and then use SET NOT NULL."
+						 : "Add the column without NOT NULL, and then use ALTER COLUMN ... SET NOT NULL.")));
+}
+
+/* Sets the value that existing rows get in a new column. */
+static void
+fill_added_column(const KlusterTableShape *before, const KlusterTableShape *after, KlusterColumnShape *column,
+				  uint32 shard)
+{
+	Relation relation = relation_open(after->relid, NoLock);
+	bool differs = kluster_differs_by_row(relation, column->number);
+	Node *expression = differs ? NULL : kluster_column_default(relation, column->number);
+
+	relation_close(relation, NoLock);
+	if (!has_rows(before, shard))
+		return;
+	if (differs)
+	{
+		put_off_values(after, column);
+		return;
+	}
+	column->initial = kluster_constant_literal(expression);
+	if (column->not_null && column->initial == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_NOT_NULL_VIOLATION),
+				 errmsg("column \"%s\" of relation \"%s\" contains null values", column->name, after->label),
+				 blame_column(after, column->number)));
+}
+
+bool
+kluster_has_rows(const KlusterTableShape *place)
+{
+	/* The first mirror has all rows. The list of the others cannot be read while writers are locked out. */
+	return has_rows(place, place->mirrored ? kluster_first_mirror() : place->shard);
+}
+
+static void
+check_new_not_null(const KlusterTableShape *before, const KlusterTableShape *after,
+				   const KlusterColumnShape *from, const KlusterColumnShape *to, uint32 shard)
+{
+	StringInfoData sql;
+
+	if (from->not_null || !to->not_null)
+		return;
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "SELECT 1 FROM %s WHERE ", kluster_table_text(before->database, before->table));
+	kluster_append_identifier(&sql, from->name);
+	appendStringInfoString(&sql, " IS NULL LIMIT 1");
+	if (kluster_has_row(kluster_ddl_connection(shard), sql.data))
+		ereport(ERROR,
+				(errcode(ERRCODE_NOT_NULL_VIOLATION),
+				 errmsg("column \"%s\" of relation \"%s\" contains null values", to->name, after->label),
+				 blame_column(after, to->number)));
+}
+
+static void
+check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 shard)
+{
+	for (int i = 0; i < after->column_count; i++)
+	{
+		KlusterColumnShape *to = &after->columns[i];
+		const KlusterColumnShape *from = kluster_shape_column(before, to->number);
+
+		if (to->is_replaced && has_rows(before, shard))
+			put_off_values(after, to);
+		if (from == NULL)
+			fill_added_column(before, after, to, shard);
+		if (from == NULL || to->is_replaced)
+			continue;
+		check_new_not_null(before, after, from, to, shard);
+	}
+}
+
+/* Executes a change, and raises PostgreSQL's error if existing rows do not fit. */
+static void
+do_alter(const KlusterWork *alter, Oid relid)
+{
+	MemoryContext caller = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		kluster_work_do(alter);
+	}
+	PG_CATCH();
+	{
+		ErrorData *error;
+
+		MemoryContextSwitchTo(caller);
+		error = CopyErrorData();
+		FlushErrorState();
+		kluster_raise_unfit_rows(relid, error->sqlerrcode, error->message);
+		ReThrowError(error);
+	}
+	PG_END_TRY();
+}
+
+static void
+alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
+{
+	KlusterShapeChange change = kluster_shape_change(before, after);
+	char *mark = kluster_work_mark();
+	char *from = kluster_table_text(before->database, before->table);
+	char *to = kluster_table_text(after->database, after->table);
+	KlusterWork alter = {.shard = shard,
+						 .database = after->database,
+						 .table = after->table,
+						 .put_off = change.at_commit,
+						 .doubts = kluster_shape_doubts(before, after)};
+
+	if (strcmp(before->table, after->table) != 0 || strcmp(before->database, after->database) != 0)
+	{
+		alter.former_database = before->database;
+		alter.former_table = before->table;
+	}
+	if (change.now != NULL)
+	{
+		alter.mark = mark;
+		alter.sql = psprintf("ALTER TABLE %s %s, COMMENT '%s'", from, change.now, mark);
+		if (change.then != NULL)
+			alter.sql = psprintf("%s; ALTER TABLE %s %s", alter.sql, to, change.then);
+		alter.undo = psprintf("ALTER TABLE %s %s, COMMENT '%s'", to, change.back,
+							  kluster_work_standing_mark(shard, before->database, before->table));
+	}
+	if (strcmp(before->database, after->database) != 0)
+		alter.sql = psprintf("%s%s", ensure_database(shard, after->database), alter.sql);
+	if (alter.former_table != NULL && kluster_work_drops(shard, after->database, after->table))
+		kluster_work_set_aside(shard, after->database, after->table);
+	do_alter(&alter, after->relid);
+}
+
+void
+kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *after)
+{
+	ListCell *cell;
+
+	kluster_mark_retypings(after);
+	kluster_check_type_changes(before, after);
+	foreach(cell, kluster_shards_of(before))
+	{
+		uint32 shard = (uint32) lfirst_int(cell);
+		KlusterShapeChange change;
+
+		kluster_name_foreign_keys(before, after, shard, kluster_work_mark);
+		change = kluster_shape_change(before, after);
+		if (change.now == NULL && change.at_commit == NULL)
+			continue;
+		kluster_refuse_if_moving(before, after);
+		/* MySQL would wait for this transaction itself. */
+		if (is_in_use(shard))
+			kluster_commit_before_ddl(after->label);
+		check_columns(before, after, shard);
+		alter_at_shard(before, after, shard);
+	}
+	kluster_note_replaced(before, after);
+}
