@@ -97,7 +97,7 @@ export const errorCatalogue = {
     code: 70001,
     status: 502,
     meaning: 'The certificate of the API cannot be verified.',
-    hint: '`kluster up` on the machine of the manager prints its fingerprint: give it with --fingerprint. Or give the certificate of its authority with --ca.',
+    hint: '`kluster up` on the machine of the manager prints its fingerprint: give it with --fingerprint. Or give the certificate of its CA with --ca.',
   },
   configuration: {
     code: 70001,

@@ -30,6 +30,6 @@ export const moveErrors = {
     code: 70504,
     status: 409,
     meaning: 'The shard keeps old copies of tables that were moved to other shards.',
-    hint: 'To end the way back now and give up the old copies, repeat delete_shard with drop_old_tables 1. The moved tables stay as they are.',
+    hint: 'To end reverse replication now and give up the old copies, repeat delete_shard with drop_old_tables 1. The moved tables stay as they are.',
   },
 } as const;

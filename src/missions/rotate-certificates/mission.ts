@@ -8,7 +8,7 @@ import { endFormerAuthority, useNewAuthority } from './steps.ts';
 export const rotateCertificates = defineMission<Services>()({
   jobType: 'rotate_certificates',
   aliases: [],
-  summary: 'Replace the certificates of all database servers, and the authority that signs them',
+  summary: 'Replace the certificates of all database servers, and the CA that signs them',
   paras: Type.Object({}),
   /** `former`: id of the authority to replace. */
   prepared: Type.Object({ former: Type.String() }),
