@@ -1,8 +1,4 @@
-/** A program and its arguments, started without a shell. */
-export interface ProgramCommand {
-  readonly file: string;
-  readonly args: readonly string[];
-}
+import type { ProgramCommand } from './run-program.ts';
 
 /** One installed version of an engine on this machine. */
 export interface EngineInstallation {

@@ -8,7 +8,7 @@ import {
   type PostgresInstallation,
 } from './postgres-installation.ts';
 
-export type { EngineInstallation, ProgramCommand } from './engine-installation.ts';
+export type { EngineInstallation } from './engine-installation.ts';
 export { engineUser, type EngineUser } from './engine-user.ts';
 export type { MysqlInstallation } from './mysql-installation.ts';
 export type { PostgresInstallation } from './postgres-installation.ts';

@@ -1,9 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
-import type { ProgramCommand } from './engine-installation.ts';
 import type { EngineUser } from './engine-user.ts';
-import { asUser, cleanEnvironment } from './run-program.ts';
+import { asUser, cleanEnvironment, type ProgramCommand } from './run-program.ts';
 
 export interface PipedProgram {
   readonly command: ProgramCommand;

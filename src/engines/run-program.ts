@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import type { EngineUser } from './installation.ts';
+import type { EngineUser } from './engine-user.ts';
 
 const run = promisify(execFile);
 
@@ -54,4 +54,10 @@ export async function runProgram(what: string, program: ProgramRun): Promise<str
     const output = 'stderr' in error ? String(error.stderr).trim().slice(-shownOutput) : error.message;
     throw new KlusterError('instance_start_failed', `${what} failed: ${output}`, { cause: error });
   }
+}
+
+/** A program and its arguments, started without a shell. */
+export interface ProgramCommand {
+  readonly file: string;
+  readonly args: readonly string[];
 }

@@ -1,8 +1,8 @@
 import Value from 'typebox/value';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startAgent, type Agent } from '../../src/agent/agent.ts';
-import { ArchiveFacts } from '../../src/agent/operations/archive-logs.ts';
 import type { AgentClient } from '../../src/client/agent.ts';
+import { ArchiveFacts } from '../../src/core/backup/operations.ts';
 import { GtidSet } from '../../src/core/gtid-set.ts';
 import { instanceId } from '../../src/core/ids.ts';
 import { sharedAbort } from '../../src/core/shared-abort.ts';

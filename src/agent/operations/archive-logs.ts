@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type, { type Static } from 'typebox';
 import { withDeadline } from '../../core/abort.ts';
+import { BackupPlace, ArchiveFacts } from '../../core/backup/operations.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { instanceId as nodeId } from '../../core/ids.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
@@ -12,7 +13,7 @@ import { ImageStore, type ImagePlace } from '../../vault/image/image-store.ts';
 import { LogArchiver, type ArchiveProgress } from '../../vault/logs/log-archiver.ts';
 import { RelayArchiver } from '../../vault/logs/relay-archiver.ts';
 import type { RepetitionPolicy } from '../../vault/repeating-vault.ts';
-import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { copiesOf } from './copies.ts';
 import { defineOperation } from './operation.ts';
 
@@ -45,20 +46,6 @@ const slowSeconds = 1;
 const followMs = 300_000;
 /** In ms, between checks whether a new image has closed a gap. */
 const gapMs = 30_000;
-
-/** State of the archive, in `facts` of the operation's progress. */
-export const ArchiveFacts = Type.Object({
-  /** All stored transactions. */
-  gtids: Type.String(),
-  /** Time of the latest stored commit, in µs since 1970. */
-  committedAt: Type.Number(),
-  /** Transactions that were deleted before they were stored, and that are in no image. */
-  missing: Type.String(),
-  /** All commits of the shard up to this time are stored, in ms since 1970; 0: none. */
-  storedAt: Type.Number(),
-  /** Why storing fails at the moment; empty without an error. */
-  error: Type.String(),
-});
 
 type Stored = Omit<Static<typeof ArchiveFacts>, 'error'>;
 

@@ -1,4 +1,5 @@
-import Type, { type Static } from 'typebox';
+import type { Static } from 'typebox';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { unseal } from '../../core/seal.ts';
 import { VaultAddress } from '../../vault/address.ts';
@@ -7,23 +8,6 @@ import { openVault } from '../../vault/open-vault.ts';
 import type { RepetitionPolicy } from '../../vault/repeating-vault.ts';
 import type { Vault } from '../../vault/vault.ts';
 import { parseBody } from '../bodies.ts';
-
-/** A VaultAddress as encrypted JSON. */
-export const SealedAddress = Type.String({ maxLength: 100_000, pattern: '^[\\w-]+$' });
-
-/** Place of a shard's backups, as used in requests. */
-export const BackupPlace = Type.Object({
-  sealedAddress: SealedAddress,
-  folder: Type.String({ minLength: 1, maxLength: 200 }),
-  /** 32 bytes in base64url, encrypted; null if the backups are not encrypted. */
-  sealedKey: Type.Union([Type.String({ maxLength: 1000, pattern: '^[\\w-]+$' }), Type.Null()]),
-});
-
-/** What is kept there: see `Retention`. */
-export const Retained = Type.Object({
-  days: Type.Number({ minimum: 0 }),
-  images: Type.Integer({ minimum: 1 }),
-});
 
 /**
  * Opens the vault for `work` and closes it afterwards.

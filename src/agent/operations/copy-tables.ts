@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox';
+import { CopiedTables } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { unseal } from '../../core/seal.ts';
 import { pipePrograms } from '../../engines/pipe-programs.ts';
@@ -30,9 +31,6 @@ const CopyRequest = Type.Object({
   shards: Type.Record(Type.String(), Type.String()),
 });
 type CopyRequest = Static<typeof CopyRequest>;
-
-/** Result of the operation: errors of definitions that could not be copied. Rows are always complete. */
-export const CopiedTables = Type.Object({ complaints: Type.Array(Type.String()) });
 
 /** Copies tables with all their dependent objects from one compute node to another, with pg_dump and psql. */
 export const copyTablesOperation = defineOperation({

@@ -1,7 +1,8 @@
 import Type from 'typebox';
 import { BackupDescription } from '../../core/backup/description.ts';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { putDescription } from '../../vault/descriptions.ts';
-import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { defineOperation } from './operation.ts';
 
 /** Writes the description of a cluster's backups to the storage. */

@@ -1,22 +1,9 @@
-import Type, { type Static } from 'typebox';
-import { BackupDescription } from '../../core/backup/description.ts';
+import Type from 'typebox';
+import { SealedAddress, FoundBackups } from '../../core/backup/operations.ts';
 import { seal, unseal } from '../../core/seal.ts';
 import { findDescriptions } from '../../vault/descriptions.ts';
-import { SealedAddress, withVault } from './backup-place.ts';
+import { withVault } from './backup-place.ts';
 import { defineOperation } from './operation.ts';
-
-/** Description of one cluster in a backup storage. */
-export const FoundBackups = Type.Object({
-  folder: Type.String(),
-  /** Null if it cannot be read; then `reason` says why. */
-  description: Type.Union([BackupDescription, Type.Null()]),
-  reason: Type.String(),
-  /** Key and lock, both in base64, as encrypted JSON; null without a key. */
-  sealedKey: Type.Union([Type.String(), Type.Null()]),
-});
-export type FoundBackups = Static<typeof FoundBackups>;
-
-export const FoundKey = Type.Object({ key: Type.String(), lock: Type.String() });
 
 /** Lists the backups in a storage, from any installation. */
 export const findBackupsOperation = defineOperation({

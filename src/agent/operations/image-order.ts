@@ -1,5 +1,5 @@
 import Type, { type Static } from 'typebox';
-import { BackupPlace } from './backup-place.ts';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { CopyOrder, TestedCopy } from './store-copy.ts';
 
 /** The image process gets the target of a fetch as an open directory, so that it follows no path. */

@@ -1,5 +1,6 @@
 import Type from 'typebox';
-import { SealedAddress, withVault } from './backup-place.ts';
+import { SealedAddress } from '../../core/backup/operations.ts';
+import { withVault } from './backup-place.ts';
 import { defineOperation } from './operation.ts';
 
 /** Deletes everything in some folders of a backup storage. */

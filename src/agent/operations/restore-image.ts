@@ -1,11 +1,12 @@
 import Type from 'typebox';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { instanceId } from '../../core/ids.ts';
 import { executedGtids } from '../../engines/mysql/gtid.ts';
 import { readTablesWithoutFiles } from '../../engines/mysql/user-tables.ts';
 import { preparedBranches } from '../../engines/mysql/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
-import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { fetchInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { replayArchive } from './replay-archive.ts';

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
+import { BackupPlace, Retained } from '../../core/backup/operations.ts';
 import { keptImages } from '../../core/backup/retention.ts';
 import type { Json } from '../../core/json.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
@@ -10,7 +11,7 @@ import { EarlyPass, markAsUnwritten } from '../../vault/image/early-pass.ts';
 import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../vault/image/image-store.ts';
 import { storeImage } from '../../vault/image/store-image.ts';
-import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { imageFiles } from './image-files.ts';
 
 /** What of a backup does not depend on the server that is copied. */

@@ -1,8 +1,9 @@
 import Type from 'typebox';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { instanceId } from '../../core/ids.ts';
 import { oldDataImage } from '../../core/backup/old-data.ts';
 import { storeImage } from '../../vault/image/store-image.ts';
-import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { copiesOf } from './copies.ts';
 import { imageFiles } from './image-files.ts';
 import { defineOperation } from './operation.ts';

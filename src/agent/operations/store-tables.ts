@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox';
+import { BackupPlace, Retained } from '../../core/backup/operations.ts';
 import { keptImages } from '../../core/backup/retention.ts';
 import { ordinaryTables } from '../../core/backup/ordinary-tables.ts';
 import { unseal } from '../../core/seal.ts';
@@ -14,7 +15,7 @@ import { parseBody } from '../bodies.ts';
 import { readRows } from '../table-rows/read-rows.ts';
 import { rowSecurityOf } from '../table-rows/row-security.ts';
 import { withSnapshot } from '../table-rows/snapshot.ts';
-import { BackupPlace, Retained, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import {
   ComputeDatabase,
   connectionOptions,

@@ -1,4 +1,5 @@
-import Type, { type Static } from 'typebox';
+import Type from 'typebox';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { instanceId } from '../../core/ids.ts';
@@ -8,22 +9,13 @@ import { copiesDatabase, readUserTables } from '../../engines/mysql/user-tables.
 import { endBranch, preparedBranches } from '../../engines/mysql/xa.ts';
 import { textOf, type SqlSession } from '../../engines/sql.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
-import { BackupPlace, withBackupPlace } from './backup-place.ts';
+import { withBackupPlace } from './backup-place.ts';
 import { compareWithServer } from './compare-with-server.ts';
 import { copiesOf } from './copies.ts';
 import { fetchInProcess } from './image-process.ts';
 import { defineOperation } from './operation.ts';
 import { replayArchive } from './replay-archive.ts';
 import { requireRoom } from './require-room.ts';
-
-/** Result of the test restore of an image. */
-export const TriedImage = Type.Object({
-  tables: Type.Integer({ minimum: 0 }),
-  /** Number of tables whose rows were compared with those of the running server. */
-  compared: Type.Optional(Type.Integer({ minimum: 0 })),
-  seconds: Type.Number(),
-});
-export type TriedImage = Static<typeof TriedImage>;
 
 /** In MB; reserved for logs and for the other servers of the machine. */
 const spareMb = 2048;

@@ -1,5 +1,6 @@
 import type { TableShape } from '../../engines/postgres/table-shape.ts';
 import type { KeyColumn } from './key-condition.ts';
+import { sourceRowColumn } from './progress.ts';
 
 /** A source table and its target table, with their current definitions. */
 export interface CopiedTable {
@@ -13,11 +14,6 @@ export interface CopiedTable {
   readonly isNumbered: boolean;
 }
 
-/**
- * An additional column of the target that identifies the source row, if the source has no primary key. Each
- * partition has its own range of numbers, so that one column is enough for all.
- */
-export const sourceRowColumn: KeyColumn = { name: 'kluster_source_row', type: 'bigint' };
 const numbersOfPart = 2n ** 48n;
 
 export const numberInTarget = (part: number, row: string): string =>

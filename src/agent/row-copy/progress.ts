@@ -22,3 +22,9 @@ export const CopyNotes = Type.Object({
   rows: Type.Integer(),
 });
 export type CopyNotes = Static<typeof CopyNotes>;
+
+/**
+ * An additional column of the target that identifies the source row, if the source has no primary key. Each
+ * partition has its own range of numbers, so that one column is enough for all.
+ */
+export const sourceRowColumn = { name: 'kluster_source_row', type: 'bigint' } as const;

@@ -5,8 +5,9 @@ import { quoteText as quoteMysqlText } from '../../engines/mysql/quote.ts';
 import { quoteIdentifier, quoteText } from '../../engines/postgres/quote.ts';
 import type { TablePart } from '../../engines/postgres/table-shape.ts';
 import { textOf, textOrNull, type SqlRow, type SqlSession } from '../../engines/sql.ts';
-import { numberInTarget, sourceRowColumn, type CopiedTable } from './copied-table.ts';
+import { numberInTarget, type CopiedTable } from './copied-table.ts';
 import { hasOneOf, isBehind, keyOrder, type Condition, type KeyColumn } from './key-condition.ts';
+import { sourceRowColumn } from './progress.ts';
 
 export interface CopiedRow {
   /** Key in the source. */

@@ -2,8 +2,9 @@ import { keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { quoteIdentifier } from '../../engines/postgres/quote.ts';
 import { textArray } from '../../engines/postgres/text-array.ts';
 import { textOf, type SqlSession } from '../../engines/sql.ts';
-import { sourceRowColumn, type CopiedTable } from './copied-table.ts';
+import type { CopiedTable } from './copied-table.ts';
 import { hasOneOf } from './key-condition.ts';
+import { sourceRowColumn } from './progress.ts';
 import { digestOf, type CopiedRow } from './source-part.ts';
 
 /** The rows of a target table, written through a compute node, which chooses the shard. */

@@ -1,9 +1,10 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { EngineInstallation, ProgramCommand } from '../engine-installation.ts';
+import type { EngineInstallation } from '../engine-installation.ts';
 import { enginesDirectory, firstUsable, type FindOptions } from '../installation.ts';
 import { isProgram, printedVersion, programPath, programsIn } from '../programs.ts';
+import type { ProgramCommand } from '../run-program.ts';
 import { findVersion, isAtLeast } from '../version.ts';
 
 /**

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
-import { FoundBackups } from '../../agent/operations/find-backups.ts';
 import { runOnce } from '../../client/agent-operation.ts';
+import { FoundBackups } from '../../core/backup/operations.ts';
 import type { Services } from '../../jobs/services.ts';
 import { storageName } from '../backup-storage/parameters.ts';
 import { backupEncryptKey } from './key-parameter.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { Parse } from 'typebox/value';
-import { FoundKey, type FoundBackups } from '../../agent/operations/find-backups.ts';
 import type { BackupDescription } from '../../core/backup/description.ts';
+import { FoundKey, type FoundBackups } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { JobId } from '../../core/ids.ts';
 import { text } from '../../core/parameters/fields.ts';

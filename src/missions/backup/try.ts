@@ -1,9 +1,9 @@
 import Type, { type Static } from 'typebox';
 import { Parse } from 'typebox/value';
-import { TriedImage } from '../../agent/operations/try-image.ts';
 import type { Backup } from '../../catalog/backups.ts';
 import { runOperation, type OperationHost } from '../../client/agent-operation.ts';
 import { BackupImage } from '../../core/backup/description.ts';
+import { TriedImage } from '../../core/backup/operations.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { errorText, KlusterError, violationsError } from '../../core/errors/kluster-error.ts';
 import { clusterId, type InstanceId } from '../../core/ids.ts';

@@ -1,4 +1,4 @@
-import { sourceRowColumn } from '../../agent/row-copy/copied-table.ts';
+import { sourceRowColumn } from '../../agent/row-copy/progress.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../engines/postgres/quote.ts';
 import { readTableShape, type TableShape } from '../../engines/postgres/table-shape.ts';

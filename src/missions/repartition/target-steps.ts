@@ -1,4 +1,4 @@
-import { sourceRowColumn } from '../../agent/row-copy/copied-table.ts';
+import { sourceRowColumn } from '../../agent/row-copy/progress.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { quoteIdentifier as quoteMysql } from '../../engines/mysql/quote.ts';
 import { quoteIdentifier } from '../../engines/postgres/quote.ts';

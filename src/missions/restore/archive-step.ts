@@ -1,9 +1,9 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
-import { ArchiveFacts } from '../../agent/operations/archive-logs.ts';
 import { archiveKey, archivesOf, type Archive } from '../../catalog/archives.ts';
 import type { OperationHost } from '../../client/agent-operation.ts';
 import { latestTime, type StoredLogs } from '../../core/backup/latest-time.ts';
+import { ArchiveFacts } from '../../core/backup/operations.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';

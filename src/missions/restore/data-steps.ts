@@ -12,7 +12,7 @@ import { restartRetry } from '../nodes/instances.ts';
 import { fill, recreateInstance } from '../nodes/life-cycle.ts';
 import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
-import { Cut } from './find-cut.ts';
+import { Cut } from './past-of-cluster.ts';
 import { onlyIf, placementOf } from './placement.ts';
 import { keyOf, stepPaths, type RestoredShard, type RestorePrepared } from './prepared.ts';
 import { resetShard, restartReplication, takeOut } from './reset-shard.ts';

@@ -1,5 +1,5 @@
-import Type, { type Static } from 'typebox';
-import { BackupPlace, withBackupPlace } from '../../agent/operations/backup-place.ts';
+import type { Static } from 'typebox';
+import { withBackupPlace } from '../../agent/operations/backup-place.ts';
 import { requireReachable } from '../../agent/operations/replay-archive.ts';
 import { writtenShards } from '../../catalog/commit-log.ts';
 import {
@@ -10,6 +10,7 @@ import {
   type LogAhead,
   type ShardTail,
 } from '../../core/backup/consistent-cut.ts';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { restoreTimeText } from '../../core/backup/restore-time.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
@@ -18,27 +19,7 @@ import { ImageStore } from '../../vault/image/image-store.ts';
 import { LogStore } from '../../vault/logs/log-store.ts';
 import { readTail, type Tail } from '../../vault/logs/read-tail.ts';
 import { planReplay, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
-
-/** A shard of the restored cluster. */
-export const CutShard = Type.Object({
-  shard: Type.Integer(),
-  place: BackupPlace,
-  image: Type.String(),
-  /** All transactions that the shard has committed; only if its logs could not be stored in time. */
-  executed: Type.Optional(Type.String()),
-  /** Whether everything that the shard had committed after the restored time is known to be stored. */
-  isComplete: Type.Optional(Type.Boolean()),
-});
-type CutShard = Static<typeof CutShard>;
-
-export const Cut = Type.Object({
-  /**
-   * By shard: the GTID of the first transaction that is not restored, and its commit time (µs since 1970).
-   */
-  ends: Type.Array(Type.Object({ shard: Type.Integer(), before: Type.String(), at: Type.Number() })),
-  commits: Type.Array(Type.String()),
-  aborts: Type.Array(Type.String()),
-});
+import type { Cut, CutShard } from './past-of-cluster.ts';
 
 /** In µs; the part of the logs that is compared. */
 const tailUs = 60_000_000;

@@ -17,10 +17,9 @@ import { restoreRetry } from './data-steps.ts';
 import type { Context } from '../clusters/orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { Awaited } from './archive-step.ts';
-import { Cut } from './find-cut.ts';
+import { Cut, pastOfCluster } from './past-of-cluster.ts';
 import { candidatesOf, place, placementOf, type Placement } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
-import { pastOfCluster } from './read-past.ts';
 
 const deadlineMs = 24 * 3_600_000;
 const adoptDeadlineMs = 600_000;

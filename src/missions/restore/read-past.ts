@@ -1,30 +1,20 @@
 import Type from 'typebox';
-import { BackupPlace, withBackupPlace } from '../../agent/operations/backup-place.ts';
+import { withBackupPlace } from '../../agent/operations/backup-place.ts';
 import { copiesOf } from '../../agent/operations/copies.ts';
 import { fetchInProcess } from '../../agent/operations/image-process.ts';
 import { defineOperation } from '../../agent/operations/operation.ts';
 import { replayArchive } from '../../agent/operations/replay-archive.ts';
 import { decidedToCommit } from '../../catalog/commit-log.ts';
 import { metadataDatabaseName } from '../../catalog/database.ts';
-import { ClusterDefinitions, furthest, readDefinitions, readSequences } from '../../catalog/definitions.ts';
+import { furthest, readDefinitions, readSequences } from '../../catalog/definitions.ts';
+import { BackupPlace } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseBranchName } from '../../core/global-transaction.ts';
 import { clusterId } from '../../core/ids.ts';
 import { quoteIdentifier } from '../../engines/mysql/quote.ts';
-import { Cut, CutShard, decidedThen, findCut, planCut } from './find-cut.ts';
-import { imagesInUse, PastMove, readPastMoves, readPastShards } from './past-shards.ts';
-
-export const pastOfCluster = Type.Object({
-  /** The branches whose transactions had a decision to commit. */
-  commits: Type.Array(Type.String()),
-  definitions: ClusterDefinitions,
-  cut: Cut,
-  /** Of the servers that made the images of the shards. Absent in results of earlier versions. */
-  versions: Type.Optional(Type.Array(Type.String())),
-  /** Ids of the shards that applications used. Absent in results of earlier versions, like `moves`. */
-  used: Type.Optional(Type.Array(Type.Integer())),
-  moves: Type.Optional(Type.Array(PastMove)),
-});
+import { decidedThen, findCut, planCut } from './find-cut.ts';
+import { CutShard } from './past-of-cluster.ts';
+import { imagesInUse, readPastMoves, readPastShards } from './past-shards.ts';
 
 /**
  * In µs; maximum difference between the clocks of two machines. Rows of a moment may contain values that

@@ -1,5 +1,5 @@
 import { Parse } from 'typebox/value';
-import { CopiedTables } from '../../agent/operations/copy-tables.ts';
+import { CopiedTables } from '../../core/backup/operations.ts';
 import { shownTables, tablesText, type NamedTables } from '../../core/backup/table-name.ts';
 import { runOperation, type OperationHost } from '../../client/agent-operation.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';

@@ -1,9 +1,9 @@
 import { Check } from 'typebox/value';
-import { ArchiveFacts } from '../../agent/operations/archive-logs.ts';
 import { archiveKey, archivesOf, type Archive } from '../../catalog/archives.ts';
 import { whyNotRestorable } from '../../catalog/backups.ts';
 import type { OperationHost } from '../../client/agent-operation.ts';
 import type { OperationView } from '../../core/agent-protocol.ts';
+import { ArchiveFacts } from '../../core/backup/operations.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { metadataStorers } from '../../jobs/metadata-storers.ts';
