@@ -1,7 +1,7 @@
-import type { Credential } from '../src/catalog/credentials.ts';
+import type { Credential } from '../src/trust/catalog/credentials.ts';
 import type { Json } from '../src/core/json.ts';
-import type { StorageNodeJson } from '../src/core/rest-types.ts';
-import { withMysql } from '../src/engines/mysql/connection.ts';
+import type { StorageNodeJson } from '../src/core/api/rest-types.ts';
+import { withMysql } from '../src/engines/mysql/session/connection.ts';
 import { numberOf, type SqlSession } from '../src/engines/sql.ts';
 import type { BenchOptions } from './options.ts';
 import { BenchInstallation } from './support/installation.ts';

@@ -2,7 +2,7 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagerClient } from '../src/client/manager.ts';
-import { sendSignal } from '../src/engines/process-identity.ts';
+import { sendSignal } from '../src/system/process-identity.ts';
 import { etcdOf } from '../src/leadership/etcd-member.ts';
 import { ManagerOfSeveral, runJob } from '../test/support/several-managers.ts';
 import { summary } from './failover/figures.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagerClient } from '../src/client/manager.ts';
-import { identityOf, type ProcessIdentity } from '../src/engines/process-identity.ts';
+import { identityOf, type ProcessIdentity } from '../src/system/process-identity.ts';
 import { ensureHome, homeAt, type Home } from '../src/manager/home.ts';
 import { managerUrl, readHomeConfig } from '../src/manager/home-config.ts';
 import { readLiveProcess } from '../src/manager/process-file.ts';

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { percentile } from '../support/statistics.ts';
 import { meanwhile } from './meanwhile.ts';

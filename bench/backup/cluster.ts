@@ -1,4 +1,4 @@
-import type { StorageNodeJson } from '../../src/core/rest-types.ts';
+import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { managementOf } from '../support/management.ts';

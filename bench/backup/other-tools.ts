@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { MysqlInstallation } from '../../src/engines/installation.ts';
-import type { EngineUser } from '../../src/engines/engine-user.ts';
-import { pipePrograms, type PipedProgram } from '../../src/engines/pipe-programs.ts';
+import type { MysqlInstallation } from '../../src/engines/installation/installation.ts';
+import type { EngineUser } from '../../src/system/engine-user.ts';
+import { pipePrograms, type PipedProgram } from '../../src/system/pipe-programs.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 
 const run = promisify(execFile);

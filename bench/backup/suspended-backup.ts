@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readCloneStatus } from '../../src/engines/mysql/clone.ts';
-import { identityOf, sendSignal } from '../../src/engines/process-identity.ts';
+import { readCloneStatus } from '../../src/engines/mysql/replication/clone.ts';
+import { identityOf, sendSignal } from '../../src/system/process-identity.ts';
 import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
 import type { Span } from './clients.ts';
 import { meanwhile } from './meanwhile.ts';

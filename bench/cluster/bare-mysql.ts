@@ -5,8 +5,8 @@ import { instanceId } from '../../src/core/ids.ts';
 import type { HostPort } from '../../src/core/model.ts';
 import { mysqlLayout, type MysqlLayout } from '../../src/engines/mysql/layout.ts';
 import { mysqlOptionFile } from '../../src/engines/mysql/options.ts';
-import { withLocalSession } from '../../src/engines/mysql/session.ts';
-import { runProgram } from '../../src/engines/run-program.ts';
+import { withLocalSession } from '../../src/engines/mysql/session/session.ts';
+import { runProgram } from '../../src/system/run-program.ts';
 import {
   bareDeadlineMs,
   endServer,

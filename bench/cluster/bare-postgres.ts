@@ -11,7 +11,7 @@ import {
   postgresIdentities,
 } from '../../src/engines/postgres/configuration.ts';
 import { postgresLayout, type PostgresLayout } from '../../src/engines/postgres/layout.ts';
-import { runProgram } from '../../src/engines/run-program.ts';
+import { runProgram } from '../../src/system/run-program.ts';
 import {
   bareDeadlineMs,
   endServer,

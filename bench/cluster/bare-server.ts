@@ -2,8 +2,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { chown, mkdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EngineUser, MysqlInstallation, PostgresInstallation } from '../../src/engines/installation.ts';
-import { asUser, cleanEnvironment, type ProgramCommand } from '../../src/engines/run-program.ts';
+import type {
+  EngineUser,
+  MysqlInstallation,
+  PostgresInstallation,
+} from '../../src/engines/installation/installation.ts';
+import { asUser, cleanEnvironment, type ProgramCommand } from '../../src/system/run-program.ts';
 
 /** A server without Kluster, as started by a script of a DBA, with the settings of Kluster. */
 export interface BareServer {

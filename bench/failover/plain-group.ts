@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { engineUser, findMysql, findPostgres } from '../../src/engines/installation.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { engineUser, findMysql, findPostgres } from '../../src/engines/installation/installation.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import {
   bootstrapGroup,
   encryptedGroup,
@@ -10,7 +10,7 @@ import {
   joinGroup,
   ownGroupState,
   prepareMember,
-} from '../../src/engines/mysql/group.ts';
+} from '../../src/engines/mysql/replication/group.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
 import { configureLoopback } from '../../test/support/loopback.ts';
 import { BareMysql } from '../cluster/bare-mysql.ts';

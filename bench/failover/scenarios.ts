@@ -1,4 +1,4 @@
-import type { StorageNodeJson } from '../../src/core/rest-types.ts';
+import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
 import type { MachineNetwork } from '../../test/support/machine-network.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 

@@ -9,10 +9,10 @@ import { JobEngine } from '../../src/jobs/engine.ts';
 import { defineMission, type AnyMission } from '../../src/jobs/mission.ts';
 import { serial } from '../../src/jobs/plan.ts';
 import { startMetadataServer } from '../../test/support/metadata-server.ts';
-import { auditStub, tokenStub } from '../../test/support/access-stubs.ts';
+import { auditStub, tokenStub } from '../../test/support/fakes/access-stubs.ts';
 import { hostaddr, type CpuReading, type ServerReady } from './protocol.ts';
-import { noEvents } from '../../test/support/no-events.ts';
-import { noSeries } from '../../test/support/no-series.ts';
+import { noEvents } from '../../test/support/fakes/no-events.ts';
+import { noSeries } from '../../test/support/fakes/no-series.ts';
 
 /**
  * A process with two servers: the manager's API with the real job engine and a real metadata server, and a

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../src/core/errors/has-code.ts';
-import { processTree, type ProcessIdentity } from '../../src/engines/process-identity.ts';
+import { processTree, type ProcessIdentity } from '../../src/system/process-identity.ts';
 
 /** Clock ticks per second in /proc/<pid>/stat. Linux always reports 100 to programs (USER_HZ). */
 const ticksPerSecond = 100;

@@ -4,7 +4,7 @@ import { Client } from 'pg';
 import { ManagerClient } from '../../src/client/manager.ts';
 import type { Json } from '../../src/core/json.ts';
 import type { HostPort } from '../../src/core/model.ts';
-import type { ClusterJson, StatusJson } from '../../src/core/rest-types.ts';
+import type { ClusterJson, StatusJson } from '../../src/core/api/rest-types.ts';
 import { writeHomeConfig } from '../../src/manager/home-config.ts';
 import { answered } from '../../test/chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../../test/support/healthy.ts';

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
 import { leftProcesses } from '../../test/support/leftovers.ts';
 import type { MachineNetwork } from '../../test/support/machine-network.ts';

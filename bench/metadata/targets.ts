@@ -1,4 +1,4 @@
-import type { Credential } from '../../src/catalog/credentials.ts';
+import type { Credential } from '../../src/trust/catalog/credentials.ts';
 import { ManagerClient } from '../../src/client/manager.ts';
 import type { Json } from '../../src/core/json.ts';
 import type { HostPort } from '../../src/core/model.ts';

@@ -1,9 +1,9 @@
 import { Client } from 'pg';
-import type { Credential } from '../../src/catalog/credentials.ts';
-import type { ClusterJson, JobJson, StorageNodeJson } from '../../src/core/rest-types.ts';
+import type { Credential } from '../../src/trust/catalog/credentials.ts';
+import type { ClusterJson, JobJson, StorageNodeJson } from '../../src/core/api/rest-types.ts';
 import { until } from '../../src/core/timing.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
-import { executedGtids, waitForGtids } from '../../src/engines/mysql/gtid.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import { executedGtids, waitForGtids } from '../../src/engines/mysql/replication/gtid.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { managementOf } from '../support/management.ts';

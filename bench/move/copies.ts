@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { JobJson } from '../../src/core/rest-types.ts';
+import type { JobJson } from '../../src/core/api/rest-types.ts';
 import { filesOfTables } from '../../src/engines/mysql/table-copies.ts';
 import { textOf } from '../../src/engines/sql.ts';
 import type { Figures } from '../support/targets.ts';

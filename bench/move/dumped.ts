@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
-import type { Credential } from '../../src/catalog/credentials.ts';
+import type { Credential } from '../../src/trust/catalog/credentials.ts';
 import type { HostPort } from '../../src/core/model.ts';
-import { findMysql } from '../../src/engines/installation.ts';
+import { findMysql } from '../../src/engines/installation/installation.ts';
 
 export interface CopyOrder {
   readonly from: HostPort;

@@ -1,6 +1,6 @@
-import { clusterScope } from '../../src/catalog/credentials.ts';
+import { clusterScope } from '../../src/trust/catalog/credentials.ts';
 import { clusterId } from '../../src/core/ids.ts';
-import { seal } from '../../src/core/seal.ts';
+import { seal } from '../../src/trust/core/seal.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
 import { agentPort, firstSqlPort, lastSqlPort, type Layout } from './layout.ts';
 

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AgentEvent, InstanceStanding, InstanceView } from '../../src/core/agent-protocol.ts';
 import { instanceId } from '../../src/core/ids.ts';
 import { colonAddress } from '../../src/core/model.ts';
-import { verifyRequest } from '../../src/core/request-signature.ts';
+import { verifyRequest } from '../../src/trust/core/request-signature.ts';
 import { agentPort, type Layout, type NodePlace } from './layout.ts';
 
 const heartbeatMs = 500;

@@ -5,7 +5,7 @@ import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { build } from 'vite';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 
 /** In kB; maximum compressed size of everything that a browser loads for the first page. */
 const firstLoadLimitKb = 200;

@@ -1,9 +1,12 @@
 import { copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { packageRoot } from '../../src/engines/package-root.ts';
-import { findOriginalPostgres, type PostgresInstallation } from '../../src/engines/installation.ts';
-import { libraryDirectory } from '../../src/engines/postgres-extension.ts';
-import { majorOf } from '../../src/engines/postgres-installation.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
+import {
+  findOriginalPostgres,
+  type PostgresInstallation,
+} from '../../src/engines/installation/installation.ts';
+import { libraryDirectory } from '../../src/engines/installation/postgres-extension.ts';
+import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
 import { stageExtension } from '../../src/setup/compute-extension.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
 import { writeDeb } from './deb-file.ts';

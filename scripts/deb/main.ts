@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { packageVersion } from '../../src/catalog/package-version.ts';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageVersion } from '../../src/system/package-version.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
 import { buildExtensionPackage } from './extension-package.ts';
 import { buildProgramPackage } from './program-package.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { joinModules } from './bundle.ts';
 
 /**
@@ -10,7 +10,7 @@ import { joinModules } from './bundle.ts';
  */
 const dist = join(packageRoot(), 'dist');
 const imageProcess = {
-  'image-process-main': join(dist, 'src', 'agent', 'operations', 'image-process-main.js'),
+  'image-process-main': join(dist, 'src', 'backups', 'agent', 'operations', 'image-process-main.js'),
 };
 const forTests = (name: string) => ({ [name]: join(dist, 'test', 'support', `${name}.js`) });
 

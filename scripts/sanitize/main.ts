@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorText } from '../../src/core/errors/kluster-error.ts';
-import { findOriginalPostgres, findPostgres } from '../../src/engines/installation.ts';
+import { findOriginalPostgres, findPostgres } from '../../src/engines/installation/installation.ts';
 import { preloadVariable, reportsVariable } from '../../test/support/sanitizer.ts';
 import { buildForTests } from '../../src/setup/compute-extension.ts';
 import { SetupError } from '../../src/setup/report.ts';

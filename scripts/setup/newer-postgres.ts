@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation.ts';
+import { enginesDirectory } from '../../src/engines/installation/installation.ts';
 import {
   majorOf,
   newestPostgres,
@@ -7,7 +7,7 @@ import {
   postgresIn,
   unpackedPostgres,
   type PostgresInstallation,
-} from '../../src/engines/postgres-installation.ts';
+} from '../../src/engines/installation/postgres-installation.ts';
 import { installExtensionInto, presentIn } from '../../src/setup/compute-extension.ts';
 import { presentPostgres } from '../../src/setup/postgres.ts';
 import { unpackPostgres } from '../../src/setup/unpacked-postgres.ts';

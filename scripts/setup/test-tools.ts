@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { majorOf } from '../../src/engines/postgres-installation.ts';
+import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
 import { aptInstall, hostPackagesLock, updateLists } from '../../src/setup/host-packages.ts';
 import { presentPostgres } from '../../src/setup/postgres.ts';
 import { SetupError } from '../../src/setup/report.ts';

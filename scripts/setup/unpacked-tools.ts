@@ -1,6 +1,6 @@
 import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation.ts';
+import { enginesDirectory } from '../../src/engines/installation/installation.ts';
 import { aptInstall, hostPackagesLock } from '../../src/setup/host-packages.ts';
 import { runOrFail, runProgram } from '../../src/setup/run-program.ts';
 import { whileLocked } from '../../src/setup/setup-lock.ts';

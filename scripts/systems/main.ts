@@ -1,8 +1,8 @@
 import { cp, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { packageRoot } from '../../src/engines/package-root.ts';
-import { packageVersion } from '../../src/catalog/package-version.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
+import { packageVersion } from '../../src/system/package-version.ts';
 import { codenameOfThisMachine, mirrorOfThisMachine } from '../../src/setup/private-apt.ts';
 import { SetupError } from '../../src/setup/report.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { AgentEvent } from '../core/agent-protocol.ts';
-import type { Instances } from './instances.ts';
+import type { Instances } from './instances/instances.ts';
 import { CpuMeter, readMemory } from './machine-load.ts';
 
 const heartbeatMs = 500;

@@ -5,9 +5,9 @@ import Value from 'typebox/value';
 import type { InstanceSpec } from '../core/agent-protocol.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../core/ids.ts';
-import { syncDirectory } from '../engines/file-tree.ts';
+import { syncDirectory } from '../system/file-tree.ts';
 import { cpuLimit } from '../engines/instance-spec.ts';
-import { replaceFile } from '../engines/replace-file.ts';
+import { replaceFile } from '../system/replace-file.ts';
 import { parseSpec } from './bodies.ts';
 
 /**

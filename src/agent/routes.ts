@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import type { AgentDescription, InstanceSpec, MachineStats } from '../core/agent-protocol.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../core/ids.ts';
-import { readPart } from '../engines/plain-file.ts';
+import { readPart } from '../system/plain-file.ts';
 import {
   AccountsBody,
   CpuLimitRequest,
@@ -16,16 +16,16 @@ import {
   parsePortCheck,
   parseTargets,
 } from './bodies.ts';
-import { capabilityOf } from './engines.ts';
+import { capabilityOf } from './instances/engines.ts';
 import type { EventStreams } from './event-stream.ts';
-import type { Instances } from './instances.ts';
+import type { Instances } from './instances/instances.ts';
 import type { Exporters } from './monitoring/exporters.ts';
 import { CpuMeter, readMemory } from './machine-load.ts';
 import { pathSpace, preparedPathSpaces } from './path-space.ts';
-import { tableFilesOf } from './operations/table-files-of.ts';
-import { busyPorts } from './ports.ts';
-import { reached } from './reach.ts';
-import { refusedPaths } from './refused-paths.ts';
+import { tableFilesOf } from '../moves/agent/operations/table-files-of.ts';
+import { busyPorts } from '../system/ports.ts';
+import { reached } from '../system/reach.ts';
+import { refusedPaths } from './instances/refused-paths.ts';
 
 export interface RouteOptions {
   readonly instances: Instances;

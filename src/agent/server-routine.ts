@@ -4,7 +4,7 @@ import type { InstanceView } from '../core/agent-protocol.ts';
 import { errorText } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
 import type { EngineInstance } from '../engines/engine.ts';
-import type { Instances } from './instances.ts';
+import type { Instances } from './instances/instances.ts';
 
 export interface RoutineWork {
   readonly intervalMs: number;

@@ -1,10 +1,10 @@
 import type { ClusterId } from '../core/ids.ts';
-import { generatePassword } from '../core/seal.ts';
-import { quoteAccount, quoteIdentifier, quoteText } from '../engines/mysql/quote.ts';
+import { generatePassword } from '../trust/core/seal.ts';
+import { quoteAccount, quoteIdentifier, quoteText } from '../engines/mysql/session/quote.ts';
 import { textOf, type SqlSession } from '../engines/sql.ts';
-import { commitLogTable, definitionLogTable } from './cluster-logs.ts';
-import type { Credential } from './credentials.ts';
-import type { MetadataDatabase } from './database.ts';
+import { commitLogTable, definitionLogTable } from './logs/cluster-logs.ts';
+import type { Credential } from '../trust/catalog/credentials.ts';
+import type { MetadataDatabase } from './database/database.ts';
 
 /** Name of the account in the credentials of its cluster. */
 export const metadataPurpose = 'metadata';

@@ -1,8 +1,8 @@
 import { underscoreAddress, type HostPort, type Shard } from '../core/model.ts';
 import { shardId, type ShardId } from '../core/ids.ts';
 import { groupBy } from '../core/group-by.ts';
-import type { FailoverJson } from '../core/topology-json.ts';
-import { givenIds, numberOf, textOf, textOrNull, type Sql } from './sql.ts';
+import type { FailoverJson } from '../core/api/topology-json.ts';
+import { givenIds, numberOf, textOf, textOrNull, type Sql } from './database/sql.ts';
 
 export interface FailoverStep {
   readonly shard: Shard;

@@ -1,8 +1,8 @@
 import { jobId, type JobId } from '../core/ids.ts';
 import type { MachineType } from '../core/model.ts';
-import { listOf, oneOf } from './columns.ts';
-import { machineTypes } from './machines.ts';
-import { firstRow, numberOf, textOf, textOrNull, type Sql } from './sql.ts';
+import { listOf, oneOf } from './database/columns.ts';
+import { machineTypes } from './nodes/machines.ts';
+import { firstRow, numberOf, textOf, textOrNull, type Sql } from './database/sql.ts';
 
 /** Queries for the consistency check of the catalog: they read rows that could contradict each other. */
 

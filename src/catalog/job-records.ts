@@ -1,8 +1,8 @@
 import { jobId, type JobId } from '../core/ids.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
-import type { PlanJson } from '../core/plan-json.ts';
-import { dateOf, numbersOrNull, oneOf } from './columns.ts';
-import { numberOf, textOf, textOrNull, type SqlRow } from './sql.ts';
+import type { PlanJson } from '../core/api/plan-json.ts';
+import { dateOf, numbersOrNull, oneOf } from './database/columns.ts';
+import { numberOf, textOf, textOrNull, type SqlRow } from './database/sql.ts';
 
 /** Rows of the job tables, as the job engine uses them (migrations/0003_jobs.sql). */
 

@@ -1,8 +1,8 @@
-import { backupLockPrefix } from '../core/backup/lock.ts';
-import { shownBackupJobs } from '../core/backup/shown-jobs.ts';
+import { backupLockPrefix } from '../backups/core/lock.ts';
+import { shownBackupJobs } from '../backups/core/shown-jobs.ts';
 import { jobId, type JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
-import type { PlanJson } from '../core/plan-json.ts';
+import type { PlanJson } from '../core/api/plan-json.ts';
 import {
   parseEvent,
   parseJob,
@@ -15,7 +15,7 @@ import {
   type StoredJobStatus,
   type StoredStep,
 } from './job-records.ts';
-import { firstRow, numberOf, textOf, type Sql } from './sql.ts';
+import { firstRow, numberOf, textOf, type Sql } from './database/sql.ts';
 
 /** Changes of a job that are stored in one transaction. */
 export interface JobChanges {

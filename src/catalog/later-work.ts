@@ -1,7 +1,7 @@
 import type { TSchema, Static } from 'typebox';
 import Value from 'typebox/value';
 import { clusterId, jobId, type ClusterId, type JobId } from '../core/ids.ts';
-import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './sql.ts';
+import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
 
 export type LaterStatus = 'not_started' | 'ongoing' | 'done' | 'failed';
 

@@ -1,7 +1,7 @@
 import { sameAddress, type HostPort, type MemberState } from '../core/model.ts';
-import { oneOf } from './columns.ts';
-import { numberOf, textOf, type Sql, type SqlRow } from './sql.ts';
-import { memberStates } from './storage-nodes.ts';
+import { oneOf } from './database/columns.ts';
+import { numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
+import { memberStates } from './nodes/storage-nodes.ts';
 
 export interface ManagerRecord extends HostPort {
   readonly memberState: MemberState;

@@ -1,7 +1,7 @@
 import { sameAddress } from '../core/model.ts';
 import type { Catalog } from './catalog.ts';
-import { metadataMode, metadataPrimary, shardOf } from './metadata-cluster.ts';
-import { metadataNode, type MetadataRecord } from './metadata-record.ts';
+import { metadataMode, metadataPrimary, shardOf } from './nodes/metadata-cluster.ts';
+import { metadataNode, type MetadataRecord } from './nodes/metadata-record.ts';
 
 /**
  * Copies the record of the metadata cluster to its public tables, where consoles read it. Increases the

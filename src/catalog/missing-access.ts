@@ -1,7 +1,7 @@
 import type { Cluster } from '../core/model.ts';
 import type { Catalog } from './catalog.ts';
 import { metadataPurpose, newMetadataAccount } from './compute-access.ts';
-import { clusterScope } from './credentials.ts';
+import { clusterScope } from '../trust/catalog/credentials.ts';
 import { topologyChanged } from './topology-changed.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { groupBy } from '../core/group-by.ts';
 import type { NamedCluster } from '../core/parameters/names.ts';
 import type { Catalog } from './catalog.ts';
-import { numberOf, textOf, type Sql } from './sql.ts';
+import { numberOf, textOf, type Sql } from './database/sql.ts';
 
 /** The newest backup has the last nick name. */
 const selectDeleted = `SELECT cluster_id, cluster_name, nick_name FROM kluster_backups

@@ -1,9 +1,9 @@
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { HostPort } from '../core/model.ts';
-import { withMysql, withMysqlEach } from '../engines/mysql/connection.ts';
+import { withMysql, withMysqlEach } from '../engines/mysql/session/connection.ts';
 import { withPostgres } from '../engines/postgres/connection.ts';
 import type { SqlAddress, SqlSession } from '../engines/sql.ts';
-import type { Credential } from './credentials.ts';
+import type { Credential } from '../trust/catalog/credentials.ts';
 
 /** Options for work that does not fit the defaults. */
 export type SqlLimits = Pick<

@@ -1,6 +1,6 @@
 import type { ClusterId, ShardId } from '../core/ids.ts';
 import type { Shard } from '../core/model.ts';
-import { numberOf, textOf, type Sql } from './sql.ts';
+import { numberOf, textOf, type Sql } from './database/sql.ts';
 
 /** Where automatic failover is suspended. Null: in all clusters, or in all shards of the cluster. */
 export interface NoSwitchScope {

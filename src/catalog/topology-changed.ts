@@ -1,5 +1,5 @@
 import type { ClusterId } from '../core/ids.ts';
-import type { Sql } from './sql.ts';
+import type { Sql } from './database/sql.ts';
 
 /**
  * Must be called in every transaction that changes the topology for compute nodes: shards, nodes, primaries,

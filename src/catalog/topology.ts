@@ -2,13 +2,13 @@ import { KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId, computeNodeId, type ClusterId, type ComputeNodeId } from '../core/ids.ts';
 import type { HostPort, NodeStatus } from '../core/model.ts';
 import type { ComputeTopology, TopologyNode, TopologyShard } from '../engines/postgres/topology.ts';
-import { dateOf, oneOf } from './columns.ts';
+import { dateOf, oneOf } from './database/columns.ts';
 import { metadataPurpose } from './compute-access.ts';
-import { clusterScope, type Credential, type Credentials } from './credentials.ts';
-import type { MetadataNodes } from './metadata-nodes.ts';
+import { clusterScope, type Credential, type Credentials } from '../trust/catalog/credentials.ts';
+import type { MetadataNodes } from './nodes/metadata-nodes.ts';
 import { NodeAccess } from './node-access.ts';
-import { nodeStatuses } from './storage-nodes.ts';
-import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './sql.ts';
+import { nodeStatuses } from './nodes/storage-nodes.ts';
+import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
 
 /** The current topology for one compute node, with the access to send it. */
 export interface WantedTopology {

@@ -1,11 +1,11 @@
 import type { ComputeNodeId } from '../core/ids.ts';
-import { quoteIdentifier } from '../engines/mysql/quote.ts';
-import { scramVerifier } from '../engines/postgres/scram.ts';
+import { quoteIdentifier } from '../engines/mysql/session/quote.ts';
+import { scramVerifier } from '../trust/engines/postgres/scram.ts';
 import { xpanelRole } from '../engines/postgres/xpanel-role.ts';
 import type { SqlSession } from '../engines/sql.ts';
-import type { Credential } from './credentials.ts';
-import { metadataDatabaseName } from './database.ts';
-import type { Sql } from './sql.ts';
+import type { Credential } from '../trust/catalog/credentials.ts';
+import { metadataDatabaseName } from './database/database.ts';
+import type { Sql } from './database/sql.ts';
 
 /** What XPanel 1.2 expects on the metadata server. Its code fixes these names, and the password of `pgx`. */
 

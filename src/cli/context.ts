@@ -4,7 +4,7 @@ import { urlHost } from '../core/url-host.ts';
 import { parseAddress } from '../core/parameters/address.ts';
 import { readGroupState } from '../manager/group-file.ts';
 import { defaultHomeDirectory, homeAt, type Home } from '../manager/home.ts';
-import { unlessForbidden } from '../manager/json-file.ts';
+import { unlessForbidden } from '../system/json-file.ts';
 import {
   apiScheme,
   defaultPorts,
@@ -15,7 +15,7 @@ import {
 import type { JobCommand } from './job-flags.ts';
 import type { ManagerApi } from './manager-api.ts';
 import type { RunningServer } from './serve.ts';
-import { serverTrust, type ServerTrust } from './server-trust.ts';
+import { serverTrust, type ServerTrust } from '../trust/cli/server-trust.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Options of all commands. */

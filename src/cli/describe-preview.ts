@@ -1,4 +1,4 @@
-import type { PlanJson, PreviewJson } from '../core/rest-types.ts';
+import type { PlanJson, PreviewJson } from '../core/api/rest-types.ts';
 import { printable } from './table.ts';
 
 /** The steps of a planned job as an indented list. */

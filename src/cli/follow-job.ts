@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { JobJson, JobRequestJson } from '../core/rest-types.ts';
+import type { JobJson, JobRequestJson } from '../core/api/rest-types.ts';
 import { userName, type CliContext } from './context.ts';
 import { duringElection } from './during-election.ts';
 import { CommandExit, exitCodes } from './exit.ts';

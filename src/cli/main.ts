@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
-import { packageRoot } from '../engines/package-root.ts';
+import { packageRoot } from '../system/package-root.ts';
 import { ManagerClient } from '../client/manager.ts';
 import { errorCatalogue } from '../core/errors/catalogue.ts';
 import { hasCode } from '../core/errors/has-code.ts';
@@ -9,7 +9,7 @@ import type { CliContext } from './context.ts';
 import { CommandExit, exitCodeOf } from './exit.ts';
 import { jobCommands } from './job-commands.ts';
 import { createProgram } from './program.ts';
-import { trustingFetch } from './trusting-fetch.ts';
+import { trustingFetch } from '../trust/cli/trusting-fetch.ts';
 import { startAgentServer, startManagerServer } from './servers.ts';
 import { printable } from './table.ts';
 import { processTerminal, remark, type Terminal } from './terminal.ts';

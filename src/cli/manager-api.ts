@@ -16,7 +16,7 @@ import type {
   TokenJson,
   TokenRequestJson,
   VersionsJson,
-} from '../core/rest-types.ts';
+} from '../core/api/rest-types.ts';
 
 export interface JobListQuery {
   readonly limit?: number;

@@ -1,4 +1,4 @@
-import { LogWatch } from '../engines/log-watch.ts';
+import { LogWatch } from '../system/log-watch.ts';
 import { remark, type Terminal } from './terminal.ts';
 
 /** Limits the size of the log that `kluster up` has set for a server, while the server runs. */

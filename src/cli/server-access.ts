@@ -1,19 +1,19 @@
 import { Catalog } from '../catalog/catalog.ts';
-import { clusterScope } from '../catalog/credentials.ts';
-import { MetadataDatabase } from '../catalog/database.ts';
-import { isTemporaryCluster } from '../core/backup/temporary-cluster.ts';
+import { clusterScope } from '../trust/catalog/credentials.ts';
+import { MetadataDatabase } from '../catalog/database/database.ts';
+import { isTemporaryCluster } from '../backups/core/temporary-cluster.ts';
 import { hasCode } from '../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { colonAddress, type Cluster, type HostPort } from '../core/model.ts';
 import { parseHostPort } from '../core/parameters/address.ts';
 import { called, type Named } from '../core/parameters/names.ts';
-import { isSuperReadOnly } from '../engines/mysql/read-only.ts';
-import { withMysql } from '../engines/mysql/connection.ts';
+import { isSuperReadOnly } from '../engines/mysql/replication/read-only.ts';
+import { withMysql } from '../engines/mysql/session/connection.ts';
 import type { ProxyKind } from '../engines/proxy-kind.ts';
 import type { TlsOf } from '../engines/sql.ts';
 import type { Home } from '../manager/home.ts';
-import { catalogKey, readMetadataCredentials, type MetadataCredentials } from '../manager/secrets.ts';
-import { knownTls } from '../manager/server-authority.ts';
+import { catalogKey, readMetadataCredentials, type MetadataCredentials } from '../trust/manager/secrets.ts';
+import { knownTls } from '../trust/manager/server-authority.ts';
 import type { ServerAccess } from './connection-url.ts';
 import { usageError } from './exit.ts';
 

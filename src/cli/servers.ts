@@ -1,5 +1,5 @@
 import { pino } from 'pino';
-import { packageVersion } from '../catalog/package-version.ts';
+import { packageVersion } from '../system/package-version.ts';
 import type { AgentOptions, RunningAgent } from './context.ts';
 import type { RunningServer } from './serve.ts';
 import { keepHeapSmall } from './small-heap.ts';

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findMysql, findPostgres } from '../engines/installation.ts';
-import type { ProgramCommand } from '../engines/run-program.ts';
+import { findMysql, findPostgres } from '../engines/installation/installation.ts';
+import type { ProgramCommand } from '../system/run-program.ts';
 import type { ServerAccess } from './connection-url.ts';
 
 interface EngineDirectories {

@@ -1,4 +1,4 @@
-import type { JobJson, StepJson } from '../core/rest-types.ts';
+import type { JobJson, StepJson } from '../core/api/rest-types.ts';
 import { pause } from '../core/timing.ts';
 import type { ManagerApi } from './manager-api.ts';
 import { printable } from './table.ts';

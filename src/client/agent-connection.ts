@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
-import { managerTlsKey, passTlsKey, type TlsKey } from '../core/agent-tls.ts';
+import { managerTlsKey, passTlsKey, type TlsKey } from '../trust/core/agent-tls.ts';
 import { isLoopback } from '../core/loopback.ts';
-import { machineKey, orderKey } from '../core/machine-keys.ts';
+import { machineKey, orderKey } from '../trust/core/machine-keys.ts';
 import { colonAddress, type HostPort } from '../core/model.ts';
 import {
   clockOf,
@@ -9,8 +9,8 @@ import {
   signRequest,
   type SignatureKey,
   type Signing,
-} from '../core/request-signature.ts';
-import { passHeader, type TablePass } from '../core/table-pass.ts';
+} from '../trust/core/request-signature.ts';
+import { passHeader, type TablePass } from '../trust/core/table-pass.ts';
 import {
   NoTlsError,
   senderInClear,

@@ -2,7 +2,7 @@ import { withDeadline } from '../core/abort.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { isJsonObject } from '../core/json.ts';
 import type { HostPort } from '../core/model.ts';
-import { signRequest } from '../core/request-signature.ts';
+import { signRequest } from '../trust/core/request-signature.ts';
 
 export interface AgentRegistration {
   /** URL of a manager. */

@@ -1,6 +1,6 @@
 import { Agent, request as requestInClear, type ClientRequest, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent, request as requestWithTls } from 'node:https';
-import { agentTls, type TlsKey } from '../core/agent-tls.ts';
+import { agentTls, type TlsKey } from '../trust/core/agent-tls.ts';
 import { errorText } from '../core/errors/kluster-error.ts';
 import type { HostPort } from '../core/model.ts';
 

@@ -13,4 +13,4 @@ export type {
   WatchOptions,
 } from './manager.ts';
 export { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
-export type * from '../core/rest-types.ts';
+export type * from '../core/api/rest-types.ts';

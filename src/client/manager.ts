@@ -32,7 +32,7 @@ import type {
   TokenJson,
   TokenRequestJson,
   VersionsJson,
-} from '../core/rest-types.ts';
+} from '../core/api/rest-types.ts';
 import { doubledDelayMs, pause } from '../core/timing.ts';
 import { streamEventsOf } from './event-source.ts';
 import { problemError } from './problem.ts';

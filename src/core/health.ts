@@ -9,7 +9,7 @@ import type {
   StorageCondition,
   StorageNodeMapJson,
   TroubleJson,
-} from './topology-json.ts';
+} from './api/topology-json.ts';
 
 /**
  * The health of clusters, shards and nodes. The manager judges it here, once, from the last health checks and the

@@ -1,10 +1,16 @@
 import { spawn } from 'node:child_process';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import type { EngineCommand } from './engine.ts';
-import type { EngineUser } from './installation.ts';
-import { openLog } from './plain-file.ts';
-import { childIdentity, isAlive, processTree, sendSignal, type ProcessIdentity } from './process-identity.ts';
-import { asUser } from './run-program.ts';
+import type { EngineUser } from './installation/installation.ts';
+import { openLog } from '../system/plain-file.ts';
+import {
+  childIdentity,
+  isAlive,
+  processTree,
+  sendSignal,
+  type ProcessIdentity,
+} from '../system/process-identity.ts';
+import { asUser } from '../system/run-program.ts';
 
 export interface ProcessExit {
   readonly at: Date;

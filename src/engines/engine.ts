@@ -8,7 +8,7 @@ import type { ErrorName } from '../core/errors/catalogue.ts';
 import type { MysqlFigure, PostgresFigure } from '../core/figures.ts';
 import type { Metric } from '../core/metrics.ts';
 import type { MetricSelection } from './collectors.ts';
-import type { EngineUser } from './engine-user.ts';
+import type { EngineUser } from '../system/engine-user.ts';
 import type { FigureSources } from './figure-meter.ts';
 import type { TableFiles } from './table-files.ts';
 import type { SqlSession } from './sql.ts';

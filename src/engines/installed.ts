@@ -1,5 +1,5 @@
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
-import type { EngineInstallation } from './engine-installation.ts';
+import type { EngineInstallation } from './installation/engine-installation.ts';
 
 /**
  * An engine that may be missing. It is searched again at every use, so the agent needs no restart after

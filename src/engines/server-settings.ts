@@ -1,5 +1,5 @@
 import type { MachineType } from '../core/model.ts';
-import { systemVariables } from './mysql/server-settings.ts';
+import { systemVariables } from './mysql/variables/server-settings.ts';
 import { computeNodeSettings } from './postgres/server-settings.ts';
 import type { ServerSettings } from './settings.ts';
 

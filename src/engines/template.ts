@@ -2,9 +2,9 @@ import { chmod, mkdir, mkdtemp, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../core/errors/has-code.ts';
 import { withDeadline } from '../core/abort.ts';
-import { makeOwnDirectory, removeTree } from './file-tree.ts';
-import { lockFile } from './file-lock.ts';
-import type { EngineUser } from './installation.ts';
+import { makeOwnDirectory, removeTree } from '../system/file-tree.ts';
+import { lockFile } from '../system/file-lock.ts';
+import type { EngineUser } from './installation/installation.ts';
 
 /**
  * An initialized data directory, created once per machine and engine version and copied for every instance.

@@ -1,7 +1,7 @@
-import { bearerToken, tokenAmong, tokenDigest } from '../core/bearer-tokens.ts';
+import { bearerToken, tokenAmong, tokenDigest } from '../trust/core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { isLoopback } from '../core/loopback.ts';
-import type { Role } from '../core/roles.ts';
+import type { Role } from '../core/api/roles.ts';
 
 /** A token of one person or program. Exactly one of `token` and `sha256` (hexadecimal) is set. */
 export interface TokenConfig {

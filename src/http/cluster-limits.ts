@@ -3,7 +3,7 @@ import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import type { Json } from '../core/json.ts';
 import { machinesOf } from '../core/nodes-of.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
-import type { Topology } from '../core/replay-topology.ts';
+import type { Topology } from '../core/api/replay-topology.ts';
 import type { Caller } from './access.ts';
 import type { JobDefinition } from './job-types.ts';
 import type { ServerOptions } from './options.ts';

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { packageRoot } from '../engines/package-root.ts';
+import { packageRoot } from '../system/package-root.ts';
 import { hasCode } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 

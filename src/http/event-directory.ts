@@ -1,6 +1,6 @@
-import type { EventFilter } from '../catalog/installation-events.ts';
-import type { EventJson } from '../core/event-json.ts';
-import type { Topology } from '../core/replay-topology.ts';
+import type { EventFilter } from '../catalog/history/installation-events.ts';
+import type { EventJson } from '../core/api/event-json.ts';
+import type { Topology } from '../core/api/replay-topology.ts';
 
 /** `look`: the map of these clusters has changed. This event is not stored. */
 export type EventNews =

@@ -2,7 +2,7 @@ import { linkedSignal } from '../core/abort.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
-import type { PreviewJson } from '../core/rest-types.ts';
+import type { PreviewJson } from '../core/api/rest-types.ts';
 import type { ImmediateJob } from '../jobs/immediate.ts';
 import { shownParas } from '../jobs/secrets.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { JoinAnswer, JoinRequest } from '../core/join-exchange.ts';
+import type { JoinAnswer, JoinRequest } from '../core/api/join-exchange.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Caller } from './access.ts';
 import type { JobDefinition } from './job-types.ts';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { lookUpUser } from '../engines/engine-user.ts';
+import { lookUpUser } from '../system/engine-user.ts';
 import type { AccessConfig } from './access.ts';
 import { SocketOwners } from './socket-owner.ts';
 

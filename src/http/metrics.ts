@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
-import type { KnownClusterJson } from '../core/topology-json.ts';
+import type { KnownClusterJson } from '../core/api/topology-json.ts';
 import { callerGone } from './caller-gone.ts';
 import { visibleTopology } from './cluster-limits.ts';
 import type { ServerOptions } from './options.ts';

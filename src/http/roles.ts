@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { includesRole, type Role } from '../core/roles.ts';
+import { includesRole, type Role } from '../core/api/roles.ts';
 import type { JobDefinition } from './job-types.ts';
 
 /**

@@ -7,8 +7,8 @@ import Fastify, {
   type FastifyReply,
   type FastifyRequest,
 } from 'fastify';
-import { TlsServer, transportOf } from '../agent/tls-server.ts';
-import { bearerToken } from '../core/bearer-tokens.ts';
+import { TlsServer, transportOf } from '../trust/system/tls-server.ts';
+import { bearerToken } from '../trust/core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
 import { checkAccess, tokenReader, type Caller } from './access.ts';
@@ -32,11 +32,11 @@ import { addJobRoutes } from './rest/jobs.ts';
 import { addManagerRoutes } from './rest/managers.ts';
 import { sendProblem } from './rest/problem.ts';
 import { addSeriesRoutes } from './rest/series.ts';
-import { addTlsCheck } from './require-tls.ts';
+import { addTlsCheck } from '../trust/http/require-tls.ts';
 import { addSessionRoutes } from './rest/session.ts';
-import { TokenAttempts } from './token-attempts.ts';
+import { TokenAttempts } from '../trust/http/token-attempts.ts';
 import { addSqlRoutes } from './rest/sql.ts';
-import { addTokenRoutes } from './rest/tokens.ts';
+import { addTokenRoutes } from '../trust/http/rest/tokens.ts';
 import { addScrapeTargets } from './rest/scrape-targets.ts';
 import { addTableRoutes } from './rest/tables.ts';
 import { addTopologyRoutes } from './rest/topology.ts';

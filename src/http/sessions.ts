@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { isJsonObject } from '../core/json.ts';
-import { seal, unseal } from '../core/seal.ts';
-import { isRole } from '../core/roles.ts';
+import { seal, unseal } from '../trust/core/seal.ts';
+import { isRole } from '../core/api/roles.ts';
 import type { AccessConfig, Caller } from './access.ts';
 
 /** Browsers send this cookie instead of a token. */

@@ -4,9 +4,9 @@ import type {
   ScrapeTargetsJson,
   StatusJson,
   VersionsJson,
-} from '../core/rest-types.ts';
-import type { ClusterTablesJson } from '../core/tables-json.ts';
-import type { FailoverJson } from '../core/topology-json.ts';
+} from '../core/api/rest-types.ts';
+import type { ClusterTablesJson } from '../core/api/tables-json.ts';
+import type { FailoverJson } from '../core/api/topology-json.ts';
 
 /**
  * Reads the objects of the installation and their state. `only`: ids of clusters; the answer then has nothing of

@@ -1,6 +1,6 @@
 import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
-import type { PlanJson } from '../core/plan-json.ts';
+import type { PlanJson } from '../core/api/plan-json.ts';
 import type { JobLine } from './job-log.ts';
 import type { JobStatus, JobView } from './mission.ts';
 

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { MetadataDatabase } from '../catalog/database.ts';
+import type { MetadataDatabase } from '../catalog/database/database.ts';
 import {
   eventsAfter,
   latestRetryOf,
@@ -12,7 +12,7 @@ import type { StoredJob } from '../catalog/job-records.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
-import { unseal } from '../core/seal.ts';
+import { unseal } from '../trust/core/seal.ts';
 import { sharedAbort } from '../core/shared-abort.ts';
 import { sleep, within } from '../core/timing.ts';
 import type { JobDirectory, JobEventOptions, JobPreview, JobQuery, JobSubmission } from './directory.ts';

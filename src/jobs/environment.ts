@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { MetadataDatabase } from '../catalog/database.ts';
+import type { MetadataDatabase } from '../catalog/database/database.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { FaultPoint } from './fault-points.ts';
 import type { JobEvent } from './job-event.ts';

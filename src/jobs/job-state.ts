@@ -2,7 +2,7 @@ import type { JobChanges } from '../catalog/jobs.ts';
 import type { StoredJob, StoredStep } from '../catalog/job-records.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
-import type { PlanJson, PlanStepJson } from '../core/plan-json.ts';
+import type { PlanJson, PlanStepJson } from '../core/api/plan-json.ts';
 import { storedEvent, type JobEvent, type JobEventBody } from './job-event.ts';
 import type { Waiting } from './lock-queue.ts';
 import type { JobError, JobStatus, JobView, StepState, StepView } from './mission.ts';

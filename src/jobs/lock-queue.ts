@@ -1,5 +1,5 @@
 import type { JobId } from '../core/ids.ts';
-import { isBackupLock } from '../core/backup/lock.ts';
+import { isBackupLock } from '../backups/core/lock.ts';
 
 /** A lock that a job waits for, and the job that must release it first. */
 export interface Waiting {

@@ -2,7 +2,7 @@ import type Type from 'typebox';
 import type { Violation } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
-import type { PlanJson } from '../core/plan-json.ts';
+import type { PlanJson } from '../core/api/plan-json.ts';
 import type { PlanNode, StepContext, StepWork } from './plan.ts';
 
 /** Job states as spelled in the API and in `cluster_general_job_log.status`. */

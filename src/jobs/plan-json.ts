@@ -1,4 +1,4 @@
-import type { PlanJson } from '../core/plan-json.ts';
+import type { PlanJson } from '../core/api/plan-json.ts';
 import type { PlacedNode } from './placed-plan.ts';
 
 /** A plan without its functions, for storage and display. */

@@ -2,7 +2,7 @@ import type { StoredJob } from '../catalog/job-records.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { JsonObject } from '../core/json.ts';
-import { unseal } from '../core/seal.ts';
+import { unseal } from '../trust/core/seal.ts';
 import type { JobEnvironment } from './environment.ts';
 import { Interrupted } from './interrupted.ts';
 import { EventFeed } from './event-feed.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Credential } from '../catalog/credentials.ts';
+import type { Credential } from '../trust/catalog/credentials.ts';
 import type { OperationHost } from '../client/agent-operation.ts';
 import type { AgentClients } from '../client/agent.ts';
 import type { InstanceView } from '../core/agent-protocol.ts';

@@ -1,5 +1,5 @@
-import type { MetadataDatabase } from '../catalog/database.ts';
-import { clustersOf } from '../catalog/clusters-of.ts';
+import type { MetadataDatabase } from '../catalog/database/database.ts';
+import { clustersOf } from '../catalog/nodes/clusters-of.ts';
 import { findIdempotentJob, insertJob } from '../catalog/jobs.ts';
 import type { NewJob, StoredJob } from '../catalog/job-records.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
@@ -7,7 +7,7 @@ import type { JobId } from '../core/ids.ts';
 import { sortedJson, type Json } from '../core/json.ts';
 import { normaliseParas, parseParameters } from '../core/parameters/parse.ts';
 import { references } from '../core/parameters/references.ts';
-import { requestSignature, seal } from '../core/seal.ts';
+import { requestSignature, seal } from '../trust/core/seal.ts';
 import type { JobSubmission } from './directory.ts';
 import { storedEvent, type JobEvent } from './job-event.ts';
 import type { AnyMission, AnyParas } from './mission.ts';

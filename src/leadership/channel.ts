@@ -8,7 +8,7 @@ import { withDeadline } from '../core/abort.ts';
 import { KlusterError, errorText, toKlusterError } from '../core/errors/kluster-error.ts';
 import type { HostPort } from '../core/model.ts';
 import { urlHost } from '../core/url-host.ts';
-import type { CertificateFiles } from './certificates.ts';
+import type { CertificateFiles } from '../trust/leadership/certificates.ts';
 
 const connectMs = 1000;
 const defaultDeadlineMs = 5000;

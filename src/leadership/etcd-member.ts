@@ -7,12 +7,12 @@ import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { doubledDelayMs, pause, until } from '../core/timing.ts';
 import { urlHost } from '../core/url-host.ts';
 import { EngineProcess } from '../engines/engine-process.ts';
-import type { EngineUser } from '../engines/engine-user.ts';
-import { LogWatch } from '../engines/log-watch.ts';
-import { anyPeerAddressFlag, findEtcd } from '../engines/etcd-installation.ts';
-import { findByArgument, type ProcessIdentity } from '../engines/process-identity.ts';
-import { cleanEnvironment } from '../engines/run-program.ts';
-import type { CertificateFiles } from './certificates.ts';
+import type { EngineUser } from '../system/engine-user.ts';
+import { LogWatch } from '../system/log-watch.ts';
+import { anyPeerAddressFlag, findEtcd } from '../engines/installation/etcd-installation.ts';
+import { findByArgument, type ProcessIdentity } from '../system/process-identity.ts';
+import { cleanEnvironment } from '../system/run-program.ts';
+import type { CertificateFiles } from '../trust/leadership/certificates.ts';
 import { EtcdClient, unlessUnreachable } from './etcd-client.ts';
 
 export interface EtcdMemberOptions {

@@ -5,9 +5,22 @@ import Value from 'typebox/value';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import type { HostPort } from '../core/model.ts';
 import { pause } from '../core/timing.ts';
-import { adoptAuthority, keepAuthority, knownAuthorities, prepareAuthority } from './authority-change.ts';
-import { authorityOrder, openNextAuthority, type AuthorityOrder } from './authority-order.ts';
-import { ensureCertificate, managerIdentity, type CertificateFiles } from './certificates.ts';
+import {
+  adoptAuthority,
+  keepAuthority,
+  knownAuthorities,
+  prepareAuthority,
+} from '../trust/leadership/authority-change.ts';
+import {
+  authorityOrder,
+  openNextAuthority,
+  type AuthorityOrder,
+} from '../trust/leadership/authority-order.ts';
+import {
+  ensureCertificate,
+  managerIdentity,
+  type CertificateFiles,
+} from '../trust/leadership/certificates.ts';
 import { Channel, type ChannelVerbs } from './channel.ts';
 import { unlessUnreachable } from './etcd-client.ts';
 import { Election, managerPlace, type ManagerPlace } from './election.ts';

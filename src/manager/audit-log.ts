@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { AuditEntry } from '../catalog/audit.ts';
+import type { AuditEntry } from '../catalog/history/audit.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { errorText } from '../core/errors/kluster-error.ts';
 import type { AuditLog } from '../http/options.ts';

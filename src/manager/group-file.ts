@@ -1,6 +1,6 @@
 import { groupState, type GroupState } from '../leadership/group-state.ts';
 import type { Home } from './home.ts';
-import { readJsonFile, writeJsonFile } from './json-file.ts';
+import { readJsonFile, writeJsonFile } from '../system/json-file.ts';
 
 /** Default ports for the connections between managers; the next free port is used if one is taken. */
 export const groupPorts = { consensus: 35_004, channel: 35_005 } as const;

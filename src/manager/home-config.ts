@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { urlHost } from '../core/url-host.ts';
 import type { Home } from './home.ts';
-import { readJsonFile, writeJsonFile } from './json-file.ts';
+import { readJsonFile, writeJsonFile } from '../system/json-file.ts';
 
 const portNumber = Type.Integer({ minimum: 1, maximum: 65_535 });
 

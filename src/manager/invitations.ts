@@ -8,12 +8,12 @@ import {
   hasValidProof,
   type JoinAnswer,
   type JoinRequest,
-} from '../core/join-exchange.ts';
-import { machineKeys, machineKeysText } from '../core/machine-keys.ts';
+} from '../core/api/join-exchange.ts';
+import { machineKeys, machineKeysText } from '../trust/core/machine-keys.ts';
 import { urlHost } from '../core/url-host.ts';
 import type { ManagerInvitations } from '../http/leadership.ts';
-import { findEtcd } from '../engines/etcd-installation.ts';
-import { ensureAuthority } from '../leadership/certificates.ts';
+import { findEtcd } from '../engines/installation/etcd-installation.ts';
+import { ensureAuthority } from '../trust/leadership/certificates.ts';
 import { managerPlace } from '../leadership/election.ts';
 import type { Peers } from './peers.ts';
 import type { Home } from './home.ts';
@@ -24,7 +24,7 @@ import {
   machineSecret,
   metadataCredentialsSchema,
   readMetadataCredentials,
-} from './secrets.ts';
+} from '../trust/manager/secrets.ts';
 
 /** Settings that are the same for all managers of an installation. */
 const sharedConfig = Type.Object({

@@ -7,14 +7,14 @@ import {
   parseInvitation,
   type JoinAnswer,
   type JoinRequest,
-} from '../core/join-exchange.ts';
-import { storeAuthority } from '../leadership/certificates.ts';
+} from '../core/api/join-exchange.ts';
+import { storeAuthority } from '../trust/leadership/certificates.ts';
 import { problemError } from '../client/problem.ts';
 import { writeGroupState } from './group-file.ts';
 import type { Home } from './home.ts';
 import { writeHomeConfig, type HomeConfig } from './home-config.ts';
 import { joinBundle, type JoinBundle } from './invitations.ts';
-import { storeSecrets } from './secrets.ts';
+import { storeSecrets } from '../trust/manager/secrets.ts';
 
 const askMs = 15_000;
 

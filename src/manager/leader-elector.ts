@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { LeaderLock } from '../catalog/leader-lock.ts';
+import { LeaderLock } from '../catalog/database/leader-lock.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { pause, whenAborted } from '../core/timing.ts';
 import type { Group } from '../leadership/group.ts';
 import type { LeaderLease } from '../leadership/leader-lease.ts';
-import type { OpenedMetadata } from './metadata-access.ts';
+import type { OpenedMetadata } from './metadata/metadata-access.ts';
 import { Term, type TermOptions } from './term.ts';
 
 /** In ms; lets the manager that was named as the next leader stand for election first. */

@@ -1,5 +1,5 @@
 import { Gauge, type Metric } from 'prom-client';
-import { packageVersion } from '../catalog/package-version.ts';
+import { packageVersion } from '../system/package-version.ts';
 
 /** Metrics about this manager: version and leadership. */
 export function managerMetrics(isLeader: () => boolean): readonly Metric[] {

@@ -1,7 +1,7 @@
-import type { MetadataCluster } from '../catalog/metadata-cluster.ts';
-import type { MetadataRecord } from '../catalog/metadata-record.ts';
+import type { MetadataCluster } from '../catalog/nodes/metadata-cluster.ts';
+import type { MetadataRecord } from '../catalog/nodes/metadata-record.ts';
 import type { Home } from './home.ts';
-import { readMetadataCredentials, writeMetadataCredentials } from './secrets.ts';
+import { readMetadataCredentials, writeMetadataCredentials } from '../trust/manager/secrets.ts';
 
 /** The same file, after the password of the administrator was replaced. */
 export async function storeMetadataPassword(home: Home, password: string): Promise<void> {

@@ -1,7 +1,7 @@
 import type { OutsideRecord } from '../catalog/outside-record.ts';
-import { replaceFile } from '../engines/replace-file.ts';
+import { replaceFile } from '../system/replace-file.ts';
 import { KeyedMutex } from '../jobs/keyed-mutex.ts';
-import { readTextFile } from './json-file.ts';
+import { readTextFile } from '../system/json-file.ts';
 
 /** A record for the only manager of an installation: a file in its home. */
 export function outsideFile(path: string): OutsideRecord {

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import Type from 'typebox';
-import { packageVersion } from '../catalog/package-version.ts';
+import { packageVersion } from '../system/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
-import { bootId } from '../engines/boot-id.ts';
-import { identityOf, isAlive, sendSignal, type ProcessIdentity } from '../engines/process-identity.ts';
-import { replaceFile } from '../engines/replace-file.ts';
-import { readJsonFile, readTextFile, writeJsonFile } from './json-file.ts';
+import { bootId } from '../system/boot-id.ts';
+import { identityOf, isAlive, sendSignal, type ProcessIdentity } from '../system/process-identity.ts';
+import { replaceFile } from '../system/replace-file.ts';
+import { readJsonFile, readTextFile, writeJsonFile } from '../system/json-file.ts';
 
 /**
  * Identifies the process that serves a home. It is in a file beside the pid file, which has only the number, as shells

@@ -1,7 +1,7 @@
 import { errorText } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
 import type { Services } from '../jobs/services.ts';
-import type { Resources } from './resources.ts';
+import type { Resources } from '../system/resources.ts';
 
 interface Repeated {
   /** Describes the work in the log after an error. */

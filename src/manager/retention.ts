@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Catalog } from '../catalog/catalog.ts';
-import { forgetCommitMarks } from '../catalog/commit-marks.ts';
+import { forgetCommitMarks } from '../catalog/database/commit-marks.ts';
 import { forgetEndedJobs } from '../catalog/jobs.ts';
 import type { AgentClients } from '../client/agent.ts';
 import { withDeadline } from '../core/abort.ts';

@@ -2,7 +2,7 @@ import Type from 'typebox';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { colonAddress, isInUse } from '../core/model.ts';
 import { identifier } from '../core/parameters/fields.ts';
-import { removeRelayLoss } from '../engines/mysql/relay-loss.ts';
+import { removeRelayLoss } from '../engines/mysql/replication/relay-loss.ts';
 import { readShardContext } from '../ha/act/shard-context.ts';
 import { answered, mayHaveLost } from '../ha/observe/evidence.ts';
 import { observeNode } from '../ha/observe/observe-node.ts';

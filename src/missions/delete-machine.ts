@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Sql } from '../catalog/sql.ts';
+import type { Sql } from '../catalog/database/sql.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { choice, flag } from '../core/parameters/fields.ts';
 import { defineMission } from '../jobs/mission.ts';

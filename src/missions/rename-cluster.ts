@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Sql } from '../catalog/sql.ts';
+import type { Sql } from '../catalog/database/sql.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import type { Cluster } from '../core/model.ts';
 import { integer, text } from '../core/parameters/fields.ts';

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { machineStates } from '../catalog/machines.ts';
+import { machineStates } from '../catalog/nodes/machines.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Machine, MachineState, MachineType } from '../core/model.ts';
 import { choice } from '../core/parameters/fields.ts';

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { machineTypes, type MachineProperties } from '../catalog/machines.ts';
+import { machineTypes, type MachineProperties } from '../catalog/nodes/machines.ts';
 import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
 import type { Machine, MachineType, PortRange } from '../core/model.ts';
 import { choice } from '../core/parameters/fields.ts';

@@ -1,15 +1,15 @@
 import type { ImmediateJob } from '../jobs/immediate.ts';
 import type { Services } from '../jobs/services.ts';
 import { doctor } from './doctor/doctor.ts';
-import { getBackupStorage } from './get-backup-storage.ts';
+import { getBackupStorage } from '../backups/queries/get-backup-storage.ts';
 import { getClusterDetail } from './get-cluster-detail.ts';
 import { getClusterSummary } from './get-cluster-summary.ts';
-import { getExpandTableList } from './get-expand-table-list.ts';
+import { getExpandTableList } from '../moves/queries/get-expand-table-list.ts';
 import { getMachineSummary } from './get-machine-summary.ts';
 import { getMetaMode } from './get-meta-mode.ts';
 import { getMetaSummary } from './get-meta-summary.ts';
 import { getVariable } from './get-variable.ts';
-import { listBackups } from './list-backups.ts';
+import { listBackups } from '../backups/queries/list-backups.ts';
 import { listDefinitions } from './list-definitions.ts';
 import { listNoswitch } from './list-noswitch.ts';
 

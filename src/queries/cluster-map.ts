@@ -10,7 +10,7 @@ import {
 } from '../core/model.ts';
 import { serverHealth, storageHealth } from '../core/health.ts';
 import { nodesOf } from '../core/nodes-of.ts';
-import type { Topology } from '../core/replay-topology.ts';
+import type { Topology } from '../core/api/replay-topology.ts';
 import type {
   ClusterMapJson,
   KnownClusterJson,
@@ -18,7 +18,7 @@ import type {
   KnownNodeJson,
   KnownShardJson,
   KnownStorageNodeJson,
-} from '../core/topology-json.ts';
+} from '../core/api/topology-json.ts';
 import type { Services } from '../jobs/services.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
 

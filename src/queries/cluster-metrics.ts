@@ -1,6 +1,6 @@
 import { Gauge, type Metric } from 'prom-client';
-import type { ScheduledCluster } from '../catalog/backups.ts';
-import { GatheredRead } from '../catalog/gathered-read.ts';
+import type { ScheduledCluster } from '../backups/catalog/backups.ts';
+import { GatheredRead } from '../catalog/database/gathered-read.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
 import { colonAddress, type Cluster, type HostPort, type Machine } from '../core/model.ts';
 import { archiveLag, type ArchiveStates, type KnownArchive } from '../ha/watch/archive-states.ts';

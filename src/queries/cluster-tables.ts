@@ -1,13 +1,13 @@
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId } from '../core/ids.ts';
 import type { Shard } from '../core/model.ts';
-import type { ClusterTablesJson, ShardTablesJson, TableJson } from '../core/tables-json.ts';
-import { readTableUse, type TableUse } from '../engines/mysql/table-use.ts';
+import type { ClusterTablesJson, ShardTablesJson, TableJson } from '../core/api/tables-json.ts';
+import { readTableUse, type TableUse } from '../moves/engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../engines/postgres/sharded-tables.ts';
 import type { Services } from '../jobs/services.ts';
 import { answeringCompute } from './answering-compute.ts';
 import { mapParallel } from './doctor/map-parallel.ts';
-import { groupOf, immovable } from './tables-to-move.ts';
+import { groupOf, immovable } from '../moves/queries/tables-to-move.ts';
 
 /** The tables that a shard has, or why it could not be read. */
 export interface ReadShard {

@@ -1,6 +1,6 @@
 import type { Catalog } from '../catalog/catalog.ts';
-import { oneOf } from '../catalog/columns.ts';
-import { numberOf, textOf } from '../catalog/sql.ts';
+import { oneOf } from '../catalog/database/columns.ts';
+import { numberOf, textOf } from '../catalog/database/sql.ts';
 import type { JobStatus } from '../jobs/mission.ts';
 
 const statuses = ['not_started', 'ongoing', 'done', 'failed'] as const satisfies readonly JobStatus[];

@@ -1,4 +1,4 @@
-import { numberOf, textOf, type Sql } from '../catalog/sql.ts';
+import { numberOf, textOf, type Sql } from '../catalog/database/sql.ts';
 import { isJsonObject, type JsonObject } from '../core/json.ts';
 
 export interface FailedJob {

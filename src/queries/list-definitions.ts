@@ -1,11 +1,11 @@
 import Type from 'typebox';
-import { definitionLogTable } from '../catalog/cluster-logs.ts';
-import { restoreTimeText } from '../core/backup/restore-time.ts';
+import { definitionLogTable } from '../catalog/logs/cluster-logs.ts';
+import { restoreTimeText } from '../backups/core/restore-time.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId } from '../core/ids.ts';
 import { maskedStatement } from '../core/masked-statement.ts';
 import { identifier, integer } from '../core/parameters/fields.ts';
-import { quoteIdentifier } from '../engines/mysql/quote.ts';
+import { quoteIdentifier } from '../engines/mysql/session/quote.ts';
 import { numberOf, textOf, type SqlRow } from '../engines/sql.ts';
 import { defineImmediateJob } from '../jobs/immediate.ts';
 import type { Services } from '../jobs/services.ts';

@@ -1,6 +1,6 @@
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Machine } from '../core/model.ts';
-import type { MachineVersionsJson } from '../core/rest-types.ts';
+import type { MachineVersionsJson } from '../core/api/rest-types.ts';
 import type { Services } from '../jobs/services.ts';
 
 /** In ms, for all agents together. */

@@ -1,5 +1,5 @@
 import { colonAddress, sameAddress } from '../core/model.ts';
-import type { ManagerJson, MayFailJson, MetadataNodeJson } from '../core/rest-types.ts';
+import type { ManagerJson, MayFailJson, MetadataNodeJson } from '../core/api/rest-types.ts';
 import type { Services } from '../jobs/services.ts';
 
 /** The managers with their state, as the leader sees them. */

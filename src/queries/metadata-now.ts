@@ -1,4 +1,4 @@
-import { metadataMode } from '../catalog/metadata-cluster.ts';
+import { metadataMode } from '../catalog/nodes/metadata-cluster.ts';
 import type { HaMode, HostPort, MemberState } from '../core/model.ts';
 import type { Services } from '../jobs/services.ts';
 

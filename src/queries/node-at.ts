@@ -1,4 +1,4 @@
-import type { Sql } from '../catalog/sql.ts';
+import type { Sql } from '../catalog/database/sql.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import {
   colonAddress,

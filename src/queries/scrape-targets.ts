@@ -1,6 +1,6 @@
 import { exporterPortOffset } from '../core/exporter-port.ts';
 import type { HostPort, MachineType, NodeStatus } from '../core/model.ts';
-import type { ScrapeTargetsJson } from '../core/rest-types.ts';
+import type { ScrapeTargetsJson } from '../core/api/rest-types.ts';
 import { urlHost } from '../core/url-host.ts';
 import { proxyKinds } from '../engines/proxy-kinds.ts';
 import type { Services } from '../jobs/services.ts';

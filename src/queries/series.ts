@@ -2,7 +2,7 @@ import type { RecordedSeries, SeriesRequest } from '../core/agent-protocol.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { figures as knownFigures, recordMs } from '../core/figures.ts';
 import { groupBy } from '../core/group-by.ts';
-import type { LiveFiguresJson, NodeSeriesJson, SeriesJson } from '../core/rest-types.ts';
+import type { LiveFiguresJson, NodeSeriesJson, SeriesJson } from '../core/api/rest-types.ts';
 import type { Services } from '../jobs/services.ts';
 import { SeriesPlaces, type SeriesPlace } from './series-places.ts';
 

@@ -1,6 +1,6 @@
-import { whyNotRestorable, type ScheduledCluster } from '../catalog/backups.ts';
+import { whyNotRestorable, type ScheduledCluster } from '../backups/catalog/backups.ts';
 import type { NoSwitch } from '../catalog/noswitch.ts';
-import { packageVersion } from '../catalog/package-version.ts';
+import { packageVersion } from '../system/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { groupBy } from '../core/group-by.ts';
 import { judgeCluster } from '../core/health.ts';
@@ -15,9 +15,9 @@ import type {
   ShardJson,
   StatusJson,
   VersionsJson,
-} from '../core/rest-types.ts';
-import type { ClusterTablesJson } from '../core/tables-json.ts';
-import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/topology-json.ts';
+} from '../core/api/rest-types.ts';
+import type { ClusterTablesJson } from '../core/api/tables-json.ts';
+import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/api/topology-json.ts';
 import { called } from '../core/parameters/names.ts';
 import type { ArchiveState, ArchiveStates } from '../ha/watch/archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';

@@ -3,26 +3,26 @@ import { constants } from 'node:fs';
 import { access, cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { packageRoot } from '../engines/package-root.ts';
+import { packageRoot } from '../system/package-root.ts';
 import {
   enginesDirectory,
   findEachPostgres,
   findOriginalPostgres,
   type PostgresInstallation,
-} from '../engines/installation.ts';
+} from '../engines/installation/installation.ts';
 import {
   extensionBuildFile,
   extensionName,
   installedExtension,
   packagedMark,
-} from '../engines/postgres-extension.ts';
+} from '../engines/installation/postgres-extension.ts';
 import {
   majorOf,
   packagedPostgres,
   postgresIn,
   privatePostgres,
   unpackedPostgres,
-} from '../engines/postgres-installation.ts';
+} from '../engines/installation/postgres-installation.ts';
 import { aptInstall, hostPackagesLock } from './host-packages.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';

@@ -1,4 +1,4 @@
-import { lookUpUser, type EngineUser } from '../engines/engine-user.ts';
+import { lookUpUser, type EngineUser } from '../system/engine-user.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 

@@ -1,9 +1,9 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { findEtcd, type EtcdInstallation } from '../engines/etcd-installation.ts';
-import { isDirectory, printedVersion } from '../engines/programs.ts';
-import { findVersion } from '../engines/version.ts';
+import { findEtcd, type EtcdInstallation } from '../engines/installation/etcd-installation.ts';
+import { isDirectory, printedVersion } from '../system/programs.ts';
+import { findVersion } from '../engines/installation/version.ts';
 import { PrivateApt } from './private-apt.ts';
 import { flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';

@@ -1,9 +1,9 @@
 import { access, readdir, readlink, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { findMysql, type MysqlInstallation } from '../engines/installation.ts';
-import { engineMarkFile, type PrivatePrefix } from '../engines/private-prefix.ts';
-import { findVersion } from '../engines/version.ts';
+import { findMysql, type MysqlInstallation } from '../engines/installation/installation.ts';
+import { engineMarkFile, type PrivatePrefix } from '../engines/installation/private-prefix.ts';
+import { findVersion } from '../engines/installation/version.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';

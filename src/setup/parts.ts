@@ -1,5 +1,5 @@
-import { lookUpUser } from '../engines/engine-user.ts';
-import { enginesDirectory, findEachPostgres } from '../engines/installation.ts';
+import { lookUpUser } from '../system/engine-user.ts';
+import { enginesDirectory, findEachPostgres } from '../engines/installation/installation.ts';
 import { engineKinds } from '../engines/registry.ts';
 import { installExtension, presentExtension } from './compute-extension.ts';
 import { makeEngineUser } from './engine-user.ts';

@@ -1,9 +1,9 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import type { EngineInstallation } from '../engines/engine-installation.ts';
+import type { EngineInstallation } from '../engines/installation/engine-installation.ts';
 import { findPgbouncer, ownLibraries, ownLoader } from '../engines/pgbouncer/installation.ts';
-import { isDirectory } from '../engines/programs.ts';
+import { isDirectory } from '../system/programs.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';

@@ -1,4 +1,4 @@
-import { newestPostgres, oldestPostgres } from '../engines/postgres-installation.ts';
+import { newestPostgres, oldestPostgres } from '../engines/installation/postgres-installation.ts';
 
 /** The newest major version among the package names that the extension supports. */
 export function newestOffered(packages: readonly string[]): number | undefined {

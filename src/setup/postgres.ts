@@ -1,8 +1,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { findPostgres, type PostgresInstallation } from '../engines/installation.ts';
-import { majorOf, newestPostgres, oldestPostgres } from '../engines/postgres-installation.ts';
+import { findPostgres, type PostgresInstallation } from '../engines/installation/installation.ts';
+import { majorOf, newestPostgres, oldestPostgres } from '../engines/installation/postgres-installation.ts';
 import { aptInstall, hostPackagesLock, updateLists } from './host-packages.ts';
 import { newestOffered } from './postgres-packages.ts';
 import { SetupError } from './report.ts';

@@ -1,14 +1,18 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removeTree } from '../engines/file-tree.ts';
-import { enginesDirectory, findEachPostgres, type PostgresInstallation } from '../engines/installation.ts';
+import { removeTree } from '../system/file-tree.ts';
+import {
+  enginesDirectory,
+  findEachPostgres,
+  type PostgresInstallation,
+} from '../engines/installation/installation.ts';
 import {
   extensionDirectory,
   extensionName,
   installedExtension,
   libraryDirectory,
   packagedMark,
-} from '../engines/postgres-extension.ts';
+} from '../engines/installation/postgres-extension.ts';
 import type { Removable } from './removable.ts';
 
 /** What `make install` and setup have written into the PostgreSQL of the system. */

@@ -1,9 +1,9 @@
 import { access, constants, readdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { removeTree } from '../engines/file-tree.ts';
-import { lookUpUser } from '../engines/engine-user.ts';
-import { enginesDirectory } from '../engines/installation.ts';
-import { hasProcesses } from '../engines/process-identity.ts';
+import { removeTree } from '../system/file-tree.ts';
+import { lookUpUser } from '../system/engine-user.ts';
+import { enginesDirectory } from '../engines/installation/installation.ts';
+import { hasProcesses } from '../system/process-identity.ts';
 import { engineKinds } from '../engines/registry.ts';
 import { findMadeUser, removeEngineUser } from './engine-user.ts';
 import type { Removable } from './removable.ts';

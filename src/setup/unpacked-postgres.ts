@@ -6,7 +6,7 @@ import {
   postgresIn,
   unpackedPostgres,
   type PostgresInstallation,
-} from '../engines/postgres-installation.ts';
+} from '../engines/installation/postgres-installation.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, unpack, whileFilling } from './private-prefix.ts';
 import { newestOffered } from './postgres-packages.ts';

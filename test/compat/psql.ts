@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { PostgresInstallation } from '../../src/engines/installation.ts';
-import { cleanEnvironment } from '../../src/engines/run-program.ts';
+import type { PostgresInstallation } from '../../src/engines/installation/installation.ts';
+import { cleanEnvironment } from '../../src/system/run-program.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import type { RegressionTests } from './sources.ts';
 

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findPostgres } from '../../src/engines/installation.ts';
+import { findPostgres } from '../../src/engines/installation/installation.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
 import { Judge } from './judge.ts';

@@ -2,7 +2,7 @@ import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { withWorkspace } from '../../bench/support/workspace.ts';
-import { engineUser } from '../../src/engines/installation.ts';
+import { engineUser } from '../../src/engines/installation/installation.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { startComputeEngines } from '../support/compute-engines.ts';
 import { startPostgresIn } from '../support/postgres-process.ts';

@@ -6,8 +6,8 @@ import {
   enginesDirectory,
   findOriginalPostgres,
   type PostgresInstallation,
-} from '../../src/engines/installation.ts';
-import { majorOf } from '../../src/engines/postgres-installation.ts';
+} from '../../src/engines/installation/installation.ts';
+import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
 
 /** The release of Debian that has the sources of a PostgreSQL version. */
 const suites: Readonly<Record<number, string>> = { 15: 'bookworm', 17: 'trixie', 18: 'sid' };

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { HaMode } from '../../src/core/model.ts';
-import type { ClusterJson, JobJson } from '../../src/core/rest-types.ts';
+import type { ClusterJson, JobJson } from '../../src/core/api/rest-types.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
-import { CatalogProbe, eventually } from '../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { expectHealthy, isIdle } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { accounts, money, writeMoving, writtenTables } from '../support/moving-writer.ts';

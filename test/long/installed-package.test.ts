@@ -3,8 +3,8 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
-import { packageVersion } from '../../src/catalog/package-version.ts';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageVersion } from '../../src/system/package-version.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 /** Installs the last commit, as users do. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobJson } from '../../src/core/rest-types.ts';
+import type { JobJson } from '../../src/core/api/rest-types.ts';
 import { ProcessInstallation } from '../support/installation-process.ts';
 import { leftProcesses, type LeftProcess } from '../support/leftovers.ts';
 import { expectNothingLeft, whatIsLeft } from '../support/nothing-left.ts';

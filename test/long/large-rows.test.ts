@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SqlRow } from '../../src/engines/sql.ts';
-import { CatalogProbe, eventually } from '../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 

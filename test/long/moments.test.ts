@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, test } from 'vitest';
-import { CatalogProbe } from '../support/catalog-probe.ts';
+import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { expectMoments, makePast, type Past } from '../support/moments/restored-moments.ts';
 import { scratchDirectory } from '../support/scratch.ts';

@@ -1,11 +1,11 @@
 import { readdir, stat, truncate } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope } from '../../src/catalog/credentials.ts';
+import { clusterScope } from '../../src/trust/catalog/credentials.ts';
 import { clusterId } from '../../src/core/ids.ts';
-import type { StorageNodeJson } from '../../src/core/rest-types.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
-import { readRelayLoss } from '../../src/engines/mysql/relay-loss.ts';
+import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import { readRelayLoss } from '../../src/engines/mysql/replication/relay-loss.ts';
 import { textOf } from '../../src/engines/sql.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';

@@ -11,12 +11,12 @@ import type { EngineKind } from '../../src/engines/engine-kind.ts';
 import { createClusterParas } from '../../src/missions/create-cluster/parameters.ts';
 import { wantedProxies } from '../../src/missions/clusters/proxy-settings.ts';
 import { agentOptions, eventually, postgresSpec, testClient } from '../support/agent-fixture.ts';
-import type { RelaySpec } from '../support/relay-engine.ts';
+import type { RelaySpec } from '../support/fakes/relay-engine.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 // A new engine only needs its folder and a line in the registry.
 vi.mock('../../src/engines/registry.ts', async (original) => {
-  const { relayEngine } = await import('../support/relay-engine.ts');
+  const { relayEngine } = await import('../support/fakes/relay-engine.ts');
   const { engineKinds } = await original<{ engineKinds: readonly EngineKind[] }>();
   return { engineKinds: [relayEngine, ...engineKinds] };
 });

@@ -2,10 +2,10 @@ import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startAgent } from '../../src/agent/agent.ts';
 import { Catalog } from '../../src/catalog/catalog.ts';
-import { MetadataDatabase } from '../../src/catalog/database.ts';
-import { InstallationAuthority } from '../../src/catalog/installation-authority.ts';
-import { KnownServers } from '../../src/catalog/known-servers.ts';
-import { nothingOutside } from '../../src/catalog/metadata-cluster.ts';
+import { MetadataDatabase } from '../../src/catalog/database/database.ts';
+import { InstallationAuthority } from '../../src/trust/catalog/installation-authority.ts';
+import { KnownServers } from '../../src/trust/catalog/known-servers.ts';
+import { nothingOutside } from '../../src/catalog/nodes/metadata-cluster.ts';
 import { NodeAccess } from '../../src/catalog/node-access.ts';
 import type { OpenShardKind } from '../../src/catalog/shard-kinds/sources.ts';
 import { AgentClients } from '../../src/client/agent.ts';
@@ -14,12 +14,12 @@ import type { StorageNode } from '../../src/core/model.ts';
 import { WatchMetrics } from '../../src/ha/watch/watch-metrics.ts';
 import { makeWatches } from '../../src/manager/watches.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient, testSecret } from '../support/agent-fixture.ts';
-import { ids, keep, ownRole, primaryOf, steps } from '../support/memory-shards.ts';
+import { ids, keep, ownRole, primaryOf, steps } from '../support/fakes/memory-shards.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 // A new kind of shard only needs its file and a line in the registry.
 vi.mock('../../src/catalog/shard-kinds/registry.ts', async (original) => {
-  const { memoryShards } = await import('../support/memory-shards.ts');
+  const { memoryShards } = await import('../support/fakes/memory-shards.ts');
   const { shardKinds } = await original<{ shardKinds: readonly OpenShardKind[] }>();
   return { shardKinds: [...shardKinds, memoryShards] };
 });

@@ -8,8 +8,8 @@ import type { MysqlInstanceSpec } from '../../src/engines/mysql/spec.ts';
 import type { PostgresInstanceSpec } from '../../src/engines/postgres/spec.ts';
 import { AgentClient } from '../../src/client/agent.ts';
 import { KlusterError } from '../../src/core/errors/kluster-error.ts';
-import { machineKey } from '../../src/core/machine-keys.ts';
-import { generatePassword, seal } from '../../src/core/seal.ts';
+import { machineKey } from '../../src/trust/core/machine-keys.ts';
+import { generatePassword, seal } from '../../src/trust/core/seal.ts';
 import type { AgentOptions } from '../../src/agent/agent.ts';
 import { templateCache } from './template-cache.ts';
 

@@ -1,5 +1,5 @@
 import { startAgent, type AgentOptions } from '../../src/agent/agent.ts';
-import { obeyClock } from './stepped-clock.ts';
+import { obeyClock } from './fakes/stepped-clock.ts';
 
 /** An agent for tests that kill it. The only argument has its options. */
 const [, , json] = process.argv;

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 
 const run = promisify(execFile);
 const program = join(packageRoot(), 'dist', 'bench', 'main.js');

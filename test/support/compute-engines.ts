@@ -1,11 +1,11 @@
 import { mkdir, chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import { ClusterLogs } from '../../src/catalog/cluster-logs.ts';
+import { ClusterLogs } from '../../src/catalog/logs/cluster-logs.ts';
 import { ComputeAccess, newMetadataAccount } from '../../src/catalog/compute-access.ts';
 import { clusterId, computeNodeId } from '../../src/core/ids.ts';
-import { engineUser, findPostgres } from '../../src/engines/installation.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { engineUser, findPostgres } from '../../src/engines/installation/installation.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { recordIdentity } from '../../src/engines/mysql/shard-identity.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { applyTopology, type ComputeTopology } from '../../src/engines/postgres/topology.ts';

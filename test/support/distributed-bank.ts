@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
 import type { HostPort } from '../../src/core/model.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
-import { preparedBranches } from '../../src/engines/mysql/xa.ts';
-import type { CatalogProbe, ProbedCluster, ProbedShard } from './catalog-probe.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import { preparedBranches } from '../../src/engines/mysql/replication/xa.ts';
+import type { CatalogProbe, ProbedCluster, ProbedShard } from './catalog/catalog-probe.ts';
 import type { TestInstallation } from './installation.ts';
 
 const password = 'An0ther-Secret';

@@ -1,4 +1,4 @@
-import type { ClusterJson } from '../../src/core/rest-types.ts';
+import type { ClusterJson } from '../../src/core/api/rest-types.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../src/core/json.ts';
 
 /** A cluster with the id of a job that has worked on it. */

@@ -11,10 +11,10 @@ import { logRedaction } from '../../src/http/request-log.ts';
 import type { ServerOptions } from '../../src/http/options.ts';
 import { createServer } from '../../src/http/server.ts';
 import type { TopologyDirectory } from '../../src/http/topology.ts';
-import { JobStub } from './job-stub.ts';
-import { noEvents } from './no-events.ts';
-import { noSeries } from './no-series.ts';
-import { auditStub, tokenStub } from './access-stubs.ts';
+import { JobStub } from './fakes/job-stub.ts';
+import { noEvents } from './fakes/no-events.ts';
+import { noSeries } from './fakes/no-series.ts';
+import { auditStub, tokenStub } from './fakes/access-stubs.ts';
 
 const field = (description: string, invalid: number) => ({ description, codes: { invalid } });
 

@@ -2,7 +2,7 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import Type from 'typebox';
-import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database.ts';
+import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database/database.ts';
 import { KlusterError } from '../../src/core/errors/kluster-error.ts';
 import { choice } from '../../src/core/parameters/fields.ts';
 import { JobEngine } from '../../src/jobs/engine.ts';

@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { identityOf, sendSignal } from '../../src/engines/process-identity.ts';
-import { ensureAuthority, storeAuthority, type Authority } from '../../src/leadership/certificates.ts';
+import { identityOf, sendSignal } from '../../src/system/process-identity.ts';
+import { ensureAuthority, storeAuthority, type Authority } from '../../src/trust/leadership/certificates.ts';
 import type { EtcdClient } from '../../src/leadership/etcd-client.ts';
 import type { GroupState } from '../../src/leadership/group-state.ts';
 import { Group } from '../../src/leadership/group.ts';

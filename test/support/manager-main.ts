@@ -1,6 +1,6 @@
 import { serveUntilSignal } from '../../src/cli/serve.ts';
 import { startManager } from '../../src/manager/start.ts';
-import { obeyClock } from './stepped-clock.ts';
+import { obeyClock } from './fakes/stepped-clock.ts';
 
 /** Sent to a waiting manager on its standard input to start it. */
 export interface ManagerOrder {

@@ -5,17 +5,17 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database.ts';
-import { createMetadataDatabase, migrate } from '../../src/catalog/migrate.ts';
+import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database/database.ts';
+import { createMetadataDatabase, migrate } from '../../src/catalog/database/migrate.ts';
 import {
   engineUser,
   findMysql,
   type EngineUser,
   type MysqlInstallation,
-} from '../../src/engines/installation.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
+} from '../../src/engines/installation/installation.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { mysqlTemplate } from '../../src/engines/mysql/template.ts';
-import { asUser, cleanEnvironment } from '../../src/engines/run-program.ts';
+import { asUser, cleanEnvironment } from '../../src/system/run-program.ts';
 import { TemplateStore } from '../../src/engines/template.ts';
 import { templateCache } from './template-cache.ts';
 

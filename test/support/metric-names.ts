@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { packageRoot } from '../../src/engines/package-root.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { isJsonObject } from '../../src/core/json.ts';
 
 /** The metrics in a PromQL expression or a Grafana variable query. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { StorageNode } from '../../src/core/model.ts';
 import type { SqlSession } from '../../src/engines/sql.ts';
-import type { CatalogProbe } from './catalog-probe.ts';
+import type { CatalogProbe } from './catalog/catalog-probe.ts';
 import type { TestInstallation } from './installation.ts';
 
 /** Checks which DDL works while the job moves the table `here` of `shard`. */

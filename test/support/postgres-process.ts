@@ -4,10 +4,14 @@ import { chown, open, readFile, writeFile, type FileHandle } from 'node:fs/promi
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostPort } from '../../src/core/model.ts';
-import { engineUser, findPostgres, type PostgresInstallation } from '../../src/engines/installation.ts';
+import {
+  engineUser,
+  findPostgres,
+  type PostgresInstallation,
+} from '../../src/engines/installation/installation.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
-import { asUser, cleanEnvironment, runProgram } from '../../src/engines/run-program.ts';
+import { asUser, cleanEnvironment, runProgram } from '../../src/system/run-program.ts';
 
 /** A real PostgreSQL. */
 export interface PostgresServer {

@@ -1,6 +1,6 @@
 import { access, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation.ts';
+import { enginesDirectory } from '../../src/engines/installation/installation.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
 
 const options = { deadlineMs: 900_000 };

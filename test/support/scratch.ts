@@ -2,7 +2,7 @@ import { chmod, chown, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestRunner, onTestFinished } from 'vitest';
-import { engineUser } from '../../src/engines/installation.ts';
+import { engineUser } from '../../src/engines/installation/installation.ts';
 import { removeAfterFile, removeDirectory } from './file-directories.ts';
 
 /**

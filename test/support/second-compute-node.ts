@@ -1,7 +1,7 @@
 import { Client } from 'pg';
 import { afterAll, onTestFinished } from 'vitest';
-import { commitLogTable, definitionLogTable } from '../../src/catalog/cluster-logs.ts';
-import { withMysql } from '../../src/engines/mysql/connection.ts';
+import { commitLogTable, definitionLogTable } from '../../src/catalog/logs/cluster-logs.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { applyTopology } from '../../src/engines/postgres/topology.ts';
 import type { SqlAddress, SqlRow } from '../../src/engines/sql.ts';

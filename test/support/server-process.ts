@@ -4,8 +4,8 @@ import { open } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { packageRoot } from '../../src/engines/package-root.ts';
-import { clockVariable } from './stepped-clock.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
+import { clockVariable } from './fakes/stepped-clock.ts';
 
 /** In ms; long enough for a busy machine. */
 const startDeadlineMs = 120_000;

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { readFile, symlink } from 'node:fs/promises';
-import { serverTrust } from '../../src/cli/server-trust.ts';
-import { trustingFetch } from '../../src/cli/trusting-fetch.ts';
+import { serverTrust } from '../../src/trust/cli/server-trust.ts';
+import { trustingFetch } from '../../src/trust/cli/trusting-fetch.ts';
 import { ManagerClient, type Fetch } from '../../src/client/manager.ts';
 import type { JsonObject } from '../../src/core/json.ts';
-import type { JobJson } from '../../src/core/rest-types.ts';
-import { sendSignal } from '../../src/engines/process-identity.ts';
+import type { JobJson } from '../../src/core/api/rest-types.ts';
+import { sendSignal } from '../../src/system/process-identity.ts';
 import { etcdOf } from '../../src/leadership/etcd-member.ts';
 import { acceptInvitation, storeBundle } from '../../src/manager/join.ts';
 import { groupPorts } from '../../src/manager/group-file.ts';

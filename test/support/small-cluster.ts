@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { startAgent, type Agent } from '../../src/agent/agent.ts';
 import { Catalog } from '../../src/catalog/catalog.ts';
-import { clusterScope, type Credential } from '../../src/catalog/credentials.ts';
+import { clusterScope, type Credential } from '../../src/trust/catalog/credentials.ts';
 import { AgentClients } from '../../src/client/agent.ts';
 import type { Account, InstanceView } from '../../src/core/agent-protocol.ts';
 import { instanceId, type ClusterId, type MachineId } from '../../src/core/ids.ts';

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import type { DiskReport } from '../../core/agent-protocol.ts';
-import type { EngineUser } from '../../engines/installation.ts';
+import type { EngineUser } from '../../engines/installation/installation.ts';
 import { SharedWatch } from './shared-watch.ts';
 
 /** Worst state first. */

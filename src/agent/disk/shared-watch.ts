@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { DiskReport } from '../../core/agent-protocol.ts';
-import type { EngineUser } from '../../engines/installation.ts';
+import type { EngineUser } from '../../engines/installation/installation.ts';
 import { availableBytes, DiskWatch } from './disk-watch.ts';
 import { WriteProbe } from './write-probe.ts';
 

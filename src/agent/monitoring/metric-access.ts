@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { Logger } from 'pino';
-import { bearerToken, tokenAmong, tokenDigest } from '../../core/bearer-tokens.ts';
+import { bearerToken, tokenAmong, tokenDigest } from '../../trust/core/bearer-tokens.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { isLoopback } from '../../core/loopback.ts';
-import { localReaders, unsealReaders, type MetricReaders } from '../../core/metric-readers.ts';
+import { localReaders, unsealReaders, type MetricReaders } from '../../trust/core/metric-readers.ts';
 import { hostName } from '../../core/url-host.ts';
-import { readPlainFile } from '../../engines/plain-file.ts';
-import { replaceFile } from '../../engines/replace-file.ts';
+import { readPlainFile } from '../../system/plain-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
 
 interface MetricAccessOptions {
   /** File that keeps the manager's answer for the next start. */

@@ -1,7 +1,7 @@
 import { instanceId } from '../../core/ids.ts';
 import type { DataCopies } from '../../engines/engine.ts';
-import { capabilityOf } from '../engines.ts';
-import type { Instances } from '../instances.ts';
+import { capabilityOf } from '../instances/engines.ts';
+import type { Instances } from '../instances/instances.ts';
 
 /** @throws KlusterError bad_request, instance_not_found */
 export const copiesOf = (instances: Instances, id: string): DataCopies =>

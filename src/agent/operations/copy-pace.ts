@@ -1,6 +1,6 @@
 import { withDeadline } from '../../core/abort.ts';
 import type { DataCopies } from '../../engines/engine.ts';
-import { readDelay } from '../../engines/mysql/replication-lag.ts';
+import { readDelay } from '../../engines/mysql/replication/replication-lag.ts';
 
 /** In ms. Short copies are never slowed down. */
 const intervalMs = 2000;

@@ -1,20 +1,20 @@
-import { archiveLogsOperation } from './archive-logs.ts';
-import { copyRowsOperation } from './copy-rows.ts';
-import { copyTableRowsOperation } from './copy-table-rows.ts';
-import { copyTablesOperation } from './copy-tables.ts';
-import { describeBackupsOperation } from './describe-backups.ts';
-import { findBackupsOperation } from './find-backups.ts';
-import { missingImagesOperation } from './missing-images.ts';
-import { dropTableFilesOperation } from './drop-table-files.ts';
-import { followTablesOperation } from './follow-tables.ts';
+import { archiveLogsOperation } from '../../backups/agent/operations/archive-logs.ts';
+import { copyRowsOperation } from '../../moves/agent/operations/copy-rows.ts';
+import { copyTableRowsOperation } from '../../moves/agent/operations/copy-table-rows.ts';
+import { copyTablesOperation } from '../../backups/agent/operations/copy-tables.ts';
+import { describeBackupsOperation } from '../../backups/agent/operations/describe-backups.ts';
+import { findBackupsOperation } from '../../backups/agent/operations/find-backups.ts';
+import { missingImagesOperation } from '../../backups/agent/operations/missing-images.ts';
+import { dropTableFilesOperation } from '../../moves/agent/operations/drop-table-files.ts';
+import { followTablesOperation } from '../../moves/agent/operations/follow-tables.ts';
 import type { OperationKind } from './operation.ts';
-import { removeBackupsOperation } from './remove-backups.ts';
-import { restoreImageOperation } from './restore-image.ts';
-import { tryImageOperation } from './try-image.ts';
-import { storeImageOperation } from './store-image.ts';
-import { storeOldDataOperation } from './store-old-data.ts';
-import { storeTablesOperation } from './store-tables.ts';
-import { takeTablesOperation } from './take-tables.ts';
+import { removeBackupsOperation } from '../../backups/agent/operations/remove-backups.ts';
+import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
+import { tryImageOperation } from '../../backups/agent/operations/try-image.ts';
+import { storeImageOperation } from '../../backups/agent/operations/store-image.ts';
+import { storeOldDataOperation } from '../../backups/agent/operations/store-old-data.ts';
+import { storeTablesOperation } from '../../backups/agent/operations/store-tables.ts';
+import { takeTablesOperation } from '../../moves/agent/operations/take-tables.ts';
 
 /** All long-running operations of agents. */
 export const operationKinds: readonly OperationKind[] = [

@@ -1,7 +1,7 @@
 import type { Static, TSchema } from 'typebox';
 import type { OperationProgress } from '../../core/agent-protocol.ts';
 import type { Json } from '../../core/json.ts';
-import type { Instances } from '../instances.ts';
+import type { Instances } from '../instances/instances.ts';
 import { parseBody } from '../bodies.ts';
 
 /** Everything that an operation can use. */

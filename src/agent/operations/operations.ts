@@ -7,12 +7,12 @@ import { isDeadlineError, withDeadline } from '../../core/abort.ts';
 import type { OperationProgress, OperationRequest, OperationView } from '../../core/agent-protocol.ts';
 import { KlusterError, errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
-import { resealed } from '../../core/reseal.ts';
+import { resealed } from '../../trust/core/reseal.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { pause } from '../../core/timing.ts';
-import { replaceFile } from '../../engines/replace-file.ts';
-import type { Instances } from '../instances.ts';
+import { replaceFile } from '../../system/replace-file.ts';
+import type { Instances } from '../instances/instances.ts';
 import type { OperationContext, OperationKind } from './operation.ts';
 
 const Stored = Type.Object({

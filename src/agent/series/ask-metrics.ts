@@ -1,6 +1,6 @@
 import { withDeadline } from '../../core/abort.ts';
 import type { Metric } from '../../core/metrics.ts';
-import type { Instance } from '../instance.ts';
+import type { Instance } from '../instances/instance.ts';
 
 /**
  * The metrics from which figures are calculated. Null if the server does not answer in time; the heartbeat of

@@ -1,6 +1,6 @@
 import { hasCode } from '../../core/errors/has-code.ts';
 import type { SerialQueue } from '../../core/serial-queue.ts';
-import { filesBelow } from '../../engines/file-tree.ts';
+import { filesBelow } from '../../system/file-tree.ts';
 
 /** In ms; a server can have thousands of files. */
 const freshMs = 300_000;

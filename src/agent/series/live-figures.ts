@@ -1,6 +1,6 @@
 import type { LiveSeries } from '../../core/agent-protocol.ts';
 import { FigureMeter } from '../../engines/figure-meter.ts';
-import type { Instances } from '../instances.ts';
+import type { Instances } from '../instances/instances.ts';
 import { askMetrics } from './ask-metrics.ts';
 import type { RecordedValues } from './ring-file.ts';
 

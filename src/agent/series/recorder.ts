@@ -13,7 +13,7 @@ import { SerialQueue } from '../../core/serial-queue.ts';
 import { pause } from '../../core/timing.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { FigureMeter } from '../../engines/figure-meter.ts';
-import type { Instances } from '../instances.ts';
+import type { Instances } from '../instances/instances.ts';
 import type { MachineMetrics } from '../monitoring/machine-metrics.ts';
 import { machineFigureSources } from './machine-figures.ts';
 import { noRecords, type RecordedValues, type RingFile } from './ring-file.ts';

@@ -5,8 +5,8 @@ import Value from 'typebox/value';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { keptMs, recordMs } from '../../core/figures.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
-import { readPart } from '../../engines/plain-file.ts';
-import { replaceFile } from '../../engines/replace-file.ts';
+import { readPart } from '../../system/plain-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
 
 /** Number of records in a file. */
 const capacity = keptMs / recordMs;

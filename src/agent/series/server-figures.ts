@@ -2,7 +2,7 @@ import { cpus } from 'node:os';
 import type { SerialQueue } from '../../core/serial-queue.ts';
 import type { RecordedFigures } from '../../engines/engine.ts';
 import { FigureMeter } from '../../engines/figure-meter.ts';
-import type { Instance } from '../instance.ts';
+import type { Instance } from '../instances/instance.ts';
 import { askMetrics } from './ask-metrics.ts';
 import { DirectorySize } from './directory-size.ts';
 import { processUse, type ProcessUse } from './process-use.ts';

@@ -1,13 +1,13 @@
-import type { Clusters } from '../clusters.ts';
-import type { ComputeNodes } from '../compute-nodes.ts';
-import type { Credentials } from '../credentials.ts';
-import type { MetadataDatabase } from '../database.ts';
+import type { Clusters } from '../nodes/clusters.ts';
+import type { ComputeNodes } from '../nodes/compute-nodes.ts';
+import type { Credentials } from '../../trust/catalog/credentials.ts';
+import type { MetadataDatabase } from '../database/database.ts';
 import type { Failovers } from '../failovers.ts';
-import type { MetadataCluster } from '../metadata-cluster.ts';
+import type { MetadataCluster } from '../nodes/metadata-cluster.ts';
 import type { NoSwitches } from '../noswitch.ts';
 import type { ShardKind } from '../shard-records.ts';
-import type { Shards } from '../shards.ts';
-import type { StorageNodes } from '../storage-nodes.ts';
+import type { Shards } from '../nodes/shards.ts';
+import type { StorageNodes } from '../nodes/storage-nodes.ts';
 import type { Topologies } from '../topology.ts';
 
 /** The parts of the catalog that the kinds of shards read and write. */

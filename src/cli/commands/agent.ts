@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { readKeys } from '../../agent/read-keys.ts';
+import { readKeys } from '../../trust/agent/read-keys.ts';
 import { registerAgent, type AgentRegistration } from '../../client/agent-registration.ts';
-import type { MachineKeys } from '../../core/machine-keys.ts';
+import type { MachineKeys } from '../../trust/core/machine-keys.ts';
 import { errorText, KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
 import { pause } from '../../core/timing.ts';
 import { ensureHome, type Home } from '../../manager/home.ts';
 import { defaultPorts, engineDirectories, readHomeConfig } from '../../manager/home-config.ts';
 import { recordListening, recordThisProcess } from '../../manager/process-file.ts';
-import { isManagersHome, storeMachineKeys } from '../../manager/secrets.ts';
+import { isManagersHome, storeMachineKeys } from '../../trust/manager/secrets.ts';
 import {
   homeOf,
   managerUrls,

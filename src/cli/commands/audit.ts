@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { AuditEntryJson } from '../../core/rest-types.ts';
+import type { AuditEntryJson } from '../../core/api/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { CommandExit, exitCodes } from '../exit.ts';
 import { formatTable, type Column } from '../table.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { isJsonObject, type Json } from '../../core/json.ts';
-import type { DoctorJson } from '../../core/rest-types.ts';
+import type { DoctorJson } from '../../core/api/rest-types.ts';
 import { connectManager, userName, type CliContext, type GlobalOptions } from '../context.ts';
 import { CommandExit, exitCodeOf } from '../exit.ts';
 import type { ManagerApi } from '../manager-api.ts';

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import type { JobJson, JobLineJson, JobSummaryJson } from '../../core/rest-types.ts';
+import type { JobJson, JobLineJson, JobSummaryJson } from '../../core/api/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';

@@ -3,13 +3,13 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { defineXpanelMetadata, recordXpanelRole } from '../../catalog/xpanel.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress } from '../../core/model.ts';
-import { withMysql } from '../../engines/mysql/connection.ts';
+import { withMysql } from '../../engines/mysql/session/connection.ts';
 import { defineXpanelRole } from '../../engines/postgres/xpanel-role.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { serverAccess, withCatalog } from '../server-access.ts';
 import { printLine } from '../terminal.ts';
-import { knownTls } from '../../manager/server-authority.ts';
+import { knownTls } from '../../trust/manager/server-authority.ts';
 
 const description = `Prepare the metadata server and all compute nodes for the XPanel console. Later compute nodes are prepared by their jobs.
 This creates accounts with publicly known passwords: pgx on the metadata server, and kluster_xpanel on compute nodes.

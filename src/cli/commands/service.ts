@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { readKeys } from '../../agent/read-keys.ts';
+import { readKeys } from '../../trust/agent/read-keys.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { shellWords } from '../../core/shell-words.ts';
-import { foreignWriter } from '../../engines/foreign-writer.ts';
+import { foreignWriter } from '../../system/foreign-writer.ts';
 import { ensureHome, homeAt, type Home } from '../../manager/home.ts';
 import { defaultPorts, readHomeConfig } from '../../manager/home-config.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';

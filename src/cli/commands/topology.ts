@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ClusterJson, MachineJson } from '../../core/rest-types.ts';
+import type { ClusterJson, MachineJson } from '../../core/api/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';

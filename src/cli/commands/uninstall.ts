@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { shellWords } from '../../core/shell-words.ts';
-import { packagedRoot, packageRoot } from '../../engines/package-root.ts';
+import { packagedRoot, packageRoot } from '../../system/package-root.ts';
 import type { Home } from '../../manager/home.ts';
 import { enginesRun, installedPrograms, removePrograms } from '../../setup/remove-programs.ts';
 import type { Removable } from '../../setup/removable.ts';

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { readKeys } from '../../agent/read-keys.ts';
+import { readKeys } from '../../trust/agent/read-keys.ts';
 import { registerAgent } from '../../client/agent-registration.ts';
-import { engineUser } from '../../engines/installation.ts';
+import { engineUser } from '../../engines/installation/installation.ts';
 import { engineKinds } from '../../engines/registry.ts';
 import { checkTraversable, ensureHome, type Home } from '../../manager/home.ts';
 import { engineDirectories, managerUrl, type HomeConfig } from '../../manager/home-config.ts';
-import { catalogKey, installationSecret } from '../../manager/secrets.ts';
+import { catalogKey, installationSecret } from '../../trust/manager/secrets.ts';
 import { connectManager, homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { printLine, remark } from '../terminal.ts';
 import { FreePorts } from '../free-port.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { readKeys } from '../../agent/read-keys.ts';
-import { packageVersion } from '../../catalog/package-version.ts';
+import { readKeys } from '../../trust/agent/read-keys.ts';
+import { packageVersion } from '../../system/package-version.ts';
 import { colonAddress } from '../../core/model.ts';
 import { defaultPorts, readHomeConfig, type HomeConfig } from '../../manager/home-config.ts';
 import type { Home } from '../../manager/home.ts';

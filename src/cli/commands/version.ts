@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { packageVersion } from '../../catalog/package-version.ts';
-import type { MachineVersionsJson } from '../../core/rest-types.ts';
+import { packageVersion } from '../../system/package-version.ts';
+import type { MachineVersionsJson } from '../../core/api/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';

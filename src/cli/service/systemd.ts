@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import { replaceFile } from '../../engines/replace-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
 import type { Home } from '../../manager/home.ts';
-import { readTextFile } from '../../manager/json-file.ts';
+import { readTextFile } from '../../system/json-file.ts';
 import { homeOfUnit, serverRoles, unitName, unitText, type ServerRole, type Service } from './units.ts';
 
 const run = promisify(execFile);

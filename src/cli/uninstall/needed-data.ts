@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RecordStore } from '../../agent/instance-record.ts';
 import { readGroupState } from '../../manager/group-file.ts';
 import type { Home } from '../../manager/home.ts';
-import { isManagersHome } from '../../manager/secrets.ts';
+import { isManagersHome } from '../../trust/manager/secrets.ts';
 
 /** What is lost when this home is deleted, besides the programs; empty if nobody needs it. */
 export async function neededData(home: Home): Promise<readonly string[]> {

@@ -1,7 +1,7 @@
-import { generatePassword } from '../../core/seal.ts';
+import { generatePassword } from '../../trust/core/seal.ts';
 import { startRefusal } from '../../http/access.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { portRangeText } from '../../catalog/machines.ts';
+import { portRangeText } from '../../catalog/nodes/machines.ts';
 import { defaultPortRanges, requestedRange } from '../../missions/machine/port-range.ts';
 import { defaultPorts, readHomeConfig, writeHomeConfig, type HomeConfig } from '../../manager/home-config.ts';
 import type { Home } from '../../manager/home.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { lockFile, type FileLock } from '../../engines/file-lock.ts';
+import { lockFile, type FileLock } from '../../system/file-lock.ts';
 import type { Home } from '../../manager/home.ts';
 
 /** Lets only one `kluster up` or `kluster down` at a time change a home. Others wait. */

@@ -1,6 +1,6 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, sameAddress, type HostPort } from '../../core/model.ts';
-import type { MachineVersionsJson, ManagerJson } from '../../core/rest-types.ts';
+import type { MachineVersionsJson, ManagerJson } from '../../core/api/rest-types.ts';
 
 /**
  * The manager that leads while the manager of this machine is replaced; undefined if this one does not lead, or is the only

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Json, JsonObject } from '../../core/json.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { ClusterJson, JobJson } from '../../core/rest-types.ts';
+import type { ClusterJson, JobJson } from '../../core/api/rest-types.ts';
 import type { MachineType } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
 import type { Home } from '../../manager/home.ts';

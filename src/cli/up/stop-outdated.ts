@@ -1,4 +1,4 @@
-import { packageVersion } from '../../catalog/package-version.ts';
+import { packageVersion } from '../../system/package-version.ts';
 import type { Home } from '../../manager/home.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
 import type { CliContext } from '../context.ts';

@@ -1,12 +1,12 @@
 import { access, constants, realpath } from 'node:fs/promises';
 import { basename, delimiter, join, relative } from 'node:path';
-import type { ClusterJson } from '../../core/rest-types.ts';
+import type { ClusterJson } from '../../core/api/rest-types.ts';
 import { shellWords } from '../../core/shell-words.ts';
 import { consolePath } from '../../http/console.ts';
 import { defaultHomeDirectory, type Home } from '../../manager/home.ts';
 import { managerUrl, type HomeConfig } from '../../manager/home-config.ts';
 import type { CliContext } from '../context.ts';
-import { apiFingerprint } from '../server-trust.ts';
+import { apiFingerprint } from '../../trust/cli/server-trust.ts';
 import { logFileOf } from './servers.ts';
 
 type PrintContext = Pick<CliContext, 'program' | 'environment'>;

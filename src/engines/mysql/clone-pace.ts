@@ -1,6 +1,6 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { SqlSession } from '../sql.ts';
-import { executedGtids } from './gtid.ts';
+import { executedGtids } from './replication/gtid.ts';
 
 const mebibyte = 1024 * 1024;
 /**

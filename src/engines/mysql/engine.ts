@@ -1,6 +1,6 @@
 import { defineEngine } from '../engine-kind.ts';
-import { storageUser } from '../engine-user.ts';
-import { findMysql } from '../installation.ts';
+import { storageUser } from '../../system/engine-user.ts';
+import { findMysql } from '../installation/installation.ts';
 import { Installed } from '../installed.ts';
 import { MysqlInstance } from './mysql-instance.ts';
 import { mysqlSpec } from './spec.ts';

@@ -1,5 +1,5 @@
 import { numberOf, textOf, type SqlParameter, type SqlRow, type SqlSession } from '../sql.ts';
-import { quoteIdentifier, quoteTable } from './quote.ts';
+import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import type { TableName } from './user-tables.ts';
 
 /** Rows of a table between two primary keys, to work on a large table in pieces. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import type { MysqlInstanceSpec } from './spec.ts';
 import type { InstanceId } from '../../core/ids.ts';
-import type { EngineUser } from '../engine-user.ts';
-import { makeOwnDirectory } from '../file-tree.ts';
-import { directoriesOutside, socketDirectory } from '../socket-path.ts';
+import type { EngineUser } from '../../system/engine-user.ts';
+import { makeOwnDirectory } from '../../system/file-tree.ts';
+import { directoriesOutside, socketDirectory } from '../../system/socket-path.ts';
 
 /** The directories of a storage node. The three base directories of the machine may be the same. */
 export interface MysqlLayout {

@@ -1,9 +1,9 @@
 import { pause, until } from '../../core/timing.ts';
 import { numberOf, type SqlSession } from '../sql.ts';
 import { activityOf, type ClonePace } from './clone-pace.ts';
-import { readCloneProgress, readCloneStatus, stopClone } from './clone.ts';
-import { quoteText } from './quote.ts';
-import { persistedVariables } from './variables.ts';
+import { readCloneProgress, readCloneStatus, stopClone } from './replication/clone.ts';
+import { quoteText } from './session/quote.ts';
+import { persistedVariables } from './variables/variables.ts';
 
 /** Runs `work` in a new session on the server. Aborting closes the session. */
 type OnServer = <T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>) => Promise<T>;

@@ -1,6 +1,6 @@
 import { numberOf, textOf, type SqlSession } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
-import { quoteIdentifier } from './quote.ts';
+import { quoteIdentifier } from './session/quote.ts';
 import { runShownDefinition } from './shown-definition.ts';
 import { ownSchemas, type TableName } from './user-tables.ts';
 

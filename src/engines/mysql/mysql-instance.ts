@@ -12,36 +12,40 @@ import type {
   HeartbeatSession,
   Replication,
 } from '../engine.ts';
-import { copyTree } from '../file-tree.ts';
+import { copyTree } from '../../system/file-tree.ts';
 import type { TableFiles } from '../table-files.ts';
-import type { EngineUser, MysqlInstallation } from '../installation.ts';
-import { removeFiles } from '../plain-file.ts';
-import { replaceFile } from '../replace-file.ts';
-import { cleanEnvironment } from '../run-program.ts';
+import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
+import { removeFiles } from '../../system/plain-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
+import { cleanEnvironment } from '../../system/run-program.ts';
 import type { InstanceInput } from '../engine-kind.ts';
-import { bootstrapStatements, localAccount } from './accounts.ts';
-import { contactStatement, hearsSource } from './channel.ts';
+import { bootstrapStatements, localAccount } from './accounts/accounts.ts';
+import { contactStatement, hearsSource } from './replication/channel.ts';
 import { dropStaleDoublewrite } from './clone-leftovers.ts';
-import { MysqlCopies } from './data-copies.ts';
+import { MysqlCopies } from '../../backups/engines/mysql/data-copies.ts';
 import { mysqlDialect } from './dialect.ts';
-import { SourceContact } from './source-contact.ts';
+import { SourceContact } from './replication/source-contact.ts';
 import { mysqlFigureSources } from './metrics/figures.ts';
 import { readMysqlMetrics } from './metrics/read-metrics.ts';
-import { logIn } from './log-in.ts';
+import { logIn } from './session/log-in.ts';
 import { makePlaces, mysqlLayout, type MysqlLayout } from './layout.ts';
 import { takeNativeAio } from './native-aio.ts';
 import { awaitsNothing, closeBeforeEnd } from './orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from './options.ts';
-import { forgetTracking, installTrackingStatements, trackingComponentQuery } from './page-tracking.ts';
-import { dropForbiddenPersisted, restorePersisted } from './persisted-variables.ts';
+import {
+  forgetTracking,
+  installTrackingStatements,
+  trackingComponentQuery,
+} from '../../backups/engines/mysql/page-tracking.ts';
+import { dropForbiddenPersisted, restorePersisted } from './variables/persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
-import { markRelayLoss, secureRelayLogs } from './relay-loss.ts';
-import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session.ts';
-import { readStanding } from './standing.ts';
+import { markRelayLoss, secureRelayLogs } from './replication/relay-loss.ts';
+import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session/session.ts';
+import { readStanding } from './replication/standing.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
-import { hideCopies } from './hide-copies.ts';
-import { tableFiles } from './table-files.ts';
-import { saveTransactions } from './save-transactions.ts';
+import { hideCopies } from '../../moves/engines/mysql/hide-copies.ts';
+import { tableFiles } from '../../moves/engines/mysql/table-files.ts';
+import { saveTransactions } from './replication/save-transactions.ts';
 import { mysqlTemplate, redoDirectory } from './template.ts';
 
 export interface MysqlInstanceInput extends InstanceInput<MysqlInstanceSpec> {

@@ -1,6 +1,6 @@
 import type { MysqlInstanceSpec } from './spec.ts';
-import type { MysqlInstallation } from '../installation.ts';
-import type { CertificateFiles } from '../machine-certificate.ts';
+import type { MysqlInstallation } from '../installation/installation.ts';
+import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
 import { mysqlDialect } from './dialect.ts';
 import type { MysqlLayout } from './layout.ts';
 import { profileOptions } from './profile.ts';

@@ -1,6 +1,6 @@
 import type { Connection } from 'mysql2/promise';
-import { persistedValue } from './persisted-variables.ts';
-import { serverErrorNumber } from './session.ts';
+import { persistedValue } from './variables/persisted-variables.ts';
+import { serverErrorNumber } from './session/session.ts';
 
 /** Time for running commits to end before the shutdown; the server uses whole seconds. */
 const lastCommitsSeconds = 2;

@@ -1,7 +1,7 @@
 import { numberOf, textOf, type SqlSession } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { atTable } from './at-table.ts';
-import { quoteIdentifier, quoteTable } from './quote.ts';
+import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import { runShownDefinition } from './shown-definition.ts';
 import { oldTablesDatabase, type TableName } from './user-tables.ts';
 

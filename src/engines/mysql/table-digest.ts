@@ -1,6 +1,6 @@
 import { textOf, type SqlSession } from '../sql.ts';
 import type { Condition } from './key-ranges.ts';
-import { quoteIdentifier, quoteTable } from './quote.ts';
+import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import type { TableName } from './user-tables.ts';
 
 const wholeTableMs = 24 * 3_600_000;

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EngineUser, MysqlInstallation } from '../installation.ts';
-import { removeFiles } from '../plain-file.ts';
-import { runProgram } from '../run-program.ts';
+import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
+import { removeFiles } from '../../system/plain-file.ts';
+import { runProgram } from '../../system/run-program.ts';
 import type { Template } from '../template.ts';
 
 /** Increase it when the template changes, so that old ones are not used any more. */

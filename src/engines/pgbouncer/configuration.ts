@@ -1,4 +1,4 @@
-import type { CertificateFiles } from '../machine-certificate.ts';
+import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
 import { poolerRole } from '../postgres/configuration.ts';
 import type { PgbouncerLayout } from './layout.ts';
 import type { PgbouncerInstanceSpec } from './spec.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { FormerSetting } from '../../core/agent-protocol.ts';
-import { readPlainFile } from '../plain-file.ts';
-import { replaceFile } from '../replace-file.ts';
+import { readPlainFile } from '../../system/plain-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
 
 const fileName = 'postgresql.auto.conf';
 

@@ -1,6 +1,6 @@
 import { escapeIdentifier, escapeLiteral } from 'pg';
 import { textOf, type SqlSession } from '../sql.ts';
-import { scramVerifier } from './scram.ts';
+import { scramVerifier } from '../../trust/engines/postgres/scram.ts';
 
 /**
  * Creates the role for applications, or sets its password. The role may create databases, roles and objects.

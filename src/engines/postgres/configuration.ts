@@ -1,6 +1,6 @@
 import type { PostgresInstanceSpec } from './spec.ts';
-import { extensionName } from '../postgres-extension.ts';
-import type { CertificateFiles } from '../machine-certificate.ts';
+import { extensionName } from '../installation/postgres-extension.ts';
+import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
 import type { PostgresLayout } from './layout.ts';
 
 export type PostgresSettings = Readonly<Record<string, string>>;

@@ -1,8 +1,8 @@
 import { defineEngine } from '../engine-kind.ts';
-import { findPostgresOfMajor, type PostgresInstallation } from '../installation.ts';
+import { findPostgresOfMajor, type PostgresInstallation } from '../installation/installation.ts';
 import { Installed } from '../installed.ts';
-import { findComputePostgres, installedExtension } from '../postgres-extension.ts';
-import { majorOf } from '../postgres-installation.ts';
+import { findComputePostgres, installedExtension } from '../installation/postgres-extension.ts';
+import { majorOf } from '../installation/postgres-installation.ts';
 import { PostgresInstance } from './postgres-instance.ts';
 import { postgresSpec } from './spec.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { PostgresInstanceSpec } from './spec.ts';
 import type { InstanceId } from '../../core/ids.ts';
-import { directoriesOutside, socketDirectory } from '../socket-path.ts';
+import { directoriesOutside, socketDirectory } from '../../system/socket-path.ts';
 
 /** The directories of a compute node. */
 export interface PostgresLayout {

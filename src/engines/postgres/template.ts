@@ -1,6 +1,6 @@
-import type { EngineUser, PostgresInstallation } from '../installation.ts';
-import { extensionName } from '../postgres-extension.ts';
-import { runProgram } from '../run-program.ts';
+import type { EngineUser, PostgresInstallation } from '../installation/installation.ts';
+import { extensionName } from '../installation/postgres-extension.ts';
+import { runProgram } from '../../system/run-program.ts';
 import type { Template } from '../template.ts';
 import { localRole } from './configuration.ts';
 

@@ -1,6 +1,6 @@
 import type { SqlSession } from '../sql.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
-import { scramVerifier } from './scram.ts';
+import { scramVerifier } from '../../trust/engines/postgres/scram.ts';
 
 /** XPanel sends the name of the role as its password. */
 export const xpanelRole = 'kluster_xpanel';

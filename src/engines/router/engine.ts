@@ -1,6 +1,6 @@
 import { defineEngine } from '../engine-kind.ts';
-import { storageUser } from '../engine-user.ts';
-import { findMysql, type FindOptions, type MysqlInstallation } from '../installation.ts';
+import { storageUser } from '../../system/engine-user.ts';
+import { findMysql, type FindOptions, type MysqlInstallation } from '../installation/installation.ts';
 import { Installed } from '../installed.ts';
 import { mysqlProxy } from './proxy-kind.ts';
 import { RouterInstance } from './router-instance.ts';

@@ -1,7 +1,7 @@
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { executedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { executedGtids, waitForGtids } from '../../engines/mysql/replication/gtid.ts';
 import { freeingApplier, type Applying } from './free-applier.ts';
 import { sessionOf } from './opened-session.ts';
 

@@ -1,7 +1,7 @@
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { closeForWrites, closeAndDisconnect } from '../../engines/mysql/read-only.ts';
+import { closeForWrites, closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { sessionOf } from './opened-session.ts';
 import type { RepairContext } from './repair-context.ts';

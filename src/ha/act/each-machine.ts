@@ -1,6 +1,6 @@
-import { reached } from '../../agent/reach.ts';
+import { reached } from '../../system/reach.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { ServerToProve } from '../../catalog/certificates.ts';
+import type { ServerToProve } from '../../trust/catalog/certificates.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { AgentPlace } from '../../core/model.ts';
 import { eachAtOnce } from '../../core/worker-pool.ts';

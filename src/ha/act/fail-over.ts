@@ -1,9 +1,9 @@
 import { withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { readChannel, startApplier } from '../../engines/mysql/channel.ts';
-import { serverUuid } from '../../engines/mysql/gtid.ts';
-import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
+import { readChannel, startApplier } from '../../engines/mysql/replication/channel.ts';
+import { serverUuid } from '../../engines/mysql/replication/gtid.ts';
+import { applyReceived } from '../../engines/mysql/replication/interrupted-branch.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { closeFirst } from './close-first.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';

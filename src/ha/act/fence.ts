@@ -4,9 +4,9 @@ import { GtidSet } from '../../core/gtid-set.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { pause, whenAborted } from '../../core/timing.ts';
-import { readChannel, stopReceiver } from '../../engines/mysql/channel.ts';
-import { executedGtids, receivedGtids } from '../../engines/mysql/gtid.ts';
-import { readRelayLoss } from '../../engines/mysql/relay-loss.ts';
+import { readChannel, stopReceiver } from '../../engines/mysql/replication/channel.ts';
+import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { readRelayLoss } from '../../engines/mysql/replication/relay-loss.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 export interface Fenced {

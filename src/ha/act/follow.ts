@@ -7,11 +7,11 @@ import {
   stopChannel,
   stopReceiver,
   type ReplicationAccount,
-} from '../../engines/mysql/channel.ts';
-import { receivedGtids } from '../../engines/mysql/gtid.ts';
-import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
-import { makeReadOnly, closeAndDisconnect } from '../../engines/mysql/read-only.ts';
-import { readSemiSync } from '../../engines/mysql/semi-sync.ts';
+} from '../../engines/mysql/replication/channel.ts';
+import { receivedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { applyReceived } from '../../engines/mysql/replication/interrupted-branch.ts';
+import { makeReadOnly, closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
+import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
 import { freeingApplier } from './free-applier.ts';

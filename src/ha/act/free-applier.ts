@@ -3,7 +3,11 @@ import { linkedSignal } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
-import { applierBlockers, disconnectHolders, writeBlockers } from '../../engines/mysql/lock-holders.ts';
+import {
+  applierBlockers,
+  disconnectHolders,
+  writeBlockers,
+} from '../../engines/mysql/replication/lock-holders.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { NodeCheck } from '../observe/observe-node.ts';
 import type { RepairContext } from './repair-context.ts';

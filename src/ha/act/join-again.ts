@@ -1,4 +1,9 @@
-import { bootstrapGroup, joinGroup, leaveGroup, ownGroupState } from '../../engines/mysql/group.ts';
+import {
+  bootstrapGroup,
+  joinGroup,
+  leaveGroup,
+  ownGroupState,
+} from '../../engines/mysql/replication/group.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 /**

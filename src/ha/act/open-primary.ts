@@ -1,11 +1,16 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { StorageNode } from '../../core/model.ts';
-import { readChannel, removeChannel, startApplier, stopChannel } from '../../engines/mysql/channel.ts';
-import { executedGtids, receivedGtids } from '../../engines/mysql/gtid.ts';
-import { applyReceived } from '../../engines/mysql/interrupted-branch.ts';
-import { makeWritable } from '../../engines/mysql/read-only.ts';
-import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/semi-sync.ts';
+import {
+  readChannel,
+  removeChannel,
+  startApplier,
+  stopChannel,
+} from '../../engines/mysql/replication/channel.ts';
+import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { applyReceived } from '../../engines/mysql/replication/interrupted-branch.ts';
+import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { RepairContext } from './repair-context.ts';
 import { demanded } from '../observe/evidence.ts';

@@ -1,8 +1,8 @@
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress } from '../../core/model.ts';
-import { loggedGtids } from '../../engines/mysql/gtid.ts';
-import { removeRelayLoss } from '../../engines/mysql/relay-loss.ts';
+import { loggedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { removeRelayLoss } from '../../engines/mysql/replication/relay-loss.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import { answered, mayHaveLost } from '../observe/evidence.ts';
 import type { NodeObservation } from '../observe/shard-observation.ts';

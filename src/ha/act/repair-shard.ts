@@ -1,8 +1,8 @@
 import type { StorageNode } from '../../core/model.ts';
-import { startChannel } from '../../engines/mysql/channel.ts';
-import { leaveGroup } from '../../engines/mysql/group.ts';
-import { closeAndDisconnect } from '../../engines/mysql/read-only.ts';
-import { commitEmptyTransaction } from '../../engines/mysql/semi-sync.ts';
+import { startChannel } from '../../engines/mysql/replication/channel.ts';
+import { leaveGroup } from '../../engines/mysql/replication/group.ts';
+import { closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
+import { commitEmptyTransaction } from '../../engines/mysql/replication/semi-sync.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';

@@ -1,8 +1,8 @@
 import type { ShardRecord } from '../../catalog/shard-records.ts';
-import { keepApplicationAccount } from '../../engines/mysql/application-account.ts';
-import { keepProxyAccount } from '../../engines/mysql/proxy-account.ts';
+import { keepApplicationAccount } from '../../engines/mysql/accounts/application-account.ts';
+import { keepProxyAccount } from '../../engines/mysql/accounts/proxy-account.ts';
 import { keepProxyDirectory } from '../../engines/mysql/proxy-directory.ts';
-import { isSuperReadOnly } from '../../engines/mysql/read-only.ts';
+import { isSuperReadOnly } from '../../engines/mysql/replication/read-only.ts';
 
 /**
  * Keeps in a shard what its proxies need: the list of its servers, the account of the proxies, and the account

@@ -1,7 +1,7 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { electPrimary, groupMembers } from '../../engines/mysql/group.ts';
-import { serverUuid } from '../../engines/mysql/gtid.ts';
+import { electPrimary, groupMembers } from '../../engines/mysql/replication/group.ts';
+import { serverUuid } from '../../engines/mysql/replication/gtid.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { sessionOf } from './opened-session.ts';
 import { PhaseClock } from './phase-clock.ts';

@@ -1,6 +1,6 @@
 import type { ShardRecord } from '../../catalog/shard-records.ts';
-import { verifySource } from '../../engines/mysql/channel.ts';
-import { verifyDonors } from '../../engines/mysql/group.ts';
+import { verifySource } from '../../engines/mysql/replication/channel.ts';
+import { verifyDonors } from '../../engines/mysql/replication/group.ts';
 
 /**
  * Lets the nodes of a shard verify the servers from which they replicate, as far as these have certificates. One node

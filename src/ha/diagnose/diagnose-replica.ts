@@ -1,6 +1,6 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
-import { stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
+import { stoppedAtInterruptedBranch } from '../../engines/mysql/replication/interrupted-branch.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
 import { rebuild, type Diagnosis } from './diagnosis.ts';
 import { errantNode, unsavableNode } from './errant-node.ts';

@@ -1,6 +1,6 @@
 import type { StorageNodeId } from '../../core/ids.ts';
 import { type HostPort, sameAddress } from '../../core/model.ts';
-import { freshHeartbeatMs, SourceContact } from '../../engines/mysql/source-contact.ts';
+import { freshHeartbeatMs, SourceContact } from '../../engines/mysql/replication/source-contact.ts';
 import type { NodeCheck } from './observe-node.ts';
 import { type NodeAnswer } from './shard-observation.ts';
 

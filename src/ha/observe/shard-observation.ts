@@ -1,7 +1,7 @@
 import type { InstanceView } from '../../core/agent-protocol.ts';
 import type { ComputeNode, DegradeSetting, HaMode, HostPort, StorageNode } from '../../core/model.ts';
-import type { GroupMember, GroupMemberState } from '../../engines/mysql/group.ts';
-import type { NodeState } from '../../engines/mysql/node-state.ts';
+import type { GroupMember, GroupMemberState } from '../../engines/mysql/replication/group.ts';
+import type { NodeState } from '../../engines/mysql/replication/node-state.ts';
 
 /** What the agent reports about a node of its machine. */
 export interface AgentReport {

@@ -1,4 +1,4 @@
-import type { MetadataDatabase } from '../../catalog/database.ts';
+import type { MetadataDatabase } from '../../catalog/database/database.ts';
 import { jobsUnderLock } from '../../catalog/jobs.ts';
 import type { ShardKind, ShardRecord } from '../../catalog/shard-records.ts';
 import { isDeadlineError, withDeadline } from '../../core/abort.ts';

@@ -8,8 +8,8 @@ import { groupBy } from '../../core/group-by.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { MachineId, ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { Machine, StorageNode } from '../../core/model.ts';
-import { binaryLogs, executedBefore, purgeBefore } from '../../engines/mysql/binary-logs.ts';
-import { executedGtids } from '../../engines/mysql/gtid.ts';
+import { binaryLogs, executedBefore, purgeBefore } from '../../engines/mysql/replication/binary-logs.ts';
+import { executedGtids } from '../../engines/mysql/replication/gtid.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 export interface BinaryLogRoomOptions {

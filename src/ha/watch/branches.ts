@@ -1,13 +1,13 @@
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { Decision } from '../../catalog/commit-log.ts';
+import type { Decision } from '../../catalog/logs/commit-log.ts';
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ClusterId, ComputeNodeId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { endBranchIfWritable } from '../../engines/mysql/branch-lock.ts';
-import { preparedBranches } from '../../engines/mysql/xa.ts';
+import { endBranchIfWritable } from '../../engines/mysql/replication/branch-lock.ts';
+import { preparedBranches } from '../../engines/mysql/replication/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 /** The primary that holds prepared branches, and the compute nodes that may have created them. */

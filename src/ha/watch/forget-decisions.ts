@@ -1,5 +1,5 @@
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { CommitDecision } from '../../catalog/commit-log.ts';
+import type { CommitDecision } from '../../catalog/logs/commit-log.ts';
 import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { Cluster } from '../../core/model.ts';
 import { eachShardsBranches } from './branches.ts';

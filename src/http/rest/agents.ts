@@ -1,9 +1,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { sealReaders, type MetricReaders } from '../../core/metric-readers.ts';
-import { machineKey } from '../../core/machine-keys.ts';
-import { verifyRequest } from '../../core/request-signature.ts';
+import { sealReaders, type MetricReaders } from '../../trust/core/metric-readers.ts';
+import { machineKey } from '../../trust/core/machine-keys.ts';
+import { verifyRequest } from '../../trust/core/request-signature.ts';
 import { digestOf } from '../access.ts';
 import { requireLeader } from '../leadership.ts';
 import type { ServerOptions } from '../options.ts';

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import Type from 'typebox';
-import type { EventListJson } from '../../core/event-json.ts';
-import type { ClusterMapJson, KnownClusterJson, TopologyJson } from '../../core/topology-json.ts';
+import type { EventListJson } from '../../core/api/event-json.ts';
+import type { ClusterMapJson, KnownClusterJson, TopologyJson } from '../../core/api/topology-json.ts';
 import { judgeCluster } from '../../core/health.ts';
 import { within } from '../../core/timing.ts';
 import { withTroubleOnly } from '../../queries/cluster-map.ts';

@@ -1,5 +1,11 @@
 import { isJsonObject, type Json, type JsonObject } from '../../core/json.ts';
-import type { JobEventJson, JobJson, JobSummaryJson, PreviewJson, StepJson } from '../../core/rest-types.ts';
+import type {
+  JobEventJson,
+  JobJson,
+  JobSummaryJson,
+  PreviewJson,
+  StepJson,
+} from '../../core/api/rest-types.ts';
 import type { JobEventBase, JobPreview } from '../../jobs/directory.ts';
 import type { JobView, StepView } from '../../jobs/mission.ts';
 import type { StepWork } from '../../jobs/plan.ts';

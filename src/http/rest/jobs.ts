@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { jobId, type JobId } from '../../core/ids.ts';
 import type { Json } from '../../core/json.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { AnswerJson, JobJson, JobListJson, JobLogJson, PreviewJson } from '../../core/rest-types.ts';
+import type { AnswerJson, JobJson, JobListJson, JobLogJson, PreviewJson } from '../../core/api/rest-types.ts';
 import type { JobView } from '../../jobs/mission.ts';
 import { attachmentOf } from '../attachment.ts';
 import { audited, auditedJob } from '../audited.ts';

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import { joinAnswer, joinRequest, type JoinRequest } from '../../core/join-exchange.ts';
+import { joinAnswer, joinRequest, type JoinRequest } from '../../core/api/join-exchange.ts';
 import { audited } from '../audited.ts';
 import type { ManagerInvitations } from '../leadership.ts';
 import type { AuditLog } from '../options.ts';

@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { errorCatalogue } from '../../core/errors/catalogue.ts';
 import { KlusterError, toKlusterError, type Violation } from '../../core/errors/kluster-error.ts';
-import type { ProblemJson } from '../../core/rest-types.ts';
+import type { ProblemJson } from '../../core/api/rest-types.ts';
 import { bodyLimit } from '../json-body.ts';
 import { logFailure } from '../request-log.ts';
 

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import type { JsonObject } from '../../core/json.ts';
 import { proxyProtocols, type ProxyProtocol } from '../../core/model.ts';
-import { roles, type Role } from '../../core/roles.ts';
+import { roles, type Role } from '../../core/api/roles.ts';
 import { metadataKeyword } from '../../core/parameters/fields.ts';
 import { clusterInRoute } from '../typed-input.ts';
 

@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress } from '../../core/model.ts';
 import { nodesOf } from '../../core/nodes-of.ts';
-import type { SeriesJson } from '../../core/rest-types.ts';
+import type { SeriesJson } from '../../core/api/rest-types.ts';
 import { spelled } from '../../core/parameters/forms.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, visibleTopology } from '../cluster-limits.ts';

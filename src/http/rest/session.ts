@@ -1,11 +1,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { SessionJson, SignInCodeJson } from '../../core/rest-types.ts';
-import { roles, type Role } from '../../core/roles.ts';
+import type { SessionJson, SignInCodeJson } from '../../core/api/rest-types.ts';
+import { roles, type Role } from '../../core/api/roles.ts';
 import type { Caller } from '../access.ts';
 import { codeSeconds, type Session, type Sessions } from '../sessions.ts';
-import type { TokenAttempts } from '../token-attempts.ts';
+import type { TokenAttempts } from '../../trust/http/token-attempts.ts';
 import { errorResponses as errors } from './schemas.ts';
 
 const tags = ['session'];

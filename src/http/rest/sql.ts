@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import Type from 'typebox';
 import { maskedStatement } from '../../core/masked-statement.ts';
-import type { StatementResultJson } from '../../core/sql-json.ts';
+import type { StatementResultJson } from '../../core/api/sql-json.ts';
 import { audited } from '../audited.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import type { ClusterTablesJson } from '../../core/tables-json.ts';
+import type { ClusterTablesJson } from '../../core/api/tables-json.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import type { ServerOptions } from '../options.ts';

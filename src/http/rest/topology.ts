@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import type { FailoverListJson, StatusJson } from '../../core/rest-types.ts';
+import type { FailoverListJson, StatusJson } from '../../core/api/rest-types.ts';
 import { urlHost } from '../../core/url-host.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';

@@ -1,11 +1,11 @@
-import type { AlarmMessage, AlarmTargetState } from '../../catalog/alarm-targets.ts';
+import type { AlarmMessage, AlarmTargetState } from '../../catalog/history/alarm-targets.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { doubledDelayMs, pause } from '../../core/timing.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sendAlarm } from '../../missions/alarms/send.ts';
-import type { Resources } from '../resources.ts';
+import type { Resources } from '../../system/resources.ts';
 
 const intervalMs = 2000;
 /** Per target and round. */

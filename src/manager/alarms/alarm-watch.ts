@@ -1,11 +1,11 @@
-import type { Problem } from '../../catalog/alarms.ts';
+import type { Problem } from '../../catalog/history/alarms.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import type { Topology } from '../../core/replay-topology.ts';
+import type { Topology } from '../../core/api/replay-topology.ts';
 import { pause } from '../../core/timing.ts';
 import type { Services } from '../../jobs/services.ts';
 import { failedJobs } from '../../queries/failed-jobs.ts';
-import type { Resources } from '../resources.ts';
+import type { Resources } from '../../system/resources.ts';
 import { problemOfJob, problemOfWayBack, problemsOf } from './problems.ts';
 
 const intervalMs = 10_000;

@@ -1,8 +1,8 @@
-import type { Problem } from '../../catalog/alarms.ts';
+import type { Problem } from '../../catalog/history/alarms.ts';
 import type { Later } from '../../catalog/later-work.ts';
 import { isDown } from '../../core/health.ts';
-import type { Topology } from '../../core/replay-topology.ts';
-import type { KnownClusterJson } from '../../core/topology-json.ts';
+import type { Topology } from '../../core/api/replay-topology.ts';
+import type { KnownClusterJson } from '../../core/api/topology-json.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
 
 function problemsOfCluster(cluster: KnownClusterJson, silent: ReadonlySet<string>): readonly Problem[] {

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { EventBodyJson, EventJson } from '../../core/event-json.ts';
+import type { EventBodyJson, EventJson } from '../../core/api/event-json.ts';
 import { errorText, type KlusterError } from '../../core/errors/kluster-error.ts';
 import { linkedSignal } from '../../core/abort.ts';
 import { pause } from '../../core/timing.ts';

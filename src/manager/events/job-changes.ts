@@ -1,4 +1,4 @@
-import type { EventBodyJson } from '../../core/event-json.ts';
+import type { EventBodyJson } from '../../core/api/event-json.ts';
 import type { JobChange } from '../../jobs/environment.ts';
 
 /** The cluster that a job has locked. */

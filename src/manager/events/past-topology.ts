@@ -1,6 +1,6 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { replayTopology, type Topology } from '../../core/replay-topology.ts';
+import { replayTopology, type Topology } from '../../core/api/replay-topology.ts';
 
 /**
  * The state of the installation at a moment: the last snapshot before it, and the events since then.

@@ -1,11 +1,11 @@
-import type { EventBodyJson } from '../../core/event-json.ts';
-import type { Topology } from '../../core/replay-topology.ts';
+import type { EventBodyJson } from '../../core/api/event-json.ts';
+import type { Topology } from '../../core/api/replay-topology.ts';
 import type {
   KnownClusterJson,
   ComputeNodeMapJson,
   KnownMachineJson,
   KnownStorageNodeJson,
-} from '../../core/topology-json.ts';
+} from '../../core/api/topology-json.ts';
 
 interface Compared<Item> {
   readonly before: Item | undefined;

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { pause, whenAborted } from '../../core/timing.ts';
-import type { Topology } from '../../core/replay-topology.ts';
+import type { Topology } from '../../core/api/replay-topology.ts';
 import type { EventLog } from './event-log.ts';
 import { changedClusters, topologyChanges } from './topology-changes.ts';
 

@@ -1,5 +1,5 @@
 import { clusterId, instanceId, metadataClusterId, shardId } from '../../core/ids.ts';
-import { leaveGroup, ownGroupState } from '../../engines/mysql/group.ts';
+import { leaveGroup, ownGroupState } from '../../engines/mysql/replication/group.ts';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { placeOf, type ShardOrder } from '../clusters/orders.ts';

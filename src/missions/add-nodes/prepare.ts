@@ -1,9 +1,9 @@
 import { instanceName } from '../../core/ids.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import type { Shard } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
-import { groupName } from '../../engines/mysql/group.ts';
+import { groupName } from '../../engines/mysql/replication/group.ts';
 import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';

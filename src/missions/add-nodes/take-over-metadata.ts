@@ -1,12 +1,12 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { instanceId } from '../../core/ids.ts';
 import { isJsonObject } from '../../core/json.ts';
-import { machineKey } from '../../core/machine-keys.ts';
-import { resealed } from '../../core/reseal.ts';
-import { generatePassword } from '../../core/seal.ts';
-import { accountStatements } from '../../engines/mysql/accounts.ts';
+import { machineKey } from '../../trust/core/machine-keys.ts';
+import { resealed } from '../../trust/core/reseal.ts';
+import { generatePassword } from '../../trust/core/seal.ts';
+import { accountStatements } from '../../engines/mysql/accounts/accounts.ts';
 import { mysqlDialect } from '../../engines/mysql/dialect.ts';
-import { quoteAccount } from '../../engines/mysql/quote.ts';
+import { quoteAccount } from '../../engines/mysql/session/quote.ts';
 import { textOf } from '../../engines/sql.ts';
 import type { Step, StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

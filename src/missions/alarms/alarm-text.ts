@@ -1,4 +1,4 @@
-import type { AlarmMessage } from '../../catalog/alarm-targets.ts';
+import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 
 const textIn = (message: AlarmMessage, key: string): string => {
   const value = message.info[key];

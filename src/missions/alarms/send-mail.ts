@@ -1,5 +1,5 @@
 import { createTransport } from 'nodemailer';
-import type { AlarmMessage } from '../../catalog/alarm-targets.ts';
+import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { whenAborted } from '../../core/timing.ts';

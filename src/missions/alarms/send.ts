@@ -1,4 +1,4 @@
-import type { AlarmMessage } from '../../catalog/alarm-targets.ts';
+import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import { withDeadline } from '../../core/abort.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { sendMail } from './send-mail.ts';

@@ -1,4 +1,4 @@
-import type { AlarmMessage } from '../../catalog/alarm-targets.ts';
+import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { violationsError, type KlusterError } from '../../core/errors/kluster-error.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';

@@ -1,4 +1,4 @@
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { KlusterError, violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import type { Admission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
 import { unfinishedDecisions } from '../../catalog/jobs.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 
 const making = Type.Object({ clusterName: Type.String() });
 

@@ -1,4 +1,4 @@
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { machineId, type ShardId, type StorageNodeId } from '../../core/ids.ts';
 import type { DegradeSetting, NodeStatus } from '../../core/model.ts';
 import type { ClusterAccounts } from '../nodes/accounts.ts';

@@ -7,7 +7,7 @@ import {
   readChannel,
   startChannel,
   type ReplicationAccount,
-} from '../../engines/mysql/channel.ts';
+} from '../../engines/mysql/replication/channel.ts';
 import {
   bootstrapGroup,
   encryptedGroup,
@@ -16,9 +16,9 @@ import {
   ownGroupState,
   prepareMember,
   type GroupMemberState,
-} from '../../engines/mysql/group.ts';
-import { makeWritable } from '../../engines/mysql/read-only.ts';
-import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/semi-sync.ts';
+} from '../../engines/mysql/replication/group.ts';
+import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
 export interface ShardMember extends HostPort {

@@ -1,8 +1,8 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HaMode, type HostPort } from '../../core/model.ts';
-import { executedGtids, waitForGtids } from '../../engines/mysql/gtid.ts';
+import { executedGtids, waitForGtids } from '../../engines/mysql/replication/gtid.ts';
 import { recordIdentity } from '../../engines/mysql/shard-identity.ts';
-import { numericStatus } from '../../engines/mysql/status.ts';
+import { numericStatus } from '../../engines/mysql/session/status.ts';
 import { numberOf } from '../../engines/sql.ts';
 import type { FreshShard } from './shard-replication.ts';
 

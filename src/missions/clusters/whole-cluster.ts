@@ -1,5 +1,5 @@
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
 import type { Cluster, ComputeNode, Shard } from '../../core/model.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { haModes } from '../../core/model.ts';
 import { addressList, choice, count, flag, integer, text } from '../../core/parameters/fields.ts';
-import { backupEncryptKey } from '../backup/key-parameter.ts';
+import { backupEncryptKey } from '../../backups/missions/backup/key-parameter.ts';
 import { degradeTime } from '../degrade-time.ts';
 import { proxyParameters } from '../clusters/proxy-settings.ts';
 

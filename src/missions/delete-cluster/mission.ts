@@ -1,4 +1,4 @@
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { KlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
 import type { Cluster } from '../../core/model.ts';

@@ -1,4 +1,4 @@
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';

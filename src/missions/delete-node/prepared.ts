@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { nodeStatuses } from '../../catalog/storage-nodes.ts';
+import { nodeStatuses } from '../../catalog/nodes/storage-nodes.ts';
 import type { NodeStatus } from '../../core/model.ts';
 import { instancePlace } from '../nodes/removal.ts';
 import { namedComp } from '../clusters/update-compute-nodes.ts';

@@ -1,11 +1,11 @@
 import Value from 'typebox/value';
-import { restoreTimeText } from '../../core/backup/restore-time.ts';
+import { restoreTimeText } from '../../backups/core/restore-time.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
-import { expandPrepared } from '../expand-cluster/prepared.ts';
-import { closeWayBack, openWays } from '../expand-cluster/way-back.ts';
+import { expandPrepared } from '../../moves/missions/expand-cluster/prepared.ts';
+import { closeWayBack, openWays } from '../../moves/missions/expand-cluster/way-back.ts';
 
 interface LeftShard {
   readonly shardId: number;

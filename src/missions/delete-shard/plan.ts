@@ -1,10 +1,10 @@
 import { clusterId, shardId, storageNodeId } from '../../core/ids.ts';
-import { makeReadOnly } from '../../engines/mysql/read-only.ts';
+import { makeReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { removalStep } from '../nodes/removal.ts';
 import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
-import { awaitStoredLogs } from '../restore/archive-step.ts';
+import { awaitStoredLogs } from '../../backups/missions/restore/archive-step.ts';
 import { requireEmpty } from './empty-shard.ts';
 import { endWaysBack } from './old-tables.ts';
 import type { DeleteShardPrepared } from './prepared.ts';

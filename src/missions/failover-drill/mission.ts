@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { violationsError } from '../../core/errors/kluster-error.ts';
 import { identifier, text } from '../../core/parameters/fields.ts';
 import { shownValue } from '../../core/parameters/parse.ts';

@@ -8,7 +8,7 @@ import type { Services } from '../../jobs/services.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import { awaitRepairs } from '../nodes/await-repairs.ts';
 import { readShard } from '../nodes/shard-now.ts';
-import { onCompute, servingComputeNode } from '../tables/compute-session.ts';
+import { onCompute, servingComputeNode } from '../../backups/missions/logical/compute-session.ts';
 import { DrillWrites, longestGap } from './drill-writes.ts';
 import type { DrillPrepared } from './prepared.ts';
 

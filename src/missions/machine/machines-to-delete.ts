@@ -1,5 +1,5 @@
 import { unfinishedRequests } from '../../catalog/jobs.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { MachineType } from '../../core/model.ts';
 

@@ -1,4 +1,4 @@
-import { parsePortRange, portRangeText } from '../../catalog/machines.ts';
+import { parsePortRange, portRangeText } from '../../catalog/nodes/machines.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import type { Machine, MachineType, PortRange } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';

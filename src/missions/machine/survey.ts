@@ -1,5 +1,5 @@
 import type { PathSpace } from '../../core/agent-protocol.ts';
-import type { DirectoryUse, MachineSpace } from '../../catalog/machines.ts';
+import type { DirectoryUse, MachineSpace } from '../../catalog/nodes/machines.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { MachineType } from '../../core/model.ts';
 import type { AgentClient } from '../../client/agent.ts';

@@ -2,7 +2,7 @@ import { chmod, mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import Type from 'typebox';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import { replaceFile } from '../../engines/replace-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
 import { scrapeTargets } from '../../queries/scrape-targets.ts';

@@ -1,8 +1,8 @@
 import type { Account, AccountPurpose } from '../../core/agent-protocol.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId, type ClusterId } from '../../core/ids.ts';
-import { generatePassword } from '../../core/seal.ts';
-import { clusterScope, type Credential } from '../../catalog/credentials.ts';
+import { generatePassword } from '../../trust/core/seal.ts';
+import { clusterScope, type Credential } from '../../trust/catalog/credentials.ts';
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import type { Services } from '../../jobs/services.ts';
 

@@ -1,7 +1,7 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort, sameAddress } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
-import { connectedReplicas } from '../../engines/mysql/channel.ts';
+import { connectedReplicas } from '../../engines/mysql/replication/channel.ts';
 import { type ShardNow } from './shard-now.ts';
 
 /** In ms; a source notices a closed connection only when it sends the next heartbeat or transaction. */

@@ -9,9 +9,9 @@ import {
   restoreAfterClone,
   stopClone,
   type CloneStatus,
-} from '../../engines/mysql/clone.ts';
+} from '../../engines/mysql/replication/clone.ts';
 import { liftCloneLimit } from '../../engines/mysql/local-clone.ts';
-import { endTracking } from '../../engines/mysql/page-tracking.ts';
+import { endTracking } from '../../backups/engines/mysql/page-tracking.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -1,9 +1,9 @@
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type HostPort, sameAddress, type StorageNode } from '../../core/model.ts';
-import { readChannel } from '../../engines/mysql/channel.ts';
-import { executedGtids } from '../../engines/mysql/gtid.ts';
-import { ownGroupState } from '../../engines/mysql/group.ts';
+import { readChannel } from '../../engines/mysql/replication/channel.ts';
+import { executedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { ownGroupState } from '../../engines/mysql/replication/group.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { numberOf } from '../../engines/sql.ts';
 import { type ShardNow } from './shard-now.ts';

@@ -1,6 +1,6 @@
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { whyRefused } from '../../engines/mysql/managed-variables.ts';
-import { persistedVariables, persistWhenever } from '../../engines/mysql/variables.ts';
+import { whyRefused } from '../../engines/mysql/variables/managed-variables.ts';
+import { persistedVariables, persistWhenever } from '../../engines/mysql/variables/variables.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';

@@ -1,7 +1,7 @@
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type HostPort, sameAddress } from '../../core/model.ts';
 import { until } from '../../core/timing.ts';
-import { executedGtids, receivedGtids } from '../../engines/mysql/gtid.ts';
+import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { type ShardNow } from './shard-now.ts';

@@ -7,8 +7,8 @@ import {
   followQuietly,
   readChannel,
   startAcknowledging,
-} from '../../engines/mysql/channel.ts';
-import { executedGtids, purgedGtids } from '../../engines/mysql/gtid.ts';
+} from '../../engines/mysql/replication/channel.ts';
+import { executedGtids, purgedGtids } from '../../engines/mysql/replication/gtid.ts';
 import {
   groupMembers,
   groupSslMode,
@@ -16,10 +16,17 @@ import {
   ownGroupState,
   prepareMember,
   setGroupAddresses,
-} from '../../engines/mysql/group.ts';
-import { receiveAgain, stoppedAtInterruptedBranch } from '../../engines/mysql/interrupted-branch.ts';
-import { acknowledgesSource, commitEmptyTransaction, readSemiSync } from '../../engines/mysql/semi-sync.ts';
-import { makeReadOnly } from '../../engines/mysql/read-only.ts';
+} from '../../engines/mysql/replication/group.ts';
+import {
+  receiveAgain,
+  stoppedAtInterruptedBranch,
+} from '../../engines/mysql/replication/interrupted-branch.ts';
+import {
+  acknowledgesSource,
+  commitEmptyTransaction,
+  readSemiSync,
+} from '../../engines/mysql/replication/semi-sync.ts';
+import { makeReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

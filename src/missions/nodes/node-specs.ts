@@ -2,11 +2,11 @@ import type { Account } from '../../core/agent-protocol.ts';
 import type { MysqlInstanceSpec } from '../../engines/mysql/spec.ts';
 import type { PostgresInstanceSpec } from '../../engines/postgres/spec.ts';
 import type { JobId } from '../../core/ids.ts';
-import { machineKey } from '../../core/machine-keys.ts';
-import { seal } from '../../core/seal.ts';
+import { machineKey } from '../../trust/core/machine-keys.ts';
+import { seal } from '../../trust/core/seal.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { NodeSizing } from '../placing/sizing.ts';
-import type { Credential } from '../../catalog/credentials.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
 
 /** Port for group replication, relative to the storage node's port (the API's port scheme). */
 export const groupPortOffset = 2;

@@ -1,8 +1,8 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { type HostPort, sameAddress, type StorageNode } from '../../core/model.ts';
-import { executedGtids, purgedGtids } from '../../engines/mysql/gtid.ts';
-import { readSemiSync } from '../../engines/mysql/semi-sync.ts';
+import { executedGtids, purgedGtids } from '../../engines/mysql/replication/gtid.ts';
+import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { untilHeldByOthers } from './held-by-others.ts';
 import { type ShardNow } from './shard-now.ts';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { colonAddress, type HostPort, sameAddress } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
-import { readSemiSync } from '../../engines/mysql/semi-sync.ts';
-import { numericStatus } from '../../engines/mysql/status.ts';
+import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
+import { numericStatus } from '../../engines/mysql/session/status.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { NoSwitchScope } from '../../catalog/noswitch.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { violationsError } from '../../core/errors/kluster-error.ts';
 import { identifierOrMetadata, text } from '../../core/parameters/fields.ts';
 import { metadataClusterId, metadataShardId } from '../../core/ids.ts';

@@ -2,7 +2,7 @@ import Type from 'typebox';
 import { Check } from 'typebox/value';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { unfinishedDecisions } from '../../catalog/jobs.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { instanceId, type InstanceId, instanceName } from '../../core/ids.ts';
 import type { MachineType } from '../../core/model.ts';
 

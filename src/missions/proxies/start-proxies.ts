@@ -1,6 +1,6 @@
 import type { Account, InstanceSpec } from '../../core/agent-protocol.ts';
-import type { Credential } from '../../catalog/credentials.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { computeNodeId, instanceId, machineId, type InstanceId } from '../../core/ids.ts';
 import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';

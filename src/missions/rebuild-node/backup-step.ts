@@ -1,13 +1,13 @@
 import Type from 'typebox';
 import { runOnce, runOperation } from '../../client/agent-operation.ts';
-import { oldDataFolder, oldDataName } from '../../core/backup/old-data.ts';
+import { oldDataFolder, oldDataName } from '../../backups/core/old-data.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { clusterId, instanceId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
 import type { Step, StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { requirePlace, sealedPlace } from '../backup/place.ts';
-import { storeRetry } from '../backup/store-steps.ts';
+import { requirePlace, sealedPlace } from '../../backups/missions/backup/place.ts';
+import { storeRetry } from '../../backups/missions/backup/store-steps.ts';
 import type { RebuildingNode } from './prepared.ts';
 
 type Context = StepContext<Services>;

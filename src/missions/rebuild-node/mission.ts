@@ -1,5 +1,5 @@
 import { shownValue } from '../../core/parameters/parse.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';

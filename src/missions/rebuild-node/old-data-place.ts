@@ -1,6 +1,6 @@
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { ShownStorage } from '../../catalog/backup-storages.ts';
-import type { Sql } from '../../catalog/sql.ts';
+import type { ShownStorage } from '../../backups/catalog/backup-storages.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import { KlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, metadataClusterId } from '../../core/ids.ts';
 import { shownValue } from '../../core/parameters/parse.ts';

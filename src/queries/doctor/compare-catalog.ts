@@ -1,4 +1,4 @@
-import { commitLogTable, definitionLogTable } from '../../catalog/cluster-logs.ts';
+import { commitLogTable, definitionLogTable } from '../../catalog/logs/cluster-logs.ts';
 import { metadataClusterId } from '../../core/ids.ts';
 import { underscoreAddress } from '../../core/model.ts';
 import type { CatalogFacts, ClusterFacts, Facts } from './facts.ts';

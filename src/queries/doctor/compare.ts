@@ -1,10 +1,10 @@
 import { compareAgents } from './compare-agents.ts';
-import { compareArchives, compareBackups } from './compare-archives.ts';
-import { compareCertificates } from './compare-certificates.ts';
+import { compareArchives, compareBackups } from '../../backups/queries/doctor/compare-archives.ts';
+import { compareCertificates } from '../../trust/queries/doctor/compare-certificates.ts';
 import { compareCatalog } from './compare-catalog.ts';
 import { compareComp } from './compare-comps.ts';
 import { compareHealth } from './compare-health.ts';
-import { compareOldTables } from './compare-old-tables.ts';
+import { compareOldTables } from '../../moves/queries/doctor/compare-old-tables.ts';
 import { compareShard } from './compare-shards.ts';
 import type { Facts } from './facts.ts';
 import type { Finding, Unseen } from './findings.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { identifier } from '../../core/parameters/fields.ts';
-import type { DoctorJson } from '../../core/rest-types.ts';
+import type { DoctorJson } from '../../core/api/rest-types.ts';
 import { sleep } from '../../core/timing.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -7,13 +7,13 @@ import type {
   PublicPorts,
   UnfinishedJob,
 } from '../../catalog/inspection.ts';
-import type { RecordedInstance } from '../../catalog/instances.ts';
-import type { PendingRemoval } from '../../catalog/pending-removals.ts';
-import type { PortReservation } from '../../catalog/ports.ts';
+import type { RecordedInstance } from '../../catalog/nodes/instances.ts';
+import type { PendingRemoval } from '../../catalog/nodes/pending-removals.ts';
+import type { PortReservation } from '../../catalog/nodes/ports.ts';
 import type { InstanceView, Strays } from '../../core/agent-protocol.ts';
 import type { ClusterId, JobId } from '../../core/ids.ts';
 import type { Cluster, ComputeNode, HostPort, Machine, ProxyNode, Shard } from '../../core/model.ts';
-import type { TroubleJson } from '../../core/topology-json.ts';
+import type { TroubleJson } from '../../core/api/topology-json.ts';
 import type { FailingDefinition } from '../../engines/postgres/definitions.ts';
 import type { CertificateProblem } from '../../jobs/services.ts';
 import type { NodeCheck } from '../../ha/observe/observe-node.ts';

@@ -1,9 +1,9 @@
-import type { Credential } from '../../catalog/credentials.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
 import { NodeAccess } from '../../catalog/node-access.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type Cluster, type ComputeNode, type StorageNode } from '../../core/model.ts';
-import { existingAccounts } from '../../engines/mysql/accounts.ts';
-import { readSemiSync } from '../../engines/mysql/semi-sync.ts';
+import { existingAccounts } from '../../engines/mysql/accounts/accounts.ts';
+import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
 import { existingRoles } from '../../engines/postgres/application-role.ts';
 import { readFailingDefinition } from '../../engines/postgres/definitions.ts';
 import { readShardIdentity, readStorageRoutes } from '../../engines/postgres/shards.ts';

@@ -1,11 +1,11 @@
-import { clusterScope } from '../../catalog/credentials.ts';
+import { clusterScope } from '../../trust/catalog/credentials.ts';
 import { judgeCluster } from '../../core/health.ts';
 import { metadataShardId } from '../../core/ids.ts';
 import type { Services } from '../../jobs/services.ts';
 import { readTopology } from '../cluster-map.ts';
 import type { ClusterTrouble, Facts, ShardFacts } from './facts.ts';
 import { gatherAgents } from './gather-agents.ts';
-import { gatherArchives, gatherDamagedBackups } from './gather-archives.ts';
+import { gatherArchives, gatherDamagedBackups } from '../../backups/queries/doctor/gather-archives.ts';
 import { gatherCatalog } from './gather-catalog.ts';
 import { gatherComp, gatherShard, type Accounts } from './gather-nodes.ts';
 import { mapParallel } from './map-parallel.ts';

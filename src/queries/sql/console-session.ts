@@ -1,5 +1,5 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { StatementRequestJson, StatementResultJson } from '../../core/sql-json.ts';
+import type { StatementRequestJson, StatementResultJson } from '../../core/api/sql-json.ts';
 import { bounded } from '../../engines/bounded.ts';
 import { closePostgres, openPostgres, type PostgresLink } from '../../engines/postgres/connection.ts';
 import { deadlineError, sqlError } from '../../engines/sql-error.ts';

@@ -1,6 +1,6 @@
 import type { Client, QueryResult } from 'pg';
 import Cursor from 'pg-cursor';
-import type { StatementResultJson } from '../../core/sql-json.ts';
+import type { StatementResultJson } from '../../core/api/sql-json.ts';
 
 const rowsAtOnce = 100;
 /** In characters; longer values are cut. */

@@ -1,8 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { clusterScope } from '../../catalog/credentials.ts';
+import { clusterScope } from '../../trust/catalog/credentials.ts';
 import { errorText, KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
-import type { OpenTransactionJson, StatementRequestJson, StatementResultJson } from '../../core/sql-json.ts';
+import type {
+  OpenTransactionJson,
+  StatementRequestJson,
+  StatementResultJson,
+} from '../../core/api/sql-json.ts';
 import type { SqlAddress } from '../../engines/sql.ts';
 import type { Services } from '../../jobs/services.ts';
 import { ConsoleSession } from './console-session.ts';

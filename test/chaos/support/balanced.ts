@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { preparedBranches } from '../../../src/engines/mysql/xa.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { numberOf, textOf, type SqlAddress } from '../../../src/engines/sql.ts';
 import { shardAccounts, type ShardTransfers } from './audit.ts';

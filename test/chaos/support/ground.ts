@@ -1,12 +1,12 @@
 import { cp, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
 import { clusterId } from '../../../src/core/ids.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { readTextFile } from '../../../src/manager/json-file.ts';
-import { catalogAccount } from '../../support/catalog-account.ts';
-import { eventually } from '../../support/catalog-probe.ts';
+import { readTextFile } from '../../../src/system/json-file.ts';
+import { catalogAccount } from '../../support/catalog/catalog-account.ts';
+import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { askDoctor, expectHealthy, isIdle } from '../../support/healthy.ts';
 import { expectNothingLeft } from '../../support/nothing-left.ts';

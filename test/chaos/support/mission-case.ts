@@ -4,7 +4,7 @@ import type {
   ComputeNodeJson,
   MetadataNodeJson,
   StorageNodeJson,
-} from '../../../src/core/rest-types.ts';
+} from '../../../src/core/api/rest-types.ts';
 import type { TestMachine } from '../../support/installation.ts';
 
 /** The state of the installation when a job of the sweep is submitted. */

@@ -1,6 +1,6 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/engines/installation.ts';
+import { enginesDirectory } from '../../../src/engines/installation/installation.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { runOrFail, runProgram } from '../../../src/setup/run-program.ts';
 import { runStatements, withServers } from '../servers.ts';

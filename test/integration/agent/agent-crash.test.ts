@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { AgentOptions } from '../../../src/agent/agent.ts';
 import { instanceId } from '../../../src/core/ids.ts';
-import { findByArgument, sendSignal, type ProcessIdentity } from '../../../src/engines/process-identity.ts';
-import { engineUser } from '../../../src/engines/installation.ts';
+import { findByArgument, sendSignal, type ProcessIdentity } from '../../../src/system/process-identity.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
 import { postgresEngine } from '../../../src/engines/postgres/engine.ts';
 import {
   agentOptions,
@@ -170,7 +170,7 @@ test('directories that the instance has not created are not changed', async () =
 test('two agents never share a state directory', async () => {
   const options = await newMachine();
   await startAgentProcess(options);
-  const { Instances } = await import('../../../src/agent/instances.ts');
+  const { Instances } = await import('../../../src/agent/instances/instances.ts');
   const second = Instances.open({
     stateDirectory: options.stateDirectory,
     secret: 'another-secret-of-tests',

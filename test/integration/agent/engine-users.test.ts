@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startAgent, type Agent } from '../../../src/agent/agent.ts';
 import type { AgentClient } from '../../../src/client/agent.ts';
 import { instanceId, type InstanceId } from '../../../src/core/ids.ts';
-import { engineUser, findPostgres, type EngineUser } from '../../../src/engines/installation.ts';
+import { engineUser, findPostgres, type EngineUser } from '../../../src/engines/installation/installation.ts';
 import { postgresEngine } from '../../../src/engines/postgres/engine.ts';
-import { identityOf } from '../../../src/engines/process-identity.ts';
+import { identityOf } from '../../../src/system/process-identity.ts';
 import { postgresLayout } from '../../../src/engines/postgres/layout.ts';
 import {
   accountFor,

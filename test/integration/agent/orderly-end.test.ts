@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { startAgent } from '../../../src/agent/agent.ts';
-import { readKeys } from '../../../src/agent/read-keys.ts';
-import { shutDownInstances } from '../../../src/agent/shut-down.ts';
+import { readKeys } from '../../../src/trust/agent/read-keys.ts';
+import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
 import type { Account } from '../../../src/core/agent-protocol.ts';
 import { instanceId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { isSuperReadOnly, makeWritable } from '../../../src/engines/mysql/read-only.ts';
-import { requireAcknowledgements } from '../../../src/engines/mysql/semi-sync.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { isSuperReadOnly, makeWritable } from '../../../src/engines/mysql/replication/read-only.ts';
+import { requireAcknowledgements } from '../../../src/engines/mysql/replication/semi-sync.ts';
 import { EngineSqlError } from '../../../src/engines/sql-error.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';

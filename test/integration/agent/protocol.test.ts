@@ -14,10 +14,10 @@ import {
   machineKeysText,
   newMachineSecret,
   orderKey,
-} from '../../../src/core/machine-keys.ts';
-import { clockHeader, signRequest } from '../../../src/core/request-signature.ts';
-import { sealFor } from '../../../src/core/sealed-letter.ts';
-import { tablePass, type TablePass } from '../../../src/core/table-pass.ts';
+} from '../../../src/trust/core/machine-keys.ts';
+import { clockHeader, signRequest } from '../../../src/trust/core/request-signature.ts';
+import { sealFor } from '../../../src/trust/core/sealed-letter.ts';
+import { tablePass, type TablePass } from '../../../src/trust/core/table-pass.ts';
 import {
   agentOptions,
   eventually,
@@ -27,7 +27,7 @@ import {
   testSecret,
   watchEvents,
 } from '../../support/agent-fixture.ts';
-import { obeysEarlierManager } from '../../support/earlier-manager.ts';
+import { obeysEarlierManager } from '../../support/fakes/earlier-manager.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 
 const hostaddr = '127.0.2.13';

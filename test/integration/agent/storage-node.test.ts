@@ -7,12 +7,12 @@ import type { AgentClient } from '../../../src/client/agent.ts';
 import type { InstanceView } from '../../../src/core/agent-protocol.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
 import { instanceId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { engineUser } from '../../../src/engines/installation.ts';
-import { bootstrapGroup } from '../../../src/engines/mysql/group.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
+import { bootstrapGroup } from '../../../src/engines/mysql/replication/group.ts';
 import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
 import { profileOptions } from '../../../src/engines/mysql/profile.ts';
-import { tableFiles } from '../../../src/engines/mysql/table-files.ts';
+import { tableFiles } from '../../../src/moves/engines/mysql/table-files.ts';
 import {
   accountFor,
   agentOptions,

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CatalogProbe, type ProbedCluster } from '../../support/catalog-probe.ts';
+import { CatalogProbe, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
-import { shapeCases, shapeExamples } from '../../support/shape-cases.ts';
+import { shapeCases, shapeExamples } from '../../support/sql/shape-cases.ts';
 
 const network = '127.0.35';
 const [first, second] = [`${network}.11`, `${network}.12`];

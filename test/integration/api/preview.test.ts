@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../src/core/model.ts';
-import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/core/rest-types.ts';
+import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/core/api/rest-types.ts';
 import { ManagerClient } from '../../../src/client/manager.ts';
 import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
 import type { SweepState } from '../../chaos/support/mission-case.ts';

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { textOf } from '../../../src/engines/sql.ts';
-import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
 import { Metrics } from '../../support/metrics.ts';
 import { TestInstallation } from '../../support/installation.ts';

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { Backup } from '../../../src/catalog/backups.ts';
+import type { Backup } from '../../../src/backups/catalog/backups.ts';
 import { Catalog } from '../../../src/catalog/catalog.ts';
 import { metadataPurpose } from '../../../src/catalog/compute-access.ts';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
 import { giveMissingAccess } from '../../../src/catalog/missing-access.ts';
-import { firstRow, numberOf, textOf } from '../../../src/catalog/sql.ts';
+import { firstRow, numberOf, textOf } from '../../../src/catalog/database/sql.ts';
 import { instanceId, jobId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { quoteIdentifier } from '../../../src/engines/mysql/quote.ts';
-import { makeCluster, newMachine, type MadeCluster } from '../../support/catalog-fixtures.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { quoteIdentifier } from '../../../src/engines/mysql/session/quote.ts';
+import { makeCluster, newMachine, type MadeCluster } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 const host = '10.0.0.1';

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { MetadataDatabase } from '../../../src/catalog/database.ts';
-import { isDuplicate } from '../../../src/catalog/metadata-error.ts';
-import { dateOf } from '../../../src/catalog/columns.ts';
-import { firstRow, numberOf, textOf, type Sql } from '../../../src/catalog/sql.ts';
-import { openMetadataReading } from '../../../src/manager/metadata-reading.ts';
-import { FreezingProxy } from '../../support/freezing-proxy.ts';
+import { MetadataDatabase } from '../../../src/catalog/database/database.ts';
+import { isDuplicate } from '../../../src/catalog/database/metadata-error.ts';
+import { dateOf } from '../../../src/catalog/database/columns.ts';
+import { firstRow, numberOf, textOf, type Sql } from '../../../src/catalog/database/sql.ts';
+import { openMetadataReading } from '../../../src/manager/metadata/metadata-reading.ts';
+import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

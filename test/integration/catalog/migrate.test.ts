@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
-import { createMetadataDatabase, migrate } from '../../../src/catalog/migrate.ts';
-import { checksumOf } from '../../../src/catalog/migration-files.ts';
-import { textOf } from '../../../src/catalog/sql.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
+import { createMetadataDatabase, migrate } from '../../../src/catalog/database/migrate.ts';
+import { checksumOf } from '../../../src/catalog/database/migration-files.ts';
+import { textOf } from '../../../src/catalog/database/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

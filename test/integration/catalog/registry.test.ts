@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Catalog } from '../../../src/catalog/catalog.ts';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
-import { textOf } from '../../../src/catalog/sql.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
+import { textOf } from '../../../src/catalog/database/sql.ts';
 import { clusterId } from '../../../src/core/ids.ts';
-import { newMachine } from '../../support/catalog-fixtures.ts';
+import { newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Catalog } from '../../../src/catalog/catalog.ts';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
 import { forgetEndedJobs } from '../../../src/catalog/jobs.ts';
-import { numberOf, textOf } from '../../../src/catalog/sql.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { numberOf, textOf } from '../../../src/catalog/database/sql.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { forgetDecisions } from '../../../src/ha/watch/forget-decisions.ts';
-import { makeCluster, newMachine } from '../../support/catalog-fixtures.ts';
+import { makeCluster, newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 const key = 'the key of a test';

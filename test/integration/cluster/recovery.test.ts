@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { shutDownInstances } from '../../../src/agent/shut-down.ts';
+import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
 import type { HostPort, StorageNode } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { readShardIdentity, readStorageRoute } from '../../../src/engines/postgres/shards.ts';
 import { textOf } from '../../../src/engines/sql.ts';
 import {
@@ -9,8 +9,8 @@ import {
   eventually,
   type ProbedCluster,
   type ProbedShard,
-} from '../../support/catalog-probe.ts';
-import { readKeys } from '../../../src/agent/read-keys.ts';
+} from '../../support/catalog/catalog-probe.ts';
+import { readKeys } from '../../../src/trust/agent/read-keys.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

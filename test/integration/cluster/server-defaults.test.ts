@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
 import { clusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { serverSettings } from '../../../src/engines/server-settings.ts';
 import type { SqlAddress, SqlSession } from '../../../src/engines/sql.ts';

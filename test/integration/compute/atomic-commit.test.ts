@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CatalogProbe } from '../../support/catalog-probe.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { DistributedBank } from '../../support/distributed-bank.ts';
 import { leftProcesses } from '../../support/leftovers.ts';
 import { TestInstallation } from '../../support/installation.ts';

@@ -6,10 +6,10 @@ import type { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
-import { dumpedSchema } from '../../support/dumped-schema.ts';
+import { dumpedSchema } from '../../support/sql/dumped-schema.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
-import { catalogQuestions } from '../../support/catalog-questions.ts';
+import { catalogQuestions } from '../../support/catalog/catalog-questions.ts';
 
 /**
  * Catalog queries of drivers, mappers and tools. The answers must be the same as from PostgreSQL with

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
-import { generatedTables, tableNames } from '../../support/generated-tables.ts';
-import { QueryGenerator } from '../../support/query-generator.ts';
+import { generatedTables, tableNames } from '../../support/sql/generated-tables.ts';
+import { QueryGenerator } from '../../support/sql/query-generator.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 
 /** Generated SQL must give the same rows and errors on a compute node and on plain PostgreSQL. */

@@ -1,8 +1,8 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { readShardedTables } from '../../../src/engines/postgres/sharded-tables.ts';
-import { eventually } from '../../support/catalog-probe.ts';
-import { computeKeyAreas } from '../../support/compute-key-areas.ts';
+import { eventually } from '../../support/catalog/catalog-probe.ts';
+import { computeKeyAreas } from '../../support/sql/compute-key-areas.ts';
 import {
   misplacedTables,
   openIntents,

@@ -1,9 +1,9 @@
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { HostPort } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { FreezingProxy } from '../../support/freezing-proxy.ts';
+import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 
 let node: ComputeNode;
 let admin: Client;

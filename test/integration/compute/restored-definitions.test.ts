@@ -1,13 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { adoptDefinitions } from '../../../src/catalog/adopt-definitions.ts';
+import { adoptDefinitions } from '../../../src/backups/catalog/adopt-definitions.ts';
 import { Catalog } from '../../../src/catalog/catalog.ts';
 import { metadataPurpose, newMetadataAccount } from '../../../src/catalog/compute-access.ts';
-import { clusterScope } from '../../../src/catalog/credentials.ts';
-import { readDefinitions, readSequences, type ClusterDefinitions } from '../../../src/catalog/definitions.ts';
+import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import {
+  readDefinitions,
+  readSequences,
+  type ClusterDefinitions,
+} from '../../../src/catalog/logs/definitions.ts';
 import { clusterId, shardId, type ClusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { replaceIdentity } from '../../../src/engines/mysql/shard-identity.ts';
 import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';

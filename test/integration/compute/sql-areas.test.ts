@@ -1,29 +1,29 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { rowSecurityOf } from '../../../src/agent/table-rows/row-security.ts';
+import { rowSecurityOf } from '../../../src/backups/agent/table-rows/row-security.ts';
 import { withTextSession } from '../../../src/engines/postgres/text-session.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { Pgbench } from '../../support/pgbench.ts';
-import { conflictAreas } from '../../support/conflict-areas.ts';
-import { deferrableKeyAreas } from '../../support/deferrable-key-areas.ts';
-import { deferredTriggerAreas } from '../../support/deferred-trigger-areas.ts';
-import { definitionAreas } from '../../support/definition-areas.ts';
-import { definitionErrors } from '../../support/definition-errors.ts';
-import { derivedTableAreas } from '../../support/derived-table-areas.ts';
-import { expressionIndexAreas } from '../../support/expression-index-areas.ts';
-import { foreignKeyAreas } from '../../support/foreign-key-statements.ts';
-import { inheritanceAreas } from '../../support/inheritance-areas.ts';
-import { newColumnAreas } from '../../support/new-column-areas.ts';
-import { partitionQueryAreas } from '../../support/partition-query-areas.ts';
-import { partitionedKeyAreas } from '../../support/partitioned-key-areas.ts';
-import { pendingChangeAreas } from '../../support/pending-change-areas.ts';
-import { queryAreas } from '../../support/query-areas.ts';
-import { rowChangeAreas } from '../../support/row-change-areas.ts';
-import { rowSecurityAreas } from '../../support/row-security-areas.ts';
+import { conflictAreas } from '../../support/sql/conflict-areas.ts';
+import { deferrableKeyAreas } from '../../support/sql/deferrable-key-areas.ts';
+import { deferredTriggerAreas } from '../../support/sql/deferred-trigger-areas.ts';
+import { definitionAreas } from '../../support/sql/definition-areas.ts';
+import { definitionErrors } from '../../support/sql/definition-errors.ts';
+import { derivedTableAreas } from '../../support/sql/derived-table-areas.ts';
+import { expressionIndexAreas } from '../../support/sql/expression-index-areas.ts';
+import { foreignKeyAreas } from '../../support/sql/foreign-key-statements.ts';
+import { inheritanceAreas } from '../../support/sql/inheritance-areas.ts';
+import { newColumnAreas } from '../../support/sql/new-column-areas.ts';
+import { partitionQueryAreas } from '../../support/sql/partition-query-areas.ts';
+import { partitionedKeyAreas } from '../../support/sql/partitioned-key-areas.ts';
+import { pendingChangeAreas } from '../../support/sql/pending-change-areas.ts';
+import { queryAreas } from '../../support/sql/query-areas.ts';
+import { rowChangeAreas } from '../../support/sql/row-change-areas.ts';
+import { rowSecurityAreas } from '../../support/sql/row-security-areas.ts';
 import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
-import { sqlAreas } from '../../support/sql-areas.ts';
-import { storedTextAreas } from '../../support/stored-text-areas.ts';
+import { sqlAreas } from '../../support/sql/sql-areas.ts';
+import { storedTextAreas } from '../../support/sql/stored-text-areas.ts';
 
 /**
  * Areas of PostgreSQL's SQL. The same statements must give the same rows and errors on a compute node and on

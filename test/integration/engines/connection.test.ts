@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { EngineSqlError } from '../../../src/engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../src/engines/sql.ts';

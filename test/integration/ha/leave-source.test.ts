@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startAgent } from '../../../src/agent/agent.ts';
 import { instanceId } from '../../../src/core/ids.ts';
-import { followSource, stopApplier } from '../../../src/engines/mysql/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { receivedGtids } from '../../../src/engines/mysql/gtid.ts';
-import { makeWritable } from '../../../src/engines/mysql/read-only.ts';
+import { followSource, stopApplier } from '../../../src/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { receivedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
+import { makeWritable } from '../../../src/engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
 import { leaveSource } from '../../../src/ha/act/open-primary.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';

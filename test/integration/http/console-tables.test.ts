@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { ClusterTablesJson, TableJson } from '../../../src/core/rest-types.ts';
+import type { ClusterTablesJson, TableJson } from '../../../src/core/api/rest-types.ts';
 import { TestBrowser } from '../../support/browser.ts';
 import { startTestServer, topologyStub } from '../../support/http-server.ts';
-import { noEvents } from '../../support/no-events.ts';
+import { noEvents } from '../../support/fakes/no-events.ts';
 
 const table = (name: string, more: Partial<TableJson> = {}): TableJson => ({
   database: 'shop',

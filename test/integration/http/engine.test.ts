@@ -2,8 +2,8 @@ import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import Type from 'typebox';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
-import { textOrNull } from '../../../src/catalog/sql.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
+import { textOrNull } from '../../../src/catalog/database/sql.ts';
 import { ManagerClient, type JobEventJson } from '../../../src/client/index.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { integer, text } from '../../../src/core/parameters/fields.ts';
@@ -12,9 +12,9 @@ import { JobEngine } from '../../../src/jobs/engine.ts';
 import { defineMission, type AnyMission } from '../../../src/jobs/mission.ts';
 import { serial } from '../../../src/jobs/plan.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
-import { noEvents } from '../../support/no-events.ts';
-import { noSeries } from '../../support/no-series.ts';
-import { auditStub, tokenStub } from '../../support/access-stubs.ts';
+import { noEvents } from '../../support/fakes/no-events.ts';
+import { noSeries } from '../../support/fakes/no-series.ts';
+import { auditStub, tokenStub } from '../../support/fakes/access-stubs.ts';
 
 /** Lets the test decide when the steps of a job continue, by the job's nick name. */
 class Gates {

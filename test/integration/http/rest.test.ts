@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ManagerClient } from '../../../src/client/index.ts';
-import { machineKey } from '../../../src/core/machine-keys.ts';
-import { signRequest } from '../../../src/core/request-signature.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import { machineKey } from '../../../src/trust/core/machine-keys.ts';
+import { signRequest } from '../../../src/trust/core/request-signature.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import { agentSecret, startTestServer, type TestServer } from '../../support/http-server.ts';
 
 let server: TestServer;

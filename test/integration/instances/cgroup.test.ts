@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { detectCgroup } from '../../../src/agent/cgroup/detect.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlAddress, SqlSession } from '../../../src/engines/sql.ts';
-import { eventually } from '../../support/catalog-probe.ts';
+import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

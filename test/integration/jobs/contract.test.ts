@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { jobsUnderLock } from '../../../src/catalog/jobs.ts';
-import { textOf } from '../../../src/catalog/sql.ts';
+import { textOf } from '../../../src/catalog/database/sql.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { jobId } from '../../../src/core/ids.ts';
 import { parallel, serial } from '../../../src/jobs/plan.ts';
@@ -13,7 +13,7 @@ import {
   scriptedSuite,
   step,
   type Script,
-} from '../../support/scripted-jobs.ts';
+} from '../../support/fakes/scripted-jobs.ts';
 
 const suite = scriptedSuite({ termFor: 'file' });
 

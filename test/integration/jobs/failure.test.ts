@@ -11,7 +11,7 @@ import {
   scriptedSuite,
   statesOf,
   step,
-} from '../../support/scripted-jobs.ts';
+} from '../../support/fakes/scripted-jobs.ts';
 
 const suite = scriptedSuite({ termFor: 'file' });
 

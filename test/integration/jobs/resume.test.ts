@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { loadJobs } from '../../../src/catalog/jobs.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { JobId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { numberOf } from '../../../src/engines/sql.ts';
 import { pointOfNoReturn, serial } from '../../../src/jobs/plan.ts';
-import { Gate, scriptedSuite, step, type Script } from '../../support/scripted-jobs.ts';
+import { Gate, scriptedSuite, step, type Script } from '../../support/fakes/scripted-jobs.ts';
 
 const suite = scriptedSuite({ termFor: 'test' });
 

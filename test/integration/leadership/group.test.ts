@@ -7,9 +7,9 @@ import {
   certificateFiles,
   ensureCertificate,
   type CertificateFiles,
-} from '../../../src/leadership/certificates.ts';
+} from '../../../src/trust/leadership/certificates.ts';
 import { channelOf } from '../../../src/leadership/group-state.ts';
-import { managersAuthority } from '../../../src/leadership/managers-authority.ts';
+import { managersAuthority } from '../../../src/trust/leadership/managers-authority.ts';
 import { Membership } from '../../../src/leadership/membership.ts';
 import type { LeaderLease } from '../../../src/leadership/leader-lease.ts';
 import { sharedRecord } from '../../../src/leadership/shared-record.ts';

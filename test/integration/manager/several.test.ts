@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startAgent, type Agent } from '../../../src/agent/agent.ts';
 import { ManagerClient } from '../../../src/client/manager.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
-import { certificateFiles } from '../../../src/leadership/certificates.ts';
+import { certificateFiles } from '../../../src/trust/leadership/certificates.ts';
 import { Channel } from '../../../src/leadership/channel.ts';
 import { groupPorts } from '../../../src/manager/group-file.ts';
 import type { Home } from '../../../src/manager/home.ts';

@@ -1,14 +1,14 @@
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Alarms, type Problem } from '../../../src/catalog/alarms.ts';
+import { Alarms, type Problem } from '../../../src/catalog/history/alarms.ts';
 import { Catalog } from '../../../src/catalog/catalog.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database.ts';
-import { textOrNull, type SqlRow } from '../../../src/catalog/sql.ts';
+import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
+import { textOrNull, type SqlRow } from '../../../src/catalog/database/sql.ts';
 import { sendWaiting } from '../../../src/manager/alarms/alarm-messages.ts';
 import { failedJobs } from '../../../src/queries/failed-jobs.ts';
-import { startMailServer } from '../../support/mail-server.ts';
+import { startMailServer } from '../../support/fakes/mail-server.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
-import { isSigned, startWebhookReceiver } from '../../support/webhook-receiver.ts';
+import { isSigned, startWebhookReceiver } from '../../support/fakes/webhook-receiver.ts';
 
 let server: MetadataServer;
 let database: MetadataDatabase;

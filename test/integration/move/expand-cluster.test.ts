@@ -3,12 +3,12 @@ import { AgentClient } from '../../../src/client/agent.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
-import { executedGtids } from '../../../src/engines/mysql/gtid.ts';
-import { storePosition } from '../../../src/engines/mysql/row-applier.ts';
-import { closeForWriting, fenceOf, openForWriting } from '../../../src/engines/mysql/write-fence.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
+import { storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
+import { closeForWriting, fenceOf, openForWriting } from '../../../src/moves/engines/mysql/write-fence.ts';
 import { numberOf, textOf, type SqlSession } from '../../../src/engines/sql.ts';
-import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { accounts, money, writeMoving, writtenTables, type Written } from '../../support/moving-writer.ts';
 import {

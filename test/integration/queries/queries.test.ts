@@ -2,15 +2,15 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { instanceId } from '../../../src/core/ids.ts';
 import type { Json } from '../../../src/core/json.ts';
-import { binaryLogs } from '../../../src/engines/mysql/binary-logs.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
+import { binaryLogs } from '../../../src/engines/mysql/replication/binary-logs.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { BinaryLogRoom } from '../../../src/ha/watch/binary-log-room.ts';
 import { answerImmediately } from '../../../src/http/immediate.ts';
 import { queries } from '../../../src/queries/all.ts';
 import { countJobs } from '../../../src/queries/count-jobs.ts';
 import { ArchiveStates } from '../../../src/ha/watch/archive-states.ts';
 import { LiveTopology } from '../../../src/queries/topology.ts';
-import { FreezingProxy } from '../../support/freezing-proxy.ts';
+import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/small-cluster.ts';
 
 let cluster: SmallCluster;

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ComputeNode, StorageNode } from '../../../src/core/model.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import { readShardIdentity, readStorageRoutes } from '../../../src/engines/postgres/shards.ts';
 import { textOf } from '../../../src/engines/sql.ts';
-import { CatalogProbe, eventually, type ProbedCluster } from '../../support/catalog-probe.ts';
+import { CatalogProbe, eventually, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';

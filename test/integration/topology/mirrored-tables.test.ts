@@ -3,7 +3,7 @@ import type { ComputeNode } from '../../../src/core/model.ts';
 import { errorText } from '../../../src/core/errors/kluster-error.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
-import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

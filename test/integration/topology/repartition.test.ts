@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CatalogProbe, eventually } from '../../support/catalog-probe.ts';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';

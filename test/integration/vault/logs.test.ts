@@ -7,27 +7,27 @@ import type { AgentClient } from '../../../src/client/agent.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
 import { instanceId, type InstanceId } from '../../../src/core/ids.ts';
 import { sharedAbort } from '../../../src/core/shared-abort.ts';
-import { chownTree } from '../../../src/engines/file-tree.ts';
-import { engineUser } from '../../../src/engines/installation.ts';
+import { chownTree } from '../../../src/system/file-tree.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
 import {
   followQuietly,
   readChannel,
   removeChannel,
   replicationChannel,
-} from '../../../src/engines/mysql/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/connection.ts';
-import { executedGtids, waitForGtids } from '../../../src/engines/mysql/gtid.ts';
+} from '../../../src/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { executedGtids, waitForGtids } from '../../../src/engines/mysql/replication/gtid.ts';
 import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { logsOnDisk, relayLogsOnDisk } from '../../../src/engines/mysql/logs-on-disk.ts';
-import { replayLogs } from '../../../src/engines/mysql/replay-logs.ts';
-import { preparedBranches } from '../../../src/engines/mysql/xa.ts';
+import { logsOnDisk, relayLogsOnDisk } from '../../../src/engines/mysql/replication/logs-on-disk.ts';
+import { replayLogs } from '../../../src/backups/engines/mysql/replay-logs.ts';
+import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
 import { numberOf, type SqlSession } from '../../../src/engines/sql.ts';
-import { fetchLogs } from '../../../src/vault/logs/fetch-logs.ts';
-import { LogArchiver } from '../../../src/vault/logs/log-archiver.ts';
-import { LogStore, type LogPlace } from '../../../src/vault/logs/log-store.ts';
-import { RelayArchiver } from '../../../src/vault/logs/relay-archiver.ts';
-import { planReplay, portionsOf } from '../../../src/vault/logs/replay-plan.ts';
-import { openVault } from '../../../src/vault/open-vault.ts';
+import { fetchLogs } from '../../../src/backups/vault/logs/fetch-logs.ts';
+import { LogArchiver } from '../../../src/backups/vault/logs/log-archiver.ts';
+import { LogStore, type LogPlace } from '../../../src/backups/vault/logs/log-store.ts';
+import { RelayArchiver } from '../../../src/backups/vault/logs/relay-archiver.ts';
+import { planReplay, portionsOf } from '../../../src/backups/vault/logs/replay-plan.ts';
+import { openVault } from '../../../src/backups/vault/open-vault.ts';
 import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import type { Life } from './life.ts';

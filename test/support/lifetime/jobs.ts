@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import type { ProcessInstallation } from '../installation-process.ts';
 

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import type { JsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
 import { readShardedTables, type ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { Random } from '../../chaos/support/random.ts';
-import { eventually, type CatalogProbe } from '../catalog-probe.ts';
+import { eventually, type CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy, isIdle } from '../healthy.ts';
 import type { ProcessInstallation } from '../installation-process.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';

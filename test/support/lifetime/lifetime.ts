@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Client } from 'pg';
 import { expect } from 'vitest';
-import { CatalogProbe } from '../catalog-probe.ts';
+import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
 import { ProcessInstallation } from '../installation-process.ts';
 import { startPostgresServer, type PostgresServer } from '../postgres-server.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, DatabaseError, type ClientConfig } from 'pg';
 import { expect } from 'vitest';
 import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { eventually } from '../catalog-probe.ts';
+import { eventually } from '../catalog/catalog-probe.ts';
 import { contentOf, type Content } from './content.ts';
 
 /** In ms; a shard gets a primary within this time, also on a busy machine. */

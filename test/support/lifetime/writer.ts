@@ -3,7 +3,7 @@ import type { DatabaseError } from 'pg';
 import { expect } from 'vitest';
 import { quoteText } from '../../../src/engines/postgres/quote.ts';
 import type { Random } from '../../chaos/support/random.ts';
-import { eventually } from '../catalog-probe.ts';
+import { eventually } from '../catalog/catalog-probe.ts';
 import type { ColumnType } from './column-types.ts';
 import { nameOf, type Table } from './tables.ts';
 import type { Twins } from './twins.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
-import type { CatalogProbe, ProbedShard } from '../catalog-probe.ts';
+import type { CatalogProbe, ProbedShard } from '../catalog/catalog-probe.ts';
 import type { TestInstallation } from '../installation.ts';
 import { AuditedClient, type Journal } from './journal.ts';
 

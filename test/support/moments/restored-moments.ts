@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../chaos/support/random.ts';
-import type { JobJson } from '../../../src/core/rest-types.ts';
-import type { CatalogProbe } from '../catalog-probe.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
 import type { TestInstallation } from '../installation.ts';
 import { ownDirectory } from '../scratch.ts';

@@ -6,7 +6,7 @@ import { DiskWatch } from '../../../src/agent/disk/disk-watch.ts';
 import { InstanceDisks } from '../../../src/agent/disk/disks.ts';
 import { WriteProbe, type WriteOutcome } from '../../../src/agent/disk/write-probe.ts';
 import type { DiskReport } from '../../../src/core/agent-protocol.ts';
-import { engineUser } from '../../../src/engines/installation.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const mebibyte = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { Heartbeat } from '../../../src/agent/heartbeat.ts';
+import { Heartbeat } from '../../../src/agent/instances/heartbeat.ts';
 import type { EngineBeat } from '../../../src/engines/engine.ts';
 
 type Behaviour = 'answers' | 'is deaf' | 'hangs' | 'refuses' | 'cannot be reached' | 'is full';

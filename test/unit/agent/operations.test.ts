@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import Type from 'typebox';
 import { expect, test } from 'vitest';
-import type { Instances } from '../../../src/agent/instances.ts';
+import type { Instances } from '../../../src/agent/instances/instances.ts';
 import { defineOperation } from '../../../src/agent/operations/operation.ts';
 import { Operations } from '../../../src/agent/operations/operations.ts';
 import { pause } from '../../../src/core/timing.ts';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { Standing } from '../../../src/agent/standing.ts';
+import { Standing } from '../../../src/agent/instances/standing.ts';
 import type { StandingSample } from '../../../src/engines/engine.ts';
 
 const replica: StandingSample = {

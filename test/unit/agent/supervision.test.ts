@@ -1,18 +1,18 @@
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Backoff } from '../../../src/agent/backoff.ts';
+import { Backoff } from '../../../src/agent/instances/backoff.ts';
 import {
   makeDirectories,
   removeDirectories,
   restoreTemporary,
-} from '../../../src/agent/instance-directories.ts';
-import { errorLines } from '../../../src/agent/log-tail.ts';
-import { RestartTimer } from '../../../src/agent/restart-timer.ts';
-import { NonceMemory } from '../../../src/agent/nonce-memory.ts';
+} from '../../../src/agent/instances/instance-directories.ts';
+import { errorLines } from '../../../src/agent/instances/log-tail.ts';
+import { RestartTimer } from '../../../src/agent/instances/restart-timer.ts';
+import { NonceMemory } from '../../../src/trust/agent/nonce-memory.ts';
 import { instanceId } from '../../../src/core/ids.ts';
-import { engineUser } from '../../../src/engines/installation.ts';
-import { socketDirectory } from '../../../src/engines/socket-path.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
+import { socketDirectory } from '../../../src/system/socket-path.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 describe('delays between restarts', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nextLeader } from '../../../src/cli/up/next-leader.ts';
-import type { MachineVersionsJson, ManagerJson } from '../../../src/core/rest-types.ts';
+import type { MachineVersionsJson, ManagerJson } from '../../../src/core/api/rest-types.ts';
 
 const port = 35_001;
 const manager = (

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { packageRoot } from '../../../src/engines/package-root.ts';
+import { packageRoot } from '../../../src/system/package-root.ts';
 
 const compiled = join(packageRoot(), 'dist', 'src', 'cli', 'small-heap.js');
 

@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { summary } from '../../../src/cli/up/summary.ts';
-import type { ClusterJson } from '../../../src/core/rest-types.ts';
+import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
 import { shellWords } from '../../../src/core/shell-words.ts';
 import { defaultHomeDirectory, homeAt } from '../../../src/manager/home.ts';
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { ManagerApi } from '../../../src/cli/manager-api.ts';
 import type { Terminal } from '../../../src/cli/terminal.ts';
 import { watchJob } from '../../../src/cli/watch-job.ts';
-import type { JobEventJson, JobJson, StepJson } from '../../../src/core/rest-types.ts';
+import type { JobEventJson, JobJson, StepJson } from '../../../src/core/api/rest-types.ts';
 
 class Sink extends Writable {
   text = '';

@@ -6,7 +6,7 @@ import type {
   KnownClusterJson,
   KnownNodeJson,
   KnownStorageNodeJson,
-} from '../../../src/core/topology-json.ts';
+} from '../../../src/core/api/topology-json.ts';
 import { outageStates, shardStates } from '../../../src/ha/diagnose/shard-states.ts';
 
 type Standing = NonNullable<KnownStorageNodeJson['standing']>;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { restoreTimeText } from '../../../src/core/backup/restore-time.ts';
+import { restoreTimeText } from '../../../src/backups/core/restore-time.ts';
 import { parseAddress, parseHostPort } from '../../../src/core/parameters/address.ts';
 import { parseDuration, parseQuantity, parseSize } from '../../../src/core/parameters/quantity.ts';
 import { parseTime } from '../../../src/core/parameters/time.ts';
-import { variableValue } from '../../../src/engines/mysql/variable-value.ts';
+import { variableValue } from '../../../src/engines/mysql/variables/variable-value.ts';
 
 const noon = Date.UTC(2026, 1, 28, 12) * 1000;
 

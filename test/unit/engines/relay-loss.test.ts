@@ -3,8 +3,12 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { layoutBelow } from '../../../src/engines/mysql/layout.ts';
-import { persistedValue } from '../../../src/engines/mysql/persisted-variables.ts';
-import { markRelayLoss, parseRelayLoss, secureRelayLogs } from '../../../src/engines/mysql/relay-loss.ts';
+import { persistedValue } from '../../../src/engines/mysql/variables/persisted-variables.ts';
+import {
+  markRelayLoss,
+  parseRelayLoss,
+  secureRelayLogs,
+} from '../../../src/engines/mysql/replication/relay-loss.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 async function server(acknowledges: 'ON' | 'OFF') {

@@ -1,7 +1,7 @@
 import { readFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { engineUser } from '../../../src/engines/installation.ts';
+import { engineUser } from '../../../src/engines/installation/installation.ts';
 import { TemplateStore } from '../../../src/engines/template.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobId, type JobId } from '../../../src/core/ids.ts';
-import { backupLock } from '../../../src/core/backup/lock.ts';
+import { backupLock } from '../../../src/backups/core/lock.ts';
 import { LockQueue } from '../../../src/jobs/lock-queue.ts';
 
 interface ModelJob {

@@ -17,15 +17,15 @@ import {
   type HomeConfig,
 } from '../../../src/manager/home-config.ts';
 import { endProcess, readLiveProcess, recordThisProcess } from '../../../src/manager/process-file.ts';
-import { identityOf, isAlive, type ProcessIdentity } from '../../../src/engines/process-identity.ts';
+import { identityOf, isAlive, type ProcessIdentity } from '../../../src/system/process-identity.ts';
 import {
   catalogKey,
   installationSecret,
   isManagersHome,
   readMetadataCredentials,
   storeMachineKeys,
-} from '../../../src/manager/secrets.ts';
-import { machineKeys } from '../../../src/core/machine-keys.ts';
+} from '../../../src/trust/manager/secrets.ts';
+import { machineKeys } from '../../../src/trust/core/machine-keys.ts';
 
 let directory: string;
 let home: Home;

@@ -1,13 +1,13 @@
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
-import { InstallationAuthority } from '../../../src/catalog/installation-authority.ts';
-import { KnownServers } from '../../../src/catalog/known-servers.ts';
-import { MachineSecret } from '../../../src/catalog/machine-secret.ts';
-import { MetadataCluster } from '../../../src/catalog/metadata-cluster.ts';
+import { InstallationAuthority } from '../../../src/trust/catalog/installation-authority.ts';
+import { KnownServers } from '../../../src/trust/catalog/known-servers.ts';
+import { MachineSecret } from '../../../src/trust/catalog/machine-secret.ts';
+import { MetadataCluster } from '../../../src/catalog/nodes/metadata-cluster.ts';
 import type { OutsideRecord } from '../../../src/catalog/outside-record.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { homeAt } from '../../../src/manager/home.ts';
-import { MetadataAccess } from '../../../src/manager/metadata-access.ts';
+import { MetadataAccess } from '../../../src/manager/metadata/metadata-access.ts';
 import { Peers } from '../../../src/manager/peers.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

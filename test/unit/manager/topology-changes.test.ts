@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { replayTopology } from '../../../src/core/replay-topology.ts';
+import { replayTopology } from '../../../src/core/api/replay-topology.ts';
 import type {
   KnownClusterJson,
   KnownNodeJson,
   KnownStorageNodeJson,
-} from '../../../src/core/topology-json.ts';
+} from '../../../src/core/api/topology-json.ts';
 import { changedClusters, topologyChanges } from '../../../src/manager/events/topology-changes.ts';
 
 const known = (port: number): KnownNodeJson => ({

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { EventBodyJson } from '../../../src/core/event-json.ts';
-import type { KnownMachineJson } from '../../../src/core/topology-json.ts';
+import type { EventBodyJson } from '../../../src/core/api/event-json.ts';
+import type { KnownMachineJson } from '../../../src/core/api/topology-json.ts';
 import { TopologyWatch } from '../../../src/manager/events/topology-watch.ts';
 
 const machine = (status: KnownMachineJson['status']): KnownMachineJson => ({

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { TableUse } from '../../../src/engines/mysql/table-use.ts';
+import type { TableUse } from '../../../src/moves/engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { shardId } from '../../../src/core/ids.ts';
 import { combineTables } from '../../../src/queries/cluster-tables.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { ManagerJson, MetadataNodeJson } from '../../../src/core/rest-types.ts';
+import type { ManagerJson, MetadataNodeJson } from '../../../src/core/api/rest-types.ts';
 import { mayFail } from '../../../src/queries/managers-now.ts';
 
 /** `+` is up, `-` is down. */

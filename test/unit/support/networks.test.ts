@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { packageRoot } from '../../../src/engines/package-root.ts';
+import { packageRoot } from '../../../src/system/package-root.ts';
 
 /** Two files run in parallel, so their installations must not use the same addresses. */
 it('every file of integration tests has a network of its own', async () => {

@@ -31,7 +31,7 @@
 
 /*
  * Time for a manager to accept a request; another one may have to become the leader first. Managers ignore older requests
- * (src/catalog/move-requests.ts).
+ * (src/moves/catalog/move-requests.ts).
  */
 #define ACCEPT_MILLISECONDS 60000
 

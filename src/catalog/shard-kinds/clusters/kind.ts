@@ -1,5 +1,5 @@
 import type { ShardId } from '../../../core/ids.ts';
-import { GatheredRead } from '../../gathered-read.ts';
+import { GatheredRead } from '../../database/gathered-read.ts';
 import type { OpenShardKind } from '../sources.ts';
 import { clusterLedger } from './ledger.ts';
 import { readRecords, type Opened } from './read-records.ts';

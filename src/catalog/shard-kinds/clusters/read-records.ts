@@ -1,10 +1,10 @@
 import { groupBy } from '../../../core/group-by.ts';
 import type { ShardId } from '../../../core/ids.ts';
-import { clusterScope } from '../../credentials.ts';
+import { clusterScope } from '../../../trust/catalog/credentials.ts';
 import { NodeAccess } from '../../node-access.ts';
 import { suspendedUntil } from '../../noswitch.ts';
 import type { ShardRecord } from '../../shard-records.ts';
-import type { Sql } from '../../sql.ts';
+import type { Sql } from '../../database/sql.ts';
 import type { ShardSources } from '../sources.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { HostPort } from '../../../core/model.ts';
-import type { MetadataCluster } from '../../metadata-cluster.ts';
-import type { RecordedStep } from '../../metadata-record.ts';
+import type { MetadataCluster } from '../../nodes/metadata-cluster.ts';
+import type { RecordedStep } from '../../nodes/metadata-record.ts';
 import type { ShardLedger, ShardStep } from '../../shard-ledger.ts';
 
 const addressOf = ({ hostaddr, port }: HostPort): HostPort => ({ hostaddr, port });

@@ -8,7 +8,7 @@ import {
 } from '../../collectors.ts';
 import { numberOf, textOf, type SqlRow } from '../../sql.ts';
 import { globalStatusMetrics, globalVariableMetrics, type NamedValue } from './global-status.ts';
-import { channelStatement } from '../replication-lag.ts';
+import { channelStatement } from '../replication/replication-lag.ts';
 import { groupMetrics, groupStatement, replicationMetrics } from './replication.ts';
 
 /** In ms; time limit for each query, enforced by the server. */

@@ -1,8 +1,8 @@
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { gauge, type Metric } from '../../../core/metrics.ts';
 import { numberOf, textOf, type SqlRow } from '../../sql.ts';
-import { groupChannel } from '../group.ts';
-import { lagOf } from '../replication-lag.ts';
+import { groupChannel } from '../replication/group.ts';
+import { lagOf } from '../replication/replication-lag.ts';
 
 /** All members of the group from the view of this server; empty if it is in no group. */
 export const groupStatement = `

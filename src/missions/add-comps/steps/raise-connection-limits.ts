@@ -2,7 +2,7 @@ import type { NodeAccess } from '../../../catalog/node-access.ts';
 import { clusterId } from '../../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../../core/model.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
-import { raiseVariable } from '../../../engines/mysql/variables.ts';
+import { raiseVariable } from '../../../engines/mysql/variables/variables.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';

@@ -1,13 +1,13 @@
 import { Parse } from 'typebox/value';
-import type { Backup } from '../../../catalog/backups.ts';
+import type { Backup } from '../../../backups/catalog/backups.ts';
 import { unfinishedRequests } from '../../../catalog/jobs.ts';
-import { keepAll } from '../../../core/backup/retention.ts';
+import { keepAll } from '../../../backups/core/retention.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
-import { addImages, type ShardImage } from '../../backup/add-image.ts';
-import { storedImage } from '../../backup/prepared.ts';
-import { storeShard } from '../../backup/store-steps.ts';
+import { addImages, type ShardImage } from '../../../backups/missions/backup/add-image.ts';
+import { storedImage } from '../../../backups/missions/backup/prepared.ts';
+import { storeShard } from '../../../backups/missions/backup/store-steps.ts';
 import type { Context } from '../../clusters/orders.ts';
 import { recordedShards, stepPaths, type AddShardsPrepared } from '../prepared.ts';
 

@@ -1,4 +1,4 @@
-import type { ClusterMemo } from '../../../catalog/cluster-memo.ts';
+import type { ClusterMemo } from '../../../catalog/nodes/cluster-memo.ts';
 import { computeNodeId, shardId, storageNodeId } from '../../../core/ids.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';

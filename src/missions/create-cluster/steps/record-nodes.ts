@@ -1,4 +1,4 @@
-import type { Sql } from '../../../catalog/sql.ts';
+import type { Sql } from '../../../catalog/database/sql.ts';
 import type { ClusterId, ComputeNodeId } from '../../../core/ids.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';

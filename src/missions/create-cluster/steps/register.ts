@@ -1,11 +1,11 @@
-import { newBackupKey } from '../../../catalog/backup-keys.ts';
+import { newBackupKey } from '../../../backups/catalog/backup-keys.ts';
 import { metadataPurpose, newMetadataAccount } from '../../../catalog/compute-access.ts';
-import { clusterScope } from '../../../catalog/credentials.ts';
+import { clusterScope } from '../../../trust/catalog/credentials.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { newClusterAccounts, newProxyAccount } from '../../nodes/accounts.ts';
-import { noteAboutKey } from '../../backup/key-parameter.ts';
+import { noteAboutKey } from '../../../backups/missions/backup/key-parameter.ts';
 import type { Context } from '../../clusters/orders.ts';
 import { wantedMysqlProxy } from '../../clusters/proxy-settings.ts';
 import type { ClusterOrder } from '../context.ts';

@@ -1,0 +1,131 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeadlineError } from '../../core/abort.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import type { InstanceId } from '../../core/ids.ts';
+import { within } from '../../core/timing.ts';
+import type { EngineInstance } from '../../engines/engine.ts';
+import { lockFile } from '../../system/file-lock.ts';
+import type { ProcessIdentity } from '../../system/process-identity.ts';
+import { engineKinds } from '../../engines/registry.ts';
+import { detectCgroup } from '../cgroup/detect.ts';
+import { whenNotBusy } from '../cgroup/files.ts';
+import { tokened } from '../cgroup/tokened.ts';
+import { engineProcesses } from './engine-owner.ts';
+import { EngineProcess } from '../../engines/engine-process.ts';
+import { Engines } from './engines.ts';
+import { endsInOrder } from './in-order.ts';
+import { removeDirectories } from './instance-directories.ts';
+import { RecordStore, type InstanceRecord } from '../instance-record.ts';
+
+export interface ShutDownOptions {
+  /** State directory of an agent that has ended or will end soon. */
+  readonly stateDirectory: string;
+  /** Of the agent's own accounts in the engines; empty if it is lost. */
+  readonly localPassword: string;
+  /** Whether to remove all directories and records of the instances too. */
+  readonly remove: boolean;
+}
+
+export interface ShutDownReport {
+  readonly stopped: readonly InstanceId[];
+  /** Directories with names of instances that the agent did not create. They were left alone. */
+  readonly foreign: readonly string[];
+}
+
+const lockWaitMs = 20_000;
+const orderlyMs = 90_000;
+const killMs = 15_000;
+
+interface Found {
+  readonly record: InstanceRecord;
+  readonly engine: EngineInstance;
+  readonly processes: readonly ProcessIdentity[];
+}
+
+/**
+ * Ends the engine processes of a state directory without an agent. The desired states of the instances do not
+ * change, so the next agent starts them again. Holds the agent's lock meanwhile.
+ *
+ * @throws KlusterError already_running while an agent uses the state directory
+ */
+export async function shutDownInstances(options: ShutDownOptions): Promise<ShutDownReport> {
+  const { stateDirectory, remove } = options;
+  const records = join(stateDirectory, 'instances');
+  if (!existsSync(records)) return { stopped: [], foreign: [] };
+  const lock = await agentLock(stateDirectory);
+  try {
+    const store = await RecordStore.open(records);
+    const engines = await Engines.open({
+      templateDirectory: join(stateDirectory, 'templates'),
+      certificateDirectory: join(stateDirectory, 'certificate'),
+    });
+    const searches = (await store.load()).map(async (record): Promise<Found> => {
+      const { instanceId: id, spec } = record;
+      // No accounts, because they are needed only to create an instance.
+      const engine = engines.instance({ id, spec, accounts: [], localPassword: options.localPassword });
+      return { record, engine, processes: await engineProcesses(engine) };
+    });
+    const found = await Promise.all(searches);
+    for (const { name } of engineKinds) {
+      const instances = found.filter(({ record }) => record.spec.engine === name);
+      // All engines are closed for writes before the first one ends, because commits wait for
+      // acknowledgements of other nodes.
+      const running = instances.filter(({ processes }) => processes.length > 0);
+      const inOrder = await Promise.all(running.map(({ engine }) => endsInOrder(engine)));
+      await Promise.all(running.map((one, index) => endProcesses(one, inOrder[index] === true)));
+    }
+    const foreign = remove ? await removeAll(found, store) : [];
+    const stopped = found.filter(({ processes }) => processes.length > 0);
+    return { stopped: stopped.map(({ record }) => record.instanceId), foreign };
+  } finally {
+    await lock.release();
+  }
+}
+
+async function agentLock(stateDirectory: string): Promise<{ release(): Promise<void> }> {
+  try {
+    return await lockFile(join(stateDirectory, 'agent.lock'), AbortSignal.timeout(lockWaitMs));
+  } catch (error) {
+    if (!isDeadlineError(error)) throw error;
+    throw new KlusterError('already_running', `an agent still uses ${stateDirectory}`, { cause: error });
+  }
+}
+
+async function endProcesses({ record, engine, processes }: Found, inOrder: boolean): Promise<void> {
+  for (const identity of processes) {
+    const process = EngineProcess.adopt(identity);
+    try {
+      if (inOrder) process.signal(engine.stopSignal);
+      if (inOrder && (await endsWithin(process, orderlyMs))) continue;
+      process.kill();
+      if (await endsWithin(process, killMs)) continue;
+      throw new KlusterError(
+        'agent_refused',
+        `process ${String(identity.pid)} of ${record.instanceId} does not end after SIGKILL`,
+      );
+    } finally {
+      process.release();
+    }
+  }
+}
+
+async function endsWithin(process: EngineProcess, milliseconds: number): Promise<boolean> {
+  return (await within(milliseconds, process.exited)) !== 'late';
+}
+
+async function removeAll(found: readonly Found[], store: RecordStore): Promise<readonly string[]> {
+  const cgroup = detectCgroup();
+  const foreign: string[] = [];
+  for (const { record, engine } of found) {
+    const { instanceId, token } = record;
+    if (cgroup !== null) {
+      await whenNotBusy(() => {
+        tokened(cgroup, token).remove(instanceId);
+      });
+    }
+    foreign.push(...(await removeDirectories({ instanceId, token, directories: engine.directories })));
+    await store.delete(instanceId);
+  }
+  return foreign;
+}

@@ -1,0 +1,82 @@
+import type { OperationProgress } from '../../../core/agent-protocol.ts';
+import { restoreTimeText } from '../../core/restore-time.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../../core/gtid-set.ts';
+import type { OpenedCopy } from '../../../engines/engine.ts';
+import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
+import { replayLogs } from '../../engines/mysql/replay-logs.ts';
+import type { ImagePlace } from '../../vault/image/image-store.ts';
+import { fetchLogs } from '../../vault/logs/fetch-logs.ts';
+import { LogStore } from '../../vault/logs/log-store.ts';
+import {
+  neededRange,
+  planReplay,
+  portionsOf,
+  type ReplayPlan,
+  type ReplayStep,
+} from '../../vault/logs/replay-plan.ts';
+
+/** In bytes; size of the logs that are stored next to the data at the same time. */
+const portionBytes = 1024 * 1024 * 1024;
+
+interface Replay {
+  readonly place: ImagePlace;
+  /** In µs since 1970; later commits are not replayed. */
+  readonly until: number;
+  /** GTID of the first transaction that is not replayed. */
+  readonly before?: string | undefined;
+  readonly report: (progress: OperationProgress) => void;
+}
+
+/**
+ * Replays the commits between an image and a time.
+ * @throws KlusterError restore_time_unreachable, backup_damaged
+ */
+export async function replayArchive(
+  engine: OpenedCopy,
+  { place, until, before, report }: Replay,
+  signal: AbortSignal,
+): Promise<void> {
+  const { session } = engine;
+  const store = new LogStore(place);
+  const from = GtidSet.parse(await executedGtids(session));
+  const plan = planReplay(await store.history(signal), { from, until });
+  requireReachable(plan, until, place);
+  const total = bytesOf(plan.steps);
+  let done = 0;
+  for (const steps of portionsOf(plan.steps, portionBytes)) {
+    report({ doing: 'executing logs', done, total });
+    const isOver = await engine.withFiles(
+      (directory) => fetchLogs(store, { steps, until, before, directory }, signal),
+      async (directory, fetched) => {
+        await replayLogs(session, { directory, ...fetched }, signal);
+        return fetched.isOver;
+      },
+    );
+    if (isOver) return;
+    done += bytesOf(steps);
+  }
+}
+
+const bytesOf = (steps: readonly ReplayStep[]): number =>
+  steps.map(neededRange).reduce((sum, { start, end }) => sum + end - start, 0);
+
+/** @throws KlusterError restore_time_unreachable */
+export function requireReachable(
+  { gap, abandoned }: ReplayPlan,
+  until: number,
+  { folder }: Pick<ImagePlace, 'folder'>,
+): void {
+  if (gap !== null && until > gap.after) {
+    const after = gap.after === 0 ? 'the image' : restoreTimeText(gap.after);
+    throw new KlusterError(
+      'restore_time_unreachable',
+      `${folder} lacks ${String(gap.missing.size)} transactions between ${after} and ${restoreTimeText(gap.before)}`,
+    );
+  }
+  if (abandoned.isEmpty) return;
+  throw new KlusterError(
+    'restore_time_unreachable',
+    `the image in ${folder} has ${String(abandoned.size)} transactions that were lost in a failover: it cannot be restored to a later time`,
+  );
+}

@@ -1,0 +1,102 @@
+import Type from 'typebox';
+import { BackupPlace } from '../../core/operations.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../../core/gtid-set.ts';
+import { instanceId } from '../../../core/ids.ts';
+import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
+import { quoteIdentifier } from '../../../engines/mysql/session/quote.ts';
+import { copiesDatabase, readUserTables } from '../../../engines/mysql/user-tables.ts';
+import { endBranch, preparedBranches } from '../../../engines/mysql/replication/xa.ts';
+import { textOf, type SqlSession } from '../../../engines/sql.ts';
+import { ImageStore } from '../../vault/image/image-store.ts';
+import { withBackupPlace } from './backup-place.ts';
+import { compareWithServer } from './compare-with-server.ts';
+import { copiesOf } from '../../../agent/operations/copies.ts';
+import { fetchInProcess } from './image-process.ts';
+import { defineOperation } from '../../../agent/operations/operation.ts';
+import { replayArchive } from './replay-archive.ts';
+import { requireRoom } from './require-room.ts';
+
+/** In MB; reserved for logs and for the other servers of the machine. */
+const spareMb = 2048;
+const checkMs = 24 * 3_600_000;
+
+/**
+ * Restores an image and the logs after it, up to a time, on a temporary server next to a storage node's data,
+ * and checks every page and every table. Everything is deleted afterwards.
+ */
+export const tryImageOperation = defineOperation({
+  name: 'try-image',
+  request: Type.Object({
+    /** The storage node whose machine and accounts are used. */
+    instanceId: Type.String(),
+    /** Whether it is a node of the shard that is restored. */
+    isOfShard: Type.Optional(Type.Boolean()),
+    place: BackupPlace,
+    image: Type.String(),
+    /** In µs since 1970. */
+    until: Type.Integer(),
+  }),
+  subject: (request) => request.instanceId,
+  async run(
+    { signal, instances, secret, report, cleanedUp },
+    { instanceId: id, place, image, until, isOfShard },
+  ) {
+    await cleanedUp();
+    const started = performance.now();
+    const { datadir } = instances.find(instanceId(id)).engine;
+    const found = await withBackupPlace(place, secret, async (opened) => {
+      const { bytes } = await new ImageStore(opened).manifest(image, signal);
+      await requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_trial' });
+      const progress = (done: number, total: number): void => {
+        report({ doing: 'fetching', done, total });
+      };
+      const copies = copiesOf(instances, id);
+      return copies.tryOut(
+        {
+          fill: (directory) =>
+            fetchInProcess({ place, secret, image, directory, isPatient: true, report: progress }, signal),
+          purpose: 'test',
+          work: async (engine) => {
+            const { session } = engine;
+            await replayArchive(engine, { place: opened, until, report }, signal);
+            const executed = GtidSet.parse(await executedGtids(session));
+            const tables = await checkTables(session, (done, total) => {
+              report({ doing: 'checking tables', done, total });
+            });
+            if (isOfShard !== true) return { tables };
+            report({ doing: 'comparing rows', done: 0, total: 0 });
+            return { tables, compared: await compareWithServer(copies, { session, executed }, signal) };
+          },
+        },
+        signal,
+      );
+    });
+    return { ...found, seconds: Math.round(performance.now() - started) / 1000 };
+  },
+});
+
+/**
+ * Reads every row and every index.
+ * @throws KlusterError backup_damaged naming the damaged tables
+ */
+async function checkTables(
+  session: SqlSession,
+  report: (done: number, total: number) => void,
+): Promise<number> {
+  // Prepared branches would block the check of tables. Aborting them is safe, because the server is
+  // temporary.
+  for (const name of await preparedBranches(session)) await endBranch(session, name, 'abort');
+  // Archived logs do not have the files of tables that were on their way from another shard.
+  const tables = (await readUserTables(session)).filter(({ database }) => database !== copiesDatabase);
+  const broken: string[] = [];
+  for (const [index, { database, table }] of tables.entries()) {
+    report(index, tables.length);
+    const name = `${quoteIdentifier(database)}.${quoteIdentifier(table)}`;
+    const rows = await session.query(`CHECK TABLE ${name}`, { timeoutMs: checkMs });
+    const errors = rows.filter((row) => textOf(row, 'Msg_type') === 'error');
+    if (errors.length > 0) broken.push(`${name}: ${errors.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
+  }
+  if (broken.length === 0) return tables.length;
+  throw new KlusterError('backup_damaged', `restored tables are damaged: ${broken.join('; ')}`);
+}

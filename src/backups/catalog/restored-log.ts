@@ -1,0 +1,87 @@
+import type { ShardId } from '../../core/ids.ts';
+import { quoteIdentifier, quoteText } from '../../engines/postgres/quote.ts';
+import { scramVerifier } from '../../trust/engines/postgres/scram.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
+import type { ClusterDefinitions, LoggedDefinition } from '../../catalog/logs/definitions.ts';
+
+/** The shard ids in the new cluster, by the shard numbers in the restored definitions. */
+export type ShardNumbers = ReadonlyMap<number, ShardId>;
+
+export interface Adopting {
+  readonly shards: ShardNumbers;
+  /** A superuser that exists on every compute node. */
+  readonly superuser: string;
+  /** The role for applications. */
+  readonly application: Credential;
+}
+
+/** Adapts the definitions log of another cluster to the new one. */
+export function restoredLog(
+  { applicationRoles, log }: Pick<ClusterDefinitions, 'applicationRoles' | 'log'>,
+  { shards, superuser, application }: Adopting,
+): readonly LoggedDefinition[] {
+  const roles = applicationRoles.flatMap(({ user, verifier }) => [
+    createRole(user, verifier),
+    `GRANT ALL ON DATABASE postgres TO ${quoteIdentifier(user)}`,
+    `GRANT ALL ON SCHEMA public TO ${quoteIdentifier(user)}`,
+  ]);
+  const verifier = scramVerifier(application.password);
+  const ending = [
+    // The role may have been dropped or renamed.
+    createRole(application.user, verifier),
+    `ALTER ROLE ${quoteIdentifier(application.user)} PASSWORD ${quoteText(verifier)}`,
+  ];
+  const byManager = (source: string): LoggedDefinition => definedBy(superuser, source);
+  return [...roles.map(byManager), ...log, ...ending.map(byManager)].map((entry) => ({
+    ...entry,
+    sql_src: withShardNumbers(entry.sql_src, shards),
+  }));
+}
+
+/** Skipped by compute nodes that already have the role. */
+const createRole = (user: string, verifier: string): string =>
+  `CREATE ROLE ${quoteIdentifier(user)} LOGIN CREATEDB CREATEROLE PASSWORD ${quoteText(verifier)}`;
+
+const definedBy = (superuser: string, source: string): LoggedDefinition => ({
+  objname: '',
+  db_name: 'postgres',
+  schema_name: '',
+  user_name: superuser,
+  role_name: superuser,
+  search_path: 'public',
+  optype: 'others',
+  objtype: 'role_or_group',
+  sql_src: source,
+  sql_storage_node: '',
+  target_shard_id: '0',
+  txn_id: '0',
+});
+
+const settingsPattern = /^\/\*kluster (.*?)\*\/ /su;
+const numbersPrefix = 'shards=';
+
+/**
+ * Adds a mapping of shard numbers to a logged statement for the compute nodes
+ * (`compute/src/definitions/log/ddl_restored.h`). The statement may already have such a mapping from an earlier
+ * restore.
+ */
+export function withShardNumbers(source: string, shards: ShardNumbers): string {
+  const found = settingsPattern.exec(source);
+  const settings = found?.[1]?.split(';') ?? [];
+  const former = settings.find((setting) => setting.startsWith(numbersPrefix));
+  const others = settings.filter((setting) => setting !== former);
+  const pairs =
+    former === undefined
+      ? [...shards].map(([there, here]) => `${String(there)}:${String(here)}`)
+      : carriedOn(former.slice(numbersPrefix.length), shards);
+  const text = source.slice(found?.[0].length ?? 0);
+  return `/*kluster ${[`${numbersPrefix}${pairs.join(',')}`, ...others].join(';')}*/ ${text}`;
+}
+
+function carriedOn(former: string, shards: ShardNumbers): readonly string[] {
+  return former.split(',').flatMap((pair) => {
+    const [there = '', between = ''] = pair.split(':');
+    const here = shards.get(Number(between));
+    return here === undefined ? [] : [`${there}:${String(here)}`];
+  });
+}

@@ -1,0 +1,104 @@
+import Type from 'typebox';
+import { withBackupPlace } from '../../agent/operations/backup-place.ts';
+import { copiesOf } from '../../../agent/operations/copies.ts';
+import { fetchInProcess } from '../../agent/operations/image-process.ts';
+import { defineOperation } from '../../../agent/operations/operation.ts';
+import { replayArchive } from '../../agent/operations/replay-archive.ts';
+import { decidedToCommit } from '../../../catalog/logs/commit-log.ts';
+import { metadataDatabaseName } from '../../../catalog/database/database.ts';
+import { furthest, readDefinitions, readSequences } from '../../../catalog/logs/definitions.ts';
+import { BackupPlace } from '../../core/operations.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { parseBranchName } from '../../../core/global-transaction.ts';
+import { clusterId } from '../../../core/ids.ts';
+import { quoteIdentifier } from '../../../engines/mysql/session/quote.ts';
+import { decidedThen, findCut, planCut } from './find-cut.ts';
+import { CutShard } from '../../missions/restore/past-of-cluster.ts';
+import { imagesInUse, readPastMoves, readPastShards } from '../../missions/restore/past-shards.ts';
+
+/**
+ * In µs; maximum difference between the clocks of two machines. Rows of a moment may contain values that
+ * another clock created later.
+ */
+const clockDifferenceUs = 60_000_000;
+
+/**
+ * Replays logs after the restored time as far as they exist. They may be damaged or missing, which must not
+ * prevent the restore.
+ */
+async function replayAhead(...[engine, replay, signal]: Parameters<typeof replayArchive>): Promise<void> {
+  try {
+    await replayArchive(engine, replay, signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof KlusterError)) throw error;
+  }
+}
+
+/**
+ * Reads the metadata of a cluster at a given time. They are restored on a temporary server that accepts no
+ * other clients.
+ */
+export const readPast = defineOperation({
+  name: 'read-past',
+  request: Type.Object({
+    /** The metadata server whose machine and accounts are used. */
+    instanceId: Type.String(),
+    place: BackupPlace,
+    image: Type.String(),
+    /** In µs since 1970. */
+    until: Type.Integer(),
+    cluster: Type.Object({ id: Type.Integer(), name: Type.String() }),
+    /** Names of prepared branches. */
+    branches: Type.Array(Type.String()),
+    /** Shards of the backup. The logs of those in use must end so that no transaction is restored partially. */
+    shards: Type.Array(CutShard),
+  }),
+  // Not the instance alone: a restore would wait for the end of a backup, or of its test.
+  subject: ({ instanceId }) => `past of ${instanceId}`,
+  async run({ signal, instances, secret, report }, request) {
+    const { instanceId, place, image, until, cluster, branches, shards } = request;
+    const progress = (done: number, total: number): void => {
+      report({ doing: 'fetching', done, total });
+    };
+    return withBackupPlace(place, secret, (opened) =>
+      copiesOf(instances, instanceId).tryOut(
+        {
+          purpose: 'restore',
+          fill: (directory) =>
+            fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
+          work: async (engine) => {
+            await replayArchive(engine, { place: opened, until, report }, signal);
+            const { session } = engine;
+            await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
+            const named = branches.flatMap((name) => {
+              const transaction = parseBranchName(name);
+              return transaction === undefined ? [] : [{ name, transaction }];
+            });
+            const transactions = named.map(({ transaction }) => transaction);
+            const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
+            const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
+            const moves = await readPastMoves(session, cluster.id, definitions.log);
+            const used =
+              shards.length === 0
+                ? []
+                : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
+            const planned = await planCut({ cluster: cluster.name, shards: used, until, secret }, signal);
+            const decidedRecently = await decidedThen(session, planned);
+            await replayAhead(engine, { place: opened, until: until + clockDifferenceUs, report }, signal);
+            const later = await readSequences(session, clusterId(cluster.id));
+            return {
+              cut: await findCut(session, planned, decidedRecently, signal),
+              commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
+              definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
+              versions: planned.shards.map(({ version }) => version),
+              used: used.map(({ shard }) => shard),
+              moves,
+            };
+          },
+        },
+        signal,
+      ),
+    );
+  },
+});

@@ -1,0 +1,71 @@
+import Type from 'typebox';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { defineMission } from '../../../jobs/mission.ts';
+import { serial, type Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { vaultAddress } from '../../vault/address.ts';
+import { backupStorageParas, type BackupStorageParas } from './parameters.ts';
+import { probeStep } from './probe.ts';
+
+export const storageLock = (name: string): string => `backup storage:${name}`;
+
+async function requireNew({ catalog }: Services, name: string): Promise<void> {
+  const isTaken = await catalog.database.read((sql) => catalog.backupStorages.exists(sql, name));
+  if (isTaken) throw new KlusterError('backup_storage_exists', `a backup storage named ${name} exists`);
+}
+
+/** Registers a backup storage after every storage machine has tested it. */
+export const createBackupStorage = defineMission<Services>()({
+  jobType: 'create_backup_storage',
+  aliases: [],
+  summary: 'Register a backup storage',
+  paras: backupStorageParas,
+  prepared: Type.Object({}),
+  example: { name: 'backups', stype: 'LOCAL', path: '/srv/backups' },
+  doneText: 'create backup storage successfully',
+
+  async admit(services, paras) {
+    vaultAddress(paras);
+    await requireNew(services, paras.name);
+    return { admitted: true, locks: [storageLock(paras.name)] };
+  },
+
+  async prepare({ services }, paras) {
+    await requireNew(services, paras.name);
+    return {};
+  },
+
+  plan: (paras) =>
+    serial('create_backup_storage', `register ${paras.name}`, [
+      probeStep(paras.name, vaultAddress(paras)),
+      recordStep(paras),
+    ]),
+
+  attachment: () => ({}),
+});
+
+/**
+ * An existing row was written by an earlier attempt of this step: `prepare` found none, and the name has been
+ * locked since.
+ */
+function recordStep(paras: BackupStorageParas): Step<Services> {
+  const { name, stype: type } = paras;
+  return {
+    kind: 'step',
+    key: 'record',
+    title: `record ${name}`,
+    deadlineMs: 20_000,
+    async run({ services, signal }) {
+      const { database, backupStorages } = services.catalog;
+      await database.write(async (sql) => {
+        if (await backupStorages.exists(sql, name)) return;
+        await backupStorages.insert(sql, { name, type, address: vaultAddress(paras) });
+      }, signal);
+      return null;
+    },
+    async undo({ services, signal }) {
+      const { database, backupStorages } = services.catalog;
+      await database.write((sql) => backupStorages.remove(sql, name), signal);
+    },
+  };
+}

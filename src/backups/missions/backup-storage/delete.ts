@@ -1,0 +1,56 @@
+import Type from 'typebox';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { defineMission } from '../../../jobs/mission.ts';
+import { pointOfNoReturn, serial, type Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { storageLock } from './create.ts';
+import { storageName } from './parameters.ts';
+import { requireStorage } from './update.ts';
+
+/** Removes a backup storage from the catalog. The stored backups are not deleted. */
+export const deleteBackupStorage = defineMission<Services>()({
+  jobType: 'delete_backup_storage',
+  aliases: [],
+  summary: 'Remove a backup storage from the list. Its files stay',
+  paras: Type.Object({ name: storageName }),
+  prepared: Type.Object({}),
+  example: { name: 'backups' },
+  doneText: 'delete backup storage successfully',
+
+  async admit(services, { name }) {
+    await requireUnused(services, name);
+    return { admitted: true, locks: [storageLock(name)] };
+  },
+
+  async prepare({ services }, { name }) {
+    await requireUnused(services, name);
+    return {};
+  },
+
+  plan: ({ name }) => serial('delete_backup_storage', `forget ${name}`, [pointOfNoReturn, removeStep(name)]),
+
+  attachment: () => ({}),
+});
+
+/** @throws KlusterError backup_storage_not_found, backup_storage_in_use */
+async function requireUnused(services: Services, name: string): Promise<void> {
+  await requireStorage(services, name);
+  const { database, backups } = services.catalog;
+  const clusters = await database.read((sql) => backups.clustersIn(sql, name));
+  if (clusters.length > 0)
+    throw new KlusterError('backup_storage_in_use', `${name} has backups of ${clusters.join(', ')}`);
+}
+
+function removeStep(name: string): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'remove',
+    title: `remove ${name} from the catalog`,
+    deadlineMs: 20_000,
+    async run({ services, signal }) {
+      const { database, backupStorages } = services.catalog;
+      await database.write((sql) => backupStorages.remove(sql, name), signal);
+      return null;
+    },
+  };
+}

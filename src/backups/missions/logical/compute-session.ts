@@ -1,0 +1,41 @@
+import type { ClusterId } from '../../../core/ids.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { ComputeNode } from '../../../core/model.ts';
+import type { SqlSession } from '../../../engines/sql.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+
+type Asking = Pick<Context, 'services' | 'signal'>;
+
+/** @throws KlusterError program_failed */
+export async function servingComputeNode(
+  { services, signal }: Asking,
+  cluster: ClusterId,
+): Promise<ComputeNode> {
+  const { catalog } = services;
+  const comps = await catalog.database.read(
+    (sql) => catalog.computeNodes.list(sql, { clusterId: cluster }),
+    signal,
+  );
+  const found = comps.find(({ status }) => status === 'active');
+  if (found !== undefined) return found;
+  throw new KlusterError('program_failed', `cluster ${String(cluster)} has no active compute node`);
+}
+
+/** Runs `work` as the superuser of the compute node. */
+export async function onCompute<T>(
+  { services, signal }: Asking,
+  comp: ComputeNode,
+  database: string,
+  work: (session: SqlSession) => Promise<T>,
+): Promise<T> {
+  const access = await services.catalog.nodeAccess(comp.clusterId, signal);
+  return access.postgres(comp, signal, work, { database });
+}
+
+/** A database of a compute node, as operations of agents expect it. The password is sent separately. */
+export const databaseOf = ({ hostaddr, port }: ComputeNode, user: string, database: string) => ({
+  hostaddr,
+  port,
+  user,
+  database,
+});

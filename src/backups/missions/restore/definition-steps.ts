@@ -1,0 +1,111 @@
+import Type from 'typebox';
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { clusterId, computeNodeId, shardId } from '../../../core/ids.ts';
+import { awaitDefinitions } from '../../../engines/postgres/definitions.ts';
+import { parallel, serial, type Group, type Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import {
+  beginMirrors,
+  copyMirrors,
+  setMirrorsOnly,
+  type MirrorOrder,
+} from '../../../missions/clusters/mirror-steps.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { updateComputeNodes, type NamedComp } from '../../../missions/clusters/update-compute-nodes.ts';
+import { onlyIf, placementOf } from './placement.ts';
+import { stepPaths, type RestorePrepared } from './prepared.ts';
+
+/** In ms; depends on the length of the definitions log. */
+const followDeadlineMs = 24 * 3_600_000;
+const setDeadlineMs = 60_000;
+
+/** Output of the step that restores the definitions: the last entry of their log. */
+const definedUpTo = Type.Object({ entry: Type.Integer() });
+
+/**
+ * Waits until the compute nodes have applied the definitions. One that does not answer applies them before it
+ * accepts clients.
+ */
+export function followDefinitions({ comps }: RestorePrepared): Group<Services> {
+  return parallel('follow', 'apply the DDL on the compute nodes', comps.map(followStep));
+}
+
+function followStep({ id, name }: NamedComp): Step<Services> {
+  return {
+    kind: 'step',
+    key: name,
+    title: `apply the DDL on ${name}`,
+    deadlineMs: followDeadlineMs,
+    async run(context) {
+      const { services, signal } = context;
+      const { entry } = context.outputOf(stepPaths.define, definedUpTo);
+      const { database, topologies } = services.catalog;
+      const { at, access } = await database.read((sql) => topologies.wanted(sql, computeNodeId(id)), signal);
+      try {
+        await access.postgres(at, signal, (session) => awaitDefinitions(session, name, entry, signal));
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof KlusterError) || error.kind !== 'engine_sql') throw error;
+        await context.note(`${name} applies the DDL when it answers: ${errorText(error)}`);
+      }
+      return null;
+    },
+  };
+}
+
+const spareOrder = (prepared: RestorePrepared): MirrorOrder => ({
+  cluster: clusterId(prepared.target.id),
+  shards: (context) => placementOf(context, prepared).spare.map((id) => shardId(id)),
+});
+
+/** The first shard always gets data, and in jobs of earlier versions all `shards` do. */
+const mayHaveSpare = ({ images, shards, spare }: RestorePrepared): boolean =>
+  spare.length > 0 || (images !== undefined && shards.length > 1);
+
+/**
+ * Shards without restored data also lack the mirrored tables. Until they have them, compute nodes must use
+ * these shards for nothing else.
+ */
+export function setSpareAside(prepared: RestorePrepared): readonly (Step<Services> | Group<Services>)[] {
+  const { cluster, shards } = spareOrder(prepared);
+  if (!mayHaveSpare(prepared)) return [];
+  const aside: Step<Services> = {
+    kind: 'step',
+    key: 'set_aside',
+    title: 'exclude the shards without data',
+    deadlineMs: setDeadlineMs,
+    async run(context) {
+      await setMirrorsOnly(context, cluster, shards(context), true);
+      return null;
+    },
+    undo: (context) => setMirrorsOnly(context, cluster, shards(context), false),
+  };
+  return [serial('spare', 'exclude the shards without data', [aside, updateComputeNodes(prepared.comps)])];
+}
+
+/**
+ * Copies the mirrored tables to the shards without restored data, so that they can be used like the others.
+ */
+export function mirrorToSpare(prepared: RestorePrepared): readonly Group<Services>[] {
+  if (!mayHaveSpare(prepared)) return [];
+  const order = spareOrder(prepared);
+  const join: Step<Services> = {
+    kind: 'step',
+    key: 'join',
+    title: 'include all shards again',
+    deadlineMs: setDeadlineMs,
+    async run(context) {
+      await setMirrorsOnly(context, order.cluster, order.shards(context), false);
+      return null;
+    },
+  };
+  const steps = [beginMirrors(order), copyMirrors(order), join];
+  const hasSpare = (context: Context): boolean => order.shards(context).length > 0;
+  return [
+    serial(
+      'mirror',
+      'copy the mirrored tables to the shards without data',
+      steps.map((step) => onlyIf(hasSpare, step)),
+    ),
+  ];
+}

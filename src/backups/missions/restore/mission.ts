@@ -1,0 +1,174 @@
+import { Check } from 'typebox/value';
+import type { Backup } from '../../catalog/backups.ts';
+import { shardImages } from '../../core/description.ts';
+import { restoreTimeText } from '../../core/restore-time.ts';
+import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
+import { clusterId } from '../../../core/ids.ts';
+import { parseTime, timeRule } from '../../../core/parameters/time.ts';
+import { readUserTables } from '../../../engines/mysql/user-tables.ts';
+import { defineMission } from '../../../jobs/mission.ts';
+import { parallel, pointOfNoReturn, serial } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import {
+  requireWholeCluster,
+  admitChange,
+  type ShapeRules,
+} from '../../../missions/clusters/admit-change.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { readShard } from '../../../missions/nodes/shard-now.ts';
+import { compsToUpdate, updateComputeNodes } from '../../../missions/clusters/update-compute-nodes.ts';
+import type { WholeCluster } from '../../../missions/clusters/whole-cluster.ts';
+import { awaitArchive, latestRestorable, longestWaitMs } from './archive-step.ts';
+import { chooseBackup, restoreCode, restoreViolation as violation } from './choose-backup.ts';
+import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
+import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
+import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
+import { clusterRestoreParas, type ClusterRestoreParas } from './parameters.ts';
+import { requireShardCount } from './placement.ts';
+import { restorePrepared, type RestorePrepared } from './prepared.ts';
+import { settleMoves } from './settle-moves.ts';
+
+/** Restores a cluster at a given time into an empty cluster. */
+export const clusterRestore = defineMission<Services>()({
+  jobType: 'cluster_restore',
+  aliases: [],
+  summary: 'Restore a cluster as it was at a given time, into an empty cluster',
+  paras: clusterRestoreParas,
+  prepared: restorePrepared,
+  example: { src_cluster_id: '1', dst_cluster_id: '2', restore_time: '2026-12-17 12:00:00' },
+  doneText: 'restore cluster successfully',
+  async admit(services, paras) {
+    await backupFor(services, paras);
+    return admitChange(services, rulesOf(services, paras));
+  },
+  prepare: prepareRestore,
+  plan: (_, prepared) =>
+    serial('cluster_restore', `restore ${prepared.source.name} into ${prepared.target.name}`, [
+      awaitArchive(prepared),
+      cutStep(prepared),
+      takeOutStep(prepared),
+      parallel(
+        'data',
+        'fetch the data',
+        prepared.shards.map((shard) => fetchStep(prepared, shard)),
+      ),
+      endInDoubtStep(prepared),
+      parallel(
+        'serve',
+        'put the shards into service',
+        prepared.shards.map((shard) => serveSteps(prepared, shard)),
+      ),
+      // The steps of a job must not change while it runs, also not by an update of Kluster.
+      ...(prepared.images === undefined ? [] : [settleMoves(prepared)]),
+      ...setSpareAside(prepared),
+      pointOfNoReturn,
+      defineStep(prepared),
+      followDefinitions(prepared),
+      ...mirrorToSpare(prepared),
+      updateComputeNodes(prepared.comps),
+    ]),
+  attachment({ paras, prepared, steps, error }) {
+    const decided = Check(restorePrepared, prepared) ? prepared : null;
+    const earliest = decided?.earliest;
+    const latest = latestRestorable(steps);
+    return {
+      // Consoles read its error_info while the job runs.
+      memo_info: {
+        error_info: error?.message ?? '',
+        restore_time: decided === null ? (paras['restore_time'] ?? '') : restoreTimeText(decided.until),
+        ...(earliest !== undefined && { earliest_restore_time: restoreTimeText(earliest) }),
+        ...(latest !== undefined && { latest_restore_time: restoreTimeText(latest) }),
+      },
+    };
+  },
+});
+
+interface Chosen {
+  readonly until: number;
+  readonly backup: Backup;
+  readonly oldest: Backup;
+}
+
+/**
+ * Chooses the time and the backup to start from.
+ * @throws KlusterError invalid_parameters with the possible times
+ */
+async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Promise<Chosen> {
+  const { src_cluster_id: source, restore_time: text } = paras;
+  const until = parseTime(text);
+  if (until === undefined) throw violationsError([violation('restore_time', text, timeRule)]);
+  if (until > (Date.now() + longestWaitMs) * 1000)
+    throw violationsError([violation('restore_time', text, 'must be at most ten minutes in the future')]);
+  const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));
+  const backup = chooseBackup(backups, source, until);
+  return { until, backup, oldest: backups.at(-1) ?? backup };
+}
+
+function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules {
+  const { src_cluster_id: source, dst_cluster_id: target } = paras;
+  return {
+    clusterId: target,
+    codes: { unknown: restoreCode, withoutMemo: restoreCode },
+    others: source === target ? [violation('dst_cluster_id', target, 'must be another cluster')] : [],
+    async check({ cluster }, sql) {
+      if (!(await catalog.clusterLogs.hasDefinitions(sql, cluster.name))) return [];
+      return [violation('dst_cluster_id', target, `must be an empty cluster: ${cluster.name} has objects`)];
+    },
+  };
+}
+
+async function prepareRestore(context: Context, paras: ClusterRestoreParas): Promise<RestorePrepared> {
+  const { services, signal } = context;
+  const { until, backup, oldest } = await backupFor(services, paras);
+  const whole = await requireWholeCluster(services, rulesOf(services, paras), signal);
+  const { cluster, comps } = whole;
+  const metadata = backup.images.find(({ shardId }) => shardId === 0);
+  if (metadata === undefined)
+    throw new KlusterError('metadata', `backup ${String(backup.job)} is incomplete`);
+  const source = { id: backup.clusterId, name: backup.clusterName };
+  const target = { id: cluster.id, name: cluster.name };
+  requireShardCount(
+    { source, target },
+    { needed: await lastingShards(context, oldest), found: whole.shards.length },
+  );
+  await requireNoTables(context, whole);
+  const images = shardImages(backup);
+  const shards = whole.shards.flatMap(({ id, name }, index) => {
+    const image = images[index];
+    return image === undefined ? [] : [{ id, name, image }];
+  });
+  return {
+    source,
+    ...(backup.importedId === null ? {} : { importedId: backup.importedId }),
+    isEncrypted: backup.isEncrypted,
+    target,
+    storage: backup.storage,
+    until,
+    earliest: oldest.takenAt.getTime() * 1000,
+    images: [...images],
+    shards,
+    spare: whole.shards.slice(shards.length).map(({ id }) => id),
+    metadata,
+    comps: compsToUpdate(comps),
+  };
+}
+
+/** The number of shards that the cluster has had from its oldest backup until now: every restore needs them. */
+async function lastingShards({ services, signal }: Context, oldest: Backup): Promise<number> {
+  const { database, shards } = services.catalog;
+  const now = await database.read((sql) => shards.listFull(sql, oldest.clusterId), signal);
+  return now.filter(({ id }) => oldest.images.some(({ shardId }) => shardId === id)).length;
+}
+
+async function requireNoTables(
+  { services, signal }: Context,
+  { cluster, shards }: WholeCluster,
+): Promise<void> {
+  for (const { id, name } of shards) {
+    const now = await readShard(services, id, signal);
+    const [table] = await now.access.mysql(now.primary, signal, readUserTables);
+    if (table === undefined) continue;
+    const found = `${name} has ${table.database}.${table.table}`;
+    throw violationsError([violation('dst_cluster_id', cluster.id, `must be an empty cluster: ${found}`)]);
+  }
+}

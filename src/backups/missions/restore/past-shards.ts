@@ -1,0 +1,89 @@
+import Type, { type Static } from 'typebox';
+import Value from 'typebox/value';
+import type { LoggedDefinition } from '../../../catalog/logs/definitions.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
+import { expandPrepared } from '../../../moves/missions/expand-cluster/prepared.ts';
+
+/** A move of tables, or a split, that had not ended at the restored time. */
+export const PastMove = Type.Object({
+  job: Type.Integer(),
+  prepared: expandPrepared,
+  /** Whether applications used the new shard already. */
+  isFinal: Type.Boolean(),
+});
+export type PastMove = Static<typeof PastMove>;
+
+export interface PastShard {
+  readonly id: number;
+  readonly name: string;
+  /** The shard was being added or deleted: it had no tables of its own, and maybe only a part of the mirrored rows. */
+  readonly isPartial: boolean;
+}
+
+/**
+ * @param session on the metadata of the restored time
+ * @param log the definitions of the cluster at this time
+ */
+export async function readPastMoves(
+  session: SqlSession,
+  cluster: number,
+  log: readonly Pick<LoggedDefinition, 'txn_id'>[],
+): Promise<PastMove[]> {
+  const rows = await session.rows(
+    `SELECT job.job_id, move.dest_shard,
+            CAST(COALESCE(JSON_EXTRACT(job.prepared, '$.move'), job.prepared) AS CHAR) AS prepared
+       FROM kluster_jobs AS job JOIN table_move_jobs AS move ON move.id = job.job_id
+      WHERE job.phase <> 'ended' AND job.job_type IN ('expand_cluster', 'move_back', 'split_shard')
+        AND JSON_VALUE(job.prepared, '$.clusterId' RETURNING UNSIGNED) = ?
+      ORDER BY job.job_id`,
+    [cluster],
+  );
+  return rows.map((row) => {
+    const planned = Value.Parse(expandPrepared, JSON.parse(textOf(row, 'prepared')));
+    return {
+      job: numberOf(row, 'job_id'),
+      // A split plans its move before the new shard has an id.
+      prepared: { ...planned, target: numberOf(row, 'dest_shard') },
+      isFinal: log.some((entry) => entry.txn_id === planned.token),
+    };
+  });
+}
+
+/** @param session on the metadata of the restored time */
+export async function readPastShards(session: SqlSession, cluster: number): Promise<readonly PastShard[]> {
+  const rows = await session.rows(
+    `SELECT id, name, id IN (SELECT shard_id FROM kluster_mirrors_only) AS is_partial
+       FROM shards WHERE db_cluster_id = ? ORDER BY id`,
+    [cluster],
+  );
+  return rows.map((row) => ({
+    id: numberOf(row, 'id'),
+    name: textOf(row, 'name'),
+    isPartial: numberOf(row, 'is_partial') === 1,
+  }));
+}
+
+/**
+ * The images of the shards that applications used at the restored time, in the order of these shards. A backup may
+ * have more: of shards that were deleted since, and of the new shard of a split that was cancelled or not switched yet.
+ * @throws KlusterError restore_time_unreachable when a shard has no image
+ */
+export function imagesInUse<Image extends { readonly shard: number }>(
+  images: readonly Image[],
+  shards: readonly PastShard[],
+  moves: readonly PastMove[],
+): readonly Image[] {
+  const switchedTo = new Set(moves.flatMap(({ isFinal, prepared }) => (isFinal ? [prepared.target] : [])));
+  const used = shards.filter(({ id, isPartial }) => !isPartial || switchedTo.has(id));
+  if (used.length === 0)
+    throw new KlusterError(
+      'restore_time_unreachable',
+      'the cluster was deleted before this time: choose an earlier one',
+    );
+  const added = used.filter(({ id }) => images.every(({ shard }) => shard !== id));
+  if (added.length === 0) return used.flatMap(({ id }) => images.filter(({ shard }) => shard === id));
+  const names = added.map(({ name }) => name).join(', ');
+  const why = `the last backup before this time lacks ${names}, which was added after it: choose a time before that, or after the next backup`;
+  throw new KlusterError('restore_time_unreachable', why);
+}

@@ -1,0 +1,161 @@
+import Type, { type Static, type TObject } from 'typebox';
+import Value from 'typebox/value';
+import type { ClusterId } from '../../core/ids.ts';
+import { quoteIdentifier } from '../../engines/mysql/session/quote.ts';
+import { scramVerifier } from '../../trust/engines/postgres/scram.ts';
+import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../../engines/sql.ts';
+import { definitionLogTable } from './cluster-logs.ts';
+
+/** An integer that may exceed 2^53. */
+const Digits = Type.String({ pattern: '^-?[0-9]+$' });
+const OptionalText = Type.Union([Type.String(), Type.Null()]);
+
+/** An entry of the definitions log. Here and below, the properties are columns. */
+export const LoggedDefinition = Type.Object({
+  objname: Type.String(),
+  db_name: Type.String(),
+  schema_name: Type.String(),
+  user_name: Type.String(),
+  role_name: Type.String(),
+  search_path: Type.String(),
+  optype: Type.String(),
+  objtype: Type.String(),
+  sql_src: Type.String(),
+  sql_storage_node: Type.String(),
+  target_shard_id: Digits,
+  txn_id: Digits,
+});
+export type LoggedDefinition = Static<typeof LoggedDefinition>;
+
+/** Current position of a sequence. */
+export const SharedSequence = Type.Object({ id: Type.String(), next_value: Digits, exhausted: Digits });
+export type SharedSequence = Static<typeof SharedSequence>;
+
+/**
+ * Work of an incomplete schema change on a shard, to undo or to complete
+ * (`compute/src/definitions/log/ddl_work.h`).
+ */
+export const DefinitionIntent = Type.Object({
+  token: Digits,
+  shard_id: Digits,
+  take_back: OptionalText,
+  guard_database: OptionalText,
+  guard_table: OptionalText,
+  mark: OptionalText,
+  at_commit: OptionalText,
+});
+export type DefinitionIntent = Static<typeof DefinitionIntent>;
+
+/** All definitions of a cluster in the metadata database. */
+export const ClusterDefinitions = Type.Object({
+  /** Roles for applications. The manager creates them on each compute node, so they are not in the log. */
+  applicationRoles: Type.Array(Type.Object({ user: Type.String(), verifier: Type.String() })),
+  log: Type.Array(LoggedDefinition),
+  sequences: Type.Array(SharedSequence),
+  intents: Type.Array(DefinitionIntent),
+});
+export type ClusterDefinitions = Static<typeof ClusterDefinitions>;
+
+const pageRows = 1000;
+
+/**
+ * Reads the definitions of a cluster from a current or a restored metadata database. Nobody may change
+ * definitions meanwhile.
+ */
+export async function readDefinitions(
+  session: SqlSession,
+  clusterName: string,
+  id: ClusterId,
+): Promise<ClusterDefinitions> {
+  // With XPanel, the application's role is in `extra_props`: see `recordXpanelRole`.
+  const rows = await session.rows(
+    `SELECT COALESCE(JSON_VALUE(extra_props, '$.application'), user_name) AS user_name, passwd,
+            JSON_VALUE(extra_props, '$.verifier') AS verifier
+       FROM comp_nodes WHERE db_cluster_id = ?`,
+    [id],
+  );
+  const roles = new Map(rows.map((row) => [textOf(row, 'user_name'), row]));
+  return {
+    applicationRoles: [...roles].map(([user, row]) => ({
+      user,
+      verifier: textOrNull(row, 'verifier') ?? scramVerifier(textOf(row, 'passwd')),
+    })),
+    log: await readLog(session, definitionLogTable(clusterName)),
+    sequences: await readSequences(session, id),
+    intents: await readRows(session, { schema: DefinitionIntent, table: 'ddl_intents', id }),
+  };
+}
+
+/**
+ * Reads the positions of a cluster's sequences. If they are newer than the restored rows, some values are
+ * skipped. If they are older, some values are used twice. Because clocks of servers differ, a restore also
+ * reads the positions of a slightly later time (`furthest`).
+ */
+export function readSequences(session: SqlSession, id: ClusterId): Promise<SharedSequence[]> {
+  return readRows(session, { schema: SharedSequence, table: 'shared_sequences', id });
+}
+
+/**
+ * Combines two readings so that no value is used twice. The later position is not always the higher one,
+ * because a sequence may have been restarted. Descending sequences keep the first reading.
+ */
+export function furthest(
+  sequences: readonly SharedSequence[],
+  later: readonly SharedSequence[],
+): SharedSequence[] {
+  const found = new Map(sequences.map((sequence) => [sequence.id, sequence]));
+  for (const sequence of later) {
+    const former = found.get(sequence.id);
+    if (former === undefined || isFurther(sequence, former)) found.set(sequence.id, sequence);
+  }
+  return [...found.values()];
+}
+
+function isFurther(sequence: SharedSequence, former: SharedSequence): boolean {
+  const [value, before] = [BigInt(sequence.next_value), BigInt(former.next_value)];
+  return value === before ? sequence.exhausted > former.exhausted : value > before;
+}
+
+async function readLog(session: SqlSession, table: string): Promise<LoggedDefinition[]> {
+  const found: LoggedDefinition[] = [];
+  for (let last = 0; ;) {
+    const rows = await session.rows(
+      `SELECT id, ${columnsOf(LoggedDefinition)} FROM ${quoteIdentifier(table)} WHERE id > ?
+        ORDER BY id LIMIT ${String(pageRows)}`,
+      [last],
+    );
+    found.push(...rows.map((row) => parseRow(LoggedDefinition, row)));
+    const end = rows.at(-1);
+    if (end === undefined || rows.length < pageRows) return found;
+    last = numberOf(end, 'id');
+  }
+}
+
+/**
+ * Reads the rows of one cluster from a shared table. Before migration 0010, compute nodes created this table
+ * under a shorter name.
+ */
+async function readRows<Schema extends TObject>(
+  session: SqlSession,
+  from: { readonly schema: Schema; readonly table: string; readonly id: ClusterId },
+): Promise<Static<Schema>[]> {
+  const [found] = await session.rows(
+    `SELECT TABLE_NAME AS name FROM information_schema.TABLES
+      WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME IN (?, ?) ORDER BY TABLE_NAME LIMIT 1`,
+    [`kluster_all_${from.table}`, `kluster_${from.table}`],
+  );
+  if (found === undefined) return [];
+  const rows = await session.rows(
+    `SELECT ${columnsOf(from.schema)} FROM ${quoteIdentifier(textOf(found, 'name'))} WHERE cluster_id = ? ORDER BY id`,
+    [from.id],
+  );
+  return rows.map((row) => parseRow(from.schema, row));
+}
+
+export const columnsOf = (schema: TObject): string =>
+  Object.keys(schema.properties).map(quoteIdentifier).join(', ');
+
+function parseRow<Schema extends TObject>(schema: Schema, row: SqlRow): Static<Schema> {
+  const cells = Object.keys(schema.properties).map((name) => [name, textOrNull(row, name)]);
+  return Value.Parse(schema, Object.fromEntries(cells));
+}

@@ -1,0 +1,20 @@
+import type { ProgramCommand } from '../../system/run-program.ts';
+
+/** One installed version of an engine on this machine. */
+export interface EngineInstallation {
+  readonly engine: string;
+  /** Digits and dots only, e.g. `9.7.4` or `15.18`. */
+  readonly version: string;
+  /**
+   * Absolute path without symbolic links, so an upgrade in another directory does not affect running
+   * processes.
+   */
+  readonly directory: string;
+  /**
+   * The command that runs a program of the installation (`mysqld`, `mysql`, `mysqlbinlog`, `initdb`, `psql`
+   * …). It may start another file: programs of a private prefix run through the dynamic loader of this
+   * prefix.
+   * @throws KlusterError engine_missing when the installation has no such program.
+   */
+  command(program: string, args: readonly string[]): ProgramCommand;
+}

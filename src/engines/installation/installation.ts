@@ -1,0 +1,118 @@
+import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
+import { mysqlCandidates, mysqlIn, type MysqlInstallation } from './mysql-installation.ts';
+import {
+  originalPostgresCandidates,
+  majorOf,
+  postgresCandidates,
+  postgresIn,
+  type PostgresInstallation,
+} from './postgres-installation.ts';
+
+export type { EngineInstallation } from './engine-installation.ts';
+export { engineUser, type EngineUser } from '../../system/engine-user.ts';
+export type { MysqlInstallation } from './mysql-installation.ts';
+export type { PostgresInstallation } from './postgres-installation.ts';
+
+export interface FindOptions {
+  /**
+   * Search only here: the directory of a MySQL tarball or `/usr`, or a PostgreSQL `bin` directory or its
+   * parent. Default: the usual places.
+   */
+  readonly directory?: string;
+}
+
+/**
+ * Engines that setup installs outside the host's system are in this directory; `KLUSTER_ENGINES` changes it.
+ */
+export function enginesDirectory(): string {
+  return process.env['KLUSTER_ENGINES'] ?? '/opt/kluster/engines';
+}
+
+/** The first usable installation. The error gives the reason for each candidate. */
+export async function firstUsable<Installation>(
+  wanted: string,
+  candidates: readonly string[],
+  open: (directory: string) => Promise<Installation>,
+): Promise<Installation> {
+  const reasons: string[] = [];
+  for (const directory of candidates) {
+    try {
+      return await open(directory);
+    } catch (error) {
+      if (!(error instanceof KlusterError)) throw error;
+      reasons.push(errorText(error));
+    }
+  }
+  throw new KlusterError('engine_missing', `This machine has no usable ${wanted}: ${reasons.join('; ')}`);
+}
+
+/**
+ * Finds MySQL 8.4 or newer: in the given directory, otherwise the one installed by setup, otherwise the
+ * host's own.
+ * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
+ */
+export async function findMysql(options: FindOptions = {}): Promise<MysqlInstallation> {
+  const candidates =
+    options.directory === undefined ? mysqlCandidates(enginesDirectory()) : [options.directory];
+  return firstUsable('MySQL', candidates, mysqlIn);
+}
+
+/**
+ * Finds PostgreSQL 15 to 18: in the given directory, otherwise setup's own copy, otherwise the newest in the
+ * usual places.
+ * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
+ */
+export async function findPostgres(options: FindOptions = {}): Promise<PostgresInstallation> {
+  const candidates =
+    options.directory === undefined ? await postgresCandidates(enginesDirectory()) : [options.directory];
+  return firstUsable('PostgreSQL', candidates, postgresIn);
+}
+
+/**
+ * Finds a PostgreSQL of one major version, because a data directory can only be used by the major version
+ * that created it.
+ * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
+ */
+export async function findPostgresOfMajor(
+  major: number,
+  options: FindOptions = {},
+): Promise<PostgresInstallation> {
+  const given = options.directory === undefined ? [] : [options.directory];
+  const candidates = [...given, ...(await postgresCandidates(enginesDirectory()))];
+  return firstUsable(`PostgreSQL ${String(major)}`, candidates, async (directory) => {
+    const found = await postgresIn(directory);
+    if (majorOf(found) === major) return found;
+    throw new KlusterError('engine_missing', `${found.directory} has version ${found.version}`);
+  });
+}
+
+/**
+ * Like `findPostgres`, but ignores the copies made by setup, because this installation is the source of such
+ * a copy.
+ * @throws KlusterError engine_missing
+ */
+export async function findOriginalPostgres(): Promise<PostgresInstallation> {
+  return firstUsable('PostgreSQL', await originalPostgresCandidates(enginesDirectory()), postgresIn);
+}
+
+/**
+ * For each major version the installation that agents use, the newest first. `originals`: ignores the copies
+ * made by setup.
+ */
+export async function findEachPostgres(
+  which: 'originals' | 'used',
+): Promise<readonly PostgresInstallation[]> {
+  const engines = enginesDirectory();
+  const candidates =
+    which === 'used' ? await postgresCandidates(engines) : await originalPostgresCandidates(engines);
+  const found = new Map<number, PostgresInstallation>();
+  for (const directory of candidates) {
+    try {
+      const installation = await postgresIn(directory);
+      if (!found.has(majorOf(installation))) found.set(majorOf(installation), installation);
+    } catch (error) {
+      if (!(error instanceof KlusterError)) throw error;
+    }
+  }
+  return [...found.values()].toSorted((a, b) => majorOf(b) - majorOf(a));
+}

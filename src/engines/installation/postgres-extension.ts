@@ -1,0 +1,80 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode } from '../../core/errors/has-code.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { findEachPostgres, findPostgres, type FindOptions } from './installation.ts';
+import type { PostgresInstallation } from './postgres-installation.ts';
+import { printedVersion } from '../../system/programs.ts';
+
+/**
+ * The extension that turns a PostgreSQL server into a compute node, and the library that the server preloads.
+ */
+export const extensionName = 'kluster';
+
+/** A file beside the control file of the extension. Setup writes the digest of the sources into it. */
+const buildFile = 'kluster.build';
+
+/**
+ * Ends the digest of an extension that a package of the system has installed. Such an extension fits all minor versions
+ * of PostgreSQL, and only its package removes it.
+ */
+export const packagedMark = ' package';
+
+/** The directory of the extensions of an installation, also of a moved one. */
+export async function extensionDirectory(installation: PostgresInstallation): Promise<string> {
+  const { file, args } = installation.command('pg_config', ['--sharedir']);
+  return join(await printedVersion(file, args), 'extension');
+}
+
+/** The directory of the libraries that servers of an installation load. */
+export async function libraryDirectory(installation: PostgresInstallation): Promise<string> {
+  const { file, args } = installation.command('pg_config', ['--pkglibdir']);
+  return printedVersion(file, args);
+}
+
+/** Path of the file in which setup records the installed extension. */
+export async function extensionBuildFile(installation: PostgresInstallation): Promise<string> {
+  return join(await extensionDirectory(installation), buildFile);
+}
+
+/**
+ * Digest of the sources of the installed extension; undefined if neither setup nor a package of the system has installed
+ * it.
+ */
+export async function installedExtension(installation: PostgresInstallation): Promise<string | undefined> {
+  try {
+    return (await readFile(await extensionBuildFile(installation), 'utf8')).trim();
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    // Setup needs pg_config, which RPM systems have in a separate package. Without it, setup has installed
+    // nothing.
+    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * The PostgreSQL for new compute nodes: the newest one with the extension. If none has it, the newest one, so
+ * that the error names the missing extension.
+ * @throws KlusterError engine_missing
+ */
+export async function findComputePostgres(options: FindOptions): Promise<PostgresInstallation> {
+  if (options.directory !== undefined) return findPostgres(options);
+  for (const installation of await findEachPostgres('used')) {
+    if ((await installedExtension(installation)) !== undefined) return installation;
+  }
+  return findPostgres();
+}
+
+/**
+ * The digest of `installedExtension`.
+ * @throws KlusterError engine_missing when the extension is not installed, because a compute node needs it.
+ */
+export async function requireExtension(installation: PostgresInstallation): Promise<string> {
+  const build = await installedExtension(installation);
+  if (build !== undefined) return build;
+  throw new KlusterError(
+    'engine_missing',
+    `PostgreSQL in ${installation.directory} has no extension ${extensionName}: run \`kluster setup\` on its machine`,
+  );
+}

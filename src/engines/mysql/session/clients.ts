@@ -1,0 +1,58 @@
+import { EngineSqlError } from '../../sql-error.ts';
+import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../../sql.ts';
+
+/** Threads of the server, and those that send binary logs to replicas. */
+const serverThreads: ReadonlySet<string> = new Set(['Daemon', 'Connect', 'Binlog Dump', 'Binlog Dump GTID']);
+/** Such a transaction is committed already; the statement ends when a replica acknowledges it. */
+const waitsForAcknowledgement = 'Waiting for semi-sync ACK from replica';
+
+export interface ClientChoice {
+  /** Sessions of these users are not disconnected. */
+  readonly spare: readonly string[];
+  /** Disconnect only sessions that execute a statement, but not those that wait for an acknowledgement. */
+  readonly onlyBusy: boolean;
+}
+
+/**
+ * Disconnects clients; their open transactions are rolled back. Uses SHOW PROCESSLIST, because
+ * performance_schema of a small node does not have all sessions.
+ */
+export async function disconnectClients(
+  session: SqlSession,
+  { spare, onlyBusy }: ClientChoice,
+): Promise<number> {
+  const rows = await session.query('SHOW PROCESSLIST');
+  const spared = new Set(['system user', 'event_scheduler', ...spare]);
+  const chosen = rows.filter(
+    (row) =>
+      !spared.has(textOf(row, 'User')) &&
+      !serverThreads.has(textOf(row, 'Command')) &&
+      (!onlyBusy || isBusy(row)),
+  );
+  for (const row of chosen) await disconnect(session, numberOf(row, 'Id'));
+  return chosen.length;
+}
+
+function isBusy(row: SqlRow): boolean {
+  const state = textOrNull(row, 'State') ?? '';
+  return textOf(row, 'Command') !== 'Sleep' && state !== waitsForAcknowledgement;
+}
+
+/** Disconnects the sessions of these users that are older than this one, also those that read binary logs. */
+export async function disconnectOlder(session: SqlSession, users: readonly string[]): Promise<void> {
+  const [own] = await session.query('SELECT CONNECTION_ID() AS id');
+  const youngest = own === undefined ? 0 : numberOf(own, 'id');
+  for (const row of await session.query('SHOW PROCESSLIST')) {
+    const id = numberOf(row, 'Id');
+    if (id < youngest && users.includes(textOf(row, 'User'))) await disconnect(session, id);
+  }
+}
+
+/** KILL accepts no parameters. ER_NO_SUCH_THREAD: the session has ended already. */
+export async function disconnect(session: SqlSession, id: number): Promise<void> {
+  try {
+    await session.query(`KILL CONNECTION ${String(Math.trunc(id))}`);
+  } catch (error) {
+    if (!(error instanceof EngineSqlError) || error.errno !== 1094) throw error;
+  }
+}

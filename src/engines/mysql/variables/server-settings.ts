@@ -1,0 +1,42 @@
+import { harmfulValues } from '../../setting-rules.ts';
+import type { ServerSettings } from '../../settings.ts';
+import { textOf, textOrNull } from '../../sql.ts';
+import { whyRefused } from './managed-variables.ts';
+import { quoteText } from '../session/quote.ts';
+import { variableRules } from './variable-rules.ts';
+import {
+  globalVariable,
+  needsRestart,
+  persistVariable,
+  persistWhenever,
+  persistedVariables,
+  restoreVariable,
+} from './variables.ts';
+
+/** Reads and changes the system variables of storage nodes. */
+export const systemVariables: ServerSettings = {
+  whyRefused,
+  async harmful(session) {
+    const names = Object.keys(variableRules).map(quoteText).join(', ');
+    const rows = await session.query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN (${names})`);
+    const now = rows.map((row) => [textOf(row, 'Variable_name'), textOrNull(row, 'Value') ?? ''] as const);
+    return harmfulValues(variableRules, [...(await persistedVariables(session)), ...now]);
+  },
+  async read(session, name) {
+    const [row] = await session.rows(
+      'SELECT VARIABLE_VALUE AS value FROM performance_schema.global_variables WHERE VARIABLE_NAME = ?',
+      [name],
+    );
+    return row && (textOrNull(row, 'value') ?? '');
+  },
+  change: persistVariable,
+  async changeWhenever(session, name, change) {
+    await persistWhenever(session, name, change);
+  },
+  needsRestart,
+  former: async (session, name) => ({
+    persisted: (await persistedVariables(session)).get(name) ?? null,
+    value: (await globalVariable(session, name)).value,
+  }),
+  restore: restoreVariable,
+};

@@ -1,0 +1,334 @@
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { copyExpiry } from '../../backups/agent/copy-expiry.ts';
+import { Instances } from '../../agent/instances/instances.ts';
+import { operationKinds } from '../../agent/operations/kinds.ts';
+import type { OperationHost } from '../../client/agent-operation.ts';
+import { Operations } from '../../agent/operations/operations.ts';
+import { ServerRoutine } from '../../agent/server-routine.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
+import type { InstallationAuthority } from '../../trust/catalog/installation-authority.ts';
+import type { MachineSecret } from '../../trust/catalog/machine-secret.ts';
+import { metadataManagement, metadataPassword } from '../../trust/catalog/metadata-passwords.ts';
+import { metadataPrimary, type MetadataCluster } from '../../catalog/nodes/metadata-cluster.ts';
+import type { InstanceView } from '../../core/agent-protocol.ts';
+import { changedAddress } from '../../core/changed-address.ts';
+import type { MysqlInstanceSpec } from '../../engines/mysql/spec.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { instanceId, type InstanceId } from '../../core/ids.ts';
+import { sameAddress, type HostPort } from '../../core/model.ts';
+import { generatePassword, localAccountPassword, seal, unseal } from '../../trust/core/seal.ts';
+import { withMysql } from '../../engines/mysql/session/connection.ts';
+import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import type { MetadataHost } from '../../jobs/services.ts';
+import { readPast } from '../../backups/manager/metadata/read-past.ts';
+import type { KnownServers } from '../../trust/catalog/known-servers.ts';
+import type { Home } from '../home.ts';
+import { keepOwnCertificate } from '../../trust/manager/metadata/own-certificate.ts';
+import {
+  defaultPorts,
+  engineDirectories,
+  readHomeConfig,
+  writeHomeConfig,
+  type HomeConfig,
+} from '../home-config.ts';
+import {
+  readMetadataCredentials,
+  writeMetadataCredentials,
+  type MetadataCredentials,
+} from '../../trust/manager/secrets.ts';
+import { withStartRetries } from '../start-retries.ts';
+
+/**
+ * The only mysqld with the metadata of a standalone installation. The manager creates and supervises it
+ * without an agent. Before the server gets replicas, the agent of its machine takes over the supervision.
+ */
+export interface MetadataServer {
+  /** Its address when this manager started. */
+  readonly at: HostPort;
+  /** Whether it has replicas; agents supervise all of them then. */
+  readonly hasReplicas: boolean;
+  /** Whether another manager supervises it. */
+  readonly isElsewhere: boolean;
+  readonly management: Credential;
+  /** The restricted account for consoles. */
+  readonly monitor: Credential;
+  readonly backups: MetadataHost;
+  /** Current process id of the server; null while it is down. */
+  pid(): number | null;
+  /** Ends the supervision; the server keeps running. */
+  close(): Promise<void>;
+}
+
+export interface MetadataServerOptions {
+  /** The record of the metadata cluster, once the server has replicas. */
+  readonly cluster: MetadataCluster;
+  readonly home: Home;
+  readonly config: HomeConfig;
+  readonly secret: string;
+  readonly authority: InstallationAuthority;
+  readonly machineSecret: MachineSecret;
+  /** Which servers must prove their identity. */
+  readonly known: KnownServers;
+  readonly logger: Logger;
+}
+
+export const metadataInstance = instanceId('metadata');
+const workshopInstance = instanceId('metadata-past');
+const managementUser = 'kluster_management';
+const monitorUser = 'kluster_monitor';
+const serverId = 1;
+/** Enough for several compute nodes with many sessions. Unused connections cost nothing. */
+const metadataConnections = 4000;
+/** Number of ports tried after the configured one. */
+const portAttempts = 100;
+
+/**
+ * Starts the server, after creating it at the first start, and makes it writable now and after each restart.
+ * Does none of this when the server has replicas.
+ */
+export async function openMetadataServer(options: MetadataServerOptions): Promise<MetadataServer> {
+  const { home, config, secret, logger, cluster, machineSecret } = options;
+  const record = await cluster.read(new AbortController().signal);
+  const instances = await Instances.open({
+    stateDirectory: home.metadataDirectory,
+    templateDirectory: join(home.agentDirectory, 'templates'),
+    secret,
+    localPassword: localAccountPassword(secret),
+    logger,
+    engineDirectories: engineDirectories(config),
+  });
+  const certificate = await keepOwnCertificate(instances, { ...options, hostaddr: config.hostaddr });
+  try {
+    // The manager may have died right after the agent had taken over the server.
+    if (record !== undefined) await instances.letGo(metadataInstance);
+    const { at, management } =
+      record === undefined
+        ? await openedAlone(instances, options)
+        : {
+            at: metadataPrimary(record),
+            management: metadataManagement(cluster.accounts(record).management, machineSecret),
+          };
+    const operations = await Operations.open({
+      directory: join(home.metadataDirectory, 'operations'),
+      kinds: [...operationKinds, readPast],
+      instances,
+      secret,
+      logger,
+    });
+    const expiry = new ServerRoutine(copyExpiry, instances, logger);
+    return {
+      at,
+      hasReplicas: record !== undefined,
+      isElsewhere: false,
+      management,
+      monitor: monitorAccount(machineSecret),
+      backups: {
+        instanceId: metadataInstance,
+        operations: {
+          ...managersSeal(secret),
+          beginOperation: (key, request) => operations.begin(key, request),
+          operation: (key, options) => operations.view(key, options?.waitMs),
+          removeOperation: (key) => operations.remove(key),
+        },
+        accounts: { management, monitor: monitorAccount(machineSecret) },
+        workshop: () => workshop(instances, { options, management }),
+        instanceRecord: () => Promise.resolve(instances.recordOf(metadataInstance)),
+        letGo: () => instances.letGo(metadataInstance),
+        renewCertificate: (signal) => certificate.renew(signal),
+      },
+      pid: () => instances.list()[0]?.pid ?? null,
+      async close() {
+        await expiry.stop();
+        await operations.close();
+        await certificate.stop();
+        await instances.close();
+      },
+    };
+  } catch (error) {
+    await certificate.stop();
+    await instances.close();
+    throw error;
+  }
+}
+
+/** Makes the server writable now and after each restart. */
+async function openedAlone(
+  instances: Instances,
+  options: MetadataServerOptions,
+): Promise<Pick<MetadataServer, 'at' | 'management'>> {
+  const { logger, known, machineSecret } = options;
+  const credentials = await started(instances, options);
+  const [at] = credentials.nodes;
+  if (at === undefined) throw new KlusterError('configuration', 'secrets/metadata.json names no server');
+  const management = metadataManagement({ ...credentials, tlsOf: known.tlsOf }, machineSecret);
+  const open = (): Promise<void> =>
+    withStartRetries(logger, (signal) => withMysql({ ...at, ...management }, signal, makeWritable));
+  await open();
+  instances.subscribe((event) => {
+    if (event.type !== 'instance' || event.instance.state !== 'running') return;
+    // Once an agent supervises the server, it may be a replica.
+    if (event.instance.instanceId !== metadataInstance) return;
+    open().catch((error: unknown) => {
+      logger.error({ err: error }, 'the metadata server runs again, but is still read-only');
+    });
+  });
+  return { at, management };
+}
+
+/**
+ * The instance for restores of old metadata: the manager's own server, or a stopped one after agents have
+ * taken over the server.
+ */
+async function workshop(
+  instances: Instances,
+  { options, management }: { readonly options: MetadataServerOptions; readonly management: Credential },
+): Promise<InstanceId> {
+  if (instances.recordOf(metadataInstance) !== null) return metadataInstance;
+  if (instances.recordOf(workshopInstance) === null)
+    await onFreePort(
+      instances,
+      workshopInstance,
+      options.config.metadataPort ?? defaultPorts.metadata,
+      (port) => specification(options, port, management),
+    );
+  await instances.find(workshopInstance).stop('fast');
+  return workshopInstance;
+}
+
+async function onFreePort(
+  instances: Instances,
+  id: InstanceId,
+  first: number,
+  specify: (port: number) => MysqlInstanceSpec,
+): Promise<void> {
+  for (let port = first; ; port += 1) {
+    try {
+      await instances.create(id, specify(port));
+      return;
+    } catch (error) {
+      const busy = error instanceof KlusterError && error.kind === 'port_busy';
+      if (!busy || port >= first + portAttempts) throw error;
+      await instances.remove(id);
+    }
+  }
+}
+
+/** What a manager sends to its own or another manager's metadata server; only managers can decrypt it. */
+export const managersSeal = (secret: string): Pick<OperationHost, 'seal' | 'unseal'> => ({
+  seal: (purpose, text) => seal(secret, purpose, text),
+  unseal: (purpose, sealed) => unseal(secret, purpose, sealed),
+});
+
+export const monitorAccount = (machineSecret: { readonly present: string }): Credential => ({
+  user: monitorUser,
+  get password() {
+    return metadataPassword(machineSecret.present, 'monitor');
+  },
+});
+
+async function started(instances: Instances, options: MetadataServerOptions): Promise<MetadataCredentials> {
+  const { home, config } = options;
+  const known = await readMetadataCredentials(home);
+  const created = instances.list().some((view) => view.instanceId === metadataInstance);
+  if (known !== undefined && created) return startedAgain(instances, known, options);
+  // A new server would make an installation without clusters.
+  if (known !== undefined && known.nodes.length > 1) {
+    throw new KlusterError(
+      'configuration',
+      `${home.metadataCredentialsFile} names several metadata servers, but the record of their primary is missing in ${home.metadataDirectory}: restore it from a copy of the home`,
+    );
+  }
+  const user = managementUser;
+  const password = known?.password ?? generatePassword();
+  const first = known?.nodes[0]?.port ?? config.metadataPort ?? defaultPorts.metadata;
+  for (let port = first; ; port += 1) {
+    // Written before the server is created: after a crash in between, the password would be lost.
+    const credentials = { nodes: [{ hostaddr: config.hostaddr, port }], user, password };
+    await writeMetadataCredentials(home, credentials);
+    try {
+      await instances.create(metadataInstance, specification(options, port, { user, password }));
+      return credentials;
+    } catch (error) {
+      const busy = error instanceof KlusterError && error.kind === 'port_busy';
+      if (!busy || port >= first + portAttempts) throw error;
+      await instances.remove(metadataInstance);
+    }
+  }
+}
+
+/**
+ * Starts the server at its last port. If another program uses this port now, it takes the port that `kluster
+ * up` has chosen, or the next free one.
+ * @throws KlusterError configuration when the address of this machine was changed
+ */
+async function startedAgain(
+  instances: Instances,
+  known: MetadataCredentials,
+  { home, config, logger }: MetadataServerOptions,
+): Promise<MetadataCredentials> {
+  const before = instances.find(metadataInstance).view();
+  if (before.hostaddr !== config.hostaddr) throw changedAddress(config.hostaddr, before.hostaddr);
+  const first = before.port;
+  const further = Array.from({ length: portAttempts }, (_, index) => first + 1 + index);
+  // The manager opens its own port later, so this port still looks free.
+  const candidates = [config.metadataPort ?? first, ...further].filter(
+    (port) => port !== first && port !== config.port && port !== config.agentPort,
+  );
+  let view = await unlessTaken(() => instances.find(metadataInstance).start());
+  for (const port of candidates) view ??= await unlessTaken(() => instances.startAt(metadataInstance, port));
+  if (view === null) {
+    throw new KlusterError('port_busy', `no port from ${String(first)} on is free for the metadata server`);
+  }
+  const { hostaddr, port } = view;
+  const stored = await readHomeConfig(home);
+  if (stored !== undefined && stored.metadataPort !== port)
+    await writeHomeConfig(home, { ...stored, metadataPort: port });
+  // The instance's own record is right: a manager may have died after it had moved the server and before it
+  // wrote this file.
+  if (known.nodes.some((node) => sameAddress(node, { hostaddr, port }))) return known;
+  logger.warn(
+    { hostaddr, port },
+    'another program uses the port of the metadata server; the server has a new port',
+  );
+  const moved = { ...known, nodes: [{ hostaddr, port }] };
+  await writeMetadataCredentials(home, moved);
+  return moved;
+}
+
+async function unlessTaken(start: () => Promise<InstanceView>): Promise<InstanceView | null> {
+  try {
+    return await start();
+  } catch (error) {
+    if (error instanceof KlusterError && error.kind === 'port_busy') return null;
+    throw error;
+  }
+}
+
+function specification(
+  { home, config, secret, machineSecret }: MetadataServerOptions,
+  port: number,
+  management: Credential,
+): MysqlInstanceSpec {
+  const directory = join(home.metadataDirectory, 'data');
+  const accounts = [
+    { purpose: 'management', ...management },
+    { purpose: 'monitor', ...monitorAccount(machineSecret) },
+  ];
+  return {
+    engine: 'mysql',
+    hostaddr: config.hostaddr,
+    port,
+    groupReplicationPort: port,
+    datadir: directory,
+    logdir: directory,
+    walLogDir: directory,
+    serverId,
+    profile: 'small',
+    // Each session of a compute node that has written to several shards keeps a connection for its commit
+    // decisions.
+    maxConnections: metadataConnections,
+    labels: { role: 'metadata' },
+    sealedAccounts: seal(secret, 'agent-accounts', JSON.stringify(accounts)),
+  };
+}

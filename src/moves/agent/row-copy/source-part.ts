@@ -1,0 +1,194 @@
+import type { FollowedTable, RowKey } from '../../core/changed-keys.ts';
+import type { ColumnKind } from '../../../core/binary-log/column-text.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { quoteText as quoteMysqlText } from '../../../engines/mysql/session/quote.ts';
+import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';
+import type { TablePart } from '../../../engines/postgres/table-shape.ts';
+import { textOf, textOrNull, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
+import { numberInTarget, type CopiedTable } from './copied-table.ts';
+import { hasOneOf, isBehind, keyOrder, type Condition, type KeyColumn } from './key-condition.ts';
+import { sourceRowColumn } from '../../core/copy-notes.ts';
+
+export interface CopiedRow {
+  /** Key in the source. */
+  readonly key: RowKey;
+  /** Key in the target. */
+  readonly targetKey: RowKey;
+  /** In the order of the table's columns. */
+  readonly values: readonly (string | null)[];
+}
+
+export interface RowDigest {
+  readonly key: RowKey;
+  readonly targetKey: RowKey;
+  readonly digest: string;
+}
+
+const kinds: Readonly<Record<string, ColumnKind>> = {
+  boolean: 'boolean',
+  oid: 'unsigned',
+  bytea: 'bytea',
+  uuid: 'uuid',
+};
+
+function kindOf(type: string): ColumnKind {
+  return type.endsWith('with time zone') ? 'with time zone' : (kinds[type] ?? 'plain');
+}
+
+/**
+ * Digest of all values in a row. It is the same in both tables, even if their definitions differ in other
+ * respects.
+ */
+export const digestOf = (table: CopiedTable): string => {
+  const columns = table.from.columns.map(({ name }) => `entry.${quoteIdentifier(name)}`);
+  return `hashtextextended(ROW(${columns.join(', ')})::text, 0)::text AS digest`;
+};
+
+/** The rows of a table on one shard, read through a compute node. */
+export class SourcePart {
+  readonly table: CopiedTable;
+  readonly shard: number;
+  readonly followed: FollowedTable;
+  /** Distinguishes rows of different parts with the same hidden number. */
+  readonly #number: number;
+  readonly #relation: string;
+  readonly #key: readonly KeyColumn[];
+  readonly #session: SqlSession;
+
+  private constructor(
+    session: SqlSession,
+    { table, number }: { readonly table: CopiedTable; readonly number: number },
+    place: { readonly shard: number; readonly followed: FollowedTable },
+  ) {
+    this.#session = session;
+    this.table = table;
+    this.#number = number;
+    this.shard = place.shard;
+    this.followed = place.followed;
+    this.#relation = relationOf(number);
+    this.#key = table.key;
+  }
+
+  /**
+   * Defines the shard's table for this session only: with the hidden column, and without collations that
+   * shards cannot use for sorting.
+   */
+  static async open(
+    session: SqlSession,
+    table: CopiedTable,
+    part: TablePart & { readonly number: number; readonly at: number },
+  ): Promise<SourcePart> {
+    const { database, table: name, at, number } = part;
+    const places = await placesOf(session, part);
+    const place = (column: string): number => {
+      const found = places.get(column);
+      if (found !== undefined) return found;
+      throw new KlusterError(
+        'copied_table_changed',
+        `${database}.${name} no longer has the column ${column}`,
+      );
+    };
+    const { isNumbered } = table;
+    const rowColumn = part.rowColumn ?? '';
+    const columns = table.from.columns.map((column) => {
+      const isKey = !isNumbered && table.from.key.includes(column.name);
+      return `${quoteIdentifier(column.name)} ${column.type}${isKey ? ` OPTIONS (key 'true') NOT NULL` : ''}`;
+    });
+    if (isNumbered) {
+      const options = `OPTIONS (remote_column ${quoteText(rowColumn)}, key 'true') NOT NULL`;
+      columns.push(`${quoteIdentifier(sourceRowColumn.name)} ${sourceRowColumn.type} ${options}`);
+    }
+    await session.query('SET kluster.local_ddl = on');
+    await session.query(
+      `CREATE FOREIGN TABLE ${relationOf(number)} (${columns.join(', ')}) SERVER kluster
+         OPTIONS (shard '${String(at)}', remote_database ${quoteText(database)}, remote_table ${quoteText(name)})`,
+    );
+    await session.query('SET kluster.local_ddl = off');
+    const key = isNumbered
+      ? [{ place: place(rowColumn), kind: 'unsigned' as const }]
+      : table.key.map((column) => ({ place: place(column.name), kind: kindOf(column.type) }));
+    return new SourcePart(
+      session,
+      { table, number },
+      { shard: at, followed: { database, table: name, key } },
+    );
+  }
+
+  /** The next rows in the order of the key; fewer than `count` at the end. */
+  async next(after: RowKey | null, count: number): Promise<readonly CopiedRow[]> {
+    return this.#select(this.#values(), this.#range(after), count).then((rows) =>
+      rows.map((row) => ({ ...this.#keysOf(row), values: this.#valuesOf(row) })),
+    );
+  }
+
+  /** The current rows with these keys; deleted rows are missing. */
+  async rows(keys: readonly RowKey[]): Promise<readonly CopiedRow[]> {
+    const rows = await this.#select(this.#values(), hasOneOf(this.#key, keys));
+    return rows.map((row) => ({ ...this.#keysOf(row), values: this.#valuesOf(row) }));
+  }
+
+  async nextDigests(after: RowKey | null, count: number): Promise<readonly RowDigest[]> {
+    const rows = await this.#select(digestOf(this.table), this.#range(after), count);
+    return rows.map((row) => ({ ...this.#keysOf(row), digest: textOf(row, 'digest') }));
+  }
+
+  async digests(keys: readonly RowKey[]): Promise<readonly RowDigest[]> {
+    const rows = await this.#select(digestOf(this.table), hasOneOf(this.#key, keys));
+    return rows.map((row) => ({ ...this.#keysOf(row), digest: textOf(row, 'digest') }));
+  }
+
+  async count(): Promise<number> {
+    const [row] = await this.#session.rows(`SELECT count(*)::text AS count FROM ${this.#relation}`);
+    return row === undefined ? 0 : Number(textOf(row, 'count'));
+  }
+
+  targetKeyOf(key: RowKey): RowKey {
+    return this.table.isNumbered ? key.map((row) => numberInTarget(this.#number, row)) : key;
+  }
+
+  #range(after: RowKey | null): Condition {
+    return after === null ? { text: 'true', parameters: [] } : isBehind(this.#key, after);
+  }
+
+  #values(): string {
+    return this.table.columns
+      .map(({ name }, index) => `entry.${quoteIdentifier(name)}::text AS v${String(index)}`)
+      .join(', ');
+  }
+
+  #valuesOf(row: SqlRow): readonly (string | null)[] {
+    return this.table.columns.map((_, index) => textOrNull(row, `v${String(index)}`));
+  }
+
+  #keysOf(row: SqlRow): Pick<CopiedRow, 'key' | 'targetKey'> {
+    const key = this.#key.map((_, index) => textOf(row, `k${String(index)}`));
+    return { key, targetKey: this.targetKeyOf(key) };
+  }
+
+  async #select(what: string, { text, parameters }: Condition, count?: number): Promise<readonly SqlRow[]> {
+    const key = this.#key.map(
+      ({ name }, index) => `entry.${quoteIdentifier(name)}::text AS k${String(index)}`,
+    );
+    const order = count === undefined ? '' : ` ORDER BY ${keyOrder(this.#key)} LIMIT ${String(count)}`;
+    return this.#session.rows(
+      `SELECT ${[...key, what].join(', ')} FROM ${this.#relation} AS entry WHERE ${text}${order}`,
+      parameters,
+    );
+  }
+}
+
+const relationOf = (number: number): string => `pg_temp.${quoteIdentifier(`part_${String(number)}`)}`;
+
+/** Positions of the columns in binary log events, by name. */
+async function placesOf(
+  session: SqlSession,
+  { database, table, at }: TablePart & { readonly at: number },
+): Promise<ReadonlyMap<string, number>> {
+  const select = `SELECT COLUMN_NAME, ORDINAL_POSITION FROM information_schema.COLUMNS
+    WHERE TABLE_SCHEMA = ${quoteMysqlText(database)} AND TABLE_NAME = ${quoteMysqlText(table)}`;
+  const rows = await session.rows(
+    'SELECT found[1] AS name, found[2] AS place FROM kluster.query_on_shard($1, $2) AS found',
+    [at, select],
+  );
+  return new Map(rows.map((row) => [textOf(row, 'name'), Number(textOf(row, 'place')) - 1]));
+}

@@ -1,0 +1,93 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../../core/gtid-set.ts';
+import type { HostPort } from '../../../core/model.ts';
+import { sleep } from '../../../core/timing.ts';
+import { quoteText } from '../../../engines/mysql/session/quote.ts';
+import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
+
+const branchesMs = 600_000;
+const pollMs = 200;
+/** In seconds; a logged transaction becomes visible after its commit, which waits for acknowledgements. */
+const visibleSeconds = 60;
+
+/**
+ * The shards of the source. They are accessed through a compute node, which knows the new primary after a
+ * failover.
+ */
+export class SourceShards {
+  readonly #session: SqlSession;
+
+  constructor(session: SqlSession) {
+    this.#session = session;
+  }
+
+  async ids(): Promise<readonly number[]> {
+    const rows = await this.#session.rows('SELECT id FROM kluster.shards() ORDER BY id');
+    return rows.map((row) => numberOf(row, 'id'));
+  }
+
+  async primary(shard: number): Promise<HostPort> {
+    const [row] = await this.#session.rows(
+      'SELECT host, port FROM kluster.shard_nodes() WHERE shard_id = $1 AND is_primary',
+      [shard],
+    );
+    if (row === undefined)
+      throw new KlusterError('shard_not_found', `shard ${String(shard)} was deleted or has no primary`);
+    return { hostaddr: textOf(row, 'host'), port: numberOf(row, 'port') };
+  }
+
+  /** The transactions that are visible on a shard. */
+  async executed(shard: number): Promise<GtidSet> {
+    const [first] = await this.#ask(shard, 'SELECT @@GLOBAL.gtid_executed');
+    return GtidSet.parse(first?.[0] ?? '');
+  }
+
+  /** Waits until transactions are visible, because they are in the log before that. */
+  async untilVisible(shard: number, transactions: GtidSet): Promise<void> {
+    if (transactions.isEmpty) return;
+    const set = quoteText(transactions.toString());
+    const [first] = await this.#ask(
+      shard,
+      `SELECT WAIT_FOR_EXECUTED_GTID_SET(${set}, ${String(visibleSeconds)})`,
+    );
+    if (first?.[0] === '0') return;
+    throw new KlusterError(
+      'step_deadline',
+      `shard ${String(shard)} does not finish the transactions in its binary log`,
+    );
+  }
+
+  /** Waits until all branches that are prepared now have ended. */
+  async untilDecided(shard: number, signal: AbortSignal): Promise<void> {
+    const waiting = new Set(await this.#prepared(shard));
+    const deadline = performance.now() + branchesMs;
+    while (waiting.size > 0) {
+      await sleep(pollMs, signal);
+      const prepared = new Set(await this.#prepared(shard));
+      for (const name of waiting) if (!prepared.has(name)) waiting.delete(name);
+      if (performance.now() > deadline)
+        throw new KlusterError(
+          'step_deadline',
+          `shard ${String(shard)} has prepared transactions that do not end: ${[...waiting].join(', ')}`,
+        );
+    }
+  }
+
+  async #prepared(shard: number): Promise<readonly string[]> {
+    // The columns are: format, two lengths, name.
+    return (await this.#ask(shard, 'XA RECOVER')).map((row) => row[3] ?? '');
+  }
+
+  async #ask(shard: number, statement: string): Promise<readonly (readonly (string | null)[])[]> {
+    const rows = await this.#session.rows(
+      'SELECT to_json(found)::text AS found FROM kluster.query_on_shard($1, $2) AS found',
+      [shard, statement],
+    );
+    return rows.map((row) => parseCells(textOf(row, 'found')));
+  }
+}
+
+function parseCells(text: string): readonly (string | null)[] {
+  const cells: unknown = JSON.parse(text);
+  return Array.isArray(cells) ? cells.map((cell) => (typeof cell === 'string' ? cell : null)) : [];
+}

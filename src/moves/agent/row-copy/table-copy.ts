@@ -1,0 +1,267 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../../core/gtid-set.ts';
+import { readTableShape, type TablePart, type TableShape } from '../../../engines/postgres/table-shape.ts';
+import type { SqlSession } from '../../../engines/sql.ts';
+import { compareRows } from './compare-rows.ts';
+import { copiedTable, type CopiedTable } from './copied-table.ts';
+import { copyRows } from './copy-rows.ts';
+import { Follower, type Followed, type Targets } from './follower.ts';
+import { WorkerPool } from '../../../core/worker-pool.ts';
+import type { CopyNotes } from '../../core/copy-notes.ts';
+import type { LogReading } from './source-log.ts';
+import { SourcePart } from './source-part.ts';
+import { SourceShards } from './source-shards.ts';
+import { TargetTable } from './target-table.ts';
+
+type TableName = Pick<TableShape, 'schema' | 'name'>;
+
+export interface TableCopyOptions {
+  /** A session with a compute node of the source. */
+  readonly source: SqlSession;
+  /** Sessions with compute nodes of the target; each runs one transaction at a time. */
+  readonly writers: readonly SqlSession[];
+  readonly tables: readonly { readonly from: TableName; readonly to: TableName }[];
+  readonly log: LogReading;
+  /** Null: nothing was copied yet. */
+  readonly notes: CopyNotes | null;
+  readonly keep: (notes: CopyNotes) => Promise<void>;
+  readonly report: (doing: string, rows: number, lagMs: number | null) => void;
+  readonly signal: AbortSignal;
+}
+
+/** The source has a new partition. The copy continues after it is opened again. */
+export class PartAdded extends Error {}
+
+const keepMs = 1000;
+/** In ms; if a round of changes is shorter, the target is up to date. */
+const shortRoundMs = 1000;
+
+const nameOf = ({ database, table }: Pick<TablePart, 'database' | 'table'>): string => `${database}.${table}`;
+
+/**
+ * Copies tables while they are in use. The sessions contain temporary definitions of the source tables, so an
+ * object works only as long as its sessions.
+ */
+export class TableCopy {
+  readonly #options: TableCopyOptions;
+  readonly #tables: readonly CopiedTable[];
+  readonly #parts: readonly SourcePart[];
+  readonly #workers: WorkerPool<Targets>;
+  readonly #targets: Targets;
+  readonly #isRepeated: boolean;
+  readonly #follower: Follower;
+  #notes: CopyNotes;
+
+  private constructor(
+    options: TableCopyOptions,
+    {
+      tables,
+      parts,
+      notes,
+    }: { tables: readonly CopiedTable[]; parts: readonly SourcePart[]; notes: CopyNotes },
+  ) {
+    this.#options = options;
+    this.#tables = tables;
+    this.#parts = parts;
+    this.#notes = notes;
+    this.#isRepeated = options.notes !== null;
+    const targets = options.writers.map(
+      (session): Targets => new Map(tables.map((table) => [table, new TargetTable(session, table)])),
+    );
+    this.#workers = new WorkerPool(targets);
+    this.#targets = targets[0] ?? new Map();
+    this.#follower = new Follower({
+      shards: new SourceShards(options.source),
+      parts,
+      workers: this.#workers,
+      log: options.log,
+      begun: setsOf(notes.begun),
+      applied: setsOf(notes.applied),
+    });
+  }
+
+  /** @throws KlusterError copied_table_changed */
+  static async open(options: TableCopyOptions): Promise<TableCopy> {
+    const { source, writers, signal } = options;
+    const tables: CopiedTable[] = [];
+    for (const { from, to } of options.tables) {
+      const there = await require(source, from);
+      const [writer] = writers;
+      if (writer === undefined) throw new TypeError('nobody writes');
+      tables.push(copiedTable(there, await require(writer, to)));
+    }
+    const shards = new SourceShards(source);
+    const notes = notesOf(tables, options.notes ?? (await begin(shards, signal)));
+    // Stored before the first row is read.
+    await options.keep(notes);
+    const [first = 0] = await shards.ids();
+    const parts: SourcePart[] = [];
+    for (const table of tables) {
+      for (const part of table.from.parts) {
+        const number = notes.parts.findIndex(({ name }) => name === nameOf(part));
+        const at = part.shard === 'all' ? first : part.shard;
+        parts.push(await SourcePart.open(source, table, { ...part, number, at }));
+      }
+    }
+    return new TableCopy(options, { tables, parts, notes });
+  }
+
+  get notes(): CopyNotes {
+    return this.#notes;
+  }
+
+  /** Copies all existing rows, then applies changes until few remain, then compares all rows. */
+  async copy(): Promise<void> {
+    for (const part of this.#parts) await this.#copyPart(part);
+    await this.#keep();
+    await this.#catchUp('following changes');
+    await compareRows({
+      parts: this.#parts,
+      targets: this.#targets,
+      follow: () => this.#follow(),
+      report: (rows) => this.#options.report('comparing', rows, null),
+    });
+    await this.#catchUp('copying the last changes');
+  }
+
+  /**
+   * Applies the last changes, up to these GTID sets.
+   * @throws KlusterError copied_rows_differ
+   */
+  async finish(until: Readonly<Record<string, string>>): Promise<void> {
+    const wanted = setsOf(until);
+    const isThere = (): boolean =>
+      [...wanted].every(([shard, set]) => this.#follower.applied.get(shard)?.contains(set) === true);
+    do {
+      const { milliseconds } = await this.#follow();
+      this.#options.report('copying the last changes', this.#notes.rows, milliseconds);
+    } while (!isThere());
+  }
+
+  /**
+   * Call it when the source and the target no longer change.
+   * @throws KlusterError copied_rows_differ
+   */
+  async close(): Promise<void> {
+    for (const table of this.#tables) {
+      const target = this.#targets.get(table);
+      const parts = this.#parts.filter((part) => part.table === table);
+      let rows = 0;
+      for (const part of parts) rows += await part.count();
+      const there = (await target?.count()) ?? 0;
+      if (there !== rows)
+        throw new KlusterError(
+          'copied_rows_differ',
+          `${table.to.schema}.${table.to.name} has ${String(there)} rows instead of ${String(rows)}`,
+        );
+      await target?.advanceSequences();
+    }
+  }
+
+  async #copyPart(part: SourcePart): Promise<void> {
+    const { database, table } = part.followed;
+    const noted = this.#notes.parts.find(({ name }) => name === nameOf({ database, table }));
+    if (noted === undefined || noted.copied === 'all') return;
+    let keepAt = performance.now() + keepMs;
+    await copyRows({
+      part,
+      workers: this.#workers,
+      after: noted.copied,
+      isRepeated: this.#isRepeated,
+      copied: async (key, rows) => {
+        noted.copied = [...key];
+        this.#notes.rows += rows;
+        this.#options.report(`copying ${database}.${table}`, this.#notes.rows, null);
+        if (performance.now() < keepAt) return;
+        keepAt = performance.now() + keepMs;
+        await this.#options.keep(this.#notes);
+      },
+    });
+    noted.copied = 'all';
+  }
+
+  /**
+   * Applies changes until a round is short, or no shorter than the one before. In the second case
+   * applications write as fast as this copy.
+   */
+  async #catchUp(doing: string): Promise<void> {
+    for (let before = Infinity; ;) {
+      const { milliseconds } = await this.#follow();
+      this.#options.report(doing, this.#notes.rows, milliseconds);
+      if (milliseconds < shortRoundMs || milliseconds > before * 0.8) return;
+      before = milliseconds;
+    }
+  }
+
+  async #follow(): Promise<Followed> {
+    const followed = await this.#follower.follow(this.#options.signal);
+    if (followed.hasDefinitions) await this.#checkDefinitions();
+    this.#notes = { ...this.#notes, applied: textsOf(this.#follower.applied) };
+    await this.#keep();
+    return followed;
+  }
+
+  async #checkDefinitions(): Promise<void> {
+    const now: CopiedTable[] = [];
+    for (const { from, to } of this.#tables)
+      now.push(copiedTable(await require(this.#options.source, from), to));
+    const { parts } = notesOf(now, this.#notes);
+    if (parts.length > this.#notes.parts.length) throw new PartAdded('a partition was added');
+  }
+
+  #keep(): Promise<void> {
+    return this.#options.keep(this.#notes);
+  }
+}
+
+async function require(session: SqlSession, name: TableName): Promise<TableShape> {
+  const found = await readTableShape(session, name);
+  if (found !== null) return found;
+  throw new KlusterError('copied_table_changed', `there is no table ${name.schema}.${name.name}`);
+}
+
+/** Determines the position in the binary logs from which changes must be applied. */
+async function begin(shards: SourceShards, signal: AbortSignal): Promise<CopyNotes> {
+  const [applied, begun] = [new Map<number, GtidSet>(), new Map<number, GtidSet>()];
+  for (const shard of await shards.ids()) {
+    applied.set(shard, await shards.executed(shard));
+    // The changes of a prepared branch are in the log before this position, but become visible after it.
+    await shards.untilDecided(shard, signal);
+    begun.set(shard, await shards.executed(shard));
+  }
+  return { begun: textsOf(begun), applied: textsOf(applied), definitions: '', parts: [], rows: 0 };
+}
+
+/**
+ * Adds new parts to the stored state.
+ * @throws KlusterError copied_table_changed
+ */
+function notesOf(tables: readonly CopiedTable[], notes: CopyNotes): CopyNotes {
+  const definitions = JSON.stringify(
+    tables.map(({ from }) => ({
+      key: from.key,
+      columns: from.columns.map(({ name, type }) => [name, type]),
+    })),
+  );
+  const names = tables.flatMap(({ from }) => from.parts.map(nameOf));
+  const gone = notes.parts.find(({ name }) => !names.includes(name));
+  if (gone !== undefined)
+    throw new KlusterError(
+      'copied_table_changed',
+      `${gone.name} was dropped or detached while the job was running`,
+    );
+  if (notes.definitions !== '' && notes.definitions !== definitions)
+    throw new KlusterError(
+      'copied_table_changed',
+      'columns or keys of the tables have changed while the job was running',
+    );
+  const known = new Set(notes.parts.map(({ name }) => name));
+  const added = names.filter((name) => !known.has(name)).map((name) => ({ name, copied: null }));
+  return { ...notes, definitions, parts: [...notes.parts, ...added] };
+}
+
+const setsOf = (texts: Readonly<Record<string, string>>): ReadonlyMap<number, GtidSet> =>
+  new Map(Object.entries(texts).map(([shard, text]) => [Number(shard), GtidSet.parse(text)]));
+
+const textsOf = (sets: ReadonlyMap<number, GtidSet>): Record<string, string> =>
+  Object.fromEntries([...sets].map(([shard, set]) => [String(shard), set.toString()]));

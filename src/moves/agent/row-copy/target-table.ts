@@ -1,0 +1,81 @@
+import { keyText, type RowKey } from '../../core/changed-keys.ts';
+import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
+import { textArray } from '../../../engines/postgres/text-array.ts';
+import { textOf, type SqlSession } from '../../../engines/sql.ts';
+import type { CopiedTable } from './copied-table.ts';
+import { hasOneOf } from './key-condition.ts';
+import { sourceRowColumn } from '../../core/copy-notes.ts';
+import { digestOf, type CopiedRow } from './source-part.ts';
+
+/** The rows of a target table, written through a compute node, which chooses the shard. */
+export class TargetTable {
+  readonly table: CopiedTable;
+  readonly #session: SqlSession;
+  readonly #name: string;
+
+  constructor(session: SqlSession, table: CopiedTable) {
+    this.table = table;
+    this.#session = session;
+    this.#name = `${quoteIdentifier(table.to.schema)}.${quoteIdentifier(table.to.name)}`;
+  }
+
+  async insert(rows: readonly CopiedRow[]): Promise<void> {
+    if (rows.length === 0) return;
+    const { columns, isNumbered } = this.table;
+    const all = isNumbered ? [...columns, sourceRowColumn] : columns;
+    const names = all.map(({ name }) => quoteIdentifier(name)).join(', ');
+    const values = all.map(({ type }, index) => `value.v${String(index)}::${type}`).join(', ');
+    const arrays = all.map((_, index) => `$${String(index + 1)}::text[]`).join(', ');
+    const aliases = all.map((_, index) => `v${String(index)}`).join(', ');
+    const parameters = all.map((_, index) =>
+      textArray(rows.map((row) => (index < columns.length ? row.values[index] : row.targetKey[0]) ?? null)),
+    );
+    await this.#session.execute(
+      `INSERT INTO ${this.#name} (${names}) OVERRIDING SYSTEM VALUE
+       SELECT ${values} FROM unnest(${arrays}) AS value (${aliases})`,
+      parameters,
+    );
+  }
+
+  /** @param keys keys in the target */
+  async remove(keys: readonly RowKey[]): Promise<void> {
+    if (keys.length === 0) return;
+    const { text, parameters } = hasOneOf(this.table.key, keys);
+    await this.#session.execute(`DELETE FROM ${this.#name} AS entry WHERE ${text}`, parameters);
+  }
+
+  /** Digests of rows by the text of their keys. */
+  async digests(keys: readonly RowKey[]): Promise<ReadonlyMap<string, string>> {
+    if (keys.length === 0) return new Map();
+    const { key } = this.table;
+    const { text, parameters } = hasOneOf(key, keys);
+    const names = key.map(({ name }, index) => `entry.${quoteIdentifier(name)}::text AS k${String(index)}`);
+    const rows = await this.#session.rows(
+      `SELECT ${[...names, digestOf(this.table)].join(', ')} FROM ${this.#name} AS entry WHERE ${text}`,
+      parameters,
+    );
+    return new Map(
+      rows.map((row) => [
+        keyText(key.map((_, index) => textOf(row, `k${String(index)}`))),
+        textOf(row, 'digest'),
+      ]),
+    );
+  }
+
+  async count(): Promise<number> {
+    const [row] = await this.#session.rows(`SELECT count(*)::text AS count FROM ${this.#name}`);
+    return row === undefined ? 0 : Number(textOf(row, 'count'));
+  }
+
+  /** Advances the target's own sequences beyond the copied values. */
+  async advanceSequences(): Promise<void> {
+    for (const { name, sequence } of this.table.to.columns) {
+      if (sequence === null) continue;
+      await this.#session.rows(
+        `SELECT kluster.setval($1::regclass, highest) FROM (SELECT max(${quoteIdentifier(name)})::bigint AS highest FROM ${this.#name}) AS used
+          WHERE highest >= (SELECT last_value FROM ${sequence})`,
+        [sequence],
+      );
+    }
+  }
+}

@@ -1,0 +1,21 @@
+import type { Services } from '../../jobs/services.ts';
+import { repeatInTerm } from '../../manager/repeated.ts';
+import type { Resources } from '../../system/resources.ts';
+
+const intervalMs = 60_000;
+
+/** After a table move, submits the jobs that drop the old tables when they are due. */
+export function startScheduledDrops(services: Services, resources: Resources): void {
+  const { catalog, jobs } = services;
+  const work = async (signal: AbortSignal): Promise<void> => {
+    const later = await catalog.database.read((sql) => catalog.formerTables.list(sql), signal);
+    for (const { job, clusterId, status, info } of later) {
+      if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
+      const jobType = 'del_table_partition_source_table';
+      const paras = { cluster_id: String(clusterId), table_partition_id: String(job) };
+      const request = { job_type: jobType, paras };
+      await jobs.submit({ jobType, paras, request, userName: 'internal_user' });
+    }
+  };
+  repeatInTerm(services, { name: 'scheduled drops', intervalMs, work }, resources);
+}

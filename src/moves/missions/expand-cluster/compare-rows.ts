@@ -1,0 +1,120 @@
+import { runOperation } from '../../../client/agent-operation.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { atTable } from '../../../engines/mysql/at-table.ts';
+import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
+import { nextKey, readColumns, within, type Key } from '../../../engines/mysql/key-ranges.ts';
+import { readPosition } from '../../engines/mysql/row-applier.ts';
+import { digestOf, freezeReads, withReadLocks } from '../../../engines/mysql/table-digest.ts';
+import type { SqlSession } from '../../../engines/sql.ts';
+import type { Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { chooseSource } from '../../../missions/nodes/clone-source.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { requireGtids } from './define-copies.ts';
+import { awaitSmallLag } from './follow-changes.ts';
+import { followRequest, moveRetry, unfollow } from './follower.ts';
+import { followingOf, moveOf, type Move } from './move.ts';
+import type { ExpandPrepared } from './prepared.ts';
+import { tableText } from '../../queries/tables-to-move.ts';
+import { endPause, unlessPaused } from './unless-paused.ts';
+
+const deadlineMs = 24 * 3_600_000;
+const followSeconds = 60;
+const maximumDelay = 60;
+/** For the search of a difference. */
+const rowsAtOnce = 1000;
+
+/**
+ * Compares all rows of both shards in the same state. A replica of the old shard reports its executed
+ * transactions, and the copies stop exactly there until reading has started.
+ */
+export function compareRows(prepared: ExpandPrepared): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'compare',
+    title: 'compare all rows of both shards',
+    weight: 5,
+    deadlineMs,
+    retry: moveRetry,
+    async run(context) {
+      const move = moveOf(context, prepared);
+      const stop = async (): Promise<void> => unfollow(context, await followingOf(context, move));
+      await unlessPaused(context, (own) => compareAtOneMoment(own, move), stop);
+      return null;
+    },
+    undo: (context) => endPause(context, 'the move has ended'),
+  };
+}
+
+async function compareAtOneMoment(context: Context, move: Move): Promise<void> {
+  const following = await followingOf(context, move);
+  const { from, to } = following;
+  await unfollow(context, following);
+  const wish = { except: [], allowPrimary: true, maximumDelay };
+  const replica = await chooseSource(from, wish, context.signal);
+  const reached = await to.access.mysql(to.primary, context.signal, (session) =>
+    readPosition(session, move.forward.position),
+  );
+  await from.access.mysql(replica, context.signal, async (old) =>
+    to.access.mysql(to.primary, context.signal, async (fresh) => {
+      await requireGtids(old, replica, reached.toString(), followSeconds);
+      const moment = await from.access.mysql(replica, context.signal, (locking) =>
+        withReadLocks(locking, move.tables, async () => {
+          const gtids = await executedGtids(locking);
+          await freezeReads(old);
+          return gtids;
+        }),
+      );
+      await followUntil(context, move, moment);
+      await freezeReads(fresh);
+      await awaitSmallLag(context, move);
+      await compare(move, old, fresh);
+    }),
+  );
+}
+
+/** Brings the copies exactly to the state after these transactions. */
+async function followUntil(context: Context, move: Move, moment: string): Promise<void> {
+  const following = await followingOf(context, move);
+  const agent = context.services.agents.of(following.from.primary);
+  const operation = followRequest(context, following, { until: moment, idleMs: 10 });
+  await runOperation(agent, operation, context.signal);
+  await agent.removeOperation(operation.key, { signal: context.signal });
+}
+
+async function compare(move: Move, old: SqlSession, fresh: SqlSession): Promise<void> {
+  for (const table of move.tables) {
+    const [there, here] = await atTable(table, () =>
+      Promise.all([digestOf(old, table), digestOf(fresh, table.copy)]),
+    );
+    if (there === here) continue;
+    throw new KlusterError(
+      'moved_rows_differ',
+      `${tableText(table)} has ${there} at the old shard, and its copy ${here}; ${await firstDifference(old, fresh, table)}`,
+    );
+  }
+}
+
+/** Both sessions still read the same moment. */
+async function firstDifference(
+  old: SqlSession,
+  fresh: SqlSession,
+  table: Move['tables'][number],
+): Promise<string> {
+  const columns = await readColumns(old, table);
+  const shown = (key: Key | null): string => (key === null ? 'an end' : `(${key.join(', ')})`);
+  let after: Key | null = null;
+  do {
+    const upTo: Key | null = await nextKey(old, table, { columns, after, count: rowsAtOnce });
+    const where = within(columns, { after, upTo });
+    const [there, here] = await Promise.all([
+      digestOf(old, table, where),
+      digestOf(fresh, table.copy, where),
+    ]);
+    const names = columns.key.map(({ name }) => name).join(', ');
+    if (there !== here)
+      return `the first difference is between ${names} = ${shown(after)} and ${shown(upTo)}`;
+    after = upTo;
+  } while (after !== null);
+  return 'all ranges were equal when they were read again';
+}

@@ -1,0 +1,111 @@
+import Type, { type Static } from 'typebox';
+import { planBalance, planEmptying, type Load } from '../../core/balance.ts';
+import { lastMoves } from '../../catalog/table-moves.ts';
+import { violationsError } from '../../../core/errors/kluster-error.ts';
+import { estimateMove } from '../../core/move-duration.ts';
+import { readTableUse, type TableUse } from '../../engines/mysql/table-use.ts';
+import { readShardedTables, type ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { answeringCompute } from '../../../queries/answering-compute.ts';
+import { groupOf, immovable, tableText } from '../../queries/tables-to-move.ts';
+import { readShard } from '../../../missions/nodes/shard-now.ts';
+import { requireCluster } from '../../../missions/shard-parameters.ts';
+import type { RebalanceParas } from './parameters.ts';
+
+const movesToLearnFrom = 21;
+
+const Weight = Type.Object({ shard_id: Type.Integer(), before: Type.Number(), after: Type.Number() });
+
+export const rebalancePrepared = Type.Object({
+  moves: Type.Array(
+    Type.Object({
+      tables: Type.Array(Type.String()),
+      from: Type.Integer(),
+      to: Type.Integer(),
+      weight: Type.Number(),
+      /** Absent in jobs of earlier versions. */
+      bytes: Type.Optional(Type.Number()),
+      /** Estimated duration. Absent in jobs of earlier versions. */
+      seconds: Type.Optional(Type.Number()),
+    }),
+  ),
+  /** In bytes or number of accesses. */
+  shards: Type.Array(Weight),
+});
+
+/** Tables that can only move together, by the name of the first one. */
+type Groups = Map<string, readonly ShardedTable[]>;
+
+export function groupsOf(tables: readonly ShardedTable[], shard: number): Groups {
+  const here = tables.filter((table) => table.shard === shard);
+  const groups: Groups = new Map();
+  for (const table of here) {
+    const group = groupOf(table, here);
+    if (group.every((other) => here.indexOf(other) >= here.indexOf(table)))
+      groups.set(tableText(table), group);
+  }
+  return groups;
+}
+
+export function loadsOf(
+  groups: Groups,
+  {
+    shard,
+    uses,
+    by,
+  }: { readonly shard: number; readonly uses: readonly TableUse[]; readonly by: 'size' | 'accesses' },
+): readonly Load[] {
+  return [...groups].map(([name, group]) => ({
+    name,
+    shard,
+    weight: uses
+      .filter((use) => group.some((one) => one.database === use.database && one.table === use.table))
+      .reduce((sum, use) => sum + (by === 'size' ? use.bytes : use.accesses), 0),
+    isMovable: group.every((table) => immovable(table) === null),
+  }));
+}
+
+/** @throws KlusterError invalid_parameters */
+export async function planMoves(
+  services: Services,
+  { cluster_id: id, by = 'size', empty_shard_id: empty }: RebalanceParas,
+  signal: AbortSignal,
+): Promise<Static<typeof rebalancePrepared>> {
+  const { catalog } = services;
+  const { cluster, shards } = await catalog.database.read(async (sql) => {
+    const found = await requireCluster(catalog, sql, id);
+    return { cluster: found, shards: await catalog.shards.listFull(sql, found.id) };
+  }, signal);
+  const ids = shards.map((shard) => shard.id);
+  if (empty !== undefined && (ids.length < 2 || !ids.some((one) => one === empty))) {
+    const rule = `must be the id of a shard of ${cluster.name}, which must have another one`;
+    throw violationsError([{ field: 'paras.empty_shard_id', value: String(empty), rule, code: 70_027 }]);
+  }
+  const tables = await readShardedTables(await answeringCompute(services, cluster.id, signal), signal);
+  const groups: Groups = new Map();
+  const loads: Load[] = [];
+  const bytes = new Map<string, number>();
+  for (const shard of ids) {
+    const { access, primary } = await readShard(services, shard, signal);
+    const uses = await access.mysql(primary, signal, readTableUse);
+    const here = groupsOf(tables, shard);
+    for (const [name, group] of here) groups.set(name, group);
+    loads.push(...loadsOf(here, { shard, uses, by }));
+    for (const { name, weight } of loadsOf(here, { shard, uses, by: 'size' })) bytes.set(name, weight);
+  }
+  const plan = empty === undefined ? planBalance(ids, loads) : planEmptying(empty, ids, loads);
+  const earlier = await catalog.database.read((sql) => lastMoves(sql, movesToLearnFrom), signal);
+  return {
+    moves: plan.moves.map(({ name, ...move }) => ({
+      ...move,
+      tables: (groups.get(name) ?? []).map(tableText),
+      bytes: bytes.get(name) ?? 0,
+      seconds: estimateMove(bytes.get(name) ?? 0, earlier) / 1000,
+    })),
+    shards: ids.map((shard) => ({
+      shard_id: shard,
+      before: plan.before.get(shard) ?? 0,
+      after: plan.after.get(shard) ?? 0,
+    })),
+  };
+}

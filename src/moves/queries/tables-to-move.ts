@@ -1,0 +1,109 @@
+import type { TableUse } from '../engines/mysql/table-use.ts';
+import type { ShardedTable } from '../../engines/postgres/sharded-tables.ts';
+
+/** Tables that can only be moved together. */
+export interface Candidate {
+  readonly tables: readonly ShardedTable[];
+  /** As written by consoles: `db.db_$$_schema.table`, separated by commas. */
+  readonly text: string;
+  readonly use: TableUse;
+}
+
+interface Candidates {
+  /** The criterion for the order. */
+  readonly measure: 'size' | 'accesses' | 'last change';
+  readonly candidates: readonly Candidate[];
+  readonly leftOut: readonly { readonly text: string; readonly reason: string }[];
+}
+
+/** Why the table cannot be moved to another shard; null if it can. */
+export function immovable({ shard, managed }: ShardedTable): string | null {
+  if (shard === 'all') return 'it is a mirrored table';
+  return managed ? null : 'it was created in MySQL and is only attached as a foreign table';
+}
+
+/** The table, and all tables that are linked to it by foreign keys, directly or indirectly. */
+export function groupOf(table: ShardedTable, tables: readonly ShardedTable[]): readonly ShardedTable[] {
+  const group = new Set([table]);
+  for (const { homeDatabase, linked } of group)
+    for (const other of tables)
+      if (other.homeDatabase === homeDatabase && linked.includes(other.relation)) group.add(other);
+  return [...group];
+}
+
+type TablePlace = Pick<ShardedTable, 'homeDatabase' | 'database' | 'name'>;
+
+export const tableText = ({ homeDatabase, database, name }: TablePlace): string =>
+  `${homeDatabase}.${database}.${name}`;
+
+/**
+ * Whether the text names this table, or the partitioned table to which it belongs: `db.schema.table`, or with
+ * the schema's name on the shards.
+ */
+export function namesTable(text: string, table: ShardedTable): boolean {
+  const { homeDatabase, database, schema, name, partitionOf } = table;
+  const own = [
+    `${homeDatabase}.${schema}.${name}`,
+    `${homeDatabase}.${database}.${name}`,
+    `${database}.${name}`,
+  ];
+  return own.includes(text) || partitionOf.some((parent) => text === `${homeDatabase}.${parent}`);
+}
+
+const together = (one: TableUse, other: TableUse): TableUse => ({
+  ...one,
+  bytes: one.bytes + other.bytes,
+  accesses: one.accesses + other.accesses,
+  changedAt: Math.max(one.changedAt, other.changedAt),
+});
+
+/** Why another job prevents the move of the table; null if none does. */
+export type Taken = (table: ShardedTable) => string | null;
+
+interface Wish {
+  readonly shard: number;
+  readonly policy: 'top_size' | 'top_hit';
+  readonly taken: Taken;
+}
+
+/** The tables of a shard that can be moved now, best candidates first. */
+export function candidatesOf(
+  tables: readonly ShardedTable[],
+  uses: readonly TableUse[],
+  { shard, policy, taken }: Wish,
+): Candidates {
+  // Names with commas are excluded, because consoles split the list at commas.
+  const here = tables.filter((table) => table.shard === shard && !tableText(table).includes(','));
+  const useOf = (table: ShardedTable): TableUse | undefined =>
+    uses.find((one) => one.database === table.database && one.table === table.table);
+  const ownReason = (table: ShardedTable): string | null => {
+    const reason = immovable(table) ?? taken(table);
+    return reason ?? (useOf(table) === undefined ? 'it has no file of its own' : null);
+  };
+  const reasonOf = (table: ShardedTable): string | null => {
+    const own = ownReason(table);
+    if (own !== null) return own;
+    const other = groupOf(table, here).find((one) => ownReason(one) !== null);
+    return other === undefined ? null : `foreign keys link it to ${tableText(other)}`;
+  };
+  const found = here.flatMap((table): Candidate[] => {
+    const group = groupOf(table, here);
+    const isFirst = group.every((other) => here.indexOf(other) >= here.indexOf(table));
+    const [first, ...others] = group.flatMap((one) => useOf(one) ?? []);
+    if (!isFirst || first === undefined || reasonOf(table) !== null) return [];
+    return [{ tables: group, text: group.map(tableText).join(','), use: others.reduce(together, first) }];
+  });
+  const isCounted = found.some(({ use }) => use.accesses > 0);
+  const hits = isCounted ? ('accesses' as const) : ('last change' as const);
+  const measure = policy === 'top_size' ? ('size' as const) : hits;
+  const weight = { size: 'bytes', accesses: 'accesses', 'last change': 'changedAt' } as const;
+  const key = weight[measure];
+  return {
+    measure,
+    candidates: found.toSorted((left, right) => right.use[key] - left.use[key]),
+    leftOut: here.flatMap((table) => {
+      const reason = reasonOf(table);
+      return reason === null ? [] : [{ text: tableText(table), reason }];
+    }),
+  };
+}

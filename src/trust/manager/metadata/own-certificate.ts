@@ -1,0 +1,49 @@
+import type { Logger } from 'pino';
+import { certificateWatch } from '../../agent/certificate-watch.ts';
+import { ServerRoutine } from '../../../agent/server-routine.ts';
+import type { Instances } from '../../../agent/instances/instances.ts';
+import type { InstallationAuthority } from '../../catalog/installation-authority.ts';
+import { errorText } from '../../../core/errors/kluster-error.ts';
+import { dueCertificate } from '../../core/server-certificates.ts';
+import { Repeated } from '../../../system/repeated.ts';
+
+const intervalMs = 3_600_000;
+
+interface OwnCertificate {
+  /** Returns when the server uses a certificate of the present authority. */
+  renew(signal: AbortSignal): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Keeps a certificate for the metadata server that the manager runs itself. Agents get theirs from the leader. */
+export async function keepOwnCertificate(
+  instances: Instances,
+  {
+    hostaddr,
+    authority,
+    logger,
+  }: { readonly hostaddr: string; readonly authority: InstallationAuthority; readonly logger: Logger },
+): Promise<OwnCertificate> {
+  const { certificate } = instances.engines;
+  const watch = new ServerRoutine(certificateWatch, instances, logger);
+  const renew = async (signal: AbortSignal): Promise<void> => {
+    await authority.refresh(signal);
+    const due = dueCertificate(authority, hostaddr, await certificate.identity());
+    if (due === null) return;
+    await certificate.install(due);
+    await watch.check();
+  };
+  await renew(new AbortController().signal).catch((error: unknown) => {
+    logger.warn({ reason: errorText(error) }, 'the metadata server gets its certificate later');
+  });
+  const what = 'certificate of the metadata server';
+  const renewal = new Repeated({ what, intervalMs, logger, work: renew });
+  renewal.start();
+  return {
+    renew,
+    async stop() {
+      await renewal.stop();
+      await watch.stop();
+    },
+  };
+}

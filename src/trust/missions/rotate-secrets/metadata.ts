@@ -1,0 +1,117 @@
+import type { Credential } from '../../catalog/credentials.ts';
+import { metadataPrimary, type MetadataAccounts } from '../../../catalog/nodes/metadata-cluster.ts';
+import { metadataPassword } from '../../catalog/metadata-passwords.ts';
+import type { Account } from '../../../core/agent-protocol.ts';
+import { metadataShardId } from '../../../core/ids.ts';
+import type { HostPort } from '../../../core/model.ts';
+import { sleep } from '../../../core/timing.ts';
+import { acceptsPassword, addPassword, endOldPassword } from '../../engines/mysql/password-change.ts';
+import type { Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { failoverRetry } from '../../../missions/nodes/instances.ts';
+import { sealedAccounts } from '../../../missions/nodes/node-specs.ts';
+import { readShard } from '../../../missions/nodes/shard-now.ts';
+import { untilAccepted } from '../rotate-passwords/accept.ts';
+import { logInAnew } from '../rotate-passwords/end-old.ts';
+import { endOldSessions } from './old-sessions.ts';
+
+const deadlineMs = 300_000;
+/** In ms; the other managers look for the new secret once a second. */
+const followMs = 2000;
+const purposes = ['management', 'monitor', 'replication'] as const;
+
+/** The accounts of managers on the metadata servers. A single server has none for replication. */
+type Accounts = Partial<MetadataAccounts> & Pick<MetadataAccounts, 'management' | 'monitor'>;
+
+interface MetadataNow {
+  readonly primary: HostPort;
+  readonly accounts: Accounts;
+}
+
+async function metadataNow({ services, signal }: Context): Promise<MetadataNow> {
+  const { metadataCluster, database } = services.catalog;
+  const record = await metadataCluster.read(signal);
+  return record === undefined
+    ? { primary: database.server, accounts: services.metadata.accounts }
+    : { primary: metadataPrimary(record), accounts: metadataCluster.accounts(record) };
+}
+
+/**
+ * The metadata servers accept the passwords that follow from the next secret, beside the present ones. Managers use them as
+ * soon as they have this secret.
+ */
+export const addMetadataPasswords = (former: string): Step<Services> => ({
+  kind: 'step',
+  key: 'metadata',
+  title: 'let the metadata servers accept new passwords of the managers',
+  deadlineMs,
+  retry: failoverRetry,
+  async run(context) {
+    const { services, signal } = context;
+    const { database } = services.catalog;
+    const secret = await services.machineSecret.choose(former, signal);
+    const { primary, accounts } = await metadataNow(context);
+    const renewed = (purpose: (typeof purposes)[number], account: Credential): Credential => ({
+      ...account,
+      password: metadataPassword(secret, purpose),
+    });
+    for (const purpose of purposes) {
+      const account = accounts[purpose];
+      if (account === undefined) continue;
+      const next = renewed(purpose, account);
+      // A second call with the same password would end the present one.
+      if (await acceptsPassword({ ...primary, ...next }, signal)) continue;
+      await database.define((session) => addPassword(session, next), signal);
+    }
+    const { management, monitor, replication } = accounts;
+    if (replication !== undefined)
+      await useOnReplicas(context, {
+        management: renewed('management', management),
+        monitor: renewed('monitor', monitor),
+        replication: renewed('replication', replication),
+      });
+    return null;
+  },
+});
+
+async function useOnReplicas(context: Context, accounts: MetadataAccounts): Promise<void> {
+  const { services, signal } = context;
+  const before = await readShard(services, metadataShardId, signal);
+  await untilAccepted(context, before.nodes, accounts);
+  await services.catalog.metadataCluster.setAccounts(accounts, signal);
+  const now = await readShard(services, metadataShardId, signal);
+  const stored = purposes.map((purpose): Account => {
+    const { user, password } = accounts[purpose];
+    return { purpose, user, password };
+  });
+  // One after the other, because a replica acknowledges nothing while it connects again.
+  for (const node of now.nodes) {
+    await services.agents
+      .of(node)
+      .setAccounts(node.instanceId, sealedAccounts(services, node, stored), { signal });
+    if (node.id !== now.primary.id) await logInAnew(context, now, node);
+  }
+}
+
+/** Before new passwords of clusters are stored, because somebody with the old ones of managers could read them. */
+export const endMetadataPasswords: Step<Services> = {
+  kind: 'step',
+  key: 'end_metadata',
+  title: 'end the old passwords of the managers on the metadata servers',
+  deadlineMs,
+  retry: failoverRetry,
+  async run(context) {
+    const { services, signal } = context;
+    const { database, metadataNodes } = services.catalog;
+    await sleep(followMs, signal);
+    const { primary, accounts } = await metadataNow(context);
+    await database.write((sql) => metadataNodes.put(sql, primary, accounts.monitor), signal);
+    for (const purpose of purposes) {
+      const account = accounts[purpose];
+      if (account !== undefined) await database.define((session) => endOldPassword(session, account), signal);
+    }
+    await endOldSessions(context, primary, accounts);
+    return null;
+  },
+};

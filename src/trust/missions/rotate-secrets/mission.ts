@@ -1,0 +1,78 @@
+import Type from 'typebox';
+import { defineMission } from '../../../jobs/mission.ts';
+import { parallel, pointOfNoReturn, serial, type Group } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { childJob } from '../../../missions/child-job.ts';
+import { giveMachineKeys, tryMachineKeys, useMachineKeys } from './machines.ts';
+import { addMetadataPasswords, endMetadataPasswords } from './metadata.ts';
+import { requireMetadataReplicas } from './metadata-replicas.ts';
+import { endOldAuthority, finishEarlierChange, prepareManagers } from './managers.ts';
+import { nameTokens } from './tokens.ts';
+
+/** In ms, for each job that this one starts. */
+const childMs = 1_800_000;
+
+/** For example after a machine with a manager was stolen, and removed from the installation. */
+export const rotateSecrets = defineMission<Services>()({
+  jobType: 'rotate_secrets',
+  aliases: [],
+  summary: 'Replace the secrets of the installation, for example after a theft',
+  paras: Type.Object({}),
+  prepared: Type.Object({
+    /** Id of the secret from which the keys of machines follow. */
+    machines: Type.String(),
+    clusters: Type.Array(Type.Object({ id: Type.Integer(), name: Type.String() })),
+  }),
+  example: {},
+  doneText: 'OK',
+  admit: () => Promise.resolve({ admitted: true, locks: ['managers'] }),
+  async prepare(context) {
+    const { services, signal } = context;
+    const { catalog, machineSecret } = services;
+    await requireMetadataReplicas(context);
+    const clusters = await catalog.database.read((sql) => catalog.clusters.list(sql), signal);
+    return {
+      machines: machineSecret.id,
+      clusters: clusters.map(({ id, name }) => ({ id, name })),
+    };
+  },
+  plan: (_, { machines, clusters }) =>
+    serial('rotate_secrets', 'replace the secrets of the managers', [
+      tryMachineKeys,
+      finishEarlierChange,
+      prepareManagers,
+      pointOfNoReturn,
+      endOldAuthority,
+      addMetadataPasswords(machines),
+      giveMachineKeys(machines),
+      useMachineKeys(machines),
+      endMetadataPasswords,
+      childJob({
+        key: 'certificates',
+        title: 'replace the certificates of all database servers',
+        deadlineMs: childMs,
+        jobType: 'rotate_certificates',
+        paras: () => ({}),
+      }),
+      ...(clusters.length === 0 ? [] : [changePasswords(clusters)]),
+      nameTokens,
+    ]),
+  attachment: () => ({}),
+});
+
+const changePasswords = (
+  clusters: readonly { readonly id: number; readonly name: string }[],
+): Group<Services> =>
+  parallel(
+    'passwords',
+    'change the passwords of all clusters',
+    clusters.map(({ id, name }) =>
+      childJob({
+        key: String(id),
+        title: `change the passwords of ${name}`,
+        deadlineMs: childMs,
+        jobType: 'rotate_passwords',
+        paras: () => ({ cluster_id: String(id) }),
+      }),
+    ),
+  );

@@ -1,0 +1,84 @@
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import type { HostPort } from '../../../src/core/model.ts';
+
+/**
+ * A proxy in front of a server that can simulate a hang: connections are accepted and stay open, but no data
+ * are sent.
+ */
+export class FreezingProxy {
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+  #frozen = false;
+  #losing = false;
+  #greetsOnly = false;
+
+  private constructor(target: HostPort) {
+    this.#server = createServer((client) => {
+      const behind = connect({ host: target.hostaddr, port: target.port });
+      const greetsOnly = this.#greetsOnly;
+      let answers = 0;
+      this.#link(client, behind);
+      this.#link(behind, client, () => {
+        answers += 1;
+        const isLost = this.#losing;
+        this.#losing = false;
+        if (isLost) client.destroy();
+        return isLost || (greetsOnly && answers > 1);
+      });
+    });
+  }
+
+  static async start(target: HostPort): Promise<FreezingProxy> {
+    const proxy = new FreezingProxy(target);
+    proxy.#server.listen(0, '127.0.0.1');
+    await once(proxy.#server, 'listening');
+    return proxy;
+  }
+
+  get at(): HostPort {
+    const { address, port } = this.#server.address() as AddressInfo;
+    return { hostaddr: address, port };
+  }
+
+  /**
+   * The next answer does not reach the client: its connection breaks after the server has executed the
+   * statement.
+   */
+  loseNextAnswer(): void {
+    this.#losing = true;
+  }
+
+  /** New connections get the first message of the server, and nothing after it. */
+  onlyGreet(): void {
+    this.#greetsOnly = true;
+  }
+
+  freeze(): void {
+    this.#frozen = true;
+  }
+
+  /** New connections work again; old ones are lost. */
+  thaw(): void {
+    for (const socket of this.#sockets) socket.destroy();
+    this.#frozen = false;
+  }
+
+  async stop(): Promise<void> {
+    for (const socket of this.#sockets) socket.destroy();
+    this.#server.close();
+    await once(this.#server, 'close');
+  }
+
+  #link(from: Socket, to: Socket, isLost = (): boolean => false): void {
+    this.#sockets.add(from);
+    from.on('data', (data) => {
+      if (!this.#frozen && !isLost()) to.write(data);
+    });
+    from.on('error', () => undefined);
+    from.on('close', () => {
+      this.#sockets.delete(from);
+      if (!this.#frozen) to.destroy();
+    });
+  }
+}

@@ -1,0 +1,41 @@
+import { pino } from 'pino';
+import { expect, test, vi } from 'vitest';
+import type { ScheduledCluster } from '../../../src/backups/catalog/backups.ts';
+import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { clusterId, jobId } from '../../../src/core/ids.ts';
+import { BackupSchedule } from '../../../src/backups/manager/schedule.ts';
+
+const due = (id: number): ScheduledCluster => ({
+  id: clusterId(id),
+  clusterName: `cluster_${String(id)}`,
+  series: '',
+  isEncrypted: false,
+  trial: null,
+  verifiedAt: null,
+  storage: 'nas',
+  period: '01:00:00-02:00:00',
+  backedUpAt: new Date(0),
+  lacksShard: false,
+  attemptedAt: null,
+});
+
+test('a refused daily backup of one cluster does not delay the others', async () => {
+  const submitted: unknown[] = [];
+  const schedule = new BackupSchedule({
+    logger: pino({ level: 'silent' }),
+    intervalMs: 1,
+    clusters: () => Promise.resolve([due(1), due(2)]),
+    hasGap: () => false,
+    submit: ({ paras }) => {
+      submitted.push(paras);
+      return submitted.length === 1
+        ? Promise.reject(new KlusterError('metadata', 'it is being deleted'))
+        : Promise.resolve(jobId(7));
+    },
+  });
+  schedule.start();
+  await vi.waitFor(() =>
+    expect(submitted.slice(0, 2)).toMatchObject([{ cluster_id: '1' }, { cluster_id: '2' }]),
+  );
+  await schedule.stop();
+});

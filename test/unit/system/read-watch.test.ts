@@ -1,0 +1,21 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { expect, onTestFinished, test } from 'vitest';
+import { ReadWatch } from '../../../src/system/read-watch.ts';
+
+test('the idle time of a process grows until it reads again', async () => {
+  const child = spawn('cat');
+  onTestFinished(() => void child.kill());
+  const watch = new ReadWatch(child.pid ?? 0);
+  await expect.poll(() => watch.idleMs(), { timeout: 10_000 }).toBeGreaterThan(300);
+  child.stdin.write('a line');
+  await once(child.stdout, 'data');
+  expect(await watch.idleMs()).toBe(0);
+});
+
+test('a process whose reads are unknown never counts as idle', async () => {
+  const aboveHighestPid = 2 ** 22 + 1;
+  const watch = new ReadWatch(aboveHighestPid);
+  await watch.idleMs();
+  expect(await watch.idleMs()).toBe(0);
+});
