@@ -1,12 +1,25 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, normalize } from 'node:path';
-import { circles, upward, type References } from './reference-rules.ts';
+import {
+  circles,
+  crowded,
+  intoClosedLayers,
+  upward,
+  wingFaults,
+  withoutWings,
+  type ClosedLayers,
+  type References,
+  type Wings,
+} from './reference-rules.ts';
 
 /** A part of the sources whose folders are layers. */
 interface House {
   readonly root: string;
   /** From top to bottom. Files may refer only to their own layer and lower ones. */
   readonly layers: readonly string[];
+  readonly wings?: Wings;
+  readonly closed?: ClosedLayers;
+  readonly filesPerFolder?: number;
   readonly files: RegExp;
   /** Its first group is the referenced path. Type imports are included. */
   readonly reference: RegExp;
@@ -33,9 +46,15 @@ const houses: readonly House[] = [
       'agent',
       'vault',
       'engines',
+      'system',
       'client',
       'core',
     ],
+    // A move copies from images, and a restore settles the moves that ran at the restored time.
+    wings: { moves: ['backups', 'trust'], backups: ['moves', 'trust'], trust: [] },
+    // The manager runs its own metadata server with the code of an agent. With all other agents it speaks HTTP.
+    closed: { agent: ['cli', 'manager/metadata'] },
+    filesPerFolder: 40,
     files: /\.ts$/,
     reference: /\b(?:from|import)\s*\(?\s*'(\.[^']+)'/g,
     target: (file, reference) => normalize(join(dirname(file), reference)),
@@ -46,7 +65,8 @@ const houses: readonly House[] = [
     files: /\.tsx?$/,
     reference: /\b(?:from|import)\s*\(?\s*'(\.[^']+)'/g,
     target: (file, reference) => normalize(join(dirname(file), reference)),
-    foundation: /^\.\.\/\.\.\/src\/(client|core)\//,
+    foundation: /^\.\.\/\.\.\/src\/(client|core|\w+\/core)\//,
+    filesPerFolder: 40,
   },
   {
     root: 'compute/src',
@@ -71,10 +91,18 @@ async function referencesIn({ root, files, reference, target, foundation }: Hous
 }
 
 async function faultsOf(house: House): Promise<readonly string[]> {
-  const references = await referencesIn(house);
+  const { wings = {}, closed = {}, filesPerFolder = Infinity } = house;
+  const written = await referencesIn(house);
+  const references = withoutWings(written, wings);
   // In C, a header and its source file refer to each other, so only folders are checked.
   const folders = house.root === 'compute/src' ? byFolder(references) : references;
-  return [...upward(references, house.layers), ...circles(folders)].map((fault) => `${house.root}: ${fault}`);
+  return [
+    ...upward(references, house.layers),
+    ...circles(folders),
+    ...wingFaults(written, wings),
+    ...intoClosedLayers(references, closed),
+    ...crowded(written.keys(), filesPerFolder),
+  ].map((fault) => `${house.root}: ${fault}`);
 }
 
 function byFolder(references: References): References {

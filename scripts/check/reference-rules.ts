@@ -1,15 +1,18 @@
+import { dirname } from 'node:path';
+
 /** For each file the files that it refers to, as paths below the root. */
 export type References = ReadonlyMap<string, readonly string[]>;
 
+const topFolder = (path: string): string => path.slice(0, Math.max(0, path.indexOf('/')));
+
 /** References to a higher layer, or outside the root. `layers`: from top to bottom. */
 export function upward(references: References, layers: readonly string[]): readonly string[] {
-  const layerOf = (path: string): string => path.slice(0, Math.max(0, path.indexOf('/')));
   return [...references].flatMap(([file, targets]) => {
-    const own = layerOf(file);
+    const own = topFolder(file);
     if (own !== '' && !layers.includes(own)) return [`${file}: ${own} is not in the list of layers`];
     return targets.flatMap((target) => {
       if (target.startsWith('..')) return [`${file} refers to ${target}, which is outside`];
-      if (own === '' || layers.indexOf(layerOf(target)) >= layers.indexOf(own)) return [];
+      if (own === '' || layers.indexOf(topFolder(target)) >= layers.indexOf(own)) return [];
       return [`${file} refers to ${target}, which is in a layer above it`];
     });
   });
@@ -68,4 +71,58 @@ function firstCircle(graph: ReadonlyMap<string, ReadonlySet<string>>): readonly 
     if (circle !== undefined) return circle;
   }
   return undefined;
+}
+
+/** The folders that hold one subject each, with the other wings that each may use. */
+export type Wings = Readonly<Record<string, readonly string[]>>;
+
+/**
+ * A wing has the same folders as the house around it, and its files obey the rules of that place:
+ * `backups/catalog/keys.ts` counts as `catalog/keys.ts (backups)`.
+ */
+export function withoutWings(references: References, wings: Wings): References {
+  const placed = (path: string): string => {
+    const wing = topFolder(path);
+    return wing in wings ? `${path.slice(wing.length + 1)} (${wing})` : path;
+  };
+  return new Map([...references].map(([file, targets]) => [placed(file), targets.map(placed)]));
+}
+
+/** Files of a wing that are in no layer, and references to a wing that it may not use. */
+export function wingFaults(references: References, wings: Wings): readonly string[] {
+  return [...references].flatMap(([file, targets]) => {
+    const own = topFolder(file);
+    const allowed = wings[own];
+    if (allowed === undefined) return [];
+    if (!file.includes('/', own.length + 1)) return [`${file} is in no layer of its wing`];
+    return targets
+      .filter((target) => topFolder(target) in wings && ![own, ...allowed].includes(topFolder(target)))
+      .map((target) => `${file} refers to ${target}, which is in a wing that ${own} may not use`);
+  });
+}
+
+/** The layers that only some folders may use, with these folders. */
+export type ClosedLayers = Readonly<Record<string, readonly string[]>>;
+
+export function intoClosedLayers(references: References, closed: ClosedLayers): readonly string[] {
+  return [...references].flatMap(([file, targets]) =>
+    targets.flatMap((target) => {
+      const layer = topFolder(target);
+      const users = closed[layer];
+      if (users === undefined || [layer, ...users].some((user) => file.startsWith(`${user}/`))) return [];
+      return [`${file} refers to ${target}, but only ${users.join(' and ')} may use ${layer}`];
+    }),
+  );
+}
+
+/** Folders with more files than the limit. Files in subfolders do not count. */
+export function crowded(files: Iterable<string>, limit: number): readonly string[] {
+  const counts = new Map<string, number>();
+  for (const file of files) counts.set(dirname(file), (counts.get(dirname(file)) ?? 0) + 1);
+  return [...counts]
+    .filter(([, count]) => count > limit)
+    .map(
+      ([folder, count]) =>
+        `${folder} has ${String(count)} files, the limit is ${String(limit)}: divide it by subject`,
+    );
 }

@@ -1,5 +1,13 @@
 import { expect, it } from 'vitest';
-import { circles, upward, type References } from '../../../scripts/check/reference-rules.ts';
+import {
+  circles,
+  crowded,
+  intoClosedLayers,
+  upward,
+  wingFaults,
+  withoutWings,
+  type References,
+} from '../../../scripts/check/reference-rules.ts';
 
 const references = (files: Readonly<Record<string, readonly string[]>>): References =>
   new Map(Object.entries(files));
@@ -38,4 +46,49 @@ it('allows a folder to use files beside it, and other files to use the folder', 
     'http/options.ts': [],
   });
   expect(circles(files)).toEqual([]);
+});
+
+it('holds the files of a wing to the layers and folders of the house', () => {
+  const files = references({
+    'top/a.ts': ['wing/top/a.ts', 'wing/bottom/b.ts'],
+    'wing/top/a.ts': ['top/a.ts'],
+    'wing/bottom/b.ts': ['wing/top/a.ts'],
+    'wing/new/c.ts': [],
+  });
+  const placed = withoutWings(files, { wing: [] });
+  expect(upward(placed, ['top', 'bottom'])).toEqual([
+    'bottom/b.ts (wing) refers to top/a.ts (wing), which is in a layer above it',
+    'new/c.ts (wing): new is not in the list of layers',
+  ]);
+  expect(circles(placed)).toContain('in top: a.ts → a.ts (wing) → a.ts');
+});
+
+it('lets a wing use only the wings that it names, and have no file outside its layers', () => {
+  const files = references({
+    'east/top/a.ts': ['west/top/b.ts', 'east/top/c.ts', 'top/d.ts'],
+    'west/top/b.ts': ['east/top/c.ts'],
+    'west/loose.ts': [],
+    'top/d.ts': ['east/top/c.ts'],
+  });
+  expect(wingFaults(files, { east: ['west'], west: [] })).toEqual([
+    'west/top/b.ts refers to east/top/c.ts, which is in a wing that west may not use',
+    'west/loose.ts is in no layer of its wing',
+  ]);
+});
+
+it('keeps all but the named folders out of a closed layer', () => {
+  const files = references({
+    'manager/metadata/a.ts': ['agent/b.ts'],
+    'manager/metadata-file.ts': ['agent/b.ts'],
+    'agent/b.ts': ['agent/c.ts'],
+  });
+  expect(intoClosedLayers(files, { agent: ['manager/metadata'] })).toEqual([
+    'manager/metadata-file.ts refers to agent/b.ts, but only manager/metadata may use agent',
+  ]);
+});
+
+it('limits the files of each folder', () => {
+  expect(crowded(['a/1', 'a/2', 'a/b/1', 'a/b/2', 'a/b/3'], 2)).toEqual([
+    'a/b has 3 files, the limit is 2: divide it by subject',
+  ]);
 });

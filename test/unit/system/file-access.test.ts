@@ -41,6 +41,8 @@ const allowed: Readonly<Record<string, string>> = {
   'agent/series/ring-file.ts': "the agent's own state directory",
   'agent/series/ring-files.ts': "the agent's own state directory",
   'agent/series/process-use.ts': '/proc',
+  'system/json-file.ts': 'the home',
+  'system/package-version.ts': 'the installed package',
   'agent/cgroup/files.ts': '/sys/fs/cgroup',
 };
 
@@ -55,15 +57,9 @@ function pathFunctions(file: string): readonly string[] {
 }
 
 test('only the listed source files open, change or give away files by path', async () => {
-  const files = (
-    await Promise.all(
-      ['agent', 'engines'].map(async (folder) =>
-        (await readdir(join('src', folder), { recursive: true }))
-          .filter((name) => name.endsWith('.ts'))
-          .map((name) => join(folder, name)),
-      ),
-    )
-  ).flat();
+  const files = (await readdir('src', { recursive: true })).filter((file) =>
+    /^((backups|moves|trust)\/)?(agent|engines|system)\/.*\.ts$/.test(file),
+  );
   const found = files.filter((file) => pathFunctions(file).length > 0);
   expect(found.toSorted()).toEqual(Object.keys(allowed).toSorted());
 });
