@@ -18,6 +18,7 @@
 #include "utils/tuplestore.h"
 
 #include "table/compute_key.h"
+#include "table/watched_action.h"
 #include "constraints/reference.h"
 #include "constraints/reference_action.h"
 #include "constraints/reference_check.h"
@@ -50,6 +51,7 @@ typedef struct Statement
 	List *to_act; /* the log of each change of a referenced row, in the order of these changes */
 	const KlusterReference *acting; /* its action runs now; NULL: none */
 	SubTransactionId acting_in;
+	bool has_unchecked; /* one of the changes was sent without MySQL's checks */
 	MemoryContextCallback forget;
 } Statement;
 
@@ -155,26 +157,45 @@ log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, R
 	return llast(statement->logs);
 }
 
-List *
-kluster_begin_references(EState *estate, Relation relation)
+static List *
+begin_logs(EState *estate, Relation relation, const List *keys_to, const List *keys_from)
 {
 	List *logs = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
 	/* As in PostgreSQL, for programs that copy rows in any order. */
 	if (SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA)
 		return NIL;
-	foreach(cell, kluster_compute_keys_to(RelationGetRelid(relation)))
+	foreach(cell, keys_to)
 		logs = lappend(logs, log_for(estate, lfirst(cell), true, relation));
-	foreach(cell, kluster_compute_keys_from(RelationGetRelid(relation)))
+	foreach(cell, keys_from)
 		logs = lappend(logs, log_for(estate, lfirst(cell), false, relation));
 	return logs;
+}
+
+List *
+kluster_begin_references(EState *estate, Relation relation)
+{
+	Oid relid = RelationGetRelid(relation);
+
+	return begin_logs(estate, relation, kluster_compute_keys_to(relid), kluster_compute_keys_from(relid));
+}
+
+List *
+kluster_begin_watched_references(EState *estate, Relation relation, CmdType command)
+{
+	Oid relid = RelationGetRelid(relation);
+
+	if (!kluster_is_watched(relid, command))
+		return NIL;
+	return begin_logs(estate, relation, kluster_all_keys_to(relid),
+					  command == CMD_DELETE ? NIL : kluster_all_keys_from(relid));
 }
 
 bool
 kluster_is_referenced(const List *logs)
 {
-	/* kluster_begin_references() puts these logs first. */
+	/* begin_logs() puts these logs first. */
 	return logs != NIL && ((const Log *) linitial(logs))->reference->at_referenced;
 }
 
@@ -216,6 +237,26 @@ are_same(const Log *log, const KlusterKeyRow *one, const KlusterKeyRow *other)
 			return false;
 	}
 	return true;
+}
+
+bool
+kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *after)
+{
+	const ListCell *cell;
+
+	foreach(cell, logs)
+	{
+		const Log *log = lfirst(cell);
+		KlusterKeyRow old = values_before(log, before);
+		KlusterKeyRow new = values_after(log, after);
+
+		if ((log->reference->at_referenced || kluster_in_watched_action) && !are_same(log, &old, &new))
+		{
+			log->statement->has_unchecked = true;
+			return true;
+		}
+	}
+	return false;
 }
 
 static void
@@ -325,6 +366,7 @@ act(Statement *statement)
 
 		statement->acting = log->reference;
 		statement->acting_in = GetCurrentSubTransactionId();
+		kluster_in_watched_action = kluster_in_watched_action || statement->has_unchecked;
 		kluster_act(log->reference, &change);
 		statement->acting = NULL;
 	}
@@ -364,12 +406,21 @@ void
 kluster_enforce_references(EState *estate)
 {
 	Statement *statement = own_statement(estate);
+	bool was_watched = kluster_in_watched_action;
 	ListCell *cell;
 
 	if (statement == NULL || !has_changes(statement))
 		return;
 	kluster_begin_reference_queries();
-	act(statement);
+	PG_TRY();
+	{
+		act(statement);
+	}
+	PG_FINALLY();
+	{
+		kluster_in_watched_action = was_watched;
+	}
+	PG_END_TRY();
 	foreach(cell, statement->logs)
 	{
 		Log *log = lfirst(cell);

@@ -15,6 +15,15 @@
 /* The logs for a table that the statement changes; NIL if it has no compute key. */
 extern List *kluster_begin_references(EState *estate, Relation relation);
 
+/* The logs of all its foreign keys, if such a change can cause a watched action (watched_action.h); otherwise NIL. */
+extern List *kluster_begin_watched_references(EState *estate, Relation relation, CmdType command);
+
+/*
+ * Must this change be sent without MySQL's checks? It then belongs into these `logs` of kluster_begin_watched_references(),
+ * and not into the others. `after`: NULL for a deleted row.
+ */
+extern bool kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *after);
+
 /* Is one of the logs for a key that refers to the table? */
 extern bool kluster_is_referenced(const List *logs);
 

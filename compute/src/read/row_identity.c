@@ -16,7 +16,7 @@
 
 #include "base/quote.h"
 #include "read/row_identity.h"
-#include "table/compute_key.h"
+#include "table/watched_action.h"
 
 static const char *const row_number_name = "kluster_row_number";
 static const char *const whole_row_name = "wholerow";
@@ -63,6 +63,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	Bitmapset *keys = kluster_key_columns(id);
 	int key = -1;
 
+	kluster_depend_on_actions(root, id, root->parse->commandType);
 	while ((key = bms_next_member(keys, key)) >= 0)
 	{
 		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), key - 1);
@@ -78,7 +79,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
 		(root->parse->commandType == CMD_DELETE &&
 		 (root->parse->returningList != NIL || kluster_has_transition_tables(root) ||
-		  kluster_compute_keys_to(id) != NIL)))
+		  kluster_needs_deleted_rows(id))))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
 }

@@ -28,7 +28,7 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/shippable.h"
-#include "table/compute_key.h"
+#include "table/watched_action.h"
 #include "table/deferrable_key.h"
 #include "write/modify_state.h"
 #include "write/targets.h"
@@ -194,7 +194,7 @@ all_assignable(Relation relation, Index table, Relids own, List *targets, List *
 	/* The compute node must know the values that it checks in a deferrable key or a foreign key. */
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
 		   !kluster_has_deferrable_key_on(relation, columns) &&
-		   !kluster_has_compute_key_on(RelationGetRelid(relation), columns);
+		   !kluster_needs_updated_rows(RelationGetRelid(relation), columns);
 }
 
 static void
@@ -265,7 +265,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	if (plan->operation == CMD_UPDATE)
 		ships = find_assignments(root, relation, table, &targets, &attributes);
 	else
-		ships = kluster_compute_keys_to(RelationGetRelid(relation)) == NIL;
+		ships = !kluster_needs_deleted_rows(RelationGetRelid(relation));
 	if (ships)
 	{
 		remote = kluster_table(RelationGetRelid(relation));

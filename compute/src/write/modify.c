@@ -36,6 +36,7 @@
 #include "base/settings.h"
 #include "write/targets.h"
 #include "write/transition.h"
+#include "write/unchecked.h"
 
 List *
 kluster_all_columns(Relation relation)
@@ -151,6 +152,10 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		kluster_prepare_insert(modify, (ModifyTable *) state->ps.plan, target);
 	else
 		modify->identity = kluster_identity(modify->relation, modify->table, below->targetlist);
+	/* A plan lacks the former row if it is older than a trigger that was committed just now. */
+	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row))
+		modify->watched =
+			kluster_begin_watched_references(modify->estate, modify->relation, state->operation);
 	if (state->operation != CMD_INSERT && modify->written_keys != NIL)
 		kluster_keep_modify(modify);
 	if (state->operation != CMD_INSERT &&
@@ -239,14 +244,28 @@ append_condition(KlusterModify *modify, TupleTableSlot *plan_slot)
 	return kluster_note(modify->changed, modify->statement.data + start, modify->statement.len - start);
 }
 
+/* Does the compute node enforce all foreign keys for this change? `after`: NULL for a DELETE. */
+static bool
+takes_over_checks(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot,
+				  TupleTableSlot *after)
+{
+	HeapTupleData before;
+
+	if (modify->watched == NIL)
+		return false;
+	before = kluster_former_row(modify, target, plan_slot);
+	return kluster_takes_over_checks(modify->watched, &before, after);
+}
+
 /* `row`: the new values of an UPDATE; NULL for a DELETE. */
 static uint64
-send_change(KlusterModify *modify, TupleTableSlot *row)
+send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 {
+	char *without_checks = unchecked ? kluster_unchecked_text(modify->statement.data) : NULL;
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
-		.sql = modify->statement.data,
+		.sql = unchecked ? without_checks : modify->statement.data,
 	};
 	uint64 affected = 1;
 
@@ -259,6 +278,8 @@ send_change(KlusterModify *modify, TupleTableSlot *row)
 		affected = kluster_change(&change);
 	}
 	kluster_require_one_row(change.relation, affected);
+	if (unchecked)
+		pfree(without_checks);
 	return affected;
 }
 
@@ -267,7 +288,7 @@ send_change(KlusterModify *modify, TupleTableSlot *row)
  * changed it.
  */
 static bool
-delete_row(KlusterModify *modify, TupleTableSlot *plan_slot)
+delete_row(KlusterModify *modify, TupleTableSlot *plan_slot, bool unchecked)
 {
 	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
 	bool is_new;
@@ -276,23 +297,21 @@ delete_row(KlusterModify *modify, TupleTableSlot *plan_slot)
 	is_new = append_condition(modify, plan_slot);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
-	return is_new && send_change(modify, NULL) > 0;
+	return is_new && send_change(modify, NULL, unchecked) > 0;
 }
 
-/* `after`: NULL for a DELETE. `root`: the table within which the row moves to another partition; otherwise InvalidOid. */
+/* `after`: NULL for a DELETE. */
 static void
 log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
-			   Oid root)
+			   bool unchecked)
 {
+	const List *logs = unchecked ? modify->watched : modify->references;
 	HeapTupleData before;
 
-	if (modify->references == NIL || (after == NULL && !kluster_is_referenced(modify->references)))
+	if (logs == NIL || (after == NULL && !kluster_is_referenced(logs)))
 		return;
 	before = kluster_former_row(modify, target, plan_slot);
-	if (OidIsValid(root))
-		kluster_log_move(modify->references, &before, after, root);
-	else
-		kluster_log_change(modify->references, &before, after);
+	kluster_log_change(logs, &before, after);
 }
 
 /*
@@ -305,18 +324,19 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	TriggerDesc *triggers = target->ri_TrigDesc;
 	HeapTupleData before = {0};
 
+	if (triggers != NULL || modify->references != NIL)
+		before = kluster_former_row(modify, target, plan_slot);
 	if (triggers != NULL)
 	{
-		before = kluster_former_row(modify, target, plan_slot);
 		triggers->trig_update_after_row = false;
 		if (triggers->trig_delete_before_row && !kluster_fire_before_delete(modify->estate, target, &before))
 			return NULL;
 	}
-	if (!delete_row(modify, plan_slot))
+	if (!delete_row(modify, plan_slot, false))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
-	log_references(modify, target, plan_slot, slot,
-				   RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
+	kluster_log_move(modify->references, &before, slot,
+					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	if (triggers != NULL)
 		ExecARDeleteTriggers(modify->estate, target, NULL, &before, NULL, false);
 	kluster_store_moved(modify, target, slot);
@@ -329,6 +349,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	KlusterModify *modify = target->ri_FdwState;
 	MemoryContext caller;
 	bool is_new;
+	bool unchecked;
 
 	modify->moved_to = InvalidOid;
 	/* PostgreSQL reads its own copy of this flag after the row. */
@@ -350,11 +371,12 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	is_new = append_condition(modify, plan_slot);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
+	unchecked = takes_over_checks(modify, target, plan_slot, slot);
 	/* Without columns to change, the row still counts as updated. */
-	if (modify->count > 0 && (!is_new || send_change(modify, slot) == 0))
+	if (modify->count > 0 && (!is_new || send_change(modify, slot, unchecked) == 0))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
-	log_references(modify, target, plan_slot, slot, InvalidOid);
+	log_references(modify, target, plan_slot, slot, unchecked);
 	return slot;
 }
 
@@ -376,11 +398,12 @@ TupleTableSlot *
 kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
 {
 	KlusterModify *modify = target->ri_FdwState;
+	bool unchecked = takes_over_checks(modify, target, plan_slot, NULL);
 
-	if (!delete_row(modify, plan_slot))
+	if (!delete_row(modify, plan_slot, unchecked))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, NULL);
-	log_references(modify, target, plan_slot, NULL, InvalidOid);
+	log_references(modify, target, plan_slot, NULL, unchecked);
 	store_deleted_row(modify, slot, plan_slot);
 	return slot;
 }

@@ -42,6 +42,7 @@ typedef struct KlusterModify
 	KlusterSpan *spans; /* of the values of the last row in `statement`, if there are key_values */
 	List *written_keys; /* constraints of which the compute node checks the rows (written_keys.h) */
 	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
+	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
 	KlusterIdentity *identity;
 	EState *estate;
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */

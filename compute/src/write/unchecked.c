@@ -21,8 +21,8 @@
 #include "constraints/foreign_key_violation.h"
 #include "write/unchecked.h"
 
-static char *
-without_checks(const char *sql)
+char *
+kluster_unchecked_text(const char *sql)
 {
 	int verb = (int) strcspn(sql, " ");
 
@@ -158,7 +158,7 @@ kluster_insert_without_checks(const KlusterChange *change)
 {
 	KlusterUnchecked *unchecked = palloc0(sizeof(KlusterUnchecked));
 
-	unchecked->sql = without_checks(change->sql);
+	unchecked->sql = kluster_unchecked_text(change->sql);
 	unchecked->values = change->key_values;
 	return unchecked;
 }

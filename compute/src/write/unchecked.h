@@ -17,6 +17,9 @@
 /* Makes MySQL check no foreign keys; it stands behind the first word of a statement. */
 #define KLUSTER_WITHOUT_CHECKS " /*+ SET_VAR(foreign_key_checks = 0) */"
 
+/* The same statement with this hint. */
+extern char *kluster_unchecked_text(const char *sql);
+
 typedef struct KlusterUnchecked
 {
 	char *sql;

@@ -30,6 +30,7 @@
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
 #include "write/transition.h"
+#include "write/unchecked.h"
 #include "write/upsert.h"
 
 /* Maximum number of attempts while another session repeatedly inserts and deletes the row. */
@@ -50,6 +51,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
+	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE);
 	return upsert;
 }
 
@@ -171,6 +173,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
+	bool unchecked;
 
 	context->ecxt_scantuple = set->oc_Existing;
 	context->ecxt_innertuple = proposed;
@@ -198,9 +201,12 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	change.row = after;
 	kluster_add_written_keys(modify->written_keys, after);
 	change.sql = update_text(modify, modify->upsert, set->oc_Existing, after);
+	unchecked = change.sql != NULL && kluster_takes_over_checks(modify->watched, before, after);
+	if (unchecked)
+		change.sql = kluster_unchecked_text(change.sql);
 	if (change.sql != NULL)
 		(void) kluster_change(&change);
-	kluster_log_change(modify->references, before, after);
+	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
 	kluster_capture_upsert(modify, target, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL, NULL, false);
 	return after;

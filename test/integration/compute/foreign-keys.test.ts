@@ -54,6 +54,25 @@ test('the shard enforces a key whenever it can, and has an index for the others'
   await sql.query('DROP TABLE book, author');
 });
 
+test('a shard runs its cascades until a trigger must see them', async () => {
+  const [early, other] = [await pair.node.session(), await pair.node.session()];
+  await other.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO team VALUES (1), (2);
+    CREATE TABLE player (team int REFERENCES team ON DELETE CASCADE); INSERT INTO player VALUES (1), (2);
+    CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''%'', old; RETURN old; END';
+    CREATE TRIGGER on_update BEFORE UPDATE ON player FOR EACH ROW EXECUTE FUNCTION tell()`);
+  await early.query(
+    'PREPARE leave (int) AS DELETE FROM team WHERE id = $1; SET plan_cache_mode = force_generic_plan',
+  );
+  const told: unknown[] = [];
+  early.on('notice', ({ message }) => told.push(message));
+  expect(JSON.stringify((await early.query('EXPLAIN EXECUTE leave (1)')).rows)).toContain('Foreign Delete');
+  await early.query('EXECUTE leave (1)');
+  await other.query('CREATE TRIGGER on_delete BEFORE DELETE ON player FOR EACH ROW EXECUTE FUNCTION tell()');
+  await early.query('EXECUTE leave (2)');
+  expect(told).toEqual(['(2)']);
+  await other.query('DROP TABLE player, team; DROP FUNCTION tell');
+});
+
 test('errors name the constraint, and show values only to those who may read them', async () => {
   const sql = await pair.node.session();
   await sql.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO team VALUES (1);
@@ -151,14 +170,21 @@ async function attempt(session: Client, statement: string): Promise<boolean> {
   }
 }
 
-const actions = ['NO ACTION', 'CASCADE', 'SET NULL'];
+const actions = [
+  ['NO ACTION', 2],
+  ['CASCADE', 2],
+  ['SET NULL', 2],
+  ['CASCADE', 1],
+  ['SET NULL', 1],
+] as const;
 test.for(actions)(
-  'concurrent sessions leave no row without its referenced row: %s',
+  'concurrent sessions leave no row without its referenced row: %s, from shard %i',
   { timeout: 120_000 },
-  async (action) => {
+  async ([action, shard]) => {
     const sql = pair.compute;
     await sql.query(`CREATE TABLE shelf (id int PRIMARY KEY) WITH (shard = 1);
-    CREATE TABLE box (shelf int REFERENCES shelf ON DELETE ${action}) WITH (shard = 2);
+    CREATE TABLE box (shelf int REFERENCES shelf ON DELETE ${action}) WITH (shard = ${String(shard)});
+    CREATE TRIGGER watch AFTER DELETE OR UPDATE ON box FOR EACH ROW WHEN (false) EXECUTE FUNCTION suppress_redundant_updates_trigger();
     INSERT INTO shelf SELECT generate_series(1, 12)`);
     const [writer, deleter] = [await pair.node.session(), await pair.node.session()];
     for (let shelf = 1; shelf <= 12; shelf += 1) {

@@ -1,5 +1,6 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
+import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
@@ -13,7 +14,6 @@ beforeAll(async () => {
   node = await startComputeNode(15_615);
   one = await node.session();
   other = await startSecondComputeNode(node, 2, 15_616);
-  await expect.poll(() => other.session().then(() => true), { timeout: 60_000 }).toBe(true);
 });
 
 const first = async (session: Client, statement: string): Promise<unknown> => {
@@ -22,7 +22,7 @@ const first = async (session: Client, statement: string): Promise<unknown> => {
 };
 
 test('definitions mean the same on the other compute node, whatever the settings of their session', async () => {
-  const [restoring, two] = [await node.session(), await other.session()];
+  const [restoring, two] = [await node.session(), await eventually(() => other.session(), 60_000)];
   await restoring.query(
     'SET check_function_bodies = off; SET array_nulls = off; SET transform_null_equals = on',
   );
@@ -40,7 +40,7 @@ test('definitions mean the same on the other compute node, whatever the settings
 });
 
 test('a database can have the locale C', async () => {
-  const two = await other.session();
+  const two = await eventually(() => other.session(), 60_000);
   await one.query("CREATE DATABASE chat ENCODING 'UTF8' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0");
   await expect
     .poll(

@@ -4,6 +4,7 @@ import { rowSecurityOf } from '../../../src/backups/agent/table-rows/row-securit
 import { withTextSession } from '../../../src/engines/postgres/text-session.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { Pgbench } from '../../support/pgbench.ts';
+import { cascadeTriggerAreas } from '../../support/sql/cascade-trigger-areas.ts';
 import { conflictAreas } from '../../support/sql/conflict-areas.ts';
 import { deferrableKeyAreas } from '../../support/sql/deferrable-key-areas.ts';
 import { deferredTriggerAreas } from '../../support/sql/deferred-trigger-areas.ts';
@@ -54,6 +55,7 @@ const areas = {
   ...derivedTableAreas,
   ...rowChangeAreas,
   ...pendingChangeAreas,
+  ...cascadeTriggerAreas,
   ...storedTextAreas,
   ...rowSecurityAreas,
   'errors of definitions': definitionErrors,

@@ -210,6 +210,7 @@ kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, 
 	kluster_check_linkable(entry->name, relation, relation);
 	kluster_track_change(RelationGetRelid(relation));
 	constraint = kluster_create_foreign_key_entry(relation, entry);
+	kluster_invalidate_linked_tables(constraint);
 	if (suits_shard && kluster_are_on_one_shard(relation, referenced))
 		kluster_review_keys(RelationGetRelid(relation));
 	else

@@ -1,0 +1,265 @@
+/*
+ * watched_action.c: follows the actions of a shard's foreign keys, to find out whether the compute node must run them.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_trigger.h"
+#include "commands/trigger.h"
+#include "utils/fmgroids.h"
+#include "utils/hsearch.h"
+#include "utils/inval.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "table/compute_key.h"
+#include "table/foreign_key.h"
+#include "table/watched_action.h"
+
+/* InnoDB counts the causing statement among its 15 levels. */
+#define MOST_LEVELS 14
+
+bool kluster_in_watched_action = false;
+
+typedef struct Change
+{
+	Oid relid;
+	CmdType command;
+} Change;
+
+/* Where the actions for a change lead. */
+typedef struct Reach
+{
+	Change change; /* first, as the key of the cache */
+	bool is_watched;
+	List *tables; /* whose definitions were looked at */
+} Reach;
+
+typedef struct Walk
+{
+	List *tables;
+	List *harmless; /* of Change: followed to their ends already */
+} Walk;
+
+/* Every UPDATE and DELETE asks. An answer depends on many tables, so any invalidation ends all of them. */
+static MemoryContext cache_context = NULL;
+static HTAB *cache = NULL;
+static uint64 invalidations = 0;
+static uint64 cached_at = 0;
+
+static void
+count_invalidation(Datum argument, Oid relid)
+{
+	invalidations++;
+}
+
+static bool
+has_trigger_for(Change change)
+{
+	Relation catalog = table_open(TriggerRelationId, AccessShareLock);
+	int event = change.command == CMD_DELETE ? TRIGGER_TYPE_DELETE : TRIGGER_TYPE_UPDATE;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple tuple;
+	bool has = false;
+
+	ScanKeyInit(&key, Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(change.relid));
+	scan = systable_beginscan(catalog, TriggerRelidNameIndexId, true, NULL, 1, &key);
+	while (!has && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
+
+		has = (trigger->tgtype & event) != 0 && trigger->tgenabled != TRIGGER_DISABLED;
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return has;
+}
+
+/* From the catalogs, because opening the table would lock it. */
+static bool
+is_noticed(Change change)
+{
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(change.relid));
+	bool has_rules;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	has_rules = ((Form_pg_class) GETSTRUCT(tuple))->relhasrules;
+	ReleaseSysCache(tuple);
+	return has_rules || has_trigger_for(change);
+}
+
+/* What the action of a key does to its table; CMD_NOTHING: it only checks. */
+static Change
+caused_by(const KlusterForeignKeyEntry *key, CmdType command)
+{
+	char action = command == CMD_DELETE ? key->on_delete : key->on_update;
+
+	if (action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT)
+		return (Change){key->relid, CMD_NOTHING};
+	return (Change){key->relid, action == FKCONSTR_ACTION_CASCADE ? command : CMD_UPDATE};
+}
+
+static bool
+is_harmless(const Walk *walk, Change change)
+{
+	ListCell *cell;
+
+	foreach(cell, walk->harmless)
+	{
+		const Change *known = lfirst(cell);
+
+		if (known->relid == change.relid && known->command == change.command)
+			return true;
+	}
+	return false;
+}
+
+/* A circle of keys ends here too, because it has no last level. */
+static bool
+leads_to_watcher(Walk *walk, Change change, int level)
+{
+	ListCell *cell;
+
+	if (level > MOST_LEVELS)
+		return true;
+	if (is_harmless(walk, change))
+		return false;
+	foreach(cell, kluster_foreign_keys_of(change.relid, 0))
+	{
+		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+		Change caused = caused_by(key, change.command);
+
+		if (key->referenced != change.relid || caused.command == CMD_NOTHING ||
+			kluster_is_compute_key(key->constraint))
+			continue;
+		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
+		if (is_noticed(caused) || leads_to_watcher(walk, caused, level + 1))
+			return true;
+	}
+	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));
+	return false;
+}
+
+static void
+begin_cache(void)
+{
+	HASHCTL control = {.keysize = sizeof(Change), .entrysize = sizeof(Reach)};
+
+	if (cache_context == NULL)
+	{
+		cache_context = AllocSetContextCreate(CacheMemoryContext, "kluster actions", ALLOCSET_SMALL_SIZES);
+		CacheRegisterRelcacheCallback(count_invalidation, (Datum) 0);
+	}
+	cache = NULL;
+	MemoryContextReset(cache_context);
+	control.hcxt = cache_context;
+	cache = hash_create("kluster actions", 64, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	cached_at = invalidations;
+}
+
+/* Valid until the next call. */
+static const Reach *
+reach_of(Oid relid, CmdType command)
+{
+	Change change = {relid, command};
+	Walk walk = {0};
+	MemoryContext caller;
+	Reach found = {.change = change};
+	Reach *kept;
+
+	Assert(command == CMD_DELETE || command == CMD_UPDATE);
+	if (cache == NULL || cached_at != invalidations)
+		begin_cache();
+	kept = hash_search(cache, &change, HASH_FIND, NULL);
+	if (kept != NULL)
+		return kept;
+	found.is_watched = leads_to_watcher(&walk, change, 0);
+	caller = MemoryContextSwitchTo(cache_context);
+	found.tables = list_copy(walk.tables);
+	MemoryContextSwitchTo(caller);
+	kept = hash_search(cache, &change, HASH_ENTER, NULL);
+	*kept = found;
+	return kept;
+}
+
+bool
+kluster_is_watched(Oid relid, CmdType command)
+{
+	return kluster_in_watched_action || reach_of(relid, command)->is_watched;
+}
+
+void
+kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command)
+{
+	root->glob->relationOids = list_concat(root->glob->relationOids, reach_of(relid, command)->tables);
+}
+
+List *
+kluster_all_keys_to(Oid relid)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+
+		if (key->referenced == relid && !kluster_is_inherited_entry(key))
+			keys = lappend(keys, key);
+	}
+	return keys;
+}
+
+List *
+kluster_all_keys_from(Oid relid)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+
+		if (key->relid == relid && !kluster_is_for_referenced_partition(key))
+			keys = lappend(keys, key);
+	}
+	return keys;
+}
+
+bool
+kluster_needs_deleted_rows(Oid relid)
+{
+	return kluster_compute_keys_to(relid) != NIL ||
+		   (kluster_is_watched(relid, CMD_DELETE) && kluster_all_keys_to(relid) != NIL);
+}
+
+static bool
+has_column_in(const List *keys, bool at_referenced, const Bitmapset *columns)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		const KlusterForeignKeyEntry *key = lfirst(cell);
+
+		for (int i = 0; i < key->count; i++)
+			if (bms_is_member((at_referenced ? key->referenced_columns : key->columns)[i], columns))
+				return true;
+	}
+	return false;
+}
+
+bool
+kluster_needs_updated_rows(Oid relid, const Bitmapset *columns)
+{
+	return kluster_has_compute_key_on(relid, columns) ||
+		   (kluster_is_watched(relid, CMD_UPDATE) &&
+			has_column_in(kluster_all_keys_to(relid), true, columns)) ||
+		   (kluster_in_watched_action && has_column_in(kluster_all_keys_from(relid), false, columns));
+}

@@ -1,0 +1,37 @@
+/*
+ * watched_action.h: actions of a shard's foreign keys that the compute node runs nevertheless.
+ *
+ * A shard fires no triggers for the rows that its CASCADE or SET NULL changes, and stops after 15 levels. An action is
+ * watched if it can lead to a table with triggers or rules for such a change, or can go deeper. The change that causes it is
+ * sent without MySQL's checks, and all foreign keys of its table are enforced like compute keys (compute_key.h). The same
+ * holds for the changes of the actions that follow, because the shard would stumble over rows whose action is still to come.
+ *
+ * Nothing is stored, and the shard keeps its keys. So this holds for triggers of any age, and ends with the last of them.
+ */
+#ifndef KLUSTER_WATCHED_ACTION_H
+#define KLUSTER_WATCHED_ACTION_H
+
+#include "postgres.h"
+
+#include "nodes/pathnodes.h"
+
+/* True while the actions for a change that was sent without checks are running. */
+extern bool kluster_in_watched_action;
+
+/* Can a DELETE or UPDATE of the table cause a watched action, or is it a part of one? */
+extern bool kluster_is_watched(Oid relid, CmdType command);
+
+/* The keys that the compute node enforces for such a change: those that refer to the table, and its own. */
+extern List *kluster_all_keys_to(Oid relid);
+extern List *kluster_all_keys_from(Oid relid);
+
+/* Ends the plan when the answer of kluster_is_watched() may have changed. */
+extern void kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command);
+
+/* Does the compute node need the rows that a DELETE removes, to enforce a foreign key? */
+extern bool kluster_needs_deleted_rows(Oid relid);
+
+/* The same for an UPDATE of these attribute numbers. */
+extern bool kluster_needs_updated_rows(Oid relid, const Bitmapset *columns);
+
+#endif
