@@ -10,6 +10,7 @@ import { createCluster, nodeOf, statementMs } from './backup/cluster.ts';
 import { meanwhile } from './backup/meanwhile.ts';
 import { Rows } from './backup/rows.ts';
 import type { BenchOptions } from './options.ts';
+import { shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { percentile, rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
@@ -24,20 +25,20 @@ const addresses = {
   machines: [11, 12, 13].map((host) => `${network}.${String(host)}`),
 };
 const sizes = {
-  full: { megabytes: 100, writingSeconds: 45, clients: 16 },
+  full: { megabytes: 100, writingSeconds: 30, clients: 16 },
   quick: { megabytes: 10, writingSeconds: 3, clients: 4 },
 } as const;
 const lagMs = 500;
 /** The manager looks every 15 s for shards that need an archive. */
 const catchUpMs = 90_000;
 
-export async function benchArchive(options: BenchOptions): Promise<void> {
+export async function benchArchive(options: BenchOptions): Promise<Result> {
   const usual = options.quick ? sizes.quick : sizes.full;
   const { megabytes, writingSeconds, clients } = {
     ...usual,
     megabytes: options.megabytes ?? usual.megabytes,
   };
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     const vault = join(directory, 'vault');
     await installation.run('create_backup_storage', { name: 'bench', stype: 'LOCAL', path: vault });
@@ -76,6 +77,19 @@ export async function benchArchive(options: BenchOptions): Promise<void> {
     };
     console.table(figures);
     console.log(JSON.stringify({ bench: 'archive', load: loadavg()[0], figures }));
+    const row = (title: string, values: readonly number[]) => [
+      title,
+      shown(percentile(values, 50)),
+      shown(percentile(values, 95)),
+    ];
+    return {
+      table: [
+        ['seconds', 'median', 'p95'],
+        row('commits that are not stored yet', lags.all),
+        row('lag of a replica', replicas),
+      ],
+      method: `${String(clients)} clients make ${shown(perSecond)} changes per second for ${String(writingSeconds)} s.`,
+    };
   });
 }
 

@@ -4,6 +4,7 @@ import type { StorageNodeJson } from '../src/core/api/rest-types.ts';
 import { withMysql } from '../src/engines/mysql/session/connection.ts';
 import { numberOf, type SqlSession } from '../src/engines/sql.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { managementOf } from './support/management.ts';
 import { median, rounded, secondsWithRange } from './support/statistics.ts';
@@ -20,7 +21,7 @@ const addresses = {
 };
 const defaultRounds = 3;
 const targetShare = 0.7;
-const dataMb = { full: 1024, quick: 16 };
+const dataMb = { full: 512, quick: 16 };
 const statementMs = 600_000;
 
 interface Figure {
@@ -29,9 +30,9 @@ interface Figure {
   readonly bytes: number;
 }
 
-export async function benchClone(options: BenchOptions): Promise<void> {
+export async function benchClone(options: BenchOptions): Promise<Result> {
   const rounds = options.rounds ?? (options.quick ? 1 : defaultRounds);
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     await installation.run('create_cluster', {
       ha_mode: 'rbr',
@@ -42,7 +43,7 @@ export async function benchClone(options: BenchOptions): Promise<void> {
     });
     const management = await managementOf(installation);
     const bench = { installation, management };
-    await fill(bench, options.quick ? dataMb.quick : dataMb.full);
+    await fill(bench, options.megabytes ?? (options.quick ? dataMb.quick : dataMb.full));
     const figures = { add_nodes: [] as Figure[], rebuild_node: [] as Figure[] };
     for (let round = 1; round <= rounds; round += 1) {
       figures.add_nodes.push(await measure(bench, 'add_nodes', { cluster_id: '1', nodes: '1' }));
@@ -60,6 +61,7 @@ export async function benchClone(options: BenchOptions): Promise<void> {
       console.error(`round ${String(round)} of ${String(rounds)}`);
     }
     report(figures, rounds);
+    return resultOf(figures, rounds);
   });
 }
 
@@ -127,4 +129,21 @@ function report(figures: Readonly<Record<string, readonly Figure[]>>, rounds: nu
     return [name, share] as const;
   });
   console.log(JSON.stringify({ bench: 'clone', rounds, shares: Object.fromEntries(shares) }));
+}
+
+function resultOf(figures: Readonly<Record<string, readonly Figure[]>>, rounds: number): Result {
+  const seconds = (values: readonly Figure[], time: 'wallMs' | 'pluginMs'): string =>
+    shown(median(values.map((value) => value[time])) / 1000);
+  const bytes = median(Object.values(figures).flatMap((values) => values.map((value) => value.bytes)));
+  return {
+    table: [
+      ['seconds', 'whole job', "MySQL's clone in it"],
+      ...Object.entries(figures).map(([job, values]) => [
+        job,
+        seconds(values, 'wallMs'),
+        seconds(values, 'pluginMs'),
+      ]),
+    ],
+    method: `${roundsOf(rounds)} with ${shown(bytes / 1_000_000)} MB.`,
+  };
 }

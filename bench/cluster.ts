@@ -5,6 +5,7 @@ import { bareEngines, type BareTimes } from './cluster/bare-engines.ts';
 import type { BareInput } from './cluster/bare-server.ts';
 import { phaseTimes } from './cluster/phases.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { median, rounded, secondsWithRange } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
@@ -23,7 +24,7 @@ type Shape = (typeof shapes)[number];
 
 /** Target for create_cluster with one rbr shard of three nodes and one compute node. */
 const targetSeconds = 10;
-const defaultRounds = 5;
+const defaultRounds = 3;
 const network = '127.0.24';
 const addresses = {
   manager: `${network}.1`,
@@ -34,14 +35,14 @@ const bareHost = `${network}.31`;
 /** In ms, by subject and phase; one value per round. */
 type Figures = Map<string, Map<string, number[]>>;
 
-export async function benchCluster(options: BenchOptions): Promise<void> {
+export async function benchCluster(options: BenchOptions): Promise<Result> {
   const rounds = options.rounds ?? defaultRounds;
   const [smallest, rbr] = shapes;
   const wanted = options.quick ? [smallest] : shapes;
   /** The shape for the comparison with the same number of plain engines. */
   const reference: Shape = options.quick ? smallest : rbr;
   const machines = addresses.machines.slice(0, reference.nodes);
-  await withWorkspace([...machines, bareHost], async (directory) => {
+  return withWorkspace([...machines, bareHost], async (directory) => {
     const input: BareInput = {
       user: await engineUser(),
       mysql: await findMysql(),
@@ -62,6 +63,7 @@ export async function benchCluster(options: BenchOptions): Promise<void> {
       console.error(`round ${String(round)} of ${String(rounds)}, load ${(loadavg()[0] ?? 0).toFixed(1)}`);
     }
     report(figures, rounds, reference);
+    return resultOf(figures, rounds, wanted, reference);
   });
 }
 
@@ -124,4 +126,18 @@ function report(figures: Figures, rounds: number, reference: Shape): void {
     ]),
   );
   console.log(JSON.stringify({ bench: 'cluster', rounds, milliseconds: medians, ratios }));
+}
+
+function resultOf(figures: Figures, rounds: number, measured: readonly Shape[], reference: Shape): Result {
+  const seconds = (subject: string): string => shown(median(figures.get(subject)?.get('whole') ?? []) / 1000);
+  const bare = [true, false].map(bareSubject).filter((subject) => figures.has(subject));
+  return {
+    table: [
+      ['seconds', 'create', 'delete'],
+      ...measured.map(({ name }) => [name, seconds(`create ${name}`), seconds(`delete ${name}`)]),
+      ...bare.map((subject) => [subject, seconds(subject), '']),
+    ],
+    method: `${roundsOf(rounds)}.`,
+    headline: `${seconds(`create ${reference.name}`)} s for a replicated shard and a compute node`,
+  };
 }

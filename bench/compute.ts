@@ -17,6 +17,7 @@ import {
 } from './compute/measures.ts';
 import { startSubjects, writeRows, type Subjects } from './compute/subjects.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { median, rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
 
@@ -24,7 +25,7 @@ import { withWorkspace } from './support/workspace.ts';
  * Compares a compute node with alternatives for applications: MySQL itself, mysql_fdw, and plain PostgreSQL.
  * The rounds alternate, so that other load on the machine affects all equally.
  */
-const defaultRounds = 5;
+const defaultRounds = 3;
 const port = 25_601;
 const measures = {
   bulkInserts,
@@ -141,9 +142,37 @@ function report(figures: Figures, rounds: number): void {
   console.log(JSON.stringify({ bench: 'compute', rounds, perSecond: rates, ratios, targets: judged }));
 }
 
-export async function benchCompute(options: BenchOptions): Promise<void> {
-  await withWorkspace([], async (directory) => {
+/** The comparisons for the page. `oltp` compares single rows with MySQL. */
+const published = [
+  ['single-row read', 'singleReads', ['mysql_fdw', 'postgres']],
+  ['single-row write', 'singleWrites', ['mysql_fdw', 'postgres']],
+  ['INSERT … SELECT', 'bulkInserts', ['mysql', 'mysql_fdw', 'postgres']],
+  ['COPY', 'copies', ['mysql', 'postgres']],
+  ['full scan', 'fullScans', ['mysql', 'postgres']],
+  ['aggregate', 'aggregates', ['mysql', 'postgres']],
+  ['pgbench select-only', 'pgbench select-only', ['postgres']],
+  ['pgbench TPC-B-like', 'pgbench TPC-B-like', ['postgres']],
+] as const;
+
+function resultOf(figures: Figures, rounds: number): Result {
+  const rows = published.map(([title, name, others]) => [
+    title,
+    ...['mysql', 'mysql_fdw', 'postgres'].map((subject) =>
+      others.some((other) => other === subject) ? shown(ratio(figures, name, ['compute', subject])) : '',
+    ),
+  ]);
+  const slower = shown(ratio(figures, 'commits', ['onePhase', 'twoPhase']));
+  return {
+    table: [['speed of the compute node ÷', 'MySQL', 'mysql_fdw', 'PostgreSQL'], ...rows],
+    method: `${roundsOf(rounds)}. A transaction on two shards takes ${slower} times as long as on one.`,
+  };
+}
+
+export async function benchCompute(options: BenchOptions): Promise<Result> {
+  return withWorkspace([], async (directory) => {
     const figures: Figures = new Map();
-    report(figures, await measure(directory, options, figures));
+    const rounds = await measure(directory, options, figures);
+    report(figures, rounds);
+    return resultOf(figures, rounds);
   });
 }

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Client } from 'pg';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { connectTo } from './support/application.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { medians } from './support/statistics.ts';
@@ -21,8 +22,8 @@ const readerSettings = {
   serializable: 'RESET ALL; SET default_transaction_isolation = serializable',
 } as const;
 
-export async function benchConsistentReads(options: BenchOptions): Promise<void> {
-  await withWorkspace(addresses.machines, async (directory) => {
+export async function benchConsistentReads(options: BenchOptions): Promise<Result> {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     await installation.run('create_cluster', { ha_mode: 'no_rep', shards: '2', nodes: '1', comps: '1' });
     const shards = (await installation.client.clusters())[0]?.shards ?? [];
@@ -47,7 +48,24 @@ export async function benchConsistentReads(options: BenchOptions): Promise<void>
     }
     await Promise.all([reader, ...writers].map((session) => session.end()));
     report('consistent-reads', medians(seen), {});
+    return { table: tableOf(medians(seen)), method: `${roundsOf(seen.length)}.` };
   });
+}
+
+function tableOf(figures: Figures): Result['table'] {
+  const names = [
+    'reads per second without writers',
+    'reads per second',
+    'wrong sums per second',
+    'transfers per second',
+  ];
+  return [
+    ['per second', 'sums without writers', 'sums', 'of these wrong', 'transfers'],
+    ...Object.keys(readerSettings).map((reader) => [
+      reader,
+      ...names.map((name) => shown(figures[`${reader}: ${name}`])),
+    ]),
+  ];
 }
 
 /** Events per second. */

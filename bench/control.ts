@@ -8,6 +8,7 @@ import { ManagerOfSeveral, runJob } from '../test/support/several-managers.ts';
 import { summary } from './failover/figures.ts';
 import { Writer, type WriteTarget } from './failover/writer.ts';
 import type { BenchOptions } from './options.ts';
+import { medianAndHighest, roundsOf, type Result } from './page/result.ts';
 import { rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
 
@@ -17,7 +18,7 @@ import { withWorkspace } from './support/workspace.ts';
  */
 const network = '127.0.75';
 const hosts = [1, 2, 3].map((host) => `${network}.${String(host)}`);
-const defaultRounds = 10;
+const defaultRounds = 3;
 const settleMs = 500;
 const recoveryMs = 60_000;
 const deadlineMs = 30_000;
@@ -62,7 +63,7 @@ function reading(url: string): WriteTarget {
   };
 }
 
-export async function benchControl({ rounds = defaultRounds, quick }: BenchOptions): Promise<void> {
+export async function benchControl({ rounds = defaultRounds, quick }: BenchOptions): Promise<Result> {
   const gaps = new Map<string, number[]>();
   await withWorkspace(hosts, async (directory) => {
     const managers = hosts.map((host, index) => new ManagerOfSeveral(join(directory, String(index)), host));
@@ -83,6 +84,13 @@ export async function benchControl({ rounds = defaultRounds, quick }: BenchOptio
   console.log('milliseconds without an answer of the API');
   console.table(figures);
   console.log(JSON.stringify({ bench: 'control', figures }));
+  return {
+    table: [
+      ['fault', 'outage of the API, ms: median (highest)'],
+      ...[...gaps].map(([scenario, all]) => [scenario, medianAndHighest(all)]),
+    ],
+    method: `${roundsOf(quick ? 1 : rounds)}.`,
+  };
 }
 
 async function strikeOnce(managers: readonly ManagerOfSeveral[], name: string): Promise<number> {

@@ -8,6 +8,7 @@ import { scenarios, type Repair, type Scenario, type Stage } from './failover/sc
 import { ComputeTarget, DirectTarget } from './failover/targets.ts';
 import { Writer } from './failover/writer.ts';
 import type { BenchOptions } from './options.ts';
+import type { Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
@@ -27,7 +28,7 @@ const rowsOfRound = 100_000;
 /** Number of plain groups that are measured in parallel, because most of their outage is waiting. */
 const plainGroups = 2;
 
-export async function benchFailover(options: BenchOptions): Promise<void> {
+export async function benchFailover(options: BenchOptions): Promise<Result> {
   const figures = new Figures();
   const network = await MachineNetwork.make(prefix, 3);
   await withWorkspace(
@@ -48,6 +49,7 @@ export async function benchFailover(options: BenchOptions): Promise<void> {
       await network.close();
     },
   );
+  return figures.result();
 }
 
 interface Bench {

@@ -1,5 +1,6 @@
 import type { Client } from 'pg';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { connectTo } from './support/application.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { medians } from './support/statistics.ts';
@@ -16,9 +17,9 @@ const sizes = {
 } as const;
 type Size = (typeof sizes)[keyof typeof sizes];
 
-export async function benchForeignKeys(options: BenchOptions): Promise<void> {
+export async function benchForeignKeys(options: BenchOptions): Promise<Result> {
   const size = options.quick ? sizes.quick : sizes.full;
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     await installation.run('create_cluster', { ha_mode: 'no_rep', shards: '2', nodes: '1', comps: '1' });
     const shards = (await installation.client.clusters())[0]?.shards ?? [];
@@ -29,14 +30,24 @@ export async function benchForeignKeys(options: BenchOptions): Promise<void> {
     for (let round = 1; round <= (options.rounds ?? defaultRounds); round += 1) {
       const near = await measure(session, [first, first], size);
       const far = await measure(session, [first, second], size);
-      const figures = Object.entries(far).flatMap(([name, ms]) => [
+      const ofRound = Object.entries(far).flatMap(([name, ms]) => [
         [`${name}: between shards, ms`, ms] as const,
         [`${name}: ÷ within a shard`, ms / (near[name] ?? Number.NaN)] as const,
       ]);
-      seen.push(Object.fromEntries(figures));
+      seen.push(Object.fromEntries(ofRound));
     }
     await session.end();
-    report('foreign-keys', medians(seen), {});
+    const figures = medians(seen);
+    report('foreign-keys', figures, {});
+    const rows = ['insert one row', 'insert many rows', 'delete all with CASCADE'].map((name) => [
+      name,
+      shown(figures[`${name}: between shards, ms`]),
+      shown(figures[`${name}: ÷ within a shard`]),
+    ]);
+    return {
+      table: [['statement', 'between shards, ms', '÷ within a shard'], ...rows],
+      method: `${roundsOf(seen.length)}; ${shown(size.many)} rows refer to ${shown(size.referenced)}.`,
+    };
   });
 }
 

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CpuReading, LoadOrder, LoadResult, ServerReady } from './http/protocol.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { median } from './support/statistics.ts';
 
 /**
  * Rate and latency of get_status and of job submission, compared with a plain Fastify route with a constant
  * answer of the same size. The rounds alternate, so that other load on the machine affects all equally.
  */
-const defaultRounds = 15;
+const defaultRounds = 7;
 const roundMs = 500;
 const quickRoundMs = 50;
 const quietWindowMs = 100;
@@ -99,7 +100,7 @@ function ordersFor(
   };
 }
 
-export async function benchHttp(options: BenchOptions): Promise<void> {
+export async function benchHttp(options: BenchOptions): Promise<Result> {
   const rounds = options.rounds ?? defaultRounds;
   const here = import.meta.dirname;
   const server = fork(join(here, 'http', 'server.js'), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
@@ -122,6 +123,14 @@ export async function benchHttp(options: BenchOptions): Promise<void> {
       }
     }
     report(results, rounds);
+    const rows = names.map((name) => {
+      const { requestsPerSecond, p50Ms, p99Ms, errors } = summary(results[name]);
+      return [name, ...[requestsPerSecond, p50Ms, p99Ms, errors].map(shown)];
+    });
+    return {
+      table: [['request', 'per second', 'median, ms', 'p99, ms', 'errors'], ...rows],
+      method: `${roundsOf(rounds)}, ${String(connections)} connections.`,
+    };
   } finally {
     load.kill();
     server.send('close');

@@ -8,6 +8,7 @@ import { managerUrl, readHomeConfig } from '../src/manager/home-config.ts';
 import { readLiveProcess } from '../src/manager/process-file.ts';
 import { usageOf, type Usage } from './idle/process-usage.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { kluster } from './support/kluster-program.ts';
 import { shareTemplates } from './support/shared-templates.ts';
 import { median, rounded } from './support/statistics.ts';
@@ -17,8 +18,8 @@ import { withWorkspace } from './support/workspace.ts';
  * Memory and processor time of everything that `kluster up` starts, without load. Each round measures one
  * period.
  */
-const defaultRounds = 3;
-const windowSeconds = 60;
+const defaultRounds = 1;
+const windowSeconds = 30;
 const quickWindowSeconds = 1;
 /** In seconds; after the start, connections are opened and caches are filled. */
 const settleSeconds = 10;
@@ -31,10 +32,10 @@ interface Window {
   readonly end: Usage;
 }
 
-export async function benchIdle(options: BenchOptions): Promise<void> {
+export async function benchIdle(options: BenchOptions): Promise<Result> {
   const rounds = options.rounds ?? defaultRounds;
   const seconds = options.quick ? quickWindowSeconds : windowSeconds;
-  await withWorkspace([], async (directory) => {
+  return withWorkspace([], async (directory) => {
     const home = homeAt(join(directory, 'home'));
     await ensureHome(home);
     await shareTemplates(home);
@@ -47,7 +48,7 @@ export async function benchIdle(options: BenchOptions): Promise<void> {
       for (const [name, window] of await measure(processes, seconds)) windows.get(name)?.push(window);
       console.error(`round ${String(round)} of ${String(rounds)}, load ${(loadavg()[0] ?? 0).toFixed(1)}`);
     }
-    report(windows, { rounds, seconds });
+    return report(windows, { rounds, seconds });
   });
 }
 
@@ -104,7 +105,7 @@ async function usages(processes: Processes): Promise<ReadonlyMap<string, Usage>>
 function report(
   windows: ReadonlyMap<string, readonly Window[]>,
   { rounds, seconds }: { readonly rounds: number; readonly seconds: number },
-): void {
+): Result {
   const figures = Object.fromEntries(
     [...windows].map(([name, measured]) => {
       const percents = measured.map(({ cpuPercent }) => cpuPercent);
@@ -128,4 +129,19 @@ function report(
   );
   console.table(figures);
   console.log(JSON.stringify({ bench: 'idle', rounds, seconds, figures }));
+  const all = Object.values(figures);
+  const sum = (name: 'pssMib' | 'cpuPercent'): string =>
+    shown(all.reduce((total, one) => total + one[name], 0));
+  return {
+    table: [
+      ['process', 'memory (PSS), MiB', '% of a core'],
+      ...Object.entries(figures).map(([name, { pssMib, cpuPercent }]) => [
+        name,
+        shown(pssMib),
+        shown(cpuPercent),
+      ]),
+      ['all', sum('pssMib'), sum('cpuPercent')],
+    ],
+    method: `${roundsOf(rounds)} of ${String(seconds)} s.`,
+  };
 }

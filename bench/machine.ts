@@ -6,7 +6,8 @@ import { ComputeTarget } from './failover/targets.ts';
 import { Writer, type WriteTarget } from './failover/writer.ts';
 import { apiOf, ThreeMachines } from './machine/three-machines.ts';
 import type { BenchOptions } from './options.ts';
-import { rounded } from './support/statistics.ts';
+import { medianAndHighest, roundsOf, shown, type Result } from './page/result.ts';
+import { percentile, rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
 
 /**
@@ -15,7 +16,7 @@ import { withWorkspace } from './support/workspace.ts';
  * machines.
  */
 const prefix = '10.231.75';
-const defaultRounds = 10;
+const defaultRounds = 4;
 const settleMs = 500;
 const recoveryMs = 60_000;
 const rowsOfRound = 1_000_000;
@@ -37,7 +38,7 @@ interface Round {
   readonly failed: number;
 }
 
-export async function benchMachine({ rounds = defaultRounds, quick }: BenchOptions): Promise<void> {
+export async function benchMachine({ rounds = defaultRounds, quick }: BenchOptions): Promise<Result> {
   const network = await MachineNetwork.make(prefix, 3);
   const seen: Round[] = [];
   await withWorkspace(
@@ -56,6 +57,7 @@ export async function benchMachine({ rounds = defaultRounds, quick }: BenchOptio
       await network.close();
     },
   );
+  return resultOf(seen);
 }
 
 /** Gives the machine of this round its roles. */
@@ -136,4 +138,27 @@ function report(rounds: readonly Round[]): void {
   console.table(figures);
   const rows = { lost: sum(({ lost }) => lost), failed: sum(({ failed }) => failed) };
   console.log(JSON.stringify({ bench: 'machine', figures, ...rows }));
+}
+
+function resultOf(rounds: readonly Round[]): Result {
+  const rows = roles.flatMap((role) => {
+    const own = rounds.filter(({ manager }) => manager === role);
+    const times = (['api', 'changes', 'writes'] as const).map((client) =>
+      medianAndHighest(own.map((round) => round[client])),
+    );
+    return own.length === 0 ? [] : [[`with the ${role}`, ...times]];
+  });
+  const longest = (client: 'api' | 'writes'): string =>
+    shown(
+      percentile(
+        rounds.map((round) => round[client]),
+        100,
+      ),
+    );
+  const lost = rounds.reduce((total, round) => total + round.lost, 0);
+  return {
+    table: [['outage, ms: median (highest)', 'API reads', 'API changes', 'writes'], ...rows],
+    method: `${roundsOf(rounds.length)}; ${shown(lost)} acknowledged writes lost.`,
+    headline: `writes wait at most ${longest('writes')} ms, the API ${longest('api')} ms`,
+  };
 }

@@ -1,35 +1,26 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { packageRoot } from '../src/system/package-root.ts';
+import { benches } from './benches.ts';
 import type { BenchOptions } from './options.ts';
+import { withForeignLoad } from './page/foreign-load.ts';
+import { sectionOf } from './page/sections.ts';
+import { commitOf, loadRefusal, thisMachine, writeResult } from './page/write.ts';
 
-/**
- * `npm run bench -- <name>… [--rounds <number>] [--agents <number>] [--megabytes <number>] [--ha-mode <mode>]
- * [--quick]`: runs these benchmarks, or lists all.
- */
-const benches: Readonly<Record<string, (options: BenchOptions) => Promise<void>>> = {
-  archive: async (options) => (await import('./archive.ts')).benchArchive(options),
-  backup: async (options) => (await import('./backup.ts')).benchBackup(options),
-  http: async (options) => (await import('./http.ts')).benchHttp(options),
-  cluster: async (options) => (await import('./cluster.ts')).benchCluster(options),
-  clone: async (options) => (await import('./clone.ts')).benchClone(options),
-  compute: async (options) => (await import('./compute.ts')).benchCompute(options),
-  'consistent-reads': async (options) =>
-    (await import('./consistent-reads.ts')).benchConsistentReads(options),
-  control: async (options) => (await import('./control.ts')).benchControl(options),
-  failover: async (options) => (await import('./failover.ts')).benchFailover(options),
-  'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
-  idle: async (options) => (await import('./idle.ts')).benchIdle(options),
-  machine: async (options) => (await import('./machine.ts')).benchMachine(options),
-  metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
-  move: async (options) => (await import('./move.ts')).benchMove(options),
-  oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
-  orders: async (options) => (await import('./orders.ts')).benchOrders(options),
-  sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
-  scale: async (options) => (await import('./scale.ts')).benchScale(options),
-};
+/** `npm run bench -- <name>…`: runs these benchmarks, or lists all. */
+const usage =
+  `usage: npm run bench -- ${Object.keys(benches).join(' | ')} [--rounds <number>] [--agents <number>] ` +
+  '[--megabytes <number>] [--ha-mode rbr|mgr] [--quick | --write]';
+/** In ms; a look at the load before a run, which may take minutes. */
+const firstLookMs = 2000;
 
 interface Order {
   readonly names: readonly string[];
   readonly options: BenchOptions;
+  /** The options as they were given, without `--write`. */
+  readonly flags: readonly string[];
+  /** Puts the results into docs/benchmarks.md. */
+  readonly write: boolean;
 }
 
 /** Throws a TypeError for invalid arguments. */
@@ -43,16 +34,23 @@ function orderOf(args: readonly string[]): Order {
       megabytes: { type: 'string' },
       'ha-mode': { type: 'string' },
       quick: { type: 'boolean', default: false },
+      write: { type: 'boolean', default: false },
     },
   });
   const unknown = names.filter((name) => !Object.hasOwn(benches, name));
   if (names.length === 0) throw new TypeError('which benchmark?');
   if (unknown.length > 0) throw new TypeError(`there is no benchmark ${unknown.join(', ')}`);
+  const { write, quick, ...given } = values;
+  if (write && quick) throw new TypeError('--write does not take the figures of --quick, which mean nothing');
+  const flags = [
+    ...Object.entries(given).flatMap(([name, value]) => [`--${name}`, value]),
+    ...(quick ? ['--quick'] : []),
+  ];
   const rounds = positive('--rounds', values.rounds);
   const agents = positive('--agents', values.agents);
   const megabytes = positive('--megabytes', values.megabytes);
   const haMode = haModeOf(values['ha-mode']);
-  return { names, options: { rounds, agents, megabytes, haMode, quick: values.quick } };
+  return { names, options: { rounds, agents, megabytes, haMode, quick }, flags, write };
 }
 
 function haModeOf(text: string | undefined): BenchOptions['haMode'] {
@@ -79,12 +77,36 @@ function readOrder(): Order | undefined {
   }
 }
 
+/** @returns why the result was not written although this was ordered */
+async function run(name: string, { options, flags, write }: Order): Promise<string | undefined> {
+  const bench = benches[name];
+  if (bench === undefined) throw new Error(`there is no benchmark ${name}`);
+  if (write) {
+    const refusal = loadRefusal((await withForeignLoad(() => sleep(firstLookMs))).foreignCores);
+    if (refusal !== undefined) return refusal;
+  }
+  const known = {
+    words: [name, ...flags],
+    // Only --write needs git.
+    commit: write ? await commitOf(packageRoot()) : 'not noted',
+    machine: await thisMachine(),
+  };
+  const { value: result, foreignCores } = await withForeignLoad(() => bench(options));
+  const circumstances = { ...known, date: new Date(), foreignCores };
+  // The last line of the standard output stays the JSON.
+  console.error(`\n${sectionOf(result, circumstances)}\n\n${result.headline ?? ''}`);
+  return write ? writeResult(packageRoot(), result, circumstances) : undefined;
+}
+
 const order = readOrder();
 if (order === undefined) {
-  console.error(
-    `usage: npm run bench -- ${Object.keys(benches).join(' | ')} [--rounds <number>] [--agents <number>] [--megabytes <number>] [--ha-mode rbr|mgr] [--quick]`,
-  );
+  console.error(usage);
   process.exitCode = 2;
 } else {
-  for (const name of order.names) await benches[name]?.(order.options);
+  for (const name of order.names) {
+    const refusal = await run(name, order);
+    if (refusal === undefined) continue;
+    console.error(`${name}: docs/benchmarks.md is not changed, because ${refusal}.`);
+    process.exitCode = 1;
+  }
 }

@@ -10,6 +10,7 @@ import { summary } from './failover/figures.ts';
 import { Writer } from './failover/writer.ts';
 import { metadataTargets } from './metadata/targets.ts';
 import type { BenchOptions } from './options.ts';
+import { medianAndHighest, roundsOf, shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { rounded } from './support/statistics.ts';
 import { withWorkspace } from './support/workspace.ts';
@@ -21,7 +22,7 @@ import { withWorkspace } from './support/workspace.ts';
  */
 const network = '127.0.24';
 const machines = [1, 2, 3].map((host) => `${network}.${String(host)}`);
-const defaultRounds = 10;
+const defaultRounds = 3;
 const settleMs = 500;
 const recoveryMs = 60_000;
 const wholeMs = 180_000;
@@ -62,8 +63,9 @@ const scenarios: Readonly<
   },
 };
 
-export async function benchMetadata({ rounds = defaultRounds, quick }: BenchOptions): Promise<void> {
+export async function benchMetadata({ rounds = defaultRounds, quick }: BenchOptions): Promise<Result> {
   const figures = new Map<string, { readonly gaps: number[]; failed: number }>();
+  const clients = new Set<string>();
   await withWorkspace(machines, async (directory) => {
     const [manager = ''] = machines;
     const failover = { fastPerHour: 1_000_000 };
@@ -83,6 +85,7 @@ export async function benchMetadata({ rounds = defaultRounds, quick }: BenchOpti
       for (const [index, name] of Object.keys(scenarios).entries()) {
         const first = (round * Object.keys(scenarios).length + index) * numbersOfRound;
         for (const [what, { gapMs, failed }] of await strikeOnce(installation, name, first)) {
+          clients.add(what);
           const key = `${name}: ${what}`;
           const known = figures.get(key) ?? { gaps: [], failed: 0 };
           known.gaps.push(gapMs);
@@ -97,6 +100,16 @@ export async function benchMetadata({ rounds = defaultRounds, quick }: BenchOpti
     }
   });
   report(figures);
+  const faults = Object.keys(scenarios);
+  const rows = [...clients].map((what) => {
+    const seen = faults.map((name) => figures.get(`${name}: ${what}`) ?? { gaps: [], failed: 0 });
+    const outages = seen.map(({ gaps }) => medianAndHighest(gaps.map((ms) => ms / 1000)));
+    return [what, ...outages, shown(seen.reduce((total, { failed }) => total + failed, 0))];
+  });
+  return {
+    table: [['outage, s: median (highest)', ...faults, 'errors'], ...rows],
+    method: `${roundsOf(quick ? 1 : rounds)}.`,
+  };
 }
 
 async function strikeOnce(

@@ -4,6 +4,7 @@ import { startServers, type Servers } from './oltp/servers.ts';
 import { workloads, type Workload } from './oltp/sysbench.ts';
 import { oltpTargets } from './oltp/targets.ts';
 import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { medians } from './support/statistics.ts';
 import { report, type Figures } from './support/targets.ts';
@@ -16,7 +17,7 @@ import { withWorkspace } from './support/workspace.ts';
 const network = '127.0.26';
 const hostaddr = `${network}.11`;
 const addresses = { manager: `${network}.1`, machines: [hostaddr] };
-const defaultRounds = 5;
+const defaultRounds = 3;
 const sizes = {
   full: { tables: 2, rows: 100_000, seconds: 2, threads: [1, 8, 32] },
   quick: { tables: 1, rows: 1000, seconds: 1, threads: [2] },
@@ -28,10 +29,10 @@ interface Run {
   readonly seconds: number;
 }
 
-export async function benchOltp(options: BenchOptions): Promise<void> {
+export async function benchOltp(options: BenchOptions): Promise<Result> {
   const rounds = options.rounds ?? defaultRounds;
   const size = options.quick ? sizes.quick : sizes.full;
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     const servers = await startServers(installation, { directory, hostaddr }, size);
     const seen: Figures[] = [];
@@ -42,7 +43,28 @@ export async function benchOltp(options: BenchOptions): Promise<void> {
       console.error(`round ${String(round)} of ${String(rounds)}, load ${(loadavg()[0] ?? 0).toFixed(1)}`);
     }
     report('oltp', medians(seen), oltpTargets);
+    return resultOf(medians(seen), size.threads, `${roundsOf(rounds)} of ${String(size.seconds)} s.`);
   });
+}
+
+function resultOf(figures: Figures, counts: readonly number[], method: string): Result {
+  const figure = (workload: Workload, threads: number, name: string): number =>
+    figures[`${workload}, ${String(threads)} threads: ${name}`] ?? Number.NaN;
+  const ratio = (workload: Workload, threads: number): number => figure(workload, threads, 'compute ÷ shard');
+  const ratios = workloads.flatMap((workload) => counts.map((threads) => ratio(workload, threads)));
+  return {
+    table: [
+      ['threads', ...counts.map(String)],
+      ...workloads.map((workload) => [
+        workload,
+        ...counts.map(
+          (threads) => `${shown(figure(workload, threads, 'compute'))} (${shown(ratio(workload, threads))})`,
+        ),
+      ]),
+    ],
+    method,
+    headline: `${shown(Math.min(...ratios))} to ${shown(Math.max(...ratios))} of the speed of the shard itself`,
+  };
 }
 
 async function measureAll(

@@ -4,7 +4,7 @@ export interface BenchOptions {
   readonly rounds: number | undefined;
   /** Number of machines that `scale` simulates; default: depends on the benchmark. */
   readonly agents: number | undefined;
-  /** Amount of data for `backup` (default: 2 GiB) and `move` (default: 1.1 GiB). */
+  /** Amount of data for `archive`, `backup`, `clone` and `move`; default: depends on the benchmark. */
   readonly megabytes: number | undefined;
   /** HA mode of the shards for `failover` (default: both in sequence) and `archive` (default: rbr). */
   readonly haMode: 'rbr' | 'mgr' | undefined;

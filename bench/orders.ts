@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import type { BenchOptions } from './options.ts';
+import { figureTable, roundsOf, type Result } from './page/result.ts';
 import { definitions, scripts, type Layout } from './orders/workload.ts';
 import { connectTo, pgbenchAt } from './support/application.ts';
 import { BenchInstallation } from './support/installation.ts';
@@ -13,7 +14,7 @@ import { withWorkspace } from './support/workspace.ts';
 /** An order system with ten warehouses on one shard and on two, and reports over its partitions. */
 const network = '127.0.64';
 const addresses = { manager: `${network}.1`, machines: [`${network}.11`] };
-const defaultRounds = 5;
+const defaultRounds = 3;
 const clients = 16;
 /** In ms; for the replicas, which would slow the next measurement. */
 const settleMs = 1000;
@@ -25,9 +26,9 @@ const reports = {
   'first ten rows': (table: string) => `SELECT * FROM ${table} ORDER BY quantity, w, i LIMIT 10`,
 };
 
-export async function benchOrders(options: BenchOptions): Promise<void> {
+export async function benchOrders(options: BenchOptions): Promise<Result> {
   const { items, seconds } = options.quick ? sizes.quick : sizes.full;
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     await installation.run('create_cluster', { ha_mode: 'rbr', shards: '2', nodes: '3', comps: '1' });
     const url = await installation.urlOf('--application');
@@ -48,6 +49,13 @@ export async function benchOrders(options: BenchOptions): Promise<void> {
     }
     await session.end();
     report('orders', medians(seen), { 'two shards ÷ one': { atLeast: 0.8 } });
+    const table = figureTable(medians(seen), {
+      'transactions per second, one shard': 'one shard, 1/s',
+      'transactions per second, two shards': 'two shards, 1/s',
+      'sums by group, speed ÷ without pushdown': 'sums by group: speed ÷ without the help of the shards',
+      'first ten rows, speed ÷ without pushdown': 'first ten rows: speed ÷ without the help of the shards',
+    });
+    return { table, method: `${roundsOf(seen.length)}.` };
   });
 }
 

@@ -15,6 +15,7 @@ import { readLiveProcess } from '../src/manager/process-file.ts';
 import { catalogKey, installationSecret, readMetadataCredentials } from '../src/trust/manager/secrets.ts';
 import { usageOf, type Usage } from './idle/process-usage.ts';
 import type { BenchOptions } from './options.ts';
+import { shown, type Result } from './page/result.ts';
 import { fillCatalog } from './scale/fill-catalog.ts';
 import { Layout, type NodePlace } from './scale/layout.ts';
 import { diagnosedAfter, readManagerLog, unhealthyShards } from './scale/manager-log.ts';
@@ -74,9 +75,9 @@ interface ExitTimes {
   readonly diagnosed: number | undefined;
 }
 
-export async function benchScale(options: BenchOptions): Promise<void> {
+export async function benchScale(options: BenchOptions): Promise<Result> {
   const layout = new Layout(options.agents ?? (options.quick ? quickAgents : defaultAgents));
-  await withWorkspace([hostaddr], async (directory) => {
+  return withWorkspace([hostaddr], async (directory) => {
     const home = homeAt(join(directory, 'home'));
     const started = await startManager(home);
     const simulator = fork(join(import.meta.dirname, 'scale', 'simulator.js'), {
@@ -95,9 +96,11 @@ export async function benchScale(options: BenchOptions): Promise<void> {
       const disturbed = await measure(subjects, async () => {
         times.push(...(await exitSome(subjects, options.quick ? quickExits : exits)));
       });
-      report(layout, { firstRound, steady, disturbed, unhealthy, exits: times });
+      const findings = { firstRound, steady, disturbed, unhealthy, exits: times };
+      report(layout, findings);
       const { warnings } = await readManagerLog(home.managerLog);
       for (const [text, count] of warnings) console.error(`manager warned ${String(count)} times: ${text}`);
+      return resultOf(layout, findings);
     } finally {
       await end(simulator);
     }
@@ -357,4 +360,25 @@ function report(layout: Layout, findings: Findings): void {
       target: { met: misses.length === 0, misses },
     }),
   );
+}
+
+function resultOf({ agents, nodes }: Layout, { steady, unhealthy, exits: times }: Findings): Result {
+  const { seen, highestMs } = summary(times.map(({ diagnosed }) => diagnosed));
+  const [cpu, memory] = [shown(steady.managerCpuPercent), shown(steady.managerRssMib)];
+  const keepsUp = steady.highestOverdue === 0 && unhealthy === 0 && seen === times.length;
+  return {
+    table: [
+      ['what', 'measured'],
+      ['manager, % of a core', cpu],
+      ['manager, MiB', memory],
+      ['overdue checks at one moment', shown(steady.highestOverdue)],
+      ['shards wrongly not healthy', shown(unhealthy)],
+      [
+        'exit of a node to its diagnosis, highest, ms',
+        seen === times.length ? shown(highestMs) : `over ${shown(diagnosisDeadlineMs)}`,
+      ],
+    ],
+    method: `${shown(agents)} machines with ${shown(nodes)} nodes, for ${shown(Math.round(steady.seconds))} s.`,
+    headline: `${shown(nodes)} simulated nodes take ${cpu} % of a core and ${memory} MiB; checks are ${keepsUp ? 'in time' : 'late'}`,
+  };
 }

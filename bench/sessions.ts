@@ -7,6 +7,7 @@ import { scramVerifier } from '../src/trust/engines/postgres/scram.ts';
 import { identityOf } from '../src/system/process-identity.ts';
 import { usageOf } from './idle/process-usage.ts';
 import type { BenchOptions } from './options.ts';
+import { figureTable, roundsOf, shown, type Result } from './page/result.ts';
 import { connectTo, pgbenchAt } from './support/application.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { medians, percentile } from './support/statistics.ts';
@@ -24,10 +25,20 @@ const sizes = {
 const read = 'SELECT note FROM one WHERE id = 1';
 const againMs = 200;
 const recoveryMs = 120_000;
+const published = {
+  'sessions per second, TLS': 'sessions with one read, TLS, 1/s',
+  'the same through the pooler': 'through the pooler, TLS, 1/s',
+  'sessions per second, quick client': 'quick client, 1/s',
+  'the quick client through the pooler': 'quick client through the pooler, 1/s',
+  'MiB per session, compute node': 'memory of a session on the compute node, MiB',
+  'MiB per session, shard': 'memory of a session on the shard, MiB',
+  'compute node killed: ms until all clients read again':
+    'after a kill of the compute node: all clients have read, ms',
+};
 
-export async function benchSessions(options: BenchOptions): Promise<void> {
+export async function benchSessions(options: BenchOptions): Promise<Result> {
   const { sessions, clients, seconds } = options.quick ? sizes.quick : sizes.full;
-  await withWorkspace(addresses.machines, async (directory) => {
+  return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     const shape = { ha_mode: 'rbr', shards: '1', nodes: '3', comps: '1', install_pooler: 'on' };
     await installation.run('create_cluster', shape);
@@ -61,6 +72,10 @@ export async function benchSessions(options: BenchOptions): Promise<void> {
       'through the pooler, TLS, 1/s': { atLeast: 1000 },
       'quick client through the pooler, 1/s': { atLeast: 1000 },
     });
+    return {
+      table: figureTable(medians(seen), published),
+      method: `${roundsOf(seen.length)}; ${shown(clients)} clients at the kill.`,
+    };
   });
 }
 

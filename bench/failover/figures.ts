@@ -1,3 +1,4 @@
+import { roundsOf, shown, type Result } from '../page/result.ts';
 import { percentile, rounded } from '../support/statistics.ts';
 
 /** Results of the two clients in one round. */
@@ -62,6 +63,33 @@ export class Figures {
     console.table(table);
     const ending = { lostInTheEnd: this.#lostInTheEnd, unfinished: this.#unfinished };
     console.log(JSON.stringify({ bench: 'failover', figures: table, ...ending }));
+  }
+
+  result(): Result {
+    const names = [...new Set(this.#rounds.map(({ scenario }) => scenario))];
+    const outage = (name: string, percent: number): string => {
+      const rounds = this.#rounds.filter(({ scenario }) => scenario === name);
+      // A plain group has no compute node.
+      return shown(
+        percentile(
+          rounds.map(({ compute, direct }) => compute ?? direct),
+          percent,
+        ),
+      );
+    };
+    const lostInRounds = this.#rounds.reduce((total, { lost }) => total + lost, 0);
+    const lost = `${shown(Math.max(lostInRounds, this.#lostInTheEnd))} acknowledged writes lost`;
+    const failed = this.#unfinished.map((name) => ` A round of "${name}" did not end.`).join('');
+    const rounds = Math.max(...this.#rounds.map(({ round }) => round));
+    const killed = names.find((name) => name.endsWith('kill -9')) ?? '';
+    return {
+      table: [
+        ['outage, ms', 'median', 'highest'],
+        ...names.map((name) => [name, outage(name, 50), outage(name, 100)]),
+      ],
+      method: `${roundsOf(rounds)}; ${lost}.${failed}`,
+      headline: `writes wait ${outage(killed, 50)} ms after the primary is killed; ${lost}`,
+    };
   }
 
   #rowsOf(name: string) {

@@ -3,7 +3,14 @@ import { hasCode } from '../../src/core/errors/has-code.ts';
 import { processTree, type ProcessIdentity } from '../../src/system/process-identity.ts';
 
 /** Clock ticks per second in /proc/<pid>/stat. Linux always reports 100 to programs (USER_HZ). */
-const ticksPerSecond = 100;
+export const ticksPerSecond = 100;
+
+/** The numbers in /proc/<pid>/stat, by their place in proc(5). */
+export function statFields(stat: string): (place: number) => number {
+  // The name (field 2) is in parentheses and can contain spaces; field 3 follows it.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return (place) => Number(fields[place - 3]);
+}
 
 /** Resources of a process and its child processes. */
 export interface Usage {
@@ -51,9 +58,8 @@ async function usageOfOne(pid: number): Promise<Usage> {
     readFile(`${directory}/stat`, 'utf8'),
     readFile(`${directory}/smaps_rollup`, 'utf8'),
   ]);
-  // The name (field 2) is in parentheses and can contain spaces; field 3 follows it (proc(5)).
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const ticks = fields.slice(11, 15).reduce((total, field) => total + Number(field), 0);
+  const field = statFields(stat);
+  const ticks = field(14) + field(15) + field(16) + field(17);
   return {
     processes: 1,
     cpuSeconds: ticks / ticksPerSecond,

@@ -6,17 +6,20 @@ import { configureLoopback } from '../../test/support/loopback.ts';
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
+/** The directories of all runs begin with this. */
+export const workspacePrefix = (): string => join(tmpdir(), 'kb-');
+
 /**
  * Runs a benchmark in a separate directory with separate loopback addresses. Afterwards, also after a failure
  * or interruption, all processes that use the directory are ended, directory and addresses are deleted, and
  * `last` runs. After an interruption, `work` must start nothing new: its signal is aborted.
  */
-export async function withWorkspace(
+export async function withWorkspace<T>(
   addresses: readonly string[],
-  work: (directory: string, interruption: AbortSignal) => Promise<void>,
+  work: (directory: string, interruption: AbortSignal) => Promise<T>,
   last: () => Promise<void> = () => Promise.resolve(),
-): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'kb-'));
+): Promise<T> {
+  const directory = await mkdtemp(workspacePrefix());
   // Engines run as another user and need access.
   await chmod(directory, 0o755);
   let unconfigure = (): Promise<void> => Promise.resolve();
@@ -38,7 +41,7 @@ export async function withWorkspace(
   for (const name of stopSignals) process.once(name, interrupted);
   try {
     unconfigure = await configureLoopback(addresses);
-    await work(directory, interruption.signal);
+    return await work(directory, interruption.signal);
   } finally {
     for (const name of stopSignals) process.removeListener(name, interrupted);
     await clean();

@@ -79,7 +79,8 @@ async function copyOne(from: string, to: string, user: EngineUser): Promise<void
     await copyFile(contentOf(source), to, COPYFILE_FICLONE | COPYFILE_EXCL);
   });
   await closing(await open(to, O_RDWR | O_NOFOLLOW), async (copy) => {
-    // Engines expect that existing files are on disk already, and flush only their own writes.
+    // Engines expect that existing files are on disk already, and flush only their own writes. One syncfs for
+    // all files is hardly faster, is less strict about write errors, and waits for what other programs write.
     await copy.datasync();
     await chownFile(copy, user);
   });

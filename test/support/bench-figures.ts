@@ -2,23 +2,22 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
+import { notMeasured } from '../../bench/page/result.ts';
 import { packageRoot } from '../../src/system/package-root.ts';
 
 const run = promisify(execFile);
 const program = join(packageRoot(), 'dist', 'bench', 'main.js');
 
-/**
- * Runs a benchmark without compiling first.
- * @returns its output
- */
-export async function runBench(...args: readonly string[]): Promise<string> {
-  const { stdout } = await run(process.execPath, [program, ...args], { timeout: 230_000 });
-  return stdout;
-}
+/** Runs a benchmark without compiling first. */
+export const runBench = (...args: readonly string[]): Promise<{ stdout: string; stderr: string }> =>
+  run(process.execPath, [program, ...args], { timeout: 230_000 });
 
 /** The results of a benchmark, from the JSON in its last line. */
 export async function benchFigures(name: string): Promise<unknown> {
-  const stdout = await runBench(name, '--quick', '--rounds', '1');
+  const { stdout, stderr } = await runBench(name, '--quick', '--rounds', '1');
+  // Its table for docs/benchmarks.md.
+  expect(stderr).toContain(`npm run bench -- ${name}`);
+  expect(stderr).not.toContain(notMeasured);
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
 }
 

@@ -4,8 +4,8 @@ import { executedGtids } from './replication/gtid.ts';
 
 const mebibyte = 1024 * 1024;
 /**
- * In MiB per second. On two busy cores, applications lose about 7 % of their writes with it (docs/benchmarks.md). A clone
- * may reach twice its limit (MySQL 9.7).
+ * In MiB per second. Applications lose few of their writes with it (docs/benchmarks.md, "Backups"). A clone may
+ * reach twice its limit (MySQL 9.7).
  */
 const gentleLimit = 24;
 /** Large data get a higher limit, so that their copy needs no longer than this. */

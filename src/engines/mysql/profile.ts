@@ -69,6 +69,7 @@ const smallGroup: Readonly<Record<string, string>> = {
 /**
  * The coordinator uses processor time while all workers are busy. With 32 writing clients, 32 workers need half of the
  * processor time of 4 workers, and commits are acknowledged sooner (`npm run bench -- oltp`). Each worker needs about 9 MiB.
+ * GTID_ONLY would save the replicas some more, but needs REQUIRE_ROW_FORMAT. A binlog_group_commit_sync_delay gains nothing.
  */
 export const normalApplierWorkers = 32;
 

@@ -1,0 +1,25 @@
+import type { BenchOptions } from './options.ts';
+import type { Result } from './page/result.ts';
+
+/** By the name of the command. Each has a section in docs/benchmarks.md. */
+export const benches: Readonly<Record<string, (options: BenchOptions) => Promise<Result>>> = {
+  archive: async (options) => (await import('./archive.ts')).benchArchive(options),
+  backup: async (options) => (await import('./backup.ts')).benchBackup(options),
+  http: async (options) => (await import('./http.ts')).benchHttp(options),
+  cluster: async (options) => (await import('./cluster.ts')).benchCluster(options),
+  clone: async (options) => (await import('./clone.ts')).benchClone(options),
+  compute: async (options) => (await import('./compute.ts')).benchCompute(options),
+  'consistent-reads': async (options) =>
+    (await import('./consistent-reads.ts')).benchConsistentReads(options),
+  control: async (options) => (await import('./control.ts')).benchControl(options),
+  failover: async (options) => (await import('./failover.ts')).benchFailover(options),
+  'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
+  idle: async (options) => (await import('./idle.ts')).benchIdle(options),
+  machine: async (options) => (await import('./machine.ts')).benchMachine(options),
+  metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
+  move: async (options) => (await import('./move.ts')).benchMove(options),
+  oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
+  orders: async (options) => (await import('./orders.ts')).benchOrders(options),
+  sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
+  scale: async (options) => (await import('./scale.ts')).benchScale(options),
+};
