@@ -278,8 +278,8 @@ kluster_set_constraints(const ConstraintsSetStmt *statement)
 }
 
 /* Triggers can change temporary tables that have deferred triggers of PostgreSQL, and these can change sharded tables. */
-static void
-check_all(void)
+void
+kluster_check_deferred(void)
 {
 	for (int checked = 0; checked < list_length(pending);)
 	{
@@ -289,13 +289,9 @@ check_all(void)
 	}
 }
 
-static void
-at_transaction_event(XactEvent event, void *argument)
+void
+kluster_forget_deferred(void)
 {
-	if (event == XACT_EVENT_PRE_COMMIT)
-		check_all();
-	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
-		return;
 	timings = NIL;
 	pending = NIL;
 }
@@ -304,8 +300,8 @@ at_transaction_event(XactEvent event, void *argument)
  * After a rollback, rows are unchecked again if they were checked in the subtransaction: it may have written the
  * rows that they refer to.
  */
-static void
-forget_level(int level)
+void
+kluster_abort_deferred_level(int level)
 {
 	ListCell *cell;
 
@@ -323,8 +319,8 @@ forget_level(int level)
 	}
 }
 
-static void
-leave_level(int level)
+void
+kluster_commit_deferred_level(int level)
 {
 	ListCell *cell;
 
@@ -337,20 +333,4 @@ leave_level(int level)
 		entry->level = Min(entry->level, level - 1);
 		entry->checked_in = Min(entry->checked_in, level - 1);
 	}
-}
-
-static void
-at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
-{
-	if (event == SUBXACT_EVENT_ABORT_SUB)
-		forget_level(GetCurrentTransactionNestLevel());
-	else if (event == SUBXACT_EVENT_COMMIT_SUB)
-		leave_level(GetCurrentTransactionNestLevel());
-}
-
-void
-kluster_deferred_key_init(void)
-{
-	RegisterXactCallback(at_transaction_event, NULL);
-	RegisterSubXactCallback(at_subtransaction_event, NULL);
 }

@@ -51,7 +51,14 @@ extern bool kluster_has_dropped_unchecked(void);
 /* SET CONSTRAINTS, after PostgreSQL has accepted it. */
 extern void kluster_set_constraints(const ConstraintsSetStmt *statement);
 
-/* Registers the transaction callbacks. Call it after all others that end transactions, so that it runs first. */
-extern void kluster_deferred_key_init(void);
+/* Before the commit: checks all deferred constraints, and runs the deferred triggers. */
+extern void kluster_check_deferred(void);
+
+/* At the end of the transaction. */
+extern void kluster_forget_deferred(void);
+
+/* At the end of the subtransaction with this nesting level. */
+extern void kluster_commit_deferred_level(int level);
+extern void kluster_abort_deferred_level(int level);
 
 #endif

@@ -14,7 +14,6 @@
 #include "executor/executor.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
-#include "optimizer/planner.h"
 #include "tcop/pquery.h"
 #include "utils/portal.h"
 
@@ -30,9 +29,6 @@ typedef struct Cursor
 } Cursor;
 
 static dlist_head cursors = DLIST_STATIC_INIT(cursors);
-
-static ExecutorStart_hook_type previous_start = NULL;
-static planner_hook_type previous_planner = NULL;
 
 /* PostgreSQL gives no name to the portal of a plain statement, which is read at once. */
 static bool
@@ -97,25 +93,14 @@ kluster_finish_cursors(void)
 	}
 }
 
-static void
-start(QueryDesc *query, int flags)
+void
+kluster_start_cursor(QueryDesc *query)
 {
-	if (previous_start)
-		previous_start(query, flags);
-	else
-		standard_ExecutorStart(query, flags);
-	if (query->operation == CMD_SELECT && (flags & EXEC_FLAG_EXPLAIN_ONLY) == 0 && opens_cursor())
+	if (query->operation == CMD_SELECT && opens_cursor())
 	{
 		note(query);
 		kluster_open_cursor(query->estate);
 	}
-}
-
-static PlannedStmt *
-plan_next(Query *query, const char *text, int options, ParamListInfo parameters)
-{
-	return previous_planner ? previous_planner(query, text, options, parameters)
-							: standard_planner(query, text, options, parameters);
 }
 
 /* Could PostgreSQL go back if the rows were in its own tables? */
@@ -129,25 +114,16 @@ would_go_back(const Plan *plan)
 }
 
 /* DECLARE plans with the option for a fast start. */
-static PlannedStmt *
-plan(Query *query, const char *text, int options, ParamListInfo parameters)
+bool
+kluster_leaves_scroll_open(const Query *query, int options)
 {
-	bool declares = (options & CURSOR_OPT_FAST_PLAN) != 0 && query->commandType == CMD_SELECT &&
-					(options & (CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) == 0;
-	Query *again = declares ? copyObject(query) : NULL;
-	PlannedStmt *planned = plan_next(query, text, options, parameters);
-
-	if (!declares || planned->rowMarks != NIL || !would_go_back(planned->planTree) ||
-		planned->planTree->plan_rows * planned->planTree->plan_width > work_mem * 1024.0)
-		return planned;
-	return plan_next(again, text, options | CURSOR_OPT_SCROLL, parameters);
+	return (options & CURSOR_OPT_FAST_PLAN) != 0 && query->commandType == CMD_SELECT &&
+		   (options & (CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) == 0;
 }
 
-void
-kluster_cursor_init(void)
+bool
+kluster_should_scroll(const PlannedStmt *planned)
 {
-	previous_start = ExecutorStart_hook;
-	ExecutorStart_hook = start;
-	previous_planner = planner_hook;
-	planner_hook = plan;
+	return planned->rowMarks == NIL && would_go_back(planned->planTree) &&
+		   planned->planTree->plan_rows * planned->planTree->plan_width <= work_mem * 1024.0;
 }

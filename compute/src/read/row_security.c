@@ -13,7 +13,6 @@
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/planner.h"
 #include "parser/parsetree.h"
 #include "rewrite/rewriteHandler.h"
 #include "rewrite/rowsecurity.h"
@@ -30,9 +29,6 @@ typedef struct Securing
 	List *active; /* OIDs of tables whose policies are being applied */
 	bool applies; /* The plan is only valid for this role. */
 } Securing;
-
-static planner_hook_type previous_planner = NULL;
-static needs_fmgr_hook_type previous_needs_hook = NULL;
 
 static bool secure_node(Node *node, void *securing);
 
@@ -157,15 +153,10 @@ returns_query(Oid function)
 	return answer;
 }
 
-/*
- * The planner would replace a call of such a function by its query, after the policies were applied. It does not do this
- * for functions with a hook.
- */
-static bool
-must_stay_a_call(Oid function)
+bool
+kluster_must_stay_a_call(Oid function)
 {
-	return (previous_needs_hook != NULL && previous_needs_hook(function)) ||
-		   (IsTransactionState() && returns_query(function) && has_secured_tables());
+	return IsTransactionState() && returns_query(function) && has_secured_tables();
 }
 
 /* pg_dump looks for policies only on tables that it dumps as ordinary ones. */
@@ -185,26 +176,18 @@ warn_dump(void)
 			 "SECURITY.")));
 }
 
-static PlannedStmt *
-plan(Query *query, const char *text, int options, ParamListInfo parameters)
+bool
+kluster_apply_policies(Query *query)
 {
-	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
 	Securing securing = {.active = NIL};
-	PlannedStmt *planned;
 
 	warn_dump();
 	(void) secure_node((Node *) query, &securing);
-	planned = next(query, text, options, parameters);
-	planned->dependsOnRole = planned->dependsOnRole || securing.applies;
-	return planned;
+	return securing.applies;
 }
 
 void
 kluster_row_security_init(void)
 {
-	previous_planner = planner_hook;
-	planner_hook = plan;
-	previous_needs_hook = needs_fmgr_hook;
-	needs_fmgr_hook = must_stay_a_call;
 	CacheRegisterRelcacheCallback(forget_secured, (Datum) 0);
 }

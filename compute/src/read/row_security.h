@@ -7,7 +7,20 @@
 #ifndef KLUSTER_ROW_SECURITY_H
 #define KLUSTER_ROW_SECURITY_H
 
-/* Registers the hooks; called once when the module is loaded. */
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+/* Adds the policies of sharded tables to the query. Returns true if its plan is only valid for this role. */
+extern bool kluster_apply_policies(Query *query);
+
+/*
+ * The planner would replace a call of such a function by its query, after the policies were applied. It does not do this
+ * for functions with a hook.
+ */
+extern bool kluster_must_stay_a_call(Oid function);
+
+/* Watches for changes of tables; called once when the module is loaded. */
 extern void kluster_row_security_init(void);
 
 #endif

@@ -357,45 +357,31 @@ kluster_open_cursor(EState *estate)
 	}
 }
 
-/* When a subtransaction is committed, its scans belong to the outer one. */
-static void
-at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
+void
+kluster_commit_scan_level(int level)
 {
-	int outer = GetCurrentTransactionNestLevel() - 1;
 	dlist_iter at;
 
-	if (event != SUBXACT_EVENT_COMMIT_SUB)
-		return;
 	dlist_foreach(at, &open_scans)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
 
-		scan->level = Min(scan->level, outer);
-	}
-}
-
-/* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
-static void
-at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *argument)
-{
-	dlist_iter at;
-
-	if (is_commit)
-		return;
-	dlist_foreach(at, &open_scans)
-	{
-		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
-
-		if (scan->owner == CurrentResourceOwner)
-			scan->done = true;
+		scan->level = Min(scan->level, level - 1);
 	}
 }
 
 void
-kluster_scan_init(void)
+kluster_abort_scans(ResourceOwner owner)
 {
-	RegisterResourceReleaseCallback(at_release, NULL);
-	RegisterSubXactCallback(at_subtransaction_event, NULL);
+	dlist_iter at;
+
+	dlist_foreach(at, &open_scans)
+	{
+		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
+
+		if (scan->owner == owner)
+			scan->done = true;
+	}
 }
 
 static KlusterFetch

@@ -71,8 +71,11 @@ extern void kluster_open_cursor(EState *estate);
 /* Does the statement read rows again during its execution, without locks? */
 extern bool kluster_repeats_scans(EState *estate);
 
-/* Registers the callbacks for the end of subtransactions; called once when the module is loaded. */
-extern void kluster_scan_init(void);
+/* When a subtransaction is committed, its scans belong to the outer one. */
+extern void kluster_commit_scan_level(int level);
+
+/* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
+extern void kluster_abort_scans(ResourceOwner owner);
 
 /* Fills a slot from a row. */
 extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths);

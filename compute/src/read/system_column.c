@@ -5,7 +5,6 @@
 
 #include "access/sysattr.h"
 #include "catalog/heap.h"
-#include "catalog/objectaccess.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
@@ -15,8 +14,6 @@
 #include "base/compat.h"
 #include "read/system_column.h"
 #include "table/options.h"
-
-static object_access_hook_type previous_hook = NULL;
 
 static void
 refuse(Oid relid, AttrNumber column)
@@ -101,20 +98,11 @@ kluster_check_returning(const ModifyTable *plan, Oid relid)
 			refuse(relid, (AttrNumber) lfirst_int(cell));
 }
 
-static void
-see_access(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
+void
+kluster_refuse_currtid(Oid function)
 {
-	if (previous_hook)
-		previous_hook(access, class, object, column, argument);
-	if (access == OAT_FUNCTION_EXECUTE && object == F_CURRTID2)
+	if (function == F_CURRTID2)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("currtid2() is not supported on a compute node"),
 						errhint("Find the row by its primary key.")));
-}
-
-void
-kluster_system_column_init(void)
-{
-	previous_hook = object_access_hook;
-	object_access_hook = see_access;
 }

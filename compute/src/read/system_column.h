@@ -25,7 +25,7 @@ extern bool kluster_returns_xmax(const ModifyTable *plan);
 /* Raises an error if RETURNING has a system column of the changed table, other than tableoid and the xmax of an INSERT. */
 extern void kluster_check_returning(const ModifyTable *plan, Oid relid);
 
-/* Refuses currtid2() from now on, which would raise an internal error. Called once when the module is loaded. */
-extern void kluster_system_column_init(void);
+/* Refuses a call of currtid2(), which would raise an internal error. */
+extern void kluster_refuse_currtid(Oid function);
 
 #endif

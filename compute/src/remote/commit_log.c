@@ -29,8 +29,6 @@
 /* In ms; minimum time, regardless of kluster.failover_timeout. */
 #define SHORTEST_MILLISECONDS 5000L
 
-KlusterLogTransaction kluster_log_transaction;
-
 void
 kluster_open_commit_log(void)
 {
@@ -100,11 +98,11 @@ read_decision(KlusterConnection *connection, const KlusterGlobalTransaction *tra
 	return decision;
 }
 
-/* One attempt to find the decision after the answer to an insert was lost. */
+/* One attempt to find the decision after the answer to an insert was lost. `again`: it may still be a commit. */
 static KlusterDecision
-try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards, TimestampTz until)
+try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards, bool again,
+				TimestampTz until)
 {
-	bool again = !kluster_log_transaction.is_open();
 	MemoryContext caller = CurrentMemoryContext;
 	volatile KlusterDecision decision = KLUSTER_UNDECIDED;
 
@@ -140,36 +138,37 @@ try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards,
  */
 static unsigned int
 insist_on_commit(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
-				 const char *shards, TimestampTz until)
+				 const char *shards, bool with_ddl, TimestampTz until)
 {
 	for (;;)
 	{
 		unsigned int code = insert_decision(connection, transaction, "commit", shards, until);
 
-		if ((code != ER_LOCK_DEADLOCK && code != ER_LOCK_WAIT_TIMEOUT) || kluster_log_transaction.is_open() ||
+		if ((code != ER_LOCK_DEADLOCK && code != ER_LOCK_WAIT_TIMEOUT) || with_ddl ||
 			GetCurrentTimestamp() >= until)
 			return code;
 	}
 }
 
 KlusterDecision
-kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *shards)
+kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *shards,
+					  const KlusterLogTransaction *ddl)
 {
 	long milliseconds = Max(kluster_failover_timeout * 1000L, SHORTEST_MILLISECONDS);
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
 	KlusterConnection *connection = kluster_metadata_connection();
 	KlusterDecision decision = KLUSTER_UNDECIDED;
 
-	unsigned int code = insist_on_commit(connection, transaction, shards, until);
+	unsigned int code = insist_on_commit(connection, transaction, shards, ddl != NULL, until);
 
 	/* With schema changes, the decision is committed by their MySQL transaction. */
-	if (code == 0 && (!kluster_log_transaction.is_open() || kluster_log_transaction.commit(until)))
+	if (code == 0 && (ddl == NULL || ddl->commit(until)))
 		return KLUSTER_DECIDED_COMMIT;
-	if (code != ER_DUP_ENTRY || kluster_log_transaction.is_open())
+	if (code != ER_DUP_ENTRY || ddl != NULL)
 		kluster_drop(connection);
 	for (;;)
 	{
-		decision = try_to_find_out(transaction, shards, until);
+		decision = try_to_find_out(transaction, shards, ddl == NULL, until);
 		if (decision != KLUSTER_UNDECIDED || GetCurrentTimestamp() >= until)
 			return decision;
 		pg_usleep(PAUSE_MICROSECONDS);

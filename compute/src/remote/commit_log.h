@@ -16,8 +16,6 @@
  */
 typedef struct KlusterLogTransaction
 {
-	/* Is there an open MySQL transaction with log entries? If so, rows must be committed in two phases. */
-	bool (*is_open)(void);
 	/*
 	 * Commits it. Returns false if the outcome is unknown or the transaction was lost before. `until`: 0: no
 	 * limit.
@@ -29,9 +27,6 @@ typedef struct KlusterLogTransaction
 	 */
 	void (*commit_alone)(void);
 } KlusterLogTransaction;
-
-/* Set once when the module is loaded. */
-extern KlusterLogTransaction kluster_log_transaction;
 
 typedef enum KlusterDecision
 {
@@ -48,8 +43,10 @@ extern void kluster_open_commit_log(void);
 
 /*
  * Tries to record a commit and returns the decision, which may be an abort by the manager. `shards`: JSON
- * array of their ids. Raises an error only if nothing was sent yet. Ends within kluster.failover_timeout.
+ * array of their ids. `ddl`: NULL if there is none. Raises an error only if nothing was sent yet. Ends within
+ * kluster.failover_timeout.
  */
-extern KlusterDecision kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *shards);
+extern KlusterDecision kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *shards,
+											 const KlusterLogTransaction *ddl);
 
 #endif

@@ -29,8 +29,6 @@
 #include "storage/proc.h"
 #include "utils/timestamp.h"
 
-#include "remote/deadlock.h"
-#include "remote/global_transaction.h"
 #include "remote/journal.h"
 #include "remote/remote.h"
 #include "remote/snapshot.h"
@@ -321,7 +319,7 @@ kluster_commit_so_far(void)
 	kluster_end_statement_snapshots();
 	kluster_each_connection(find_others, &others);
 	kluster_each_connection(keep_rows, NULL);
-	kluster_commit_shards();
+	kluster_commit_shards(NULL);
 	return others;
 }
 
@@ -336,29 +334,16 @@ refuse_prepare(KlusterConnection *connection, void *argument)
 				 errhint("COMMIT is atomic over all shards.")));
 }
 
-static void
-at_transaction_event(XactEvent event, void *argument)
+void
+kluster_refuse_prepare(void)
 {
-	switch (event)
-	{
-		case XACT_EVENT_PRE_COMMIT:
-			kluster_commit_shards();
-			break;
-		case XACT_EVENT_PRE_PREPARE:
-			kluster_each_connection(refuse_prepare, NULL);
-			break;
-		case XACT_EVENT_ABORT:
-			kluster_roll_back_shards();
-			break;
-		default:
-			break;
-	}
+	kluster_each_connection(refuse_prepare, NULL);
 }
 
 static void
 roll_back_to(KlusterConnection *connection, void *argument)
 {
-	int level = GetCurrentTransactionNestLevel();
+	int level = *(int *) argument;
 	char sql[64];
 
 	if (connection->failure_level >= level)
@@ -381,7 +366,7 @@ roll_back_to(KlusterConnection *connection, void *argument)
 static void
 leave(KlusterConnection *connection, void *argument)
 {
-	int outer = GetCurrentTransactionNestLevel() - 1;
+	int outer = *(int *) argument - 1;
 
 	connection->depth = Min(connection->depth, outer);
 	connection->level = Min(connection->level, outer);
@@ -389,20 +374,14 @@ leave(KlusterConnection *connection, void *argument)
 	connection->failure_level = Min(connection->failure_level, outer);
 }
 
-static void
-at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
+void
+kluster_commit_remote_level(int level)
 {
-	if (event == SUBXACT_EVENT_ABORT_SUB)
-		kluster_each_connection(roll_back_to, NULL);
-	else if (event == SUBXACT_EVENT_COMMIT_SUB)
-		kluster_each_connection(leave, NULL);
+	kluster_each_connection(leave, &level);
 }
 
 void
-kluster_transaction_init(void)
+kluster_abort_remote_level(int level)
 {
-	kluster_global_transaction_init();
-	kluster_deadlock_init();
-	RegisterXactCallback(at_transaction_event, NULL);
-	RegisterSubXactCallback(at_subtransaction_event, NULL);
+	kluster_each_connection(roll_back_to, &level);
 }

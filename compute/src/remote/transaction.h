@@ -4,13 +4,11 @@
 #ifndef KLUSTER_TRANSACTION_H
 #define KLUSTER_TRANSACTION_H
 
+#include "remote/commit_log.h"
 #include "remote/remote.h"
 
 /* InnoDB takes a snapshot at the first read of any table. Each shard has this one. */
 #define KLUSTER_FIRST_READ "kunlun_sysdb.cluster_info LIMIT 1"
-
-/* Registers the transaction callbacks; called once when the module is loaded. */
-extern void kluster_transaction_init(void);
 
 /*
  * Appends the commands that must precede the next statement: a changed lock_timeout, the begin of the remote transaction, and
@@ -42,8 +40,18 @@ extern void kluster_name_branch(KlusterConnection *connection);
 /* two_phase.c: rolls back a branch that is not prepared. Never fails. */
 extern void kluster_undo_branch(KlusterConnection *connection);
 
-/* two_phase.c: commits the transaction on the shards. An error means that it is not committed. */
-extern void kluster_commit_shards(void);
+/*
+ * two_phase.c: commits the transaction on the shards, together with its DDL (NULL: none). An error means that it is not
+ * committed, unless it says that the result is unknown.
+ */
+extern void kluster_commit_shards(const KlusterLogTransaction *ddl);
+
+/* Refuses PREPARE TRANSACTION if there is a remote transaction. */
+extern void kluster_refuse_prepare(void);
+
+/* At the end of the subtransaction with this nesting level. They never fail. */
+extern void kluster_commit_remote_level(int level);
+extern void kluster_abort_remote_level(int level);
 
 /*
  * Commits what this transaction has done on the shards, atomically. The transaction continues, and its next

@@ -282,7 +282,7 @@ leave_in_doubt(List *writers)
 }
 
 static void
-commit_in_two_phases(List *writers)
+commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 {
 	char *shards = shard_list(writers);
 	KlusterDecision decision;
@@ -290,7 +290,7 @@ commit_in_two_phases(List *writers)
 	kluster_open_commit_log();
 	prepare_all(writers);
 	HOLD_INTERRUPTS();
-	decision = kluster_decide_commit(&current, shards);
+	decision = kluster_decide_commit(&current, shards, ddl);
 	if (decision == KLUSTER_DECIDED_COMMIT)
 	{
 		kluster_fault("after_decision");
@@ -312,11 +312,11 @@ commit_in_two_phases(List *writers)
 }
 
 static void
-commit_definitions(void)
+commit_definitions(const KlusterLogTransaction *ddl)
 {
 	PG_TRY();
 	{
-		kluster_log_transaction.commit_alone();
+		ddl->commit_alone();
 	}
 	PG_CATCH();
 	{
@@ -332,7 +332,7 @@ commit_definitions(void)
 }
 
 void
-kluster_commit_shards(void)
+kluster_commit_shards(const KlusterLogTransaction *ddl)
 {
 	Participants participants = {NIL, NIL};
 	ListCell *cell;
@@ -340,12 +340,12 @@ kluster_commit_shards(void)
 	kluster_each_connection(collect, &participants);
 	foreach(cell, participants.readers)
 		end_reader(lfirst(cell));
-	if (list_length(participants.writers) == 1 && !kluster_log_transaction.is_open())
+	if (list_length(participants.writers) == 1 && ddl == NULL)
 		commit_in_one_phase(linitial(participants.writers));
 	else if (participants.writers != NIL)
-		commit_in_two_phases(participants.writers);
-	else if (kluster_log_transaction.is_open())
-		commit_definitions();
+		commit_in_two_phases(participants.writers, ddl);
+	else if (ddl != NULL)
+		commit_definitions(ddl);
 	foreach(cell, participants.readers)
 		release_reader(lfirst(cell));
 	current.name[0] = '\0';

@@ -13,7 +13,6 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
-#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
@@ -25,7 +24,6 @@
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "nodes/makefuncs.h"
-#include "optimizer/planner.h"
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
@@ -49,8 +47,6 @@ static bool show_foreign = false;
 /* What the queries of this transaction have told. Behind a pooler, the next one can belong to another dump. */
 static bool has_listed_tables = false;
 static bool includes_foreign_data = false;
-
-static planner_hook_type previous_planner = NULL;
 
 bool
 kluster_is_dump(void)
@@ -190,30 +186,33 @@ reads_sharded_table(const Query *query)
 	return entry != NULL && entry->rtekind == RTE_RELATION && !entry->inh && kluster_is_sharded(entry->relid);
 }
 
-static PlannedStmt *
-plan(Query *query, const char *text, int options, ParamListInfo parameters)
+int
+kluster_begin_dump_plan(Query *query, const char *text)
 {
-	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
-	PlannedStmt *planned;
 	int level;
 
 	if (text == NULL || !kluster_is_dump() || is_backup())
-		return next(query, text, options, parameters);
+		return 0;
 	check_options(text);
 	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
-		return next(query, text, options, parameters);
+		return 0;
 	hide_extension(query);
 	level = NewGUCNestLevel();
 	if (reads_sharded_table(query) && GetConfigOption(RESTRICTION, true, false) != NULL)
 		(void) set_config_option(RESTRICTION, "view", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
 								 false);
-	planned = next(query, text, options, parameters);
-	AtEOXact_GUC(true, level);
-	return planned;
+	return level;
 }
 
-static void
-forget_options(XactEvent event, void *argument)
+void
+kluster_end_dump_plan(int level)
+{
+	if (level != 0)
+		AtEOXact_GUC(true, level);
+}
+
+void
+kluster_forget_dump_options(void)
 {
 	has_listed_tables = false;
 	includes_foreign_data = false;
@@ -232,7 +231,4 @@ kluster_dump_init(void)
 		"kluster.show_foreign_tables",
 		"The catalogs show sharded tables as the foreign tables that they are to PostgreSQL.", NULL,
 		&show_foreign, false, PGC_USERSET, 0, NULL, forget_plans, NULL);
-	RegisterXactCallback(forget_options, NULL);
-	previous_planner = planner_hook;
-	planner_hook = plan;
 }

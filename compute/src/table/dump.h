@@ -20,7 +20,17 @@ extern bool kluster_dumps_foreign_tables(void);
 /* Do the catalogs show sharded tables as the foreign tables that they are to PostgreSQL? */
 extern bool kluster_shows_foreign_tables(void);
 
-/* Defines the parameter and installs the hook of the planner; called once when the module is loaded. */
+/*
+ * Before planning: hides the extension from a query of pg_dump, and lets it read a sharded table. Returns the nesting level
+ * of the settings that it has changed for this; 0: none. Pass it to kluster_end_dump_plan() after planning.
+ */
+extern int kluster_begin_dump_plan(Query *query, const char *text);
+extern void kluster_end_dump_plan(int level);
+
+/* Forgets what the queries of this transaction have told about the options of pg_dump. */
+extern void kluster_forget_dump_options(void);
+
+/* Defines the parameter; called once when the module is loaded. */
 extern void kluster_dump_init(void);
 
 #endif

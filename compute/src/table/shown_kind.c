@@ -22,7 +22,6 @@
 #include "fmgr.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/planner.h"
 #include "parser/parse_func.h"
 #include "parser/parsetree.h"
 #include "utils/lsyscache.h"
@@ -34,8 +33,6 @@
 #include "table/shown_index.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
-
-static planner_hook_type previous_planner = NULL;
 
 PG_FUNCTION_INFO_V1(kluster_shown_kind);
 
@@ -173,28 +170,18 @@ find_function(const char *name, Oid type)
 	return LookupFuncName(list_make2(makeString("kluster"), makeString(pstrdup(name))), 2, types, true);
 }
 
-static PlannedStmt *
-plan(Query *query, const char *text, int options, ParamListInfo parameters)
+Query *
+kluster_show_ordinary_tables(Query *query)
 {
-	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
+	Replacement replacement = {.queries = NIL};
 
-	if (!creating_extension && reads_catalog((Node *) query, NULL))
+	if (creating_extension || !reads_catalog((Node *) query, NULL))
+		return query;
+	replacement.triggers_function = find_function("shown_triggers", BOOLOID);
+	if (!kluster_shows_foreign_tables())
 	{
-		Replacement replacement = {.triggers_function = find_function("shown_triggers", BOOLOID)};
-
-		if (!kluster_shows_foreign_tables())
-		{
-			replacement.kind_function = find_function("shown_kind", CHAROID);
-			replacement.replaces_calls = true;
-		}
-		query = castNode(Query, replace_columns((Node *) query, &replacement));
+		replacement.kind_function = find_function("shown_kind", CHAROID);
+		replacement.replaces_calls = true;
 	}
-	return next(query, text, options, parameters);
-}
-
-void
-kluster_shown_kind_init(void)
-{
-	previous_planner = planner_hook;
-	planner_hook = plan;
+	return castNode(Query, replace_columns((Node *) query, &replacement));
 }

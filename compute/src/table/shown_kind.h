@@ -6,7 +6,9 @@
 
 #include "postgres.h"
 
-/* Installs the hook of the planner; called once when the module is loaded. */
-extern void kluster_shown_kind_init(void);
+#include "nodes/parsenodes.h"
+
+/* Before planning: returns the query to plan instead, if it reads the kinds of tables from the catalogs. */
+extern Query *kluster_show_ordinary_tables(Query *query);
 
 #endif

@@ -100,6 +100,9 @@ extern uint64 kluster_topology_version(void);
 /* Waits until the version differs from `seen`; false after the timeout in ms. */
 extern bool kluster_await_topology(uint64 seen, long milliseconds);
 
+/* At the end of a transaction: publishes the topology that it has set, or discards it. */
+extern void kluster_end_topology_change(bool committed);
+
 /* Requests shared memory and starts the loading worker; called once when the module is loaded. */
 extern void kluster_topology_init(void);
 

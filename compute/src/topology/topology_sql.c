@@ -28,28 +28,20 @@ PG_FUNCTION_INFO_V1(kluster_show_comps);
 static char *pending_document = NULL;
 static uint64 pending_generation = 0;
 
-static void
-publish_at_commit(XactEvent event, void *argument)
+void
+kluster_end_topology_change(bool committed)
 {
 	if (pending_document == NULL)
 		return;
-	if (event == XACT_EVENT_COMMIT)
+	if (committed)
 		kluster_publish_topology(pending_document, strlen(pending_document), pending_generation);
-	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
-	{
-		pfree(pending_document);
-		pending_document = NULL;
-	}
+	pfree(pending_document);
+	pending_document = NULL;
 }
 
 static void
 remember_for_commit(char *document, uint64 generation)
 {
-	static bool registered = false;
-
-	if (!registered)
-		RegisterXactCallback(publish_at_commit, NULL);
-	registered = true;
 	if (pending_document != NULL)
 		pfree(pending_document);
 	pending_document = MemoryContextStrdup(TopMemoryContext, document);

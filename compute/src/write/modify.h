@@ -35,7 +35,12 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 extern void kluster_end_modify(EState *estate, ResultRelInfo *target);
 extern void kluster_explain_modify(ModifyTableState *state, ResultRelInfo *target, List *private, int subplan,
 								   ExplainState *explain);
-extern void kluster_modify_end_init(void);
+
+/*
+ * Executes changing WITH queries whose results are not read. PostgreSQL would execute them later
+ * (execMain.c), and then finds nothing left to do.
+ */
+extern void kluster_execute_rest(EState *estate);
 
 /* Changes of this table fire no triggers; InvalidOid: of none. */
 extern Oid kluster_silent_table;

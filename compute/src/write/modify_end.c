@@ -12,8 +12,6 @@
 #include "write/pending.h"
 #include "constraints/reference_log.h"
 
-static ExecutorFinish_hook_type previous_finish = NULL;
-
 /*
  * The tables of all running statements that get new rows, or other values in deferrable keys. Tables with collected
  * rows are in the order of their first rows.
@@ -132,12 +130,8 @@ kluster_finish_changes(EState *estate)
 	kluster_enforce_references(estate);
 }
 
-/*
- * Executes changing WITH queries whose results are not read. PostgreSQL would execute them later
- * (execMain.c), and then finds nothing left to do.
- */
-static void
-execute_rest(EState *estate)
+void
+kluster_execute_rest(EState *estate)
 {
 	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
 	ListCell *cell;
@@ -154,22 +148,4 @@ execute_rest(EState *estate)
 		} while (!TupIsNull(slot));
 	}
 	MemoryContextSwitchTo(caller);
-}
-
-static void
-finish(QueryDesc *query)
-{
-	execute_rest(query->estate);
-	kluster_finish_changes(query->estate);
-	if (previous_finish)
-		previous_finish(query);
-	else
-		standard_ExecutorFinish(query);
-}
-
-void
-kluster_modify_end_init(void)
-{
-	previous_finish = ExecutorFinish_hook;
-	ExecutorFinish_hook = finish;
 }

@@ -5,7 +5,6 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
-#include "catalog/objectaccess.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
@@ -36,9 +35,6 @@ static dlist_head writers = DLIST_STATIC_INIT(writers);
 
 /* Counts the calls of volatile functions in SQL or a procedural language that were prepared for execution. */
 static uint64 volatile_calls = 0;
-
-static ExecutorStart_hook_type previous_start = NULL;
-static object_access_hook_type previous_access = NULL;
 
 static Writer *
 find(const EState *estate)
@@ -178,21 +174,25 @@ end_batches(EState *estate)
 		((ResultRelInfo *) lfirst(cell))->ri_BatchSize = 1;
 }
 
-static void
-start(QueryDesc *query, int flags)
+void
+kluster_send_before_query(const QueryDesc *query)
 {
-	bool runs = (flags & EXEC_FLAG_EXPLAIN_ONLY) == 0;
-	bool has_parts = query->plannedstmt->hasModifyingCTE;
-	uint64 calls_before;
-
-	if (runs && !dlist_is_empty(&writers) && uses_shards(query->plannedstmt))
+	if (!dlist_is_empty(&writers) && uses_shards(query->plannedstmt))
 		send_outer_changes(query->snapshot->curcid);
-	calls_before = volatile_calls;
-	if (previous_start)
-		previous_start(query, flags);
-	else
-		standard_ExecutorStart(query, flags);
-	if (!runs || (query->operation == CMD_SELECT && !has_parts))
+}
+
+uint64
+kluster_volatile_calls(void)
+{
+	return volatile_calls;
+}
+
+void
+kluster_start_writer(QueryDesc *query, uint64 calls_before)
+{
+	bool has_parts = query->plannedstmt->hasModifyingCTE;
+
+	if (query->operation == CMD_SELECT && !has_parts)
 		return;
 	add_writer(query->estate, !has_parts && volatile_calls == calls_before);
 	if (!kluster_may_batch(query->estate))
@@ -216,20 +216,9 @@ may_see_changes(Oid function)
 	return may;
 }
 
-static void
-see_access(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
-{
-	if (previous_access)
-		previous_access(access, class, object, column, argument);
-	if (access == OAT_FUNCTION_EXECUTE && object >= FirstNormalObjectId && may_see_changes(object))
-		volatile_calls++;
-}
-
 void
-kluster_pending_init(void)
+kluster_count_call(Oid function)
 {
-	previous_start = ExecutorStart_hook;
-	ExecutorStart_hook = start;
-	previous_access = object_access_hook;
-	object_access_hook = see_access;
+	if (function >= FirstNormalObjectId && may_see_changes(function))
+		volatile_calls++;
 }

@@ -13,7 +13,7 @@
 
 #include "postgres.h"
 
-#include "nodes/execnodes.h"
+#include "executor/execdesc.h"
 
 /* Sends the collected rows of a statement, and then its deferred changes. */
 extern void kluster_send_pending(EState *estate);
@@ -27,7 +27,14 @@ extern bool kluster_may_batch(EState *estate);
 /* Raises the error of a change that was sent for a function, which may have caught the error. */
 extern void kluster_check_pending(EState *estate);
 
-/* Registers the hooks; called once when the module is loaded. */
-extern void kluster_pending_init(void);
+/* Before the executor starts a query: sends the changes of outer statements that it must see. */
+extern void kluster_send_before_query(const QueryDesc *query);
+
+/* Counts a function that is prepared for execution, if it could see pending changes; returns the count. */
+extern void kluster_count_call(Oid function);
+extern uint64 kluster_volatile_calls(void);
+
+/* After the executor has started a query: records it if it changes rows. `calls_before`: the count before the start. */
+extern void kluster_start_writer(QueryDesc *query, uint64 calls_before);
 
 #endif

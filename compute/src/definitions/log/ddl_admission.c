@@ -5,11 +5,6 @@
 
 #include "access/xact.h"
 #include "executor/spi.h"
-
-/* The headers of GSS may be missing; the structures are the same without it. */
-#undef ENABLE_GSS
-
-#include "libpq/auth.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/latch.h"
@@ -20,8 +15,6 @@
 #include "definitions/log/ddl_replay.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_shared.h"
-
-static ClientAuthentication_hook_type previous_authentication = NULL;
 
 static void
 refuse(void)
@@ -36,14 +29,12 @@ refuse(void)
  * Superusers need not wait, because they may have to find the cause of a problem. After a failed login the
  * client is told to try again, because a later log entry may create the user.
  */
-static void
-admit(Port *port, int status)
+void
+kluster_admit(const char *user, int status)
 {
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_admission_timeout * 1000L);
 	KlusterDdlProgress progress = kluster_ddl_progress();
 
-	if (previous_authentication)
-		previous_authentication(port, status);
 	/* The entry that creates the user may have been applied during the login. */
 	if (progress.following && progress.following_since < MyStartTimestamp)
 		return;
@@ -51,7 +42,7 @@ admit(Port *port, int status)
 		refuse();
 	if (status != STATUS_OK)
 		return;
-	if (superuser_arg(get_role_oid(port->user_name, true)) || !kluster_can_follow())
+	if (superuser_arg(get_role_oid(user, true)) || !kluster_can_follow())
 		return;
 	while (!kluster_ddl_progress().following)
 	{
@@ -78,11 +69,4 @@ kluster_keep_clients_out(void)
 	PopActiveSnapshot();
 	SPI_finish();
 	CommitTransactionCommand();
-}
-
-void
-kluster_admission_init(void)
-{
-	previous_authentication = ClientAuthentication_hook;
-	ClientAuthentication_hook = admit;
 }

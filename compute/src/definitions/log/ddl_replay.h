@@ -14,8 +14,8 @@ extern bool kluster_needs_no_replay(Node *statement);
 /* Does this compute node know the address of the definitions log? */
 extern bool kluster_can_follow(void);
 
-/* Registers the hook that lets clients wait; called once when the module is loaded. */
-extern void kluster_admission_init(void);
+/* Lets a client wait until this compute node has applied the log. `status`: the result of its authentication. */
+extern void kluster_admit(const char *user, int status);
 
 /*
  * Ends the sessions of all users except superusers. New sessions wait until everything is applied. Only for

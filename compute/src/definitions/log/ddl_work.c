@@ -472,7 +472,7 @@ gather_append(void)
 	MemoryContextSwitchTo(caller);
 }
 
-/* Appends the definitions to the log, which commits them. */
+/* Appends the definitions to the log, in a MySQL transaction that stays open. */
 static void
 append_to_log(void)
 {
@@ -485,12 +485,6 @@ append_to_log(void)
 	kluster_fault("ddl_before_log");
 	kluster_insist(attempt_append, &work.append);
 	kluster_store_applied(work.appended);
-}
-
-static bool
-log_is_open(void)
-{
-	return work.open;
 }
 
 static bool
@@ -524,6 +518,24 @@ commit_alone(void)
 {
 	kluster_insist(attempt_commit, &work.append);
 	work.open = false;
+}
+
+const KlusterLogTransaction *
+kluster_work_append(void)
+{
+	static const KlusterLogTransaction transaction = {commit_log, commit_alone};
+
+	if (work.locked)
+		append_to_log();
+	return work.open ? &transaction : NULL;
+}
+
+void
+kluster_work_refuse_prepare(void)
+{
+	if (work.locked)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot PREPARE a transaction that has executed DDL")));
 }
 
 /* Executes deferred work. The next lock holder repeats what has failed. */
@@ -626,39 +638,20 @@ end_work(bool committed)
 	forget_work();
 }
 
-static void
-before_transaction_ends(XactEvent event, void *argument)
+void
+kluster_work_end(bool committed)
 {
-	if (!work.locked)
-		return;
-	switch (event)
-	{
-		case XACT_EVENT_PRE_COMMIT:
-			append_to_log();
-			break;
-		case XACT_EVENT_PRE_PREPARE:
-			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-							errmsg("cannot PREPARE a transaction that has executed DDL")));
-			break;
-		default:
-			break;
-	}
+	if (work.locked)
+		end_work(committed);
 }
 
-static void
-after_transaction_ended(XactEvent event, void *argument)
-{
-	if (work.locked && (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT))
-		end_work(event == XACT_EVENT_COMMIT);
-}
-
-static void
-at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
+void
+kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, bool committed)
 {
 	ListCell *cell;
-	bool abort = event == SUBXACT_EVENT_ABORT_SUB;
+	bool abort = !committed;
 
-	if (!work.locked || (!abort && event != SUBXACT_EVENT_COMMIT_SUB))
+	if (!work.locked)
 		return;
 	foreach(cell, work.steps)
 	{
@@ -691,18 +684,4 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		else
 			restart->owner = parent;
 	}
-}
-
-void
-kluster_work_init_last(void)
-{
-	RegisterXactCallback(after_transaction_ended, NULL);
-}
-
-void
-kluster_work_init_first(void)
-{
-	kluster_log_transaction = (KlusterLogTransaction){log_is_open, commit_log, commit_alone};
-	RegisterXactCallback(before_transaction_ends, NULL);
-	RegisterSubXactCallback(at_subtransaction_event, NULL);
 }

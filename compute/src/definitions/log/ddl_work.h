@@ -42,6 +42,7 @@
 
 #include "datatype/timestamp.h"
 
+#include "remote/commit_log.h"
 #include "table/table_shape.h"
 
 /*
@@ -136,13 +137,16 @@ extern bool kluster_work_restarts(Oid sequence);
  */
 extern uint64 kluster_work_token(void);
 
-/*
- * Register the transaction callbacks once when the module is loaded. The callback that is registered last is
- * called first. The log must be written before the rows are committed (_first: after
- * kluster_transaction_init()). Tables can be dropped only after the remote transactions have released them
- * (_last: before it).
- */
-extern void kluster_work_init_last(void);
-extern void kluster_work_init_first(void);
+/* Step 3 up to its COMMIT. Returns the open MySQL transaction; NULL if there is nothing for the log. */
+extern const KlusterLogTransaction *kluster_work_append(void);
+
+/* Step 4, which also releases the lock. Raises no error. */
+extern void kluster_work_end(bool committed);
+
+/* Gives the work of a subtransaction to its parent, or cancels it. */
+extern void kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, bool committed);
+
+/* Refuses PREPARE TRANSACTION after DDL. */
+extern void kluster_work_refuse_prepare(void);
 
 #endif

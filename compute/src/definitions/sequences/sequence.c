@@ -40,7 +40,6 @@
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_store.h"
-#include "definitions/sequences/sequence_support.h"
 #include "table/table_shape.h"
 
 /* First field of a sequence's advisory lock. */
@@ -382,11 +381,4 @@ kluster_identities_restarted(List *relations)
 
 	foreach(cell, relations)
 		restart_of_table(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, false));
-}
-
-void
-kluster_sequence_init(void)
-{
-	kluster_sequence_block_init();
-	kluster_sequence_support_init();
 }

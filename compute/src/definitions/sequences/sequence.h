@@ -35,7 +35,4 @@ extern void kluster_sequence_dumped(Oid relid);
  */
 extern void kluster_identities_restarted(List *relations);
 
-/* Called once when the module is loaded. */
-extern void kluster_sequence_init(void);
-
 #endif

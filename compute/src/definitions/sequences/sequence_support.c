@@ -22,7 +22,6 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/supportnodes.h"
-#include "optimizer/planner.h"
 #include "parser/parse_func.h"
 #include "utils/fmgroids.h"
 
@@ -31,8 +30,6 @@
 #include "table/dump.h"
 
 PG_FUNCTION_INFO_V1(kluster_nextval_support);
-
-static planner_hook_type previous_planner = NULL;
 
 static Oid
 function_named(const char *name, int arguments)
@@ -153,25 +150,21 @@ prepare_all_sequences(void)
 		kluster_sequence_dumped(lfirst_oid(cell));
 }
 
-static PlannedStmt *
-plan(Query *query, const char *source, int options, ParamListInfo parameters)
+Query *
+kluster_replace_identities(Query *query)
 {
-	planner_hook_type next = previous_planner ? previous_planner : standard_planner;
-
 	if ((query->commandType == CMD_INSERT || query->commandType == CMD_UPDATE ||
 		 query->commandType == CMD_MERGE || query->hasModifyingCTE) &&
 		has_identities((Node *) query, NULL) && OidIsValid(function_named("nextval_identity", 1)))
-		query = castNode(Query, replace_identities((Node *) query, NULL));
+		return castNode(Query, replace_identities((Node *) query, NULL));
+	return query;
+}
+
+void
+kluster_prepare_dumped_sequences(const Query *query, const char *source)
+{
 	if (query->commandType == CMD_SELECT && kluster_is_dump())
 		prepare_dump(query);
 	if (kluster_is_dump() && source != NULL && strstr(source, "pg_get_sequence_data") != NULL)
 		prepare_all_sequences();
-	return next(query, source, options, parameters);
-}
-
-void
-kluster_sequence_support_init(void)
-{
-	previous_planner = planner_hook;
-	planner_hook = plan;
 }

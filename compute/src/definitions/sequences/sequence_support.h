@@ -6,12 +6,15 @@
 
 #include "postgres.h"
 
-#include "nodes/primnodes.h"
+#include "nodes/parsenodes.h"
 
 /* An expression that takes the next value of an identity column from the sequence of the cluster. */
 extern Expr *kluster_identity_call(const NextValueExpr *expression);
 
-/* Registers the planner's hook; called once when the module is loaded. */
-extern void kluster_sequence_support_init(void);
+/* Before planning: returns the query with such expressions for its identity columns. */
+extern Query *kluster_replace_identities(Query *query);
+
+/* Before planning: if the query is one of pg_dump, lets the sequences that it reads show the position of the cluster. */
+extern void kluster_prepare_dumped_sequences(const Query *query, const char *source);
 
 #endif

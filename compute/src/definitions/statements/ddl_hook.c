@@ -74,9 +74,8 @@ typedef struct Call
 	QueryEnvironment *environment;
 	DestReceiver *destination;
 	QueryCompletion *completion;
+	ProcessUtility_hook_type next;
 } Call;
-
-static ProcessUtility_hook_type previous_hook = NULL;
 
 /* Nesting depth of statements. Only the outermost one is logged. */
 static int depth = 0;
@@ -103,12 +102,11 @@ was_permitted(const Call *call)
 static void
 pass_on(const Call *call)
 {
-	ProcessUtility_hook_type next = previous_hook ? previous_hook : standard_ProcessUtility;
 	KlusterRoleStatement role;
 	PlannedStmt *planned = kluster_begin_role_statement(&role, call->planned, was_permitted(call));
 
-	next(planned, call->source, call->read_only, call->context, call->parameters, call->environment,
-		 call->destination, call->completion);
+	call->next(planned, call->source, call->read_only, call->context, call->parameters, call->environment,
+			   call->destination, call->completion);
 	kluster_end_role_statement(&role);
 }
 
@@ -755,12 +753,13 @@ handle_rows(Call *call)
 	return true;
 }
 
-static void
-see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessUtilityContext context,
-			  ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
-			  QueryCompletion *completion)
+void
+kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only,
+						ProcessUtilityContext context, ParamListInfo parameters,
+						QueryEnvironment *environment, DestReceiver *destination, QueryCompletion *completion,
+						ProcessUtility_hook_type next)
 {
-	Call call = {planned, source, read_only, context, parameters, environment, destination, completion};
+	Call call = {planned, source, read_only, context, parameters, environment, destination, completion, next};
 
 	if (IsA(planned->utilityStmt, AlterTableStmt) && is_in_cluster() && !kluster_replaying() &&
 		kluster_move_table(castNode(AlterTableStmt, planned->utilityStmt),
@@ -795,11 +794,4 @@ see_statement(PlannedStmt *planned, const char *source, bool read_only, ProcessU
 		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);
 	else
 		define_and_log(&call);
-}
-
-void
-kluster_ddl_hook_init(void)
-{
-	previous_hook = ProcessUtility_hook;
-	ProcessUtility_hook = see_statement;
 }

@@ -4,7 +4,14 @@
 #ifndef KLUSTER_DDL_HOOK_H
 #define KLUSTER_DDL_HOOK_H
 
-/* Registers the hook; called once when the module is loaded. */
-extern void kluster_ddl_hook_init(void);
+#include "postgres.h"
+
+#include "tcop/utility.h"
+
+/* Executes a utility statement. `next` executes what is left to PostgreSQL. */
+extern void kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only,
+									ProcessUtilityContext context, ParamListInfo parameters,
+									QueryEnvironment *environment, DestReceiver *destination,
+									QueryCompletion *completion, ProcessUtility_hook_type next);
 
 #endif

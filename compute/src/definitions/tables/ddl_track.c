@@ -39,7 +39,6 @@ typedef struct Tracked
 static int depth = 0;
 static List *tracked = NIL;
 static MemoryContext context = NULL;
-static object_access_hook_type previous_hook = NULL;
 
 void
 kluster_track_begin(void)
@@ -215,11 +214,9 @@ note_constraint_drop(Oid constraint)
 		kluster_track_change(relid);
 }
 
-static void
-see_access(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
+void
+kluster_track_access(ObjectAccessType access, Oid class, Oid object, int column)
 {
-	if (previous_hook)
-		previous_hook(access, class, object, column, argument);
 	if (access == OAT_POST_CREATE && class == RelationRelationId && column == 0 && depth > 0 &&
 		!kluster_local_ddl)
 		kluster_note_creation(object);
@@ -233,11 +230,4 @@ see_access(ObjectAccessType access, Oid class, Oid object, int column, void *arg
 		kluster_invalidate_linked_tables(object);
 	if (access == OAT_DROP && class == PolicyRelationId)
 		kluster_before_policy_drop(object);
-}
-
-void
-kluster_track_init(void)
-{
-	previous_hook = object_access_hook;
-	object_access_hook = see_access;
 }

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaccess.h"
+
 /*
  * Call these at the begin and at the end of each statement; `failed`: it has raised an error. Statements can
  * be nested.
@@ -29,7 +31,7 @@ extern void kluster_track_change_of_all(Oid relid);
 /* Records that the statement has created the table. */
 extern void kluster_track_creation(Oid relid);
 
-/* Registers the hook that detects dropped objects; called once when the module is loaded. */
-extern void kluster_track_init(void);
+/* Records an object that PostgreSQL has created or is about to drop. */
+extern void kluster_track_access(ObjectAccessType access, Oid class, Oid object, int column);
 
 #endif

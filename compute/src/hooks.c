@@ -1,0 +1,296 @@
+/*
+ * hooks.c: the order of events. PostgreSQL calls this file when it plans and executes a statement, and when it ends a
+ * transaction. The steps are written here in the order in which they run.
+ *
+ * No other file installs such a hook, because the order would then depend on the order of registration. The functions
+ * of the foreign data wrapper are in fdw.c.
+ */
+#include "postgres.h"
+
+/* The headers of GSS may be missing; the structures are the same without it. */
+#undef ENABLE_GSS
+
+#include "access/xact.h"
+#include "catalog/objectaccess.h"
+#include "executor/executor.h"
+#include "fmgr.h"
+#include "libpq/auth.h"
+#include "optimizer/planner.h"
+#include "tcop/utility.h"
+#include "utils/resowner.h"
+
+#include "constraints/deferred_key.h"
+#include "definitions/log/ddl_replay.h"
+#include "definitions/log/ddl_work.h"
+#include "definitions/sequences/sequence_support.h"
+#include "definitions/statements/ddl_hook.h"
+#include "definitions/tables/ddl_track.h"
+#include "hooks.h"
+#include "read/cursor.h"
+#include "read/row_security.h"
+#include "read/scan.h"
+#include "read/system_column.h"
+#include "remote/transaction.h"
+#include "table/dump.h"
+#include "table/shown_kind.h"
+#include "topology/topology.h"
+#include "write/modify.h"
+#include "write/modify_state.h"
+#include "write/pending.h"
+
+/* The hooks of libraries that were loaded earlier, or else PostgreSQL's own functions. */
+static planner_hook_type next_planner;
+static ExecutorStart_hook_type next_start;
+static ExecutorFinish_hook_type next_finish;
+static ProcessUtility_hook_type next_utility;
+
+/* The same for hooks without a function of PostgreSQL; NULL: none. */
+static ClientAuthentication_hook_type other_authentication;
+static object_access_hook_type other_access;
+static needs_fmgr_hook_type other_needs_hook;
+
+static void
+authenticated(Port *port, int status)
+{
+	if (other_authentication != NULL)
+		other_authentication(port, status);
+	kluster_admit(port->user_name, status);
+}
+
+/* Rewrites the query in steps, and plans it. */
+static PlannedStmt *
+plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
+{
+	bool depends_on_role;
+	int dump_level;
+	PlannedStmt *planned;
+
+	/* First, because policies add expressions and subqueries, which the other steps must see. */
+	depends_on_role = kluster_apply_policies(query);
+
+	/* Learns the options of pg_dump from the query. They decide what the next step shows. */
+	dump_level = kluster_begin_dump_plan(query, text);
+	query = kluster_show_ordinary_tables(query);
+
+	/* These depend on no other step. */
+	query = kluster_replace_identities(query);
+	kluster_prepare_dumped_sequences(query, text);
+
+	planned = next_planner(query, text, options, parameters);
+
+	kluster_end_dump_plan(dump_level);
+	planned->dependsOnRole = planned->dependsOnRole || depends_on_role;
+	return planned;
+}
+
+/* Only the plan tells whether a cursor needs SCROLL. The steps and the planner change the query, so it is copied before. */
+static PlannedStmt *
+plan(Query *query, const char *text, int options, ParamListInfo parameters)
+{
+	Query *again = kluster_leaves_scroll_open(query, options) ? copyObject(query) : NULL;
+	PlannedStmt *planned = plan_once(query, text, options, parameters);
+
+	if (again != NULL && kluster_should_scroll(planned))
+		return plan_once(again, text, options | CURSOR_OPT_SCROLL, parameters);
+	return planned;
+}
+
+/* The planner asks this before it inlines a function. */
+static bool
+needs_hook(Oid function)
+{
+	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function);
+}
+
+static void
+start_executor(QueryDesc *query, int flags)
+{
+	uint64 calls_before;
+
+	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
+	{
+		next_start(query, flags);
+		return;
+	}
+	/* First, because it can run other queries, whose functions must not count for this one. */
+	kluster_send_before_query(query);
+
+	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
+	calls_before = kluster_volatile_calls();
+	next_start(query, flags);
+
+	/* These need the nodes of the executor. */
+	kluster_start_writer(query, calls_before);
+	kluster_start_cursor(query);
+}
+
+static void
+finish_executor(QueryDesc *query)
+{
+	/* All parts of the statement make their changes, before these are sent and checked. */
+	kluster_execute_rest(query->estate);
+	kluster_finish_changes(query->estate);
+
+	/* Runs the AFTER triggers, which must see all changes, and must not catch the errors of the statement. */
+	next_finish(query);
+}
+
+static void
+process_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUtilityContext context,
+				ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
+				QueryCompletion *completion)
+{
+	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
+							completion, next_utility);
+}
+
+static void
+access_object(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
+{
+	/* First, because a library for security may refuse the access, and a drop has effects on the shards. */
+	if (other_access != NULL)
+		other_access(access, class, object, column, argument);
+	kluster_track_access(access, class, object, column);
+	if (access == OAT_FUNCTION_EXECUTE)
+	{
+		kluster_count_call(object);
+		kluster_refuse_currtid(object);
+	}
+}
+
+/* An error here still aborts the transaction. */
+static void
+before_commit(void)
+{
+	const KlusterLogTransaction *ddl;
+
+	/* First, because deferred triggers can change more rows and run more DDL. */
+	kluster_check_deferred();
+
+	/* Before the rows, because the decision about them is a part of the MySQL transaction that writes the DDL log. */
+	ddl = kluster_work_append();
+
+	/* Last, because this decides the transaction. Nothing that can fail may follow. */
+	kluster_commit_shards(ddl);
+}
+
+/* PostgreSQL has committed, so no step may raise an error. */
+static void
+after_commit(void)
+{
+	/* First, so that the last step finds the servers that this transaction has named. */
+	kluster_end_topology_change(true);
+	kluster_forget_deferred();
+
+	/* Drops tables, which is possible now that the remote transactions have released them. */
+	kluster_work_end(true);
+}
+
+/* No step may raise an error. */
+static void
+at_abort(void)
+{
+	kluster_end_topology_change(false);
+	kluster_forget_deferred();
+
+	/* The remote transactions end first, because their locks would block the statements that undo the DDL. */
+	kluster_roll_back_shards();
+	kluster_work_end(false);
+}
+
+/* PREPARE TRANSACTION is only possible for a transaction that has stayed in this PostgreSQL. */
+static void
+before_prepare(void)
+{
+	kluster_work_refuse_prepare();
+	kluster_refuse_prepare();
+}
+
+static void
+after_prepare(void)
+{
+	kluster_end_topology_change(false);
+	kluster_forget_deferred();
+}
+
+static void
+at_transaction_event(XactEvent event, void *argument)
+{
+	kluster_forget_dump_options();
+	switch (event)
+	{
+		case XACT_EVENT_PRE_COMMIT:
+			before_commit();
+			break;
+		case XACT_EVENT_COMMIT:
+			after_commit();
+			break;
+		case XACT_EVENT_ABORT:
+			at_abort();
+			break;
+		case XACT_EVENT_PRE_PREPARE:
+			before_prepare();
+			break;
+		case XACT_EVENT_PREPARE:
+			after_prepare();
+			break;
+		default:
+			/* Parallel workers use no shards. */
+			break;
+	}
+}
+
+static void
+at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactionId parent, void *argument)
+{
+	int level = GetCurrentTransactionNestLevel();
+
+	if (event == SUBXACT_EVENT_COMMIT_SUB)
+	{
+		/* Each step only gives what it has recorded to the parent, so their order does not matter. */
+		kluster_commit_scan_level(level);
+		kluster_commit_deferred_level(level);
+		kluster_work_end_subtransaction(mine, parent, true);
+		kluster_commit_remote_level(level);
+	}
+	else if (event == SUBXACT_EVENT_ABORT_SUB)
+	{
+		kluster_abort_deferred_level(level);
+
+		/* Only marks the DDL as cancelled. It is undone before the next DDL, or at the end of the transaction. */
+		kluster_work_end_subtransaction(mine, parent, false);
+
+		/* Last, because only this step waits for the shards. */
+		kluster_abort_remote_level(level);
+	}
+}
+
+static void
+at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *argument)
+{
+	if (!is_commit)
+		kluster_abort_scans(CurrentResourceOwner);
+}
+
+void
+kluster_install_hooks(void)
+{
+	next_planner = planner_hook != NULL ? planner_hook : standard_planner;
+	next_start = ExecutorStart_hook != NULL ? ExecutorStart_hook : standard_ExecutorStart;
+	next_finish = ExecutorFinish_hook != NULL ? ExecutorFinish_hook : standard_ExecutorFinish;
+	next_utility = ProcessUtility_hook != NULL ? ProcessUtility_hook : standard_ProcessUtility;
+	other_authentication = ClientAuthentication_hook;
+	other_access = object_access_hook;
+	other_needs_hook = needs_fmgr_hook;
+
+	ClientAuthentication_hook = authenticated;
+	planner_hook = plan;
+	needs_fmgr_hook = needs_hook;
+	ExecutorStart_hook = start_executor;
+	ExecutorFinish_hook = finish_executor;
+	ProcessUtility_hook = process_utility;
+	object_access_hook = access_object;
+	RegisterXactCallback(at_transaction_event, NULL);
+	RegisterSubXactCallback(at_subtransaction_event, NULL);
+	RegisterResourceReleaseCallback(at_release, NULL);
+}
