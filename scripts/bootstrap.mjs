@@ -49,6 +49,8 @@ class BootstrapError extends Error {}
 
 /** Builds the web console if its sources have changed. */
 const buildConsole = ['dist/scripts/console/main.js'];
+/** What a package needs beside the program. */
+const completePackage = [buildConsole, ['dist/scripts/sbom/main.js']];
 /** Also what only tests need. */
 const setUpForTests = ['dist/scripts/setup/main.js'];
 
@@ -60,7 +62,7 @@ const tasks = {
   up: (args) => [buildConsole, ['bin/kluster', 'up', ...args]],
   down: (args) => [['bin/kluster', 'down', ...args]],
   console: () => [buildConsole],
-  pack: () => [buildConsole],
+  pack: () => completePackage,
   setup: (args) => [['bin/kluster', 'setup', ...args]],
   test: (args) => [setUpForTests, buildConsole, ['node_modules/vitest/vitest.mjs', 'run', ...args]],
   'test:long': (args) => [
@@ -72,7 +74,7 @@ const tasks = {
   chaos: (args) => [setUpForTests, ['dist/test/chaos/main.js', ...args]],
   sanitize: (args) => [setUpForTests, ['dist/scripts/sanitize/main.js', ...args]],
   compat: (args) => [setUpForTests, ['dist/test/compat/main.js', ...args]],
-  deb: () => [buildConsole, ['dist/scripts/deb/main.js']],
+  deb: () => [...completePackage, ['dist/scripts/deb/main.js']],
   systems: (args) => [['dist/scripts/systems/main.js', ...args]],
   bench: (args) => [setUpForTests, ['dist/bench/main.js', ...args]],
 };

@@ -6,6 +6,8 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { build } from 'vite';
 import { packageRoot } from '../../src/system/package-root.ts';
+import { licencesOf } from '../program/licences.ts';
+import { writeBundled } from '../program/packages.ts';
 
 /** In kB; maximum compressed size of everything that a browser loads for the first page. */
 const firstLoadLimitKb = 200;
@@ -20,7 +22,7 @@ const stamp = join(output, '.built-from');
 /** A digest of all sources of the console. */
 async function wanted(): Promise<string> {
   const hash = createHash('sha256').update(await readFile(join(root, 'package-lock.json')));
-  for (const folder of ['console', 'src/client', 'src/core']) {
+  for (const folder of ['console', 'scripts/console', 'scripts/program', 'src/client', 'src/core']) {
     const names = await readdir(join(root, folder), { recursive: true, withFileTypes: true });
     const files = names.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
     for (const file of files.sort()) hash.update(file.slice(root.length)).update(await readFile(file));
@@ -51,11 +53,15 @@ async function main(): Promise<void> {
   if (existsSync(stamp) && (await readFile(stamp, 'utf8')) === source) return;
   console.error('kluster: building the web console');
   const next = `${output}.new`;
+  const modules: string[] = [];
   await build({
     root: join(root, 'console'),
     logLevel: 'warn',
     build: { outDir: next, emptyOutDir: true },
+    plugins: [{ name: 'modules', renderChunk: (_, { moduleIds }) => void modules.push(...moduleIds) }],
   });
+  await writeFile(join(next, 'licences.txt'), await licencesOf(modules));
+  await writeBundled(next, modules);
   const firstLoad = await compress(next);
   if (firstLoad > firstLoadLimitKb) {
     throw new Error(

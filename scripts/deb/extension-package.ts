@@ -9,6 +9,7 @@ import { libraryDirectory } from '../../src/engines/installation/postgres-extens
 import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
 import { stageExtension } from '../../src/setup/compute-extension.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
+import { writeSbom } from '../sbom/sbom.ts';
 import { writeDeb } from './deb-file.ts';
 import { architectureOfThisMachine, whileStaging } from './staging.ts';
 
@@ -47,6 +48,8 @@ export async function buildExtensionPackage(version: string, output: string): Pr
     const documents = join(root, 'usr/share/doc', name);
     await mkdir(documents, { recursive: true });
     await copyFile(join(packageRoot(), 'LICENSE'), join(documents, 'copyright'));
+    // The extension includes no code of others: it loads the libraries of the system.
+    await writeSbom(documents, { name, version }, []);
     const control = {
       name,
       version,

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SetupError } from '../../src/setup/report.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
+import type { Component } from '../sbom/sbom.ts';
 
 /** Debian 12 has Node.js 18, which is too old. So the package brings Node.js from the npm registry. */
 const version = '24.23.0';
@@ -19,6 +20,15 @@ const builds = {
 
 /** What the program in these packages needs; see `ldd`. */
 export const nodeDepends = 'libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 6)';
+
+export const nodeComponent: Component = {
+  type: 'application',
+  name: 'node',
+  version,
+  purl: `pkg:generic/node@${version}`,
+  cpe: `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`,
+  licenses: [{ expression: 'MIT' }],
+};
 
 const downloadDeadlineMs = 10 * 60_000;
 

@@ -8,11 +8,12 @@ import { documentedProgram } from '../../src/cli/documented-program.ts';
 import { findOriginalPostgres } from '../../src/engines/installation/installation.ts';
 import { packagedRoot } from '../../src/system/package-root.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
+import { writeProgramSbom } from '../sbom/sbom.ts';
 import { architectureOfThisMachine, whileStaging } from './staging.ts';
 import { writeDeb } from './deb-file.ts';
 import { extensionPackage } from './extension-package.ts';
 import { manPage } from './man-page.ts';
-import { nodeDepends, unpackNode } from './node-runtime.ts';
+import { nodeComponent, nodeDepends, unpackNode } from './node-runtime.ts';
 
 const description = `Kluster turns Linux machines into distributed SQL clusters and keeps them running.
 Applications connect to PostgreSQL servers; the rows are stored in groups of
@@ -79,6 +80,7 @@ export async function buildProgramPackage(npmPackage: string, output: string): P
       Manifest,
       JSON.parse(await readFile(join(root, packagedRoot, 'package.json'), 'utf8')),
     );
+    await writeProgramSbom(join(root, packagedRoot, 'dist'), version, [nodeComponent]);
     const control = {
       name: 'kluster',
       version,

@@ -2,6 +2,7 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { licencesOf } from './licences.ts';
+import { writeBundled } from './packages.ts';
 
 /** Optional parts of packages, which they do without when these are missing. */
 const isExternal = (id: string): boolean =>
@@ -34,6 +35,7 @@ export async function joinModules(input: Record<string, string>, output: string)
   await bundle.close();
   const modules = files.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
   await writeFile(join(next, 'licences.txt'), await licencesOf(modules));
+  await writeBundled(next, modules);
   await rm(output, { recursive: true, force: true });
   await rename(next, output);
 }

@@ -2,6 +2,7 @@
 install_kluster() {
   apt-get update
   apt-get install --yes "$@"
+  grep --quiet 'pkg:generic/node@' /usr/lib/kluster/dist/sbom.cdx.json
 }
 
 # The packages bring everything that has to be compiled, and Node.js.

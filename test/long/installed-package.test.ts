@@ -54,6 +54,9 @@ test.each([
       await source(),
     );
 
+    const installed = join(place, isGlobal ? 'lib' : '', 'node_modules/kluster');
+    expect(await readFile(join(installed, 'dist/sbom.cdx.json'), 'utf8')).toContain('pkg:npm/fastify@');
+
     const program = join(place, isGlobal ? 'bin' : 'node_modules/.bin', 'kluster');
     const home = join(place, 'home');
     const kluster = (...words: readonly string[]): Promise<string> =>
