@@ -85,7 +85,7 @@ export async function buildProgramPackage(npmPackage: string, output: string): P
       name: 'kluster',
       version,
       architecture,
-      depends: `${nodeDepends}, openssl`,
+      depends: nodeDepends,
       fields: { Suggests: extensionPackage(await findOriginalPostgres()) },
       summary: 'distributed SQL clusters on MySQL and PostgreSQL',
       description,

@@ -429,7 +429,7 @@ export class ManagerClient {
         // (Node 20).
         { signal: silence.signal },
       );
-      for await (const { event, data } of streamEventsOf(body)) {
+      for await (const { event = 'message', data } of streamEventsOf(body)) {
         yield { type: event, ...(JSON.parse(data) as object) } as Event;
       }
     } catch (error) {

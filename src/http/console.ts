@@ -31,7 +31,8 @@ interface ConsoleFile {
 }
 
 /**
- * The files of the console by name, e.g. `assets/index-4f2a.js`. They do not change while the process runs.
+ * The files of the console by name, e.g. `assets/index-4f2a.js`. They stay in memory, so that page and API fit each other
+ * also while an update replaces the files, and so that no request names a path on the disk.
  */
 async function readFiles(directory: string): Promise<ReadonlyMap<string, ConsoleFile>> {
   const names = await readdir(directory, { recursive: true }).catch((error: unknown): string[] => {

@@ -33,12 +33,12 @@ const account = (purpose: 'management' | 'replication') => [purpose, accountFor(
 const access = new NodeAccess(new Map([account('management'), account('replication')]));
 
 /** A manager's health checks, without a metadata server. */
-function startChecks(): void {
+async function startChecks(): Promise<void> {
   const nowhere = { hostaddr, port: 1, user: 'nobody', password: '', database: 'none' };
   const database = MetadataDatabase.open(nowhere);
   const noStore = async (): Promise<void> => {};
   const outside = nothingOutside;
-  const authority = new InstallationAuthority({
+  const authority = await InstallationAuthority.open({
     secret: testSecret,
     catalogKey: testSecret,
     outside,
@@ -109,7 +109,7 @@ test('another kind of shard is set up and fails over like the others, with its o
     recentFailovers: 0,
     noSwitchUntil: null,
   });
-  startChecks();
+  await startChecks();
 
   const onPrimary = async (statement: string): Promise<unknown> => {
     const primary = primaryOf();

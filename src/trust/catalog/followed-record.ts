@@ -35,14 +35,14 @@ export class FollowedRecord<Schema extends Type.TSchema> {
    * @throws KlusterError metadata when another manager has changed it at the same moment
    */
   async change(
-    step: (record: Type.Static<Schema>) => Type.Static<Schema> | null,
+    step: (record: Type.Static<Schema>) => Promise<Type.Static<Schema> | null> | Type.Static<Schema> | null,
     signal: AbortSignal,
   ): Promise<void> {
     const { name, outside, use } = this.#options;
     await this.#turns.take(async () => {
       const text = await outside.read(signal);
       const before = this.#parse(text);
-      const after = step(before);
+      const after = await step(before);
       if (after !== null && !(await outside.replace(text, JSON.stringify(after), signal)))
         throw new KlusterError('metadata', `another manager has changed ${name}`);
       await use(after ?? before);

@@ -1,11 +1,11 @@
 import { createPrivateKey, createPublicKey, X509Certificate, type KeyObject } from 'node:crypto';
 import Type from 'typebox';
+import { newKey, privateKeyText } from '../core/make-certificate.ts';
 import { seal, unseal } from '../core/seal.ts';
 import {
   authorityCertificate,
   authorityId,
   authorityKey,
-  newAuthorityKey,
   type ServerAuthority,
 } from '../core/server-certificates.ts';
 import { FollowedRecord } from './followed-record.ts';
@@ -52,15 +52,11 @@ export class InstallationAuthority implements ServerAuthority {
   #trusted: string;
   #stored: string | undefined;
 
-  constructor(options: InstallationAuthorityOptions) {
-    const { secret, known } = options;
+  private constructor(options: InstallationAuthorityOptions, key: KeyObject, certificate: string) {
+    const { known } = options;
     this.#options = options;
     this.#stored = known;
-    this.#key = authorityKey(secret);
-    const isKnown =
-      known !== undefined && new X509Certificate(known).publicKey.equals(createPublicKey(this.#key));
-    // Users should get the same text each time.
-    const certificate = isKnown ? known : authorityCertificate(this.#key);
+    this.#key = key;
     this.#record = { present: { certificate, sealedKey: null, link: '' }, former: null };
     this.#shared = new FollowedRecord({
       name: 'the authority of the database servers',
@@ -70,6 +66,14 @@ export class InstallationAuthority implements ServerAuthority {
       use: (record) => this.#use(record),
     });
     this.#trusted = known ?? certificate;
+  }
+
+  static async open(options: InstallationAuthorityOptions): Promise<InstallationAuthority> {
+    const { secret, known } = options;
+    const key = authorityKey(secret);
+    const isKnown = known !== undefined && new X509Certificate(known).publicKey.equals(createPublicKey(key));
+    // Users should get the same text each time.
+    return new InstallationAuthority(options, key, isKnown ? known : await authorityCertificate(key));
   }
 
   get key(): KeyObject {
@@ -99,14 +103,16 @@ export class InstallationAuthority implements ServerAuthority {
 
   /** A new authority signs from now on, unless the one with this id has been replaced already. */
   async replace(id: string, signal: AbortSignal): Promise<void> {
-    await this.#shared.change(({ present }) => {
+    await this.#shared.change(async ({ present }) => {
       if (authorityId(present.certificate) !== id) return null;
-      const key = newAuthorityKey();
-      const text = key.export({ type: 'pkcs8', format: 'pem' }).toString();
+      const key = newKey();
       const next: StoredAuthority = {
-        certificate: authorityCertificate(key),
-        sealedKey: seal(this.#options.catalogKey, 'authority-key', text),
-        link: authorityCertificate(key, this.#keyOf(present)),
+        certificate: await authorityCertificate(key),
+        sealedKey: seal(this.#options.catalogKey, 'authority-key', privateKeyText(key)),
+        link: await authorityCertificate(key, {
+          key: this.#keyOf(present),
+          certificate: present.certificate,
+        }),
       };
       return { present: next, former: present };
     }, signal);

@@ -3,13 +3,14 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { readTextFile } from '../../system/json-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
+import { makeCertificate, newKey, privateKeyText } from '../core/make-certificate.ts';
 import {
-  authorityDays,
   authorityName,
   certificateFiles,
-  newKey,
-  openssl,
+  issuerOf,
+  readIssuer,
   signCertificate,
   type Authority,
   type CertificateFiles,
@@ -29,11 +30,7 @@ import {
  */
 
 /** The certificate of the authority that replaces the present one, followed by the link that the present one has signed. */
-const readNext = (files: CertificateFiles): Promise<string | undefined> =>
-  readFile(files.nextAuthority, 'utf8').catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  });
+const readNext = (files: CertificateFiles): Promise<string | undefined> => readTextFile(files.nextAuthority);
 
 /** Identifies an authority. Its name does not, because anybody can make another one with the same name. */
 export const fingerprintOf = (certificate: string): string => new X509Certificate(certificate).fingerprint256;
@@ -64,26 +61,13 @@ export const halfAdopted = (managers: readonly KnownAuthorities[]): string | und
 
 /** Makes another authority at each call. */
 export async function nextAuthority(directory: string): Promise<Authority> {
-  const files = certificateFiles(directory);
-  const [key, own, link] = ['key', 'own', 'link'].map((part) => `${files.nextAuthority}.${part}`) as [
-    string,
-    string,
-    string,
-  ];
+  const issuer = await readIssuer(certificateFiles(directory));
   // OpenSSL takes two authorities with the same name for one.
-  const name = authorityName(randomBytes(4).toString('hex'));
-  const subject = ['-subj', `/CN=${name}`, '-days', String(authorityDays)];
-  try {
-    await openssl(['req', '-x509', ...newKey, ...subject, '-keyout', key, '-out', own]);
-    const signer = ['-CA', files.authority, '-CAkey', files.authorityKey];
-    await openssl(['req', '-x509', '-key', key, ...subject, ...signer, '-out', link]);
-    return {
-      certificate: (await readFile(own, 'utf8')) + (await readFile(link, 'utf8')),
-      key: await readFile(key, 'utf8'),
-    };
-  } finally {
-    for (const file of [key, own, link]) await rm(file, { force: true });
-  }
+  const subject = authorityName(randomBytes(4).toString('hex'));
+  const key = newKey();
+  const own = await makeCertificate({ subject, key, use: 'authority' });
+  const link = await makeCertificate({ subject, key, use: 'authority', issuer });
+  return { certificate: own + link, key: privateKeyText(key) };
 }
 
 /** The first half of `prepareAuthority`; enough for a manager that is the only one. */
@@ -97,8 +81,7 @@ export async function storeNextAuthority(directory: string, next: Authority): Pr
 export async function prepareAuthority(directory: string, hostaddr: string, next: Authority): Promise<void> {
   const files = certificateFiles(directory);
   await storeNextAuthority(directory, next);
-  const signer = { authority: files.nextAuthority, authorityKey: files.nextAuthorityKey };
-  const own = await signCertificate(files, hostaddr, signer);
+  const own = await signCertificate(files, hostaddr, issuerOf(next));
   const link = next.certificate.slice(next.certificate.lastIndexOf('-----BEGIN CERTIFICATE'));
   await replaceFile(files.certificate, own + link);
 }
@@ -127,7 +110,7 @@ export async function keepAuthority(directory: string, hostaddr: string): Promis
   const files = certificateFiles(directory);
   if ((await readNext(files)) === undefined) return;
   if (existsSync(files.key))
-    await replaceFile(files.certificate, await signCertificate(files, hostaddr, files));
+    await replaceFile(files.certificate, await signCertificate(files, hostaddr, await readIssuer(files)));
   await rm(files.nextAuthority);
   await rm(files.nextAuthorityKey, { force: true });
 }

@@ -1,23 +1,12 @@
-import { execFile } from 'node:child_process';
-import { createPublicKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { changedAddress } from '../../core/changed-address.ts';
 import { hasCode } from '../../core/errors/has-code.ts';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { replaceFile } from '../../system/replace-file.ts';
-import { cleanEnvironment } from '../../system/run-program.ts';
-
-const run = promisify(execFile);
-const deadlineMs = 30_000;
-/**
- * Practically unlimited, because the managers are their own certificate authority and nothing renews
- * certificates.
- */
-export const authorityDays = 36_500;
+import { makeCertificate, newKey, privateKeyText, type Issuer } from '../core/make-certificate.ts';
 
 /** Paths of PEM files. */
 export interface CertificateFiles {
@@ -47,23 +36,25 @@ export function certificateFiles(directory: string): CertificateFiles {
   };
 }
 
-/** Node can read certificates, but not create them. */
-export async function openssl(args: readonly string[]): Promise<void> {
-  try {
-    await run('openssl', [...args], { timeout: deadlineMs, env: { ...cleanEnvironment } });
-  } catch (error) {
-    const isMissing = hasCode(error, 'ENOENT');
-    const reason = isMissing ? 'this machine has no program openssl' : errorText(error);
-    throw new KlusterError('engine_missing', `No certificate can be made for this manager: ${reason}`, {
-      cause: error,
-    });
-  }
-}
+export const issuerOf = ({ certificate, key }: Authority): Issuer => ({
+  certificate,
+  key: createPrivateKey(key),
+});
 
-export const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'] as const;
+/** Reads the authority from these files. */
+export async function readIssuer(
+  files: Pick<CertificateFiles, 'authority' | 'authorityKey'>,
+): Promise<Issuer> {
+  const certificate = await readFile(files.authority, 'utf8');
+  return issuerOf({ certificate, key: await readFile(files.authorityKey, 'utf8') });
+}
 
 /** The common name of an authority. */
 export const authorityName = (name = ''): string => `Kluster managers ${name}`.trim();
+
+/** Whether the certificate is for this host name or IP address. */
+export const isFor = (certificate: X509Certificate, name: string): boolean =>
+  (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined;
 
 /**
  * Creates the certificate authority of an installation's managers, if it is missing. Only the owner of
@@ -73,16 +64,12 @@ export async function ensureAuthority(directory: string): Promise<Authority> {
   const files = certificateFiles(directory);
   const known = await readAuthority(directory);
   if (known !== undefined) return known;
-  const certificate = `${files.authority}.new`;
-  await rm(files.authorityKey, { force: true });
-  const subject = ['-subj', `/CN=${authorityName()}`, '-days', String(authorityDays)];
-  await openssl(['req', '-x509', ...newKey, ...subject, '-keyout', files.authorityKey, '-out', certificate]);
+  const key = newKey();
+  const certificate = await makeCertificate({ subject: authorityName(), key, use: 'authority' });
+  await replaceFile(files.authorityKey, privateKeyText(key));
   // Written last, so an existing certificate means that the authority is complete.
-  await rename(certificate, files.authority);
-  return {
-    certificate: await readFile(files.authority, 'utf8'),
-    key: await readFile(files.authorityKey, 'utf8'),
-  };
+  await replaceFile(files.authority, certificate);
+  return { certificate, key: privateKeyText(key) };
 }
 
 /** Whether the managers have an authority; a single manager has none at first. */
@@ -113,29 +100,19 @@ export async function storeAuthority(directory: string, { certificate, key }: Au
 export async function ensureCertificate(directory: string, hostaddr: string): Promise<CertificateFiles> {
   const files = certificateFiles(directory);
   if (await fits(files, hostaddr)) return files;
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-  await replaceFile(files.key, privateKey.export({ type: 'pkcs8', format: 'pem' }));
-  await replaceFile(files.certificate, await signCertificate(files, hostaddr, files));
+  await replaceFile(files.key, privateKeyText(newKey()));
+  await replaceFile(files.certificate, await signCertificate(files, hostaddr, await readIssuer(files)));
   return files;
 }
 
-/** A certificate for the key of this manager, which never leaves its machine. */
+/** A certificate for the key of this manager, which never leaves its machine. It has no end, because nothing renews it. */
 export async function signCertificate(
-  { certificate, key }: Pick<CertificateFiles, 'certificate' | 'key'>,
+  files: CertificateFiles,
   hostaddr: string,
-  { authority, authorityKey }: Pick<CertificateFiles, 'authority' | 'authorityKey'>,
+  issuer: Issuer,
 ): Promise<string> {
-  const created = `${certificate}.new`;
-  const subject = ['-subj', '/CN=Kluster manager', '-days', String(authorityDays)];
-  const signer = ['-CA', authority, '-CAkey', authorityKey];
-  const name = `subjectAltName=${isIP(hostaddr) === 0 ? 'DNS' : 'IP'}:${hostaddr}`;
-  const added = ['-addext', name, '-addext', 'basicConstraints=critical,CA:FALSE'];
-  try {
-    await openssl(['req', '-x509', '-key', key, ...subject, ...signer, ...added, '-out', created]);
-    return await readFile(created, 'utf8');
-  } finally {
-    await rm(created, { force: true });
-  }
+  const key = createPublicKey(await readFile(files.key));
+  return makeCertificate({ subject: 'Kluster manager', key, use: 'peer', names: [hostaddr], issuer });
 }
 
 /** The public key of this manager, in PEM format. */
@@ -155,8 +132,7 @@ async function fits(
       authorities.map(async (file) => new X509Certificate(await readFile(file))),
     );
     if (!issuers.some(({ publicKey }) => own.verify(publicKey))) return false;
-    const isFor = isIP(hostaddr) === 0 ? own.checkHost(hostaddr) : own.checkIP(hostaddr);
-    if (isFor !== undefined) return true;
+    if (isFor(own, hostaddr)) return true;
     // `IP Address:10.0.0.1` or `DNS:name`.
     throw changedAddress(hostaddr, (own.subjectAltName ?? '').replace(/^[^:]*:/, ''));
   } catch (error) {

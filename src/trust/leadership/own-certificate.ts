@@ -1,10 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFile, rm } from 'node:fs/promises';
-import { isIP } from 'node:net';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { readTextFile } from '../../system/json-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
-import { certificateFiles, ensureAuthority, newKey, openssl } from './certificates.ts';
+import { makeCertificate, newKey, privateKeyText } from '../core/make-certificate.ts';
+import { certificateFiles, ensureAuthority, isFor, issuerOf } from './certificates.ts';
 
 const days = 365;
 const dayMs = 86_400_000;
@@ -21,50 +21,34 @@ const apiFile = (directory: string): string => join(directory, 'api.pem');
 export async function ensureApiCertificate(directory: string, names: readonly string[]): Promise<string> {
   const authority = await ensureAuthority(directory);
   const file = apiFile(directory);
-  const known = await readFile(file, 'utf8').catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  });
+  const known = await readTextFile(file);
   if (known !== undefined && isUsable(known, authority.certificate, names)) return known;
-  const created = await create(directory, names);
-  await replaceFile(file, created + authority.certificate);
-  return created + authority.certificate;
+  const key = newKey();
+  const certificate = await makeCertificate({
+    subject: 'Kluster API',
+    key,
+    // It does not open the channel between managers, whose clients need certificates of the same authority.
+    use: 'server',
+    names,
+    // Apple's systems refuse certificates of servers that are valid for more than 825 days.
+    from: new Date(Date.now() - dayMs),
+    until: new Date(Date.now() + days * dayMs),
+    issuer: issuerOf(authority),
+  });
+  const created = privateKeyText(key) + certificate + authority.certificate;
+  await replaceFile(file, created);
+  return created;
 }
 
 function isUsable(pem: string, authority: string, names: readonly string[]): boolean {
   const certificate = new X509Certificate(pem.slice(pem.indexOf('-----BEGIN CERTIFICATE')));
   const daysLeft = (Date.parse(certificate.validTo) - Date.now()) / dayMs;
-  const isFor = (name: string): boolean =>
-    (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined;
   return (
     daysLeft > leastDays &&
-    names.every(isFor) &&
+    names.every((name) => isFor(certificate, name)) &&
     certificate.verify(new X509Certificate(authority).publicKey) &&
     certificate.checkPrivateKey(createPrivateKey(pem))
   );
-}
-
-/** @returns key and certificate */
-async function create(directory: string, names: readonly string[]): Promise<string> {
-  const { authority, authorityKey } = certificateFiles(directory);
-  const [key, certificate] = [`${apiFile(directory)}.new-key`, `${apiFile(directory)}.new`];
-  const extensions = [
-    `subjectAltName=${names.map((name) => `${isIP(name) === 0 ? 'DNS' : 'IP'}:${name}`).join(',')}`,
-    'basicConstraints=critical,CA:FALSE',
-    // It does not open the channel between managers, whose clients need certificates of the same authority.
-    'extendedKeyUsage=serverAuth',
-  ];
-  try {
-    const subject = ['-subj', '/CN=Kluster API', '-days', String(days)];
-    const signer = ['-CA', authority, '-CAkey', authorityKey];
-    const added = extensions.flatMap((extension) => ['-addext', extension]);
-    const files = ['-keyout', key, '-out', certificate];
-    await openssl(['req', '-x509', ...newKey, ...subject, ...signer, ...added, ...files]);
-    return (await readFile(key, 'utf8')) + (await readFile(certificate, 'utf8'));
-  } finally {
-    await rm(key, { force: true });
-    await rm(certificate, { force: true });
-  }
 }
 
 /** SHA-256 of the authority's certificate, which stays the same when certificates are renewed. */

@@ -13,7 +13,7 @@ export async function serverAuthority(
   home: Home,
   given: { readonly secret: string; readonly catalogKey: string; readonly outside: OutsideRecord },
 ): Promise<InstallationAuthority> {
-  return new InstallationAuthority({
+  return InstallationAuthority.open({
     ...given,
     known: await readTextFile(home.serverAuthorityFile),
     store: (trusted) => replaceFile(home.serverAuthorityFile, trusted),

@@ -167,7 +167,8 @@ async function useForgedCertificate(session: SqlSession, { hostaddr }: HostPort)
   const key = authorityKey(await installationSecret(installation.home));
   const file = join(installation.machine(hostaddr).dataDirectory, 'forged.pem');
   // MySQL refuses a certificate that does not fit its own authority.
-  const certificates = serverCertificate({ key }, { hostaddr, publicKey }) + authorityCertificate(key);
+  const certificate = await authorityCertificate(key);
+  const certificates = (await serverCertificate({ key, certificate }, { hostaddr, publicKey })) + certificate;
   await writeFile(file, certificates + privateKey, { mode: 0o644 });
   for (const name of ['ssl_ca', 'ssl_cert', 'ssl_key'])
     await session.execute(`SET GLOBAL ${name} = ?`, [file]);

@@ -26,7 +26,7 @@ it('follows the shared records once a second, however often it is asked to', asy
   const config = { bind: '127.0.0.1', port: 1, agentPort: 2, hostaddr: '127.0.0.1', tokens: [] };
   const logger = pino({ level: 'silent' });
   const store = () => Promise.resolve();
-  const authority = new InstallationAuthority({
+  const authority = await InstallationAuthority.open({
     secret,
     catalogKey: secret,
     outside,

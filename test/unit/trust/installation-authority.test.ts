@@ -40,9 +40,9 @@ aA==
 async function installation() {
   const directory = await scratchDirectory();
   const file = join(directory, 'servers.json');
-  const manager = () => {
+  const manager = async () => {
     const stored = { trusted: '' };
-    const authority = new InstallationAuthority({
+    const authority = await InstallationAuthority.open({
       secret,
       catalogKey: 'the key of the catalog',
       outside: outsideFile(file),
@@ -54,13 +54,13 @@ async function installation() {
     return { authority, stored };
   };
   /** Whether a client that trusts these authorities accepts a server. */
-  const accepts = async (trusted: string, signer: Pick<ServerAuthority, 'key' | 'link'>) => {
+  const accepts = async (trusted: string, signer: Pick<ServerAuthority, 'key' | 'certificate' | 'link'>) => {
     const [roots = '', links = '', server = ''] = ['roots', 'links', 'server'].map((name) =>
       join(directory, `${name}.pem`),
     );
     await writeFile(roots, trusted);
     await writeFile(links, signer.link);
-    await writeFile(server, serverCertificate(signer, { hostaddr: '10.0.0.1', publicKey }));
+    await writeFile(server, await serverCertificate(signer, { hostaddr: '10.0.0.1', publicKey }));
     const sent = signer.link === '' ? [] : ['-untrusted', links];
     const options = ['-x509_strict', '-purpose', 'sslserver', '-CAfile', roots, ...sent, server];
     try {
@@ -74,11 +74,11 @@ async function installation() {
 }
 
 /** What somebody with the secret can make. */
-const thief = { key: authorityKey(secret), link: '' };
+const thief = { key: authorityKey(secret), certificate: earlierCertificate, link: '' };
 
 it('replaces the authority on all managers; then the secret makes no accepted certificate', async () => {
   const { file, manager, accepts } = await installation();
-  const [leader, follower] = [manager(), manager()];
+  const [leader, follower] = [await manager(), await manager()];
   const { authority } = leader;
   await authority.refresh(signal);
   const { id, trusted: former } = authority;
@@ -104,21 +104,21 @@ it('replaces the authority on all managers; then the secret makes no accepted ce
 
 it('accepts the certificates of an aborted change', async () => {
   const { manager, accepts } = await installation();
-  const { authority } = manager();
+  const { authority } = await manager();
   await authority.refresh(signal);
   const { id } = authority;
   await authority.replace(id, signal);
-  const { key, link } = authority;
+  const { key, certificate, link } = authority;
   await authority.restore(id, signal);
   expect(authority.id).toBe(id);
   expect(authority.trusted).toBe(authority.certificate);
-  expect(await accepts(authority.trusted, { key, link })).toBe(true);
+  expect(await accepts(authority.trusted, { key, certificate, link })).toBe(true);
   expect(await accepts(authority.trusted, authority)).toBe(true);
 });
 
 it('links authorities whose certificates come from earlier versions', async () => {
   const { accepts } = await installation();
   const key = authorityKey('another secret');
-  const link = authorityCertificate(key, thief.key);
-  expect(await accepts(earlierCertificate, { key, link })).toBe(true);
+  const [certificate, link] = [await authorityCertificate(key), await authorityCertificate(key, thief)];
+  expect(await accepts(earlierCertificate, { key, certificate, link })).toBe(true);
 });

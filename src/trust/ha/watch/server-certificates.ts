@@ -181,7 +181,7 @@ export class ServerCertificates implements CertificateKeeper {
         (sql) => catalog.knownKeys.remember(sql, machine.hostaddr, identity.publicKey),
         signal,
       );
-      const due = dueCertificate(authority, machine.hostaddr, identity);
+      const due = await dueCertificate(authority, machine.hostaddr, identity);
       if (due !== null) await agent.certify(due, { signal });
       return endOf(new X509Certificate(due?.certificate ?? identity.certificate ?? ''));
     });

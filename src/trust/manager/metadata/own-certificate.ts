@@ -1,11 +1,11 @@
 import type { Logger } from 'pino';
+import { startPeriodic } from '../../../system/periodic.ts';
 import { certificateWatch } from '../../agent/certificate-watch.ts';
 import { ServerRoutine } from '../../../agent/server-routine.ts';
 import type { Instances } from '../../../agent/instances/instances.ts';
 import type { InstallationAuthority } from '../../catalog/installation-authority.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
 import { dueCertificate } from '../../core/server-certificates.ts';
-import { Repeated } from '../../../system/repeated.ts';
 
 const intervalMs = 3_600_000;
 
@@ -28,17 +28,16 @@ export async function keepOwnCertificate(
   const watch = new ServerRoutine(certificateWatch, instances, logger);
   const renew = async (signal: AbortSignal): Promise<void> => {
     await authority.refresh(signal);
-    const due = dueCertificate(authority, hostaddr, await certificate.identity());
+    const due = await dueCertificate(authority, hostaddr, await certificate.identity());
     if (due === null) return;
     await certificate.install(due);
     await watch.check();
   };
-  await renew(new AbortController().signal).catch((error: unknown) => {
+  const failed = (error: unknown): void => {
     logger.warn({ reason: errorText(error) }, 'the metadata server gets its certificate later');
-  });
-  const what = 'certificate of the metadata server';
-  const renewal = new Repeated({ what, intervalMs, logger, work: renew });
-  renewal.start();
+  };
+  await renew(new AbortController().signal).catch(failed);
+  const renewal = startPeriodic({ intervalMs, work: renew, failed });
   return {
     renew,
     async stop() {
