@@ -2,8 +2,8 @@ import type { Logger } from 'pino';
 import { withDeadline } from '../core/abort.ts';
 import type { InstanceView } from '../core/agent-protocol.ts';
 import { errorText } from '../core/errors/kluster-error.ts';
-import { pause } from '../core/timing.ts';
 import type { EngineInstance } from '../engines/engine.ts';
+import { startPeriodic, type Periodic } from '../system/periodic.ts';
 import type { Instances } from './instances/instances.ts';
 
 export interface RoutineWork {
@@ -23,13 +23,13 @@ export class ServerRoutine {
   readonly #stopped = new AbortController();
   /** The last reason for each instance, so that the log has it once. */
   readonly #told = new Map<string, string>();
-  readonly #done: Promise<void>;
+  readonly #periodic: Periodic;
 
   constructor(work: RoutineWork, instances: Instances, logger: Logger) {
     this.#work = work;
     this.#instances = instances;
     this.#logger = logger;
-    this.#done = this.#repeat();
+    this.#periodic = startPeriodic({ intervalMs: work.intervalMs, firstMs: 0, work: () => this.check() });
   }
 
   /** Returns when the work is done on all servers that answer. */
@@ -40,15 +40,7 @@ export class ServerRoutine {
 
   async stop(): Promise<void> {
     this.#stopped.abort(new Error('the agent ends'));
-    await this.#done;
-  }
-
-  async #repeat(): Promise<void> {
-    const { signal } = this.#stopped;
-    while (!signal.aborted) {
-      await this.check();
-      await pause(this.#work.intervalMs, signal);
-    }
+    await this.#periodic.stop();
   }
 
   async #runOn({ instanceId }: InstanceView): Promise<void> {

@@ -64,6 +64,11 @@ export interface JobSubmission {
   readonly retryOf?: JobId;
 }
 
+/** A job that the manager starts by itself. */
+export function ownJob(jobType: string, paras: Json): JobSubmission {
+  return { jobType, paras, request: { job_type: jobType, paras }, userName: 'internal_user' };
+}
+
 export interface JobQuery {
   readonly limit: number;
   /** Only jobs with a smaller id. */

@@ -5,6 +5,7 @@ import Value from 'typebox/value';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import type { HostPort } from '../core/model.ts';
 import { pause } from '../core/timing.ts';
+import { startPeriodic, type Periodic } from '../system/periodic.ts';
 import {
   adoptAuthority,
   keepAuthority,
@@ -77,7 +78,7 @@ export class Group {
   #membership: Membership | undefined;
   #waiting: Promise<void> = Promise.resolve();
   #changing: Promise<unknown> = Promise.resolve();
-  readonly #remembering: Promise<void>;
+  readonly #remembering: Periodic;
 
   private constructor(
     options: GroupOptions,
@@ -87,7 +88,11 @@ export class Group {
     this.#state = own.state;
     this.#channel = own.channel;
     this.#certificates = own.certificates;
-    this.#remembering = this.#rememberOthers();
+    this.#remembering = startPeriodic({
+      intervalMs: rememberMs,
+      firstMs: 0,
+      work: () => this.#rememberOthers(),
+    });
   }
 
   /** @param api handles API requests that other managers forward */
@@ -196,8 +201,7 @@ export class Group {
   /** The etcd process keeps running. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#waiting;
-    await this.#remembering;
+    await Promise.all([this.#waiting, this.#remembering.stop()]);
     await this.#changing.catch(() => undefined);
     await this.#channel.close();
     await this.#membership?.election.close();
@@ -304,13 +308,9 @@ export class Group {
 
   /** Managers can be added or removed while this manager does not lead. */
   async #rememberOthers(): Promise<void> {
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      const { etcd } = this.#membership ?? {};
-      const members = etcd === undefined ? undefined : await unlessUnreachable(etcd.client.members());
-      if (members !== undefined) await this.remember(startedMembers(members));
-      await pause(rememberMs, signal);
-    }
+    const { etcd } = this.#membership ?? {};
+    const members = etcd === undefined ? undefined : await unlessUnreachable(etcd.client.members());
+    if (members !== undefined) await this.remember(startedMembers(members));
   }
 
   /** Announces to the leader that this manager can be added, until this has happened. */

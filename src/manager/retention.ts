@@ -5,10 +5,10 @@ import { forgetEndedJobs } from '../catalog/jobs.ts';
 import type { AgentClients } from '../client/agent.ts';
 import { withDeadline } from '../core/abort.ts';
 import { errorText, type KlusterError } from '../core/errors/kluster-error.ts';
-import { pause } from '../core/timing.ts';
 import { BinaryLogRoom } from '../ha/watch/binary-log-room.ts';
 import { forgetDecisions } from '../ha/watch/forget-decisions.ts';
 import { isStaleEpoch } from '../jobs/environment.ts';
+import { startPeriodic, type Periodic } from '../system/periodic.ts';
 import type { HomeConfig } from './home-config.ts';
 
 export interface RetentionOptions {
@@ -47,47 +47,45 @@ const eventPages = 100;
  */
 export class Retention {
   readonly #options: RetentionOptions;
-  readonly #abort = new AbortController();
-  #loops: Promise<unknown> | null = null;
+  #loops: readonly Periodic[] = [];
 
   constructor(options: RetentionOptions) {
     this.#options = options;
   }
 
   start(): void {
-    this.#loops ??= Promise.all([this.#run(), this.#makeRoom()]);
+    const { intervalMs = defaultIntervalMs } = this.#options;
+    const room = new BinaryLogRoom(this.#options);
+    this.#loops = [
+      startPeriodic({
+        intervalMs,
+        firstMs: Math.min(firstRoundMs, intervalMs),
+        work: (signal) => this.#round(signal),
+      }),
+      startPeriodic({
+        intervalMs: roomIntervalMs,
+        work: (signal) => this.#attempt('binary logs', signal, (bounded) => room.check(bounded)),
+      }),
+    ];
   }
 
   async stop(): Promise<void> {
-    this.#abort.abort(new Error('retention was stopped'));
-    await this.#loops;
+    await Promise.all(this.#loops.map((loop) => loop.stop()));
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#abort;
-    const { intervalMs = defaultIntervalMs } = this.#options;
-    await pause(Math.min(firstRoundMs, intervalMs), signal);
-    while (!signal.aborted) {
-      await this.#attempt('ended jobs', (bounded) => this.#forgetJobs(bounded));
-      await this.#attempt('alarms', (bounded) => this.#forgetAlarms(bounded));
-      await this.#attempt('events', (bounded) => this.#forgetEvents(bounded));
-      await this.#attempt('marks of transactions', (bounded) => this.#forgetMarks(bounded));
-      await this.#attempt('decisions', (bounded) => this.#forgetDecisions(bounded));
-      await pause(intervalMs, signal);
-    }
+  async #round(signal: AbortSignal): Promise<void> {
+    await this.#attempt('ended jobs', signal, (bounded) => this.#forgetJobs(bounded));
+    await this.#attempt('alarms', signal, (bounded) => this.#forgetAlarms(bounded));
+    await this.#attempt('events', signal, (bounded) => this.#forgetEvents(bounded));
+    await this.#attempt('marks of transactions', signal, (bounded) => this.#forgetMarks(bounded));
+    await this.#attempt('decisions', signal, (bounded) => this.#forgetDecisions(bounded));
   }
 
-  async #makeRoom(): Promise<void> {
-    const { signal } = this.#abort;
-    const room = new BinaryLogRoom(this.#options);
-    while (!signal.aborted) {
-      await pause(roomIntervalMs, signal);
-      await this.#attempt('binary logs', (bounded) => room.check(bounded));
-    }
-  }
-
-  async #attempt(what: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const { signal } = this.#abort;
+  async #attempt(
+    what: string,
+    signal: AbortSignal,
+    work: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
     if (signal.aborted) return;
     try {
       await withDeadline(roundDeadlineMs, signal, work);

@@ -7,7 +7,8 @@ import { AgentClients } from '../client/agent.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { colonAddress, sameAddress, type HostPort, type Shard } from '../core/model.ts';
 import type { Topology } from '../core/api/replay-topology.ts';
-import { pause, whenAborted } from '../core/timing.ts';
+import { whenAborted } from '../core/timing.ts';
+import { startPeriodic } from '../system/periodic.ts';
 import type { InstallationAuthority } from '../trust/catalog/installation-authority.ts';
 import type { KnownServers } from '../trust/catalog/known-servers.ts';
 import type { MachineSecret } from '../trust/catalog/machine-secret.ts';
@@ -356,24 +357,17 @@ export class Term {
 
   /** Health checks and jobs notice a lost term only at their next write, which may be hours later. */
   #confirmLeadership(): void {
-    const ended = new AbortController();
     const { database } = this.services.catalog;
-    const confirm = async (): Promise<void> => {
-      while (!ended.signal.aborted && !this.lost.aborted) {
-        await pause(confirmMs, ended.signal);
-        if (ended.signal.aborted) return;
-        await database
-          .write(() => Promise.resolve(), ended.signal)
-          .catch((error: unknown) => {
-            if (isStaleEpoch(error)) this.#lose(error);
-          });
-      }
-    };
-    const confirming = confirm();
-    this.#resources.add('renewal of the leadership', async () => {
-      ended.abort(new Error('the term has ended'));
-      await confirming;
+    const confirming = startPeriodic({
+      intervalMs: confirmMs,
+      work: async (signal) => {
+        if (!this.lost.aborted) await database.write(() => Promise.resolve(), signal);
+      },
+      failed: (error) => {
+        if (isStaleEpoch(error)) this.#lose(error);
+      },
     });
+    this.#resources.add('renewal of the leadership', () => confirming.stop());
   }
 
   #lose(reason: unknown): void {

@@ -1,7 +1,8 @@
 import { errorText } from '../core/errors/kluster-error.ts';
-import { pause, within } from '../core/timing.ts';
+import { within } from '../core/timing.ts';
 import { boundLog } from './bounded-log.ts';
 import type { EngineUser } from './engine-user.ts';
+import { startPeriodic, type Periodic } from './periodic.ts';
 
 export interface WatchedLog {
   readonly path: string;
@@ -16,19 +17,12 @@ const stopMs = 5_000;
 
 /** Limits the size of logs until `stop`. */
 export class LogWatch {
-  readonly #stopped = new AbortController();
-  readonly #done: Promise<void>;
+  readonly #periodic: Periodic;
 
   /** `failed` is called once for each reason. */
   constructor(logs: () => readonly WatchedLog[], failed: (path: string, reason: string) => void) {
-    this.#done = this.#run(logs, failed);
-  }
-
-  async #run(...[logs, failed]: ConstructorParameters<typeof LogWatch>): Promise<void> {
-    const { signal } = this.#stopped;
     const told = new Map<string, string>();
-    await pause(firstCheckMs, signal);
-    while (!signal.aborted) {
+    const work = async (signal: AbortSignal): Promise<void> => {
       for (const { path, owner } of logs()) {
         if (signal.aborted) return;
         await boundLog(path, owner).catch((error: unknown) => {
@@ -37,12 +31,11 @@ export class LogWatch {
           told.set(path, reason);
         });
       }
-      await pause(checkMs, signal);
-    }
+    };
+    this.#periodic = startPeriodic({ intervalMs: checkMs, firstMs: firstCheckMs, work });
   }
 
   async stop(): Promise<void> {
-    this.#stopped.abort();
-    await within(stopMs, this.#done);
+    await within(stopMs, this.#periodic.stop());
   }
 }

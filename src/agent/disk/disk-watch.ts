@@ -1,8 +1,9 @@
 import { statfs } from 'node:fs/promises';
 import type { DiskReport } from '../../core/agent-protocol.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { pause, whenAborted } from '../../core/timing.ts';
-import { diskAfter, type DiskCheck } from './disk-state.ts';
+import { whenAborted } from '../../core/timing.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
+import { diskAfter } from './disk-state.ts';
 import type { WriteOutcome, WriteProbe } from './write-probe.ts';
 
 /** Access to the disk; replaced in tests. */
@@ -30,16 +31,13 @@ const lateCheckMs = 250;
 /** Checks one disk continuously: free space, and whether writes succeed. */
 export class DiskWatch {
   readonly #options: DiskWatchOptions;
-  readonly #abort = new AbortController();
-  readonly #stopped: Promise<null>;
+  readonly #loop: Periodic;
   #report: DiskReport = { state: 'room', availableMb: null, reason: null };
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
-    this.#stopped = new Promise((resolve) => {
-      whenAborted(this.#abort.signal, () => resolve(null));
-    });
-    void this.#run();
+    const { intervalMs = defaultIntervalMs } = options;
+    this.#loop = startPeriodic({ intervalMs, firstMs: 0, work: (signal) => this.#check(signal) });
   }
 
   get report(): DiskReport {
@@ -48,54 +46,48 @@ export class DiskWatch {
 
   /** Does not wait for a hung disk. */
   stop(): void {
-    this.#abort.abort();
+    void this.#loop.stop();
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#abort;
-    const { intervalMs = defaultIntervalMs } = this.#options;
-    while (!signal.aborted) {
-      const check = await this.#check();
-      if (signal.aborted || check === null) return;
-      this.#update(diskAfter(this.#report.state, check));
-      await pause(intervalMs, signal);
-    }
+  async #check(signal: AbortSignal): Promise<void> {
+    const { access } = this.#options;
+    const write = await this.#written(signal);
+    if (write === null) return;
+    // Only after a successful write: on a hung disk this call would block a thread of the agent.
+    const availableBytes = await access.available().catch(() => null);
+    if (!signal.aborted) this.#update(diskAfter(this.#report.state, { write, availableBytes }));
   }
 
   /** Null after `stop`. */
-  async #check(): Promise<DiskCheck | null> {
-    const { access } = this.#options;
-    const write = await this.#written();
-    if (write === null) return null;
-    // Only after a successful write: on a hung disk this call would block a thread of the agent.
-    const availableBytes = await access.available().catch(() => null);
-    return { write, availableBytes };
-  }
-
-  async #written(): Promise<WriteOutcome | null> {
+  async #written(signal: AbortSignal): Promise<WriteOutcome | null> {
     const { access, frozenMs = defaultFrozenMs } = this.#options;
     const probe = access.write();
     const start = performance.now();
     const late = setInterval(
       () => {
-        if (performance.now() - start < frozenMs || !probe.waitsForDisk) return;
+        if (signal.aborted || performance.now() - start < frozenMs || !probe.waitsForDisk) return;
         const reason = `a write has not returned for ${String(frozenMs)} ms`;
         this.#update({ state: 'frozen', availableMb: this.#report.availableMb, reason });
       },
       Math.min(lateCheckMs, frozenMs),
     );
+    let stopListening = (): void => undefined;
+    const stopped = new Promise<null>((resolve) => {
+      stopListening = whenAborted(signal, () => resolve(null));
+    });
     try {
-      return await Promise.race([probe.outcome, this.#stopped]);
+      return await Promise.race([probe.outcome, stopped]);
     } finally {
+      stopListening();
       clearInterval(late);
-      if (this.#abort.signal.aborted) probe.abandon();
+      if (signal.aborted) probe.abandon();
     }
   }
 
   #update(report: DiskReport): void {
     const { state } = this.#report;
     this.#report = report;
-    if (state !== report.state && !this.#abort.signal.aborted) this.#options.changed();
+    if (state !== report.state) this.#options.changed();
   }
 }
 

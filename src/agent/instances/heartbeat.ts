@@ -1,7 +1,7 @@
 import { withDeadline } from '../../core/abort.ts';
 import type { InstanceHealth, InstanceView } from '../../core/agent-protocol.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { pause } from '../../core/timing.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 import type { EngineCapabilities, HeartbeatSession } from '../../engines/engine.ts';
 import { Standing } from './standing.ts';
 
@@ -29,15 +29,16 @@ const stallMs = 250;
  */
 export class Heartbeat {
   readonly #options: HeartbeatOptions;
-  readonly #abort = new AbortController();
-  readonly #loop: Promise<void>;
+  readonly #loop: Periodic;
   #session: HeartbeatSession | null = null;
   #misses = 0;
   #health: InstanceHealth = { answers: true, reason: null, hearsSource: null };
 
   constructor(options: HeartbeatOptions) {
     this.#options = options;
-    this.#loop = this.#run();
+    const { beatMs = defaultBeatMs } = options;
+    const intervalMs = (tookMs: number): number => Math.max(0, beatMs - tookMs);
+    this.#loop = startPeriodic({ intervalMs, firstMs: 0, work: (signal) => this.#beat(signal) });
   }
 
   get health(): InstanceHealth {
@@ -45,23 +46,8 @@ export class Heartbeat {
   }
 
   async stop(): Promise<void> {
-    this.#abort.abort(new Error('the instance is no longer checked'));
-    await this.#loop;
-  }
-
-  async #run(): Promise<void> {
-    const { signal } = this.#abort;
-    const { beatMs = defaultBeatMs } = this.#options;
-    try {
-      while (!signal.aborted) {
-        const start = performance.now();
-        await this.#beat(signal);
-        const rest = Math.max(0, start + beatMs - performance.now());
-        await pause(rest, signal);
-      }
-    } finally {
-      this.#drop();
-    }
+    await this.#loop.stop();
+    this.#drop();
   }
 
   async #beat(signal: AbortSignal): Promise<void> {

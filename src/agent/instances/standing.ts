@@ -1,8 +1,8 @@
 import { withDeadline } from '../../core/abort.ts';
 import type { InstanceStanding } from '../../core/agent-protocol.ts';
 import { BranchAges } from '../../core/branch-ages.ts';
-import { pause } from '../../core/timing.ts';
 import type { StandingSample, StandingSession } from '../../engines/engine.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 
 export interface StandingOptions {
   /** Opens a session; null if the engine refuses it. */
@@ -31,9 +31,8 @@ const lingeringMs = 5000;
  */
 export class Standing {
   readonly #options: StandingOptions;
-  readonly #abort = new AbortController();
   readonly #ages = new BranchAges();
-  readonly #loop: Promise<void>;
+  readonly #loop: Periodic;
   #session: StandingSession | null = null;
   #misses = 0;
   #standstills = 0;
@@ -42,7 +41,8 @@ export class Standing {
 
   constructor(options: StandingOptions) {
     this.#options = options;
-    this.#loop = this.#run();
+    const { intervalMs = defaultIntervalMs } = options;
+    this.#loop = startPeriodic({ intervalMs, firstMs: 0, work: (signal) => this.#read(signal) });
   }
 
   /** Null while the state is unknown. */
@@ -51,27 +51,22 @@ export class Standing {
   }
 
   async stop(): Promise<void> {
-    this.#abort.abort(new Error('the instance is no longer checked'));
-    await this.#loop;
+    await this.#loop.stop();
+    this.#drop();
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#abort;
-    const { intervalMs = defaultIntervalMs, deadlineMs = defaultDeadlineMs } = this.#options;
-    while (!signal.aborted) {
-      try {
-        const sample = await withDeadline(deadlineMs, signal, (bounded) => this.#ask(bounded));
-        this.#misses = 0;
-        this.#update(sample === null ? null : this.#judge(sample));
-      } catch (error) {
-        if (!(error instanceof Error)) throw error;
-        this.#drop();
-        this.#misses += 1;
-        if (this.#misses >= missesUntilUnknown && !signal.aborted) this.#update(null);
-      }
-      await pause(intervalMs, signal);
+  async #read(signal: AbortSignal): Promise<void> {
+    const { deadlineMs = defaultDeadlineMs } = this.#options;
+    try {
+      const sample = await withDeadline(deadlineMs, signal, (bounded) => this.#ask(bounded));
+      this.#misses = 0;
+      this.#update(sample === null ? null : this.#judge(sample));
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      this.#drop();
+      this.#misses += 1;
+      if (this.#misses >= missesUntilUnknown && !signal.aborted) this.#update(null);
     }
-    this.#drop();
   }
 
   async #ask(signal: AbortSignal): Promise<StandingSample | null> {

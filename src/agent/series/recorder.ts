@@ -10,7 +10,7 @@ import { errorText } from '../../core/errors/kluster-error.ts';
 import { figures, recordMs, type Figure } from '../../core/figures.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
-import { pause } from '../../core/timing.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { FigureMeter } from '../../engines/figure-meter.ts';
 import type { Instances } from '../instances/instances.ts';
@@ -43,7 +43,8 @@ export class SeriesRecorder {
   readonly #sizes = new SerialQueue();
   readonly #ended = sharedAbort();
   readonly #unsubscribe: () => void;
-  readonly #loop: Promise<void>;
+  readonly #loop: Periodic;
+  #lastTick = 0;
   #isFailing = false;
 
   private constructor(options: RecorderOptions, files: RingFiles) {
@@ -53,7 +54,9 @@ export class SeriesRecorder {
     this.#unsubscribe = options.instances.subscribe((event) => {
       if (event.type === 'removed') this.#forget(event.instanceId);
     });
-    this.#loop = this.#run();
+    // All agents record at the same moments, so that their figures can be compared.
+    const intervalMs = (): number => recordMs - (Date.now() % recordMs);
+    this.#loop = startPeriodic({ intervalMs, work: () => this.#recordAll() });
   }
 
   static async open(options: RecorderOptions): Promise<SeriesRecorder> {
@@ -65,7 +68,7 @@ export class SeriesRecorder {
   async close(): Promise<void> {
     this.#unsubscribe();
     this.#ended.abort(new Error('the agent ends'));
-    await this.#loop;
+    await this.#loop.stop();
   }
 
   async read(request: SeriesRequest): Promise<readonly RecordedSeries[]> {
@@ -84,21 +87,11 @@ export class SeriesRecorder {
     return { of, ...thinOut(records, request, { known, nowMs }) };
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#ended;
-    let last = 0;
-    while (!signal.aborted) {
-      // All agents record at the same moments, so that their figures can be compared.
-      await pause(recordMs - (Date.now() % recordMs), signal);
-      const tick = Math.round(Date.now() / recordMs);
-      // A timer can be a little early.
-      if (signal.aborted || tick === last) continue;
-      last = tick;
-      await this.#recordAll(tick);
-    }
-  }
-
-  async #recordAll(tick: number): Promise<void> {
+  async #recordAll(): Promise<void> {
+    const tick = Math.round(Date.now() / recordMs);
+    // A timer can be a little early.
+    if (tick === this.#lastTick) return;
+    this.#lastTick = tick;
     const { signal } = this.#ended;
     this.#followAll();
     const outcomes = await Promise.allSettled(

@@ -2,7 +2,7 @@ import type { TableBackup } from '../catalog/table-backups.ts';
 import { jobsUnderLock } from '../../catalog/jobs.ts';
 import { latestBeginning } from '../core/daily-window.ts';
 import { groupBy } from '../../core/group-by.ts';
-import type { JobSubmission } from '../../jobs/directory.ts';
+import { ownJob, type JobSubmission } from '../../jobs/directory.ts';
 import type { Services } from '../../jobs/services.ts';
 import { tableCopiesLock } from '../missions/logical/logical-backup.ts';
 
@@ -41,11 +41,10 @@ export async function dueCopies(
 const mostCopies = 100;
 
 function submissionOf({ clusterId, scope }: Scheduled, copies: readonly Scheduled[]): JobSubmission {
-  const jobType = 'logical_backup';
   const paras = {
     cluster_id: String(clusterId),
     backup_type: scope,
     backup: copies.map(({ tables, window }) => ({ db_table: tables, backup_time: window })),
   };
-  return { jobType, paras, request: { job_type: jobType, paras }, userName: 'internal_user' };
+  return ownJob('logical_backup', paras);
 }

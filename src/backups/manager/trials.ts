@@ -1,6 +1,6 @@
 import type { Backup } from '../catalog/backups.ts';
 import type { ClusterId } from '../../core/ids.ts';
-import type { JobSubmission } from '../../jobs/directory.ts';
+import { ownJob, type JobSubmission } from '../../jobs/directory.ts';
 import type { Services } from '../../jobs/services.ts';
 
 const jobType = 'verify_backup';
@@ -32,5 +32,5 @@ export async function untriedClusters(
 
 export function trialOf(cluster: ClusterId): JobSubmission {
   const paras = { cluster_id: String(cluster) };
-  return { jobType, paras, request: { job_type: jobType, paras }, userName: 'internal_user' };
+  return ownJob(jobType, paras);
 }

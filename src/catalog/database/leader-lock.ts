@@ -1,6 +1,7 @@
-import { pause, sleep } from '../../core/timing.ts';
+import { sleep } from '../../core/timing.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { numberOf } from '../../engines/sql.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 import type { MetadataDatabase } from './database.ts';
 
 /**
@@ -18,8 +19,7 @@ const againMs = 1000;
  * session. It only decides when a manager takes over. The permission to write depends on the epoch alone.
  */
 export class LeaderLock {
-  readonly #abort = new AbortController();
-  readonly #holding: Promise<void>;
+  readonly #holding: Periodic;
   /** Resolves when this manager holds the lock; never if `leave` is called before. */
   readonly taken: Promise<void>;
 
@@ -29,23 +29,14 @@ export class LeaderLock {
     this.taken = new Promise((resolve) => {
       onTaken = resolve;
     });
-    this.#holding = this.#hold(database, onTaken);
+    const hold = (signal: AbortSignal): Promise<void> =>
+      database.administer((session) => holdIn(session, `${database.name} leader`, onTaken, signal), signal);
+    // Without the metadata server no manager can lead. The lock is requested again when the server is back.
+    this.#holding = startPeriodic({ intervalMs: againMs, firstMs: 0, work: hold, failed: () => undefined });
   }
 
-  async leave(): Promise<void> {
-    this.#abort.abort(new Error('the leader record is released'));
-    await this.#holding;
-  }
-
-  async #hold(database: MetadataDatabase, onTaken: () => void): Promise<void> {
-    const { signal } = this.#abort;
-    const work = (session: SqlSession): Promise<void> =>
-      holdIn(session, `${database.name} leader`, onTaken, signal);
-    while (!signal.aborted) {
-      // Without the metadata server no manager can lead. The lock is requested again when the server is back.
-      await database.administer(work, signal).catch(() => undefined);
-      await pause(againMs, signal);
-    }
+  leave(): Promise<void> {
+    return this.#holding.stop();
   }
 }
 

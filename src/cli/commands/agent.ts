@@ -4,7 +4,7 @@ import { readKeys } from '../../trust/agent/read-keys.ts';
 import { registerAgent, type AgentRegistration } from '../../client/agent-registration.ts';
 import type { MachineKeys } from '../../trust/core/machine-keys.ts';
 import { errorText, KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
-import { pause } from '../../core/timing.ts';
+import { doubledDelayMs, pause } from '../../core/timing.ts';
 import { ensureHome, type Home } from '../../manager/home.ts';
 import { defaultPorts, engineDirectories, readHomeConfig } from '../../manager/home-config.ts';
 import { recordListening, recordThisProcess } from '../../manager/process-file.ts';
@@ -119,8 +119,7 @@ function requireKeys({ secretFile }: Home): void {
   );
 }
 
-const firstRetryMs = 200;
-const longestRetryMs = 2000;
+const retries = { firstDelayMs: 200, maximumDelayMs: 2000 };
 /**
  * In ms; interval of the registration. A manager that has lost its metadata then learns about the agent
  * again.
@@ -139,11 +138,10 @@ async function keepRegistered(
   run: { readonly terminal: Terminal; readonly signal: AbortSignal },
 ): Promise<void> {
   const { terminal, signal } = run;
-  let retryMs = firstRetryMs;
+  let failures = 0;
   let told = '';
   let attempt = 0;
   while (!signal.aborted) {
-    let waitMs = repeatMs;
     try {
       const urls = await managers();
       const url = urls[attempt % Math.max(1, urls.length)];
@@ -153,16 +151,15 @@ async function keepRegistered(
         if (told !== url) remark(terminal, `registered with ${url}`);
         told = url;
       }
-      retryMs = firstRetryMs;
+      failures = 0;
     } catch (error) {
       if (signal.aborted) return;
       const { kind } = toKlusterError(error);
       if (told !== kind) remark(terminal, `not registered yet: ${errorText(error)}`);
       told = kind;
       attempt += 1;
-      waitMs = retryMs;
-      retryMs = Math.min(2 * retryMs, longestRetryMs);
+      failures += 1;
     }
-    await pause(waitMs, signal);
+    await pause(failures === 0 ? repeatMs : doubledDelayMs(retries, failures), signal);
   }
 }

@@ -5,6 +5,7 @@ import type { AgentEvent, InstanceView } from '../../core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type AgentPlace, type StorageNode } from '../../core/model.ts';
 import { pause } from '../../core/timing.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 import { removePending } from './pending-removals.ts';
 import type { AgentReport } from '../observe/shard-observation.ts';
 import { silentSince, type LostMachine } from '../observe/silences.ts';
@@ -56,11 +57,10 @@ interface WatchedAgent {
  */
 export class AgentWatch {
   readonly #options: AgentWatchOptions;
-  readonly #abort = new AbortController();
   readonly #agents = new Map<string, WatchedAgent>();
   /** The same agents, by the address of their machine. */
   readonly #byHost = new Map<string, WatchedAgent>();
-  #loop: Promise<void> | null = null;
+  #loop: Periodic | undefined;
   #lateness: NodeJS.Timeout | undefined;
 
   constructor(options: AgentWatchOptions) {
@@ -68,7 +68,17 @@ export class AgentWatch {
   }
 
   start(): void {
-    this.#loop ??= this.#run();
+    this.#loop ??= startPeriodic({
+      intervalMs: refreshMs,
+      firstMs: 0,
+      work: async (signal) => {
+        await this.#refresh(signal);
+        await this.#removePending(signal);
+      },
+      failed: (err) => {
+        this.#options.logger.warn({ err }, 'the machines could not be read; trying again');
+      },
+    });
     this.#lateness ??= setInterval(() => {
       this.#suspectLate();
     }, latenessCheckMs);
@@ -76,9 +86,8 @@ export class AgentWatch {
 
   async stop(): Promise<void> {
     const reason = new Error('the watch of the agents was stopped');
-    this.#abort.abort(reason);
     clearInterval(this.#lateness);
-    await this.#loop;
+    await this.#loop?.stop();
     const watched = [...this.#agents.values()];
     for (const agent of watched) agent.abort.abort(reason);
     await Promise.allSettled(watched.flatMap(({ task, removal }) => [task, removal ?? task]));
@@ -115,20 +124,6 @@ export class AgentWatch {
   /** The instances of all machines that are online, in their last reported state. */
   instances(): readonly InstanceView[] {
     return [...this.#agents.values()].flatMap((agent) => (agent.online ? [...agent.instances.values()] : []));
-  }
-
-  async #run(): Promise<void> {
-    const { signal } = this.#abort;
-    while (!signal.aborted) {
-      try {
-        await this.#refresh(signal);
-        await this.#removePending(signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#options.logger.warn({ err: error }, 'the machines could not be read; trying again');
-      }
-      await pause(refreshMs, signal);
-    }
   }
 
   async #refresh(signal: AbortSignal): Promise<void> {

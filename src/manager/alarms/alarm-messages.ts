@@ -2,10 +2,11 @@ import type { AlarmMessage, AlarmTargetState } from '../../catalog/history/alarm
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { doubledDelayMs, pause } from '../../core/timing.ts';
+import { doubledDelayMs } from '../../core/timing.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sendAlarm } from '../../missions/alarms/send.ts';
 import type { Resources } from '../../system/resources.ts';
+import { repeatInTerm } from '../repeat-in-term.ts';
 
 const intervalMs = 2000;
 /** Per target and round. */
@@ -62,25 +63,10 @@ async function addressFor(
 
 /** Sends the messages about alarms that wait in the catalog, also those of an earlier leader. */
 export function startAlarmMessages(services: Needed, resources: Resources): void {
-  const ended = new AbortController();
-  const { signal } = ended;
-  const { catalog, logger } = services;
-  const run = async (): Promise<void> => {
-    while (!signal.aborted) {
-      await pause(intervalMs, signal);
-      if (signal.aborted) return;
-      try {
-        const due = await catalog.database.read((sql) => catalog.alarmTargets.due(sql), signal);
-        await Promise.all(due.map((target) => sendWaiting(services, target, signal)));
-      } catch (error) {
-        if (!signal.aborted)
-          logger.warn({ reason: errorText(error) }, 'messages about alarms could not be read; again');
-      }
-    }
+  const { database, alarmTargets } = services.catalog;
+  const work = async (signal: AbortSignal): Promise<void> => {
+    const due = await database.read((sql) => alarmTargets.due(sql), signal);
+    await Promise.all(due.map((target) => sendWaiting(services, target, signal)));
   };
-  const running = run();
-  resources.add('messages about alarms', async () => {
-    ended.abort(new Error('the leader term has ended'));
-    await running;
-  });
+  repeatInTerm(services, { name: 'messages about alarms', intervalMs, work }, resources);
 }

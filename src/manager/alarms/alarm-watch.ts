@@ -1,11 +1,10 @@
 import type { Problem } from '../../catalog/history/alarms.ts';
 import { withDeadline } from '../../core/abort.ts';
-import { errorText } from '../../core/errors/kluster-error.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
-import { pause } from '../../core/timing.ts';
 import type { Services } from '../../jobs/services.ts';
 import { failedJobs } from '../../queries/failed-jobs.ts';
 import type { Resources } from '../../system/resources.ts';
+import { repeatInTerm } from '../repeat-in-term.ts';
 import { problemOfJob, problemOfWayBack, problemsOf } from './problems.ts';
 
 const intervalMs = 10_000;
@@ -30,9 +29,7 @@ export interface AlarmSource {
 
 /** Opens and closes alarms as problems come and go. */
 export function startAlarms({ services, readTopology }: AlarmSource, resources: Resources): void {
-  const ended = new AbortController();
-  const { signal } = ended;
-  const { catalog, logger } = services;
+  const { catalog } = services;
   const lasting = new LastingProblems();
   let stored: string | undefined;
   const check = async (bounded: AbortSignal): Promise<void> => {
@@ -50,18 +47,6 @@ export function startAlarms({ services, readTopology }: AlarmSource, resources: 
     await catalog.database.write((sql) => catalog.alarms.keep(sql, problems), bounded);
     stored = keys;
   };
-  const run = async (): Promise<void> => {
-    while (!signal.aborted) {
-      await pause(intervalMs, signal);
-      if (signal.aborted) return;
-      await withDeadline(deadlineMs, signal, check).catch((error: unknown) => {
-        if (!signal.aborted) logger.warn({ reason: errorText(error) }, 'the alarms could not be updated');
-      });
-    }
-  };
-  const running = run();
-  resources.add('alarms', async () => {
-    ended.abort(new Error('the leader term has ended'));
-    await running;
-  });
+  const work = (signal: AbortSignal): Promise<void> => withDeadline(deadlineMs, signal, check);
+  repeatInTerm(services, { name: 'alarms', intervalMs, work }, resources);
 }

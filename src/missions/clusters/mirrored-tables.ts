@@ -1,6 +1,6 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ClusterId, ShardId } from '../../core/ids.ts';
-import { sleep, until } from '../../core/timing.ts';
+import { doubledDelayMs, sleep, until } from '../../core/timing.ts';
 import {
   countTransactions,
   define,
@@ -36,8 +36,7 @@ import { readShard } from '../nodes/shard-now.ts';
  */
 
 const mostRows = 1000;
-const firstPauseMs = 50;
-const longestPauseMs = 1000;
+const pauses = { firstDelayMs: 50, maximumDelayMs: 1000 };
 const lastTransactionsMs = 60_000;
 /** Conflicts with other transactions: serialization_failure, deadlock_detected, lock_not_available. */
 const contentions: ReadonlySet<string | undefined> = new Set(['40001', '40P01', '55P03']);
@@ -135,18 +134,18 @@ async function fillTable(
 ): Promise<void> {
   let after: string | null = null;
   let rows = mostRows;
-  let pauseMs = firstPauseMs;
+  let failures = 0;
   do {
     try {
       after = await copyMirroredRows(session, { relation: table.relation, shard, after, rows });
       faultPoint('rows_copied');
       rows = Math.min(rows * 2, mostRows);
-      pauseMs = firstPauseMs;
+      failures = 0;
     } catch (error) {
       if (!(error instanceof EngineSqlError) || !contentions.has(error.sqlState)) throw error;
       rows = Math.max(1, Math.floor(rows / 10));
-      await sleep(pauseMs, signal);
-      pauseMs = Math.min(pauseMs * 2, longestPauseMs);
+      failures += 1;
+      await sleep(doubledDelayMs(pauses, failures), signal);
       continue;
     }
     if (after === null) return;

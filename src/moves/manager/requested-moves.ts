@@ -1,3 +1,4 @@
+import { ownJob } from '../../jobs/directory.ts';
 import {
   beginRequestedMove,
   endMoveRequest,
@@ -8,7 +9,7 @@ import { loadJobs } from '../../catalog/jobs.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Services } from '../../jobs/services.ts';
-import { repeatInTerm } from '../../manager/repeated.ts';
+import { repeatInTerm } from '../../manager/repeat-in-term.ts';
 import type { Resources } from '../../system/resources.ts';
 
 /** In ms; somebody waits for the statement. */
@@ -36,7 +37,7 @@ export function startRequestedMoves(services: Mover, resources: Resources): void
       }
     }
   };
-  repeatInTerm(services, { name: 'requested moves', intervalMs, work }, resources);
+  repeatInTerm(services, { name: 'requested moves', intervalMs, firstMs: 0, work }, resources);
 }
 
 /** @param reason why the last attempt failed */
@@ -54,7 +55,6 @@ async function answer(
 
 async function begin({ catalog, jobs }: Mover, request: MoveRequest, signal: AbortSignal): Promise<void> {
   const { token, cluster, source, target, table } = request;
-  const jobType = 'expand_cluster';
   const paras = {
     cluster_id: String(cluster),
     src_shard_id: String(source),
@@ -62,7 +62,7 @@ async function begin({ catalog, jobs }: Mover, request: MoveRequest, signal: Abo
     table_list: [table],
     with_linked: '1',
   };
-  const order = { jobType, paras, request: { job_type: jobType, paras }, userName: 'internal_user' };
+  const order = ownJob('expand_cluster', paras);
   try {
     const job = await jobs.submit({ ...order, idempotencyKey: `move-request-${token}` });
     await catalog.database.write((sql) => beginRequestedMove(sql, request, job), signal);

@@ -1,5 +1,6 @@
+import { ownJob } from '../../jobs/directory.ts';
 import type { Services } from '../../jobs/services.ts';
-import { repeatInTerm } from '../../manager/repeated.ts';
+import { repeatInTerm } from '../../manager/repeat-in-term.ts';
 import type { Resources } from '../../system/resources.ts';
 
 const intervalMs = 60_000;
@@ -11,11 +12,9 @@ export function startScheduledDrops(services: Services, resources: Resources): v
     const later = await catalog.database.read((sql) => catalog.formerTables.list(sql), signal);
     for (const { job, clusterId, status, info } of later) {
       if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
-      const jobType = 'del_table_partition_source_table';
       const paras = { cluster_id: String(clusterId), table_partition_id: String(job) };
-      const request = { job_type: jobType, paras };
-      await jobs.submit({ jobType, paras, request, userName: 'internal_user' });
+      await jobs.submit(ownJob('del_table_partition_source_table', paras));
     }
   };
-  repeatInTerm(services, { name: 'scheduled drops', intervalMs, work }, resources);
+  repeatInTerm(services, { name: 'scheduled drops', intervalMs, firstMs: 0, work }, resources);
 }

@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Logger } from 'pino';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import { pause } from '../../core/timing.ts';
 import { savedText } from '../../core/saved-text.ts';
 import type { ServerCertificate } from '../../http/options.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 import { ensureApiCertificate } from '../leadership/own-certificate.ts';
 import type { Home } from '../../manager/home.ts';
 import type { HomeConfig } from '../../manager/home-config.ts';
@@ -47,10 +47,9 @@ interface Options {
 /** The certificate of the API. Its files are read again regularly, so a renewed certificate needs no restart. */
 export class ApiCertificate implements ServerCertificate {
   readonly #options: Options;
-  readonly #stopped = new AbortController();
   #text: CertificateText;
   #context: SecureContext;
-  #rereading: Promise<void> = Promise.resolve();
+  #rereading: Periodic | undefined;
   #complaint = '';
 
   private constructor(options: Options, text: CertificateText) {
@@ -85,12 +84,11 @@ export class ApiCertificate implements ServerCertificate {
   }
 
   start(): void {
-    this.#rereading = this.#reread();
+    this.#rereading = startPeriodic({ intervalMs: rereadMs, work: () => this.refresh() });
   }
 
   async stop(): Promise<void> {
-    this.#stopped.abort(new Error('the API has ended'));
-    await this.#rereading;
+    await this.#rereading?.stop();
   }
 
   /** Takes a changed certificate. Keeps the present one if the new one cannot be used. */
@@ -110,14 +108,6 @@ export class ApiCertificate implements ServerCertificate {
       if (reason !== this.#complaint)
         logger.error({ reason }, 'the new certificate of the API cannot be used; the API keeps the old one');
       this.#complaint = reason;
-    }
-  }
-
-  async #reread(): Promise<void> {
-    const { signal } = this.#stopped;
-    while (!signal.aborted) {
-      await pause(rereadMs, signal);
-      if (!signal.aborted) await this.refresh();
     }
   }
 

@@ -1,9 +1,9 @@
 import { pino } from 'pino';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ScheduledCluster } from '../../../src/backups/catalog/backups.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../../src/core/ids.ts';
-import { BackupSchedule } from '../../../src/backups/manager/schedule.ts';
+import { submitDueBackups, type ScheduleOptions } from '../../../src/backups/manager/schedule.ts';
 
 const due = (id: number): ScheduledCluster => ({
   id: clusterId(id),
@@ -21,9 +21,8 @@ const due = (id: number): ScheduledCluster => ({
 
 test('a refused daily backup of one cluster does not delay the others', async () => {
   const submitted: unknown[] = [];
-  const schedule = new BackupSchedule({
+  const schedule: ScheduleOptions = {
     logger: pino({ level: 'silent' }),
-    intervalMs: 1,
     clusters: () => Promise.resolve([due(1), due(2)]),
     hasGap: () => false,
     submit: ({ paras }) => {
@@ -32,10 +31,7 @@ test('a refused daily backup of one cluster does not delay the others', async ()
         ? Promise.reject(new KlusterError('metadata', 'it is being deleted'))
         : Promise.resolve(jobId(7));
     },
-  });
-  schedule.start();
-  await vi.waitFor(() =>
-    expect(submitted.slice(0, 2)).toMatchObject([{ cluster_id: '1' }, { cluster_id: '2' }]),
-  );
-  await schedule.stop();
+  };
+  await submitDueBackups(schedule, new AbortController().signal);
+  expect(submitted).toMatchObject([{ cluster_id: '1' }, { cluster_id: '2' }]);
 });

@@ -6,7 +6,7 @@ import {
 } from '../../catalog/table-moves.ts';
 import { linkedSignal } from '../../../core/abort.ts';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
-import { sleep } from '../../../core/timing.ts';
+import { sleep, doubledDelayMs } from '../../../core/timing.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import {
   expectRenaming,
@@ -32,8 +32,7 @@ import { dropWayBack, leaveOldTables, tryWayBack } from './way-back.ts';
 
 const deadlineMs = 7 * 24 * 3_600_000;
 const attemptsAtMost = 1000;
-const firstPauseMs = 200;
-const longestPauseMs = 30_000;
+const pauses = { firstDelayMs: 200, maximumDelayMs: 30_000 };
 /** In ms; for the changes that remain after writes have stopped. */
 const lastChangesMs = 3000;
 const insistence = 10;
@@ -96,7 +95,7 @@ async function switchAtLast(context: Context, move: Move): Promise<Switched & { 
     } catch (error) {
       context.signal.throwIfAborted();
       if (attempts >= attemptsAtMost || !mayPass(error)) throw error;
-      const delayMs = Math.min(firstPauseMs * 2 ** Math.min(attempts - 1, 20), longestPauseMs);
+      const delayMs = doubledDelayMs(pauses, attempts);
       await context.note(
         `attempt ${String(attempts)}: ${errorText(error)}; again in ${String(delayMs / 1000)} s`,
       );
@@ -171,7 +170,7 @@ async function insist<T>({ signal }: Context, work: (again: boolean) => Promise<
       return await work(attempt > 1);
     } catch (error) {
       if (attempt === insistence) throw error;
-      await sleep(firstPauseMs, signal);
+      await sleep(pauses.firstDelayMs, signal);
     }
   }
 }

@@ -1,7 +1,7 @@
 import { tablesText } from '../../../backups/core/table-name.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
-import { sleep } from '../../../core/timing.ts';
+import { sleep, doubledDelayMs } from '../../../core/timing.ts';
 import { holdingDefinitions } from '../../../engines/postgres/mirrored-tables.ts';
 import { readTableShape } from '../../../engines/postgres/table-shape.ts';
 import {
@@ -20,8 +20,7 @@ import { onSide, servingComps } from './sides.ts';
 
 const deadlineMs = 7_200_000;
 const busyMs = 3_600_000;
-const firstPauseMs = 500;
-const longestPauseMs = 30_000;
+const pauses = { firstDelayMs: 500, maximumDelayMs: 30_000 };
 
 /** From now on the old tables refuse writes with an error that names the new tables. */
 export function closeSource(prepared: RepartitionPrepared): Step<Services> {
@@ -33,13 +32,13 @@ export function closeSource(prepared: RepartitionPrepared): Step<Services> {
     async run(context) {
       const { signal } = context;
       const deadline = performance.now() + busyMs;
-      for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+      for (let attempts = 1; ; attempts += 1) {
         const busy = await closeOnce(context, prepared);
         if (busy === null) return null;
         await openSource(context, prepared);
         if (performance.now() > deadline) throw new KlusterError('copied_table_busy', busy);
         await context.note(`the old tables are still in use: ${busy}`);
-        await sleep(pauseMs, signal);
+        await sleep(doubledDelayMs(pauses, attempts), signal);
       }
     },
     undo: (context) => openSource(context, prepared),
