@@ -52,3 +52,14 @@ async function* oneByOne<Item>(items: AsyncIterable<Item> | Iterable<Item>): Asy
 export function* chunks<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
+
+/** Opens something, such as a connection, and closes it when `work` has ended. */
+export type Opener<Opened> = <T>(work: (opened: Opened) => Promise<T>) => Promise<T>;
+
+/** Opens one after the other, and runs `work` while all are open. */
+export function withAll<Opened, T>(
+  [first, ...others]: readonly Opener<Opened>[],
+  work: (all: readonly Opened[]) => Promise<T>,
+): Promise<T> {
+  return first === undefined ? work([]) : first((one) => withAll(others, (rest) => work([one, ...rest])));
+}

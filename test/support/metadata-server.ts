@@ -56,7 +56,6 @@ function serverArguments(mysql: MysqlInstallation, datadir: string): string[] {
 
 /** Without durability, which takes time and is not tested here. */
 const servingArguments = [
-  '--disable-log-bin',
   '--innodb-flush-log-at-trx-commit=2',
   '--innodb-flush-method=nosync',
   '--mysqlx=OFF',
@@ -64,6 +63,8 @@ const servingArguments = [
   '--default-time-zone=+05:00',
   '--sql-mode=STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION',
 ];
+
+const loggingArguments = ['--log-bin=binlog', '--gtid-mode=ON', '--enforce-gtid-consistency=ON'];
 
 /** Shared by all tests, because creating a data directory takes seconds. */
 async function initialised(mysql: MysqlInstallation, owner: EngineUser): Promise<string> {
@@ -125,7 +126,7 @@ class Server implements MetadataServer {
     this.port = port;
   }
 
-  async start(mysql: MysqlInstallation, owner: EngineUser): Promise<void> {
+  async start(mysql: MysqlInstallation, owner: EngineUser, hasLogs: boolean): Promise<void> {
     const datadir = join(this.directory, 'data');
     const accounts = join(this.directory, 'accounts.sql');
     await cp(await initialised(mysql, owner), datadir, { recursive: true });
@@ -137,6 +138,7 @@ class Server implements MetadataServer {
     const command = mysql.command('mysqld', [
       ...serverArguments(mysql, datadir),
       ...servingArguments,
+      ...(hasLogs ? loggingArguments : ['--disable-log-bin']),
       `--bind-address=${this.hostaddr}`,
       `--port=${String(this.port)}`,
       `--socket=${join(this.directory, 's')}`,
@@ -220,13 +222,13 @@ class Server implements MetadataServer {
 }
 
 /** Starts a server within two seconds (ten for the first time on a machine). The caller must stop it. */
-export async function startMetadataServer(): Promise<MetadataServer> {
+export async function startMetadataServer({ hasLogs = false } = {}): Promise<MetadataServer> {
   const [mysql, owner] = await Promise.all([findMysql(), engineUser()]);
   const directory = await mkdtemp(join(tmpdir(), 'm-'));
   await chmod(directory, 0o755);
   const server = new Server(directory, await freePort('127.0.0.1'));
   try {
-    await server.start(mysql, owner);
+    await server.start(mysql, owner, hasLogs);
     return server;
   } catch (error) {
     await server.stop();

@@ -23,7 +23,7 @@ const pattern = /^XA (START|COMMIT|ROLLBACK) X'((?:[0-9a-f]{2})+)',X'',1$/;
  * The text of a statement from the body of its event.
  * @throws RangeError when the event ends too early
  */
-export function statementText(body: Buffer): string {
+function statementText(body: Buffer): string {
   const text =
     statementAt + body.readUInt16LE(variablesLengthAt) + body.readUInt8(databaseLengthAt) + '\0'.length;
   return body.toString('utf8', text);

@@ -1,7 +1,7 @@
 import { KlusterError, errorText } from '../errors/kluster-error.ts';
 import type { GtidSet } from '../gtid-set.ts';
 import { branchStepOf, onePhaseFlagAt, type BranchStep } from './branch-steps.ts';
-import { eventHeader } from './log-events.ts';
+import { checksumBytesOf, eventHeader, logEvents } from './log-events.ts';
 import { readGtidEvent, readPreviousGtids, readTaggedGtidEvent, type GtidEvent } from './gtid-events.ts';
 
 export interface LoggedTransaction extends GtidEvent {
@@ -31,18 +31,6 @@ const magic = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
 const encryptedMagic = Buffer.from([0xfd, 0x62, 0x69, 0x6e]);
 
 const { bytes: headerBytes, typeAt, lengthAt } = eventHeader;
-const eventTypes = {
-  query: 2,
-  format: 15,
-  gtid: 33,
-  anonymous: 34,
-  previousGtids: 35,
-  compressed: 40,
-  taggedGtid: 42,
-} as const;
-/** At the end of the format description: the type of all checksums, and the checksum of this event. */
-const checksumKindAt = 5;
-const checksumBytes = 4;
 /** Statements that start or end a branch are shorter. */
 const longestBranchStatement = 1024;
 
@@ -135,14 +123,14 @@ export class LogReader {
     const event = this.#eventHere();
     if (event === null) return false;
     const { type, length } = event;
-    if (type === eventTypes.anonymous) throw this.#unreadable('has transactions without a GTID');
-    if (type === eventTypes.format || type === eventTypes.previousGtids) {
+    if (type === logEvents.anonymous) throw this.#unreadable('has transactions without a GTID');
+    if (type === logEvents.format || type === logEvents.previousGtids) {
       if (this.#left < length) return false;
-      if (type === eventTypes.format) this.#readFormat(length);
+      if (type === logEvents.format) this.#readFormat(length);
       else this.#readPrevious(length);
-    } else if (type === eventTypes.gtid || type === eventTypes.taggedGtid) {
+    } else if (type === logEvents.gtid || type === logEvents.taggedGtid) {
       if (this.#left < length) return false;
-      const gtid = this.#parsed(length, type === eventTypes.gtid ? readGtidEvent : readTaggedGtidEvent);
+      const gtid = this.#parsed(length, type === logEvents.gtid ? readGtidEvent : readTaggedGtidEvent);
       if (gtid.length <= length) throw this.#unreadable('has a transaction without an end');
       this.#open = {
         source: gtid.source,
@@ -179,7 +167,7 @@ export class LogReader {
 
   #readFormat(length: number): void {
     this.#createdAt = this.#bytes.readUInt32LE(this.#at);
-    this.#checksumBytes = this.#bytes.readUInt8(this.#at + length - checksumKindAt) === 0 ? 0 : checksumBytes;
+    this.#checksumBytes = checksumBytesOf(this.#bytes.subarray(this.#at, this.#at + length));
   }
 
   /** Reads an event of a transaction, after the first one. */
@@ -203,8 +191,8 @@ export class LogReader {
     const event = this.#eventHere();
     if (event === null) return false;
     const { type, length } = event;
-    if (type === eventTypes.compressed) open.isCompressed = true;
-    const isShort = type === eventTypes.query && length <= longestBranchStatement;
+    if (type === logEvents.compressed) open.isCompressed = true;
+    const isShort = type === logEvents.statement && length <= longestBranchStatement;
     if (isShort && this.#left < length) return false;
     if (isShort) open.branch = this.#parsed(length, branchStepOf);
     const end = open.offset + open.length;

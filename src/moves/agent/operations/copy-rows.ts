@@ -1,7 +1,6 @@
-import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import { errorText } from '../../../core/errors/kluster-error.ts';
-import { instanceId } from '../../../core/ids.ts';
+import { withAll, type Opener } from '../../../core/worker-pool.ts';
 import type { Json } from '../../../core/json.ts';
 import { unseal } from '../../../trust/core/seal.ts';
 import { sleep } from '../../../core/timing.ts';
@@ -40,9 +39,7 @@ const lasting = /^(?:0A|22|23|42)/;
 export const copyRowsOperation = defineOperation({
   name: 'copy-rows',
   request: Type.Object({
-    /**
-     * A storage node of this machine. Binary logs are read one at a time into a directory next to its data.
-     */
+    /** A storage node of this machine. Only agents of earlier versions need it. */
     instanceId: Type.String(),
     from: Cluster,
     to: Cluster,
@@ -58,17 +55,11 @@ export const copyRowsOperation = defineOperation({
     notes: Type.Union([CopyNotes, Type.Null()]),
   }),
   subject: ({ to, tables }) => `rows of ${to.database} ${tables.map((one) => one.to.name).join(' ')}`,
-  async run({ key, signal, instances, secret, report, notes: kept, keep }, request): Promise<Json> {
+  async run({ signal, secret, report, notes: kept, keep }, request): Promise<Json> {
     const accounts = parseBody(
       Accounts,
       JSON.parse(unseal(secret, 'operation-passwords', request.sealedAccounts)),
     );
-    const { engine } = instances.find(instanceId(request.instanceId));
-    const log = {
-      ...(await instances.engines.programs('mysql')),
-      directory: join(engine.datadir, `changes-${key}`),
-      account: accounts.log,
-    };
     let notes = kept === null ? request.notes : parseBody(CopyNotes, kept);
     let patientUntil = performance.now() + patienceMs;
     const attempt = async (source: SqlSession, writers: readonly SqlSession[]): Promise<CopyNotes> => {
@@ -76,7 +67,7 @@ export const copyRowsOperation = defineOperation({
         source,
         writers,
         tables: request.tables,
-        log,
+        logAccount: accounts.log,
         notes,
         signal,
         async keep(now) {
@@ -96,7 +87,7 @@ export const copyRowsOperation = defineOperation({
     for (let number = 0; ; number += 1) {
       try {
         return await withTextSession(addressOf(request.from, accounts.from, number), signal, (source) =>
-          withWriters(addressOf(request.to, accounts.to, number), signal, (writers) =>
+          withAll(writersAt(addressOf(request.to, accounts.to, number), signal), (writers) =>
             attempt(source, writers),
           ),
         );
@@ -125,20 +116,15 @@ function mayPass(error: unknown): boolean {
   return error instanceof EngineSqlError && (error.sqlState === undefined || !lasting.test(error.sqlState));
 }
 
-async function withWriters<T>(
-  address: SqlAddress,
-  signal: AbortSignal,
-  work: (writers: readonly SqlSession[]) => Promise<T>,
-): Promise<T> {
-  const open = (writers: readonly SqlSession[]): Promise<T> =>
-    writers.length === writersAtOnce
-      ? work(writers)
-      : withTextSession(address, signal, async (session) => {
-          await prepareWriter(session);
-          return open([...writers, session]);
-        });
-  return open([]);
-}
+const writersAt = (address: SqlAddress, signal: AbortSignal): readonly Opener<SqlSession>[] =>
+  Array.from(
+    { length: writersAtOnce },
+    (): Opener<SqlSession> => (work) =>
+      withTextSession(address, signal, async (session) => {
+        await prepareWriter(session);
+        return work(session);
+      }),
+  );
 
 /** Disables triggers and foreign key checks, because rows arrive unchanged and in any order. */
 async function prepareWriter(session: SqlSession): Promise<void> {

@@ -1,14 +1,15 @@
 import Type from 'typebox';
 import { sleep } from '../../../core/timing.ts';
-import { WorkerPool } from '../../../core/worker-pool.ts';
+import { withAll, WorkerPool, type Opener } from '../../../core/worker-pool.ts';
+import { withMysql } from '../../../engines/mysql/session/connection.ts';
+import { withLargePackets } from '../../../engines/mysql/session/large-packets.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import { freezeReads } from '../../../engines/mysql/table-digest.ts';
-import type { SqlSession } from '../../../engines/sql.ts';
 import { CopyInRanges, prepareSession, type SessionPair } from '../row-copy/copy-in-ranges.ts';
 import { withPatientLocks } from '../row-copy/patient-locks.ts';
 import { restMs } from '../../../agent/operations/copy-pace.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
-import { openerOf, ServerPair, Table, type Opener } from './server-pair.ts';
+import { addressesOf, ServerPair, Table, type Addresses } from './server-pair.ts';
 
 /** Small tables need few connections, and opening more takes longer than it saves. */
 const pairsAtOnce = { small: 2, large: 4 } as const;
@@ -33,60 +34,55 @@ export const copyTableRowsOperation = defineOperation({
   async run(context, request) {
     const { signal, report } = context;
     const { tables, position, token, size, bytesPerSecond } = request;
-    const open = openerOf(context, request);
-    return withPairs(open, pairsAtOnce[size], async (pairs) =>
-      open('from', async (guide) => {
-        await prepareSession(guide);
-        const copy = new CopyInRanges({
-          guide,
-          workers: new WorkerPool(pairs),
-          own: { position, token },
-          signal,
-          async rest({ bytes: pieceBytes, ms: pieceMs }) {
-            const limit = bytesPerSecond === null ? null : bytesPerSecond / pairs.length;
-            const pauseMs = restMs({ bytesPerSecond: limit, pieceBytes, pieceMs, lag: 0 });
-            if (pauseMs > 0) await sleep(pauseMs, signal);
-          },
-          report: (doing, bytes) => report({ doing, done: bytes, total: 0 }),
-        });
-        // Most rows of large tables are copied from changing tables, because the server must keep all old versions of
-        // rows as long as somebody reads the state of one moment.
-        if (size === 'large') for (const table of tables) await copy.copy('copying rows', table);
-        const waiting = {
-          signal,
-          onDelay: () => report({ doing: 'waiting for transactions', done: copy.bytes, total: 0 }),
-        };
-        const gtids = await open('from', (locking) =>
-          withPatientLocks(
-            locking,
-            tables.map(({ from }) => from),
-            waiting,
-            async () => {
-              for (const reader of [guide, ...pairs.map(({ source }) => source)]) await freezeReads(reader);
-              return executedGtids(locking);
+    const addresses = addressesOf(context, request);
+    return withAll(
+      Array.from({ length: pairsAtOnce[size] }, () => pairOpener(addresses, signal)),
+      async (pairs) =>
+        withMysql(addresses.from, signal, async (guide) => {
+          await prepareSession(guide);
+          const copy = new CopyInRanges({
+            guide,
+            workers: new WorkerPool(pairs),
+            own: { position, token },
+            signal,
+            async rest({ bytes: pieceBytes, ms: pieceMs }) {
+              const limit = bytesPerSecond === null ? null : bytesPerSecond / pairs.length;
+              const pauseMs = restMs({ bytesPerSecond: limit, pieceBytes, pieceMs, lag: 0 });
+              if (pauseMs > 0) await sleep(pauseMs, signal);
             },
-          ),
-        );
-        for (const table of tables) await copy.copy('copying the last changed rows', table);
-        return { gtids, bytes: copy.bytes, rows: copy.rows };
-      }),
+            report: (doing, bytes) => report({ doing, done: bytes, total: 0 }),
+          });
+          // Most rows of large tables are copied from changing tables, because the server must keep all old versions of
+          // rows as long as somebody reads the state of one moment.
+          if (size === 'large') for (const table of tables) await copy.copy('copying rows', table);
+          const waiting = {
+            signal,
+            onDelay: () => report({ doing: 'waiting for transactions', done: copy.bytes, total: 0 }),
+          };
+          const gtids = await withMysql(addresses.from, signal, (locking) =>
+            withPatientLocks(
+              locking,
+              tables.map(({ from }) => from),
+              waiting,
+              async () => {
+                for (const reader of [guide, ...pairs.map(({ source }) => source)]) await freezeReads(reader);
+                return executedGtids(locking);
+              },
+            ),
+          );
+          for (const table of tables) await copy.copy('copying the last changed rows', table);
+          return { gtids, bytes: copy.bytes, rows: copy.rows };
+        }),
     );
   },
 });
 
-function withPairs<T>(
-  open: Opener,
-  count: number,
-  work: (pairs: readonly SessionPair[]) => Promise<T>,
-): Promise<T> {
-  const add = (pairs: readonly SessionPair[]): Promise<T> =>
-    pairs.length === count
-      ? work(pairs)
-      : open('from', (source) =>
-          open('to', async (target) => {
-            await Promise.all([source, target].map((session: SqlSession) => prepareSession(session)));
-            return add([...pairs, { source, target }]);
-          }),
-        );
-  return add([]);
-}
+const pairOpener =
+  ({ from, to }: Addresses, signal: AbortSignal): Opener<SessionPair> =>
+  (work) =>
+    withMysql(from, signal, (source) =>
+      withLargePackets(to, signal, async (target) => {
+        await Promise.all([prepareSession(source), prepareSession(target)]);
+        return work({ source, target });
+      }),
+    );

@@ -1,8 +1,6 @@
 import Type, { type Static } from 'typebox';
 import { unseal } from '../../../trust/core/seal.ts';
-import { withMysql } from '../../../engines/mysql/session/connection.ts';
-import { withLargePackets } from '../../../engines/mysql/session/large-packets.ts';
-import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
+import type { SqlAddress } from '../../../engines/sql.ts';
 import { parseBody } from '../../../agent/bodies.ts';
 import type { OperationContext } from '../../../agent/operations/operation.ts';
 
@@ -22,23 +20,12 @@ export const ServerPair = Type.Object({
   tables: Type.Array(Type.Object({ from: Table, to: Table }), { minItems: 1 }),
 });
 
-/** Opens sessions with the source server, or with the target server. */
-export type Opener = <T>(
-  server: 'from' | 'to',
-  work: (session: SqlSession) => Promise<T>,
-  options?: Pick<SqlAddress, 'severalStatements'>,
-) => Promise<T>;
+export type Addresses = Readonly<Record<'from' | 'to', SqlAddress>>;
 
-export function openerOf(
-  { signal, secret }: Pick<OperationContext, 'signal' | 'secret'>,
-  request: Static<typeof ServerPair>,
-): Opener {
-  const text = unseal(secret, 'operation-passwords', request.sealedAccount);
-  const account = parseBody(Account, JSON.parse(text));
-  return (server, work, options) =>
-    (server === 'to' ? withLargePackets : withMysql)(
-      { ...request[server], ...account, ...options },
-      signal,
-      work,
-    );
+export function addressesOf(
+  { secret }: Pick<OperationContext, 'secret'>,
+  { from, to, sealedAccount }: Static<typeof ServerPair>,
+): Addresses {
+  const account = parseBody(Account, JSON.parse(unseal(secret, 'operation-passwords', sealedAccount)));
+  return { from: { ...from, ...account }, to: { ...to, ...account } };
 }

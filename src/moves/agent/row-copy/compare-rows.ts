@@ -1,4 +1,4 @@
-import { keyText, type RowKey } from '../../core/changed-keys.ts';
+import { keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { Followed, Targets } from './follower.ts';
 import type { RowDigest, SourcePart } from './source-part.ts';

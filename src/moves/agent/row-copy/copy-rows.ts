@@ -1,4 +1,4 @@
-import type { RowKey } from '../../core/changed-keys.ts';
+import type { RowKey } from '../../core/binary-log/changed-keys.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { EngineSqlError } from '../../../engines/sql-error.ts';
 import { isUniqueViolation, type Targets } from './follower.ts';

@@ -1,11 +1,12 @@
-import { keyText, type ChangedKeys, type RowKey } from '../../core/changed-keys.ts';
+import { changedKeys, keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { sleep } from '../../../core/timing.ts';
+import { ShardChanges } from '../../engines/mysql/shard-changes.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
+import type { SqlAddress } from '../../../engines/sql.ts';
 import { chunks, type WorkerPool } from '../../../core/worker-pool.ts';
 import { smallPieces } from './batch-size.ts';
-import { readSourceLog, type LogReading } from './source-log.ts';
 import type { SourcePart } from './source-part.ts';
 import type { SourceShards } from './source-shards.ts';
 import type { TargetTable } from './target-table.ts';
@@ -16,16 +17,19 @@ export interface FollowerOptions {
   readonly shards: SourceShards;
   readonly parts: readonly SourcePart[];
   readonly workers: WorkerPool<Targets>;
-  readonly log: LogReading;
+  /** Reads the binary logs of the source. */
+  readonly logAccount: Pick<SqlAddress, 'user' | 'password'>;
   /** GTID sets by shard. */
   readonly begun: ReadonlyMap<number, GtidSet>;
   readonly applied: ReadonlyMap<number, GtidSet>;
 }
 
+/** By their text. */
+type ChangedKeys = ReadonlyMap<SourcePart, Map<string, RowKey>>;
+
 export interface Followed {
   /** Keys of changed rows, as in the source. */
-  readonly keys: ReadonlyMap<SourcePart, ReadonlySet<string>>;
-  readonly rows: number;
+  readonly keys: ChangedKeys;
   readonly milliseconds: number;
   readonly hasDefinitions: boolean;
 }
@@ -34,11 +38,6 @@ const rowsAtOnce = 200;
 /** In a row; after this number, the conflict is not caused by the order of changes. */
 const mostRefusals = 10;
 const refusalMs = 300;
-
-interface Change {
-  readonly part: SourcePart;
-  readonly keys: readonly RowKey[];
-}
 
 /**
  * Applies the changes of the source to the target. The binary logs only show which rows have changed. The
@@ -50,11 +49,11 @@ interface Change {
  */
 export class Follower {
   readonly #options: FollowerOptions;
-  readonly #applied: Map<number, GtidSet>;
+  #applied: ReadonlyMap<number, GtidSet>;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
-    this.#applied = new Map(options.applied);
+    this.#applied = options.applied;
   }
 
   get applied(): ReadonlyMap<number, GtidSet> {
@@ -64,54 +63,51 @@ export class Follower {
   /** One round: applies everything that is in the logs at its start. */
   async follow(signal: AbortSignal): Promise<Followed> {
     const start = performance.now();
-    for (let refusals = 0; ;) {
-      const found = await this.#read(signal);
-      const changes = found.flatMap(({ shard, log }) => this.#changesOf(shard, log));
-      const refusal = await this.#replace(changes);
-      if (refusal === null) {
-        for (const { shard, log } of found) this.#applied.set(shard, this.#appliedOf(shard).union(log.done));
-        return {
-          keys: new Map(changes.map(({ part, keys }) => [part, new Set(keys.map(keyText))])),
-          rows: changes.reduce((sum, { keys }) => sum + keys.length, 0),
-          milliseconds: performance.now() - start,
-          hasDefinitions: found.some(({ log }) => log.hasDefinitions),
-        };
+    const keys: ChangedKeys = new Map(this.#options.parts.map((part) => [part, new Map<string, RowKey>()]));
+    const read = new Map(this.#applied);
+    let hasDefinitions = false;
+    for (let refusals = 1; ; refusals += 1) {
+      for (const [shard, known] of read) {
+        const found = await this.#read({ shard, known }, keys, signal);
+        read.set(shard, found.position);
+        hasDefinitions ||= found.hasDefinitions;
       }
-      refusals += 1;
+      const refusal = await this.#replace(keys);
+      if (refusal === null) break;
       if (refusals === mostRefusals)
         throw new KlusterError('copied_rows_refused', refusal.message, { cause: refusal });
       // The conflicting row has changed too, but its change comes later in the log.
       await sleep(refusalMs, signal);
     }
+    this.#applied = read;
+    return { keys, milliseconds: performance.now() - start, hasDefinitions };
   }
 
-  #appliedOf(shard: number): GtidSet {
-    return this.#applied.get(shard) ?? GtidSet.empty;
-  }
-
-  async #read(signal: AbortSignal): Promise<readonly { shard: number; log: ChangedKeys }[]> {
-    const { shards, parts, log: reading, begun } = this.#options;
-    const found: { shard: number; log: ChangedKeys }[] = [];
-    for (const shard of this.#applied.keys()) {
-      const known = this.#appliedOf(shard);
-      if (known.contains(await shards.executed(shard))) continue;
-      const tables = parts.filter((part) => part.shard === shard).map(({ followed }) => followed);
-      const at = await shards.primary(shard);
-      const log = await readSourceLog(reading, { at, known, tables }, signal);
-      if (!(begun.get(shard) ?? GtidSet.empty).contains(log.strangers))
-        throw new KlusterError(
-          'binary_log_unreadable',
-          `the binary logs of shard ${String(shard)} no longer contain the changes of a transaction`,
-        );
-      await shards.untilVisible(shard, log.done);
-      found.push({ shard, log });
-    }
-    return found;
-  }
-
-  #changesOf(shard: number, log: ChangedKeys): readonly Change[] {
-    const parts = this.#options.parts.filter((part) => part.shard === shard);
-    return parts.map((part) => ({ part, keys: [...log.keysOf(part.followed).values()] }));
+  /** Adds the keys of the rows that were changed on a shard by other transactions than `known`. */
+  async #read(
+    { shard, known }: { readonly shard: number; readonly known: GtidSet },
+    keys: ChangedKeys,
+    signal: AbortSignal,
+  ): Promise<{ readonly position: GtidSet; readonly hasDefinitions: boolean }> {
+    const { shards, parts, logAccount, begun } = this.#options;
+    let hasDefinitions = false;
+    if (known.contains(await shards.executed(shard))) return { position: known, hasDefinitions };
+    const tables = parts.filter((part) => part.shard === shard).map((part) => ({ ...part.followed, part }));
+    const wanted = { position: known, tables, begun: begun.get(shard) ?? GtidSet.empty };
+    const address = { ...(await shards.primary(shard)), ...logAccount };
+    return ShardChanges.with(address, wanted, signal, async (changes) => {
+      await changes.readUpTo(await changes.executed(), {
+        begin(_transaction, statements) {
+          hasDefinitions ||= statements.length > 0;
+        },
+        change(all) {
+          for (const rows of all)
+            for (const key of changedKeys(rows)) keys.get(rows.table.part)?.set(keyText(key), key);
+        },
+      });
+      changes.remember();
+      return { position: changes.position, hasDefinitions };
+    });
   }
 
   /**
@@ -119,9 +115,9 @@ export class Follower {
    * row to another.
    * @returns the error of a row that conflicts with another one; null if all were inserted
    */
-  async #replace(changes: readonly Change[]): Promise<EngineSqlError | null> {
-    const pieces = changes.flatMap(({ part, keys }) =>
-      [...chunks(keys, rowsAtOnce)].map((some) => ({ part, keys: some })),
+  async #replace(changes: ChangedKeys): Promise<EngineSqlError | null> {
+    const pieces = [...changes].flatMap(([part, keys]) =>
+      [...chunks([...keys.values()], rowsAtOnce)].map((some) => ({ part, keys: some })),
     );
     const { workers } = this.#options;
     await workers.each(pieces, async (targets, { part, keys }) => {

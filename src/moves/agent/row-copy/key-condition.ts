@@ -1,4 +1,4 @@
-import type { RowKey } from '../../core/changed-keys.ts';
+import type { RowKey } from '../../core/binary-log/changed-keys.ts';
 import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
 import { textArray } from '../../../engines/postgres/text-array.ts';
 

@@ -1,5 +1,5 @@
-import type { FollowedTable, RowKey } from '../../core/changed-keys.ts';
-import type { ColumnKind } from '../../../core/binary-log/column-text.ts';
+import type { FollowedTable, RowKey } from '../../core/binary-log/changed-keys.ts';
+import type { ColumnKind } from '../../core/binary-log/column-text.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { quoteText as quoteMysqlText } from '../../../engines/mysql/session/quote.ts';
 import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';

@@ -2,13 +2,10 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import type { HostPort } from '../../../core/model.ts';
 import { sleep } from '../../../core/timing.ts';
-import { quoteText } from '../../../engines/mysql/session/quote.ts';
 import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
 
 const branchesMs = 600_000;
 const pollMs = 200;
-/** In seconds; a logged transaction becomes visible after its commit, which waits for acknowledgements. */
-const visibleSeconds = 60;
 
 /**
  * The shards of the source. They are accessed through a compute node, which knows the new primary after a
@@ -40,21 +37,6 @@ export class SourceShards {
   async executed(shard: number): Promise<GtidSet> {
     const [first] = await this.#ask(shard, 'SELECT @@GLOBAL.gtid_executed');
     return GtidSet.parse(first?.[0] ?? '');
-  }
-
-  /** Waits until transactions are visible, because they are in the log before that. */
-  async untilVisible(shard: number, transactions: GtidSet): Promise<void> {
-    if (transactions.isEmpty) return;
-    const set = quoteText(transactions.toString());
-    const [first] = await this.#ask(
-      shard,
-      `SELECT WAIT_FOR_EXECUTED_GTID_SET(${set}, ${String(visibleSeconds)})`,
-    );
-    if (first?.[0] === '0') return;
-    throw new KlusterError(
-      'step_deadline',
-      `shard ${String(shard)} does not finish the transactions in its binary log`,
-    );
   }
 
   /** Waits until all branches that are prepared now have ended. */

@@ -5,10 +5,9 @@ import type { SqlSession } from '../../../engines/sql.ts';
 import { compareRows } from './compare-rows.ts';
 import { copiedTable, type CopiedTable } from './copied-table.ts';
 import { copyRows } from './copy-rows.ts';
-import { Follower, type Followed, type Targets } from './follower.ts';
+import { Follower, type Followed, type FollowerOptions, type Targets } from './follower.ts';
 import { WorkerPool } from '../../../core/worker-pool.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
-import type { LogReading } from './source-log.ts';
 import { SourcePart } from './source-part.ts';
 import { SourceShards } from './source-shards.ts';
 import { TargetTable } from './target-table.ts';
@@ -21,7 +20,7 @@ export interface TableCopyOptions {
   /** Sessions with compute nodes of the target; each runs one transaction at a time. */
   readonly writers: readonly SqlSession[];
   readonly tables: readonly { readonly from: TableName; readonly to: TableName }[];
-  readonly log: LogReading;
+  readonly logAccount: FollowerOptions['logAccount'];
   /** Null: nothing was copied yet. */
   readonly notes: CopyNotes | null;
   readonly keep: (notes: CopyNotes) => Promise<void>;
@@ -74,7 +73,7 @@ export class TableCopy {
       shards: new SourceShards(options.source),
       parts,
       workers: this.#workers,
-      log: options.log,
+      logAccount: options.logAccount,
       begun: setsOf(notes.begun),
       applied: setsOf(notes.applied),
     });

@@ -1,4 +1,4 @@
-import { keyText, type RowKey } from '../../core/changed-keys.ts';
+import { keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
 import { textArray } from '../../../engines/postgres/text-array.ts';
 import { textOf, type SqlSession } from '../../../engines/sql.ts';

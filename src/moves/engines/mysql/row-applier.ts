@@ -1,5 +1,8 @@
 import { GtidRuns } from '../../../core/binary-log/gtid-runs.ts';
 import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
+import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
+import { checksumBytesOf } from '../../../core/binary-log/log-events.ts';
+import { changesFor } from '../../core/binary-log/row-changes.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
@@ -46,15 +49,21 @@ export async function readPosition(session: SqlSession, place: TableName): Promi
   return GtidSet.parse(row === undefined ? '' : textOf(row, 'gtids'));
 }
 
+interface StoredPosition {
+  readonly place: TableName;
+  readonly position: GtidSet;
+}
+
 /**
  * Applies row changes from the logs of another server. The first change of each transaction is that of the position, so
- * readers of this server's log recognize copied changes (`RowChanges`). Each change is applied exactly once, also after a
+ * readers of this server's log recognize copied changes (`RowFilter`). Each change is applied exactly once, also after a
  * crash, because the position is committed together with the rows. If a change does not match the existing
  * rows, this is an error: rows were lost or duplicated before.
  */
 export class RowApplier {
   readonly #session: SqlSession;
   readonly #place: TableName;
+  readonly #checksumBytes: number;
   #committed: GtidSet;
   /** The position as stored on the server. */
   #stored: string;
@@ -68,8 +77,9 @@ export class RowApplier {
   #isOpen = false;
   #isStored = true;
 
-  private constructor(session: SqlSession, place: TableName, position: GtidSet) {
+  private constructor(session: SqlSession, { place, position }: StoredPosition, format: Buffer) {
     this.#session = session;
+    this.#checksumBytes = checksumBytesOf(format);
     this.#place = place;
     this.#committed = position;
     this.#stored = position.toString();
@@ -80,14 +90,13 @@ export class RowApplier {
    * @param session must accept several statements at once
    * @param format the first event of the other server's logs
    */
-  static async begin(session: SqlSession, place: TableName, format: Buffer): Promise<RowApplier> {
-    const position = await readPosition(session, place);
+  static async begin(session: SqlSession, stored: StoredPosition, format: Buffer): Promise<RowApplier> {
     await session.query("SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')");
     await session.query(`BINLOG '${format.toString('base64')}'`);
     // Earlier statements may have set gtid_next to UNDECIDED, for programs that set a GTID for each
     // transaction.
     await session.query("SET SESSION gtid_next = 'AUTOMATIC'");
-    return new RowApplier(session, place, position);
+    return new RowApplier(session, stored, format);
   }
 
   /** All changes up to this position are committed. */
@@ -108,14 +117,13 @@ export class RowApplier {
     if (bytes >= batchBytes) await this.commit();
   }
 
-  async add(changes: readonly Buffer[]): Promise<void> {
-    for (const change of changes) {
-      if (this.#statementBytes > 0 && this.#statementBytes + change.length > statementBytes)
-        await this.#send(unfinished);
-      this.#statement.push(change);
-      this.#statementBytes += change.length;
-      this.#bytes += change.length;
-    }
+  async add(table: TableName, rows: ChangedRows<unknown>): Promise<void> {
+    const change = changesFor(table, rows, this.#checksumBytes);
+    if (this.#statementBytes > 0 && this.#statementBytes + change.length > statementBytes)
+      await this.#send(unfinished);
+    this.#statement.push(change);
+    this.#statementBytes += change.length;
+    this.#bytes += change.length;
   }
 
   /** Ends a transaction of the log, and commits when enough changes have been collected. */

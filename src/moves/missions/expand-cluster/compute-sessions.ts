@@ -11,6 +11,7 @@ import {
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import { until } from '../../../core/timing.ts';
+import { withAll, type Opener } from '../../../core/worker-pool.ts';
 import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
 import type { ExpandPrepared } from './prepared.ts';
 
@@ -71,12 +72,12 @@ export class ComputeSessions {
           address: { hostaddr: comp.hostaddr, port: comp.port, ...account, database, connectTimeoutMs },
         })),
       );
-    const open = async (left: readonly Place[], held: readonly HeldPlace[]): Promise<T> => {
-      const [next, ...rest] = left;
-      if (next === undefined) return work(new ComputeSessions(held, prepared));
-      return withPostgres(next.address, signal, (session) => open(rest, [...held, { ...next, session }]));
-    };
-    return open(places, []);
+    const openers = places.map(
+      (place): Opener<HeldPlace> =>
+        (use) =>
+          withPostgres(place.address, signal, (session) => use({ ...place, session })),
+    );
+    return withAll(openers, (held) => work(new ComputeSessions(held, prepared)));
   }
 
   /** Waits until all compute nodes have applied this entry of the definitions log. */

@@ -3,7 +3,6 @@ import { Check } from 'typebox/value';
 import type { OperationView } from '../../../core/agent-protocol.ts';
 import type { Operation } from '../../../client/agent-operation.ts';
 import { isErrorName } from '../../../client/agent.ts';
-import type { FollowedTable } from '../../../core/binary-log/row-changes.ts';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { isInUse, type HostPort } from '../../../core/model.ts';
@@ -15,6 +14,12 @@ import { isPassingFault } from '../../../jobs/retry.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { failoverRetry } from '../../../missions/nodes/instances.ts';
 import type { NodePlace, ShardNow } from '../../../missions/nodes/shard-now.ts';
+
+/** A table whose changes are applied to another table. */
+interface FollowedTable {
+  readonly from: TableName;
+  readonly to: TableName;
+}
 
 /** The running replication of table changes from one shard to another. */
 export interface Following {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mayDefine } from '../../../../src/core/binary-log/definitions.ts';
+import { mayDefine } from '../../../src/moves/core/binary-log/definitions.ts';
 
 const orders = { database: 'shop_$$_public', table: 'orders' };
 

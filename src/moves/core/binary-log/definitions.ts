@@ -1,5 +1,5 @@
-import type { LoggedStatement } from './branch-steps.ts';
-import type { RemoteTable } from './row-changes.ts';
+import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
+import type { RemoteTable } from './row-events.ts';
 
 const harmless =
   /^\s*(BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA|ANALYZE|CREATE\s+USER|ALTER\s+USER|DROP\s+USER|GRANT|REVOKE|FLUSH)\b/i;

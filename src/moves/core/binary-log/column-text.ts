@@ -1,5 +1,5 @@
 import { columnTypes, decimalGroupBytes, type ColumnForm } from './column-form.ts';
-import { uuidBytes, uuidText } from './gtid-events.ts';
+import { uuidBytes, uuidText } from '../../../core/binary-log/gtid-events.ts';
 
 const digits = (value: number, length: number): string => String(value).padStart(length, '0');
 

@@ -1,17 +1,16 @@
 import { readForms, valueAt, type ColumnForm } from './column-form.ts';
 
-/** The description of a table, which comes before its rows in the log. */
-export interface LoggedTable {
+/** A MySQL table. */
+export interface RemoteTable {
   readonly database: string;
   readonly table: string;
-  readonly columns: readonly ColumnForm[];
 }
 
 /** Null means NULL. */
 export type LoggedValue = { readonly bytes: Buffer; readonly form: ColumnForm } | null;
 
 /** Sizes: table number 6, flags 2. */
-const namesAt = 8;
+export const namesAt = 8;
 /** Position of the length of additional data, which are skipped. The length includes itself. */
 const extraAt = 8;
 
@@ -24,7 +23,7 @@ function readCount(body: Buffer, at: number): { readonly count: number; readonly
 }
 
 /** A name is stored as length, text and a zero byte. */
-export function readName(body: Buffer, at: number): { readonly name: string; readonly end: number } {
+function readName(body: Buffer, at: number): { readonly name: string; readonly end: number } {
   const start = at + 1;
   const end = start + body.readUInt8(at);
   return { name: body.toString('utf8', start, end), end: end + '\0'.length };
@@ -32,18 +31,19 @@ export function readName(body: Buffer, at: number): { readonly name: string; rea
 
 export const tableNumber = (body: Buffer): number => body.readUIntLE(0, 6);
 
-/** The body of an event of type 19. @throws RangeError */
-export function readTable(body: Buffer): LoggedTable {
+/** From the body of a table description, which comes before its rows in the log. @throws RangeError */
+export function readTableName(body: Buffer): RemoteTable & { readonly end: number } {
   const database = readName(body, namesAt);
-  const table = readName(body, database.end);
-  const columns = readCount(body, table.end);
+  const { name, end } = readName(body, database.end);
+  return { database: database.name, table: name, end };
+}
+
+/** From the body of a table description. @throws RangeError */
+export function readColumnForms(body: Buffer): readonly ColumnForm[] {
+  const columns = readCount(body, readTableName(body).end);
   const typesEnd = columns.end + columns.count;
   const meta = readCount(body, typesEnd);
-  const forms = readForms(
-    body.subarray(columns.end, typesEnd),
-    body.subarray(meta.end, meta.end + meta.count),
-  );
-  return { database: database.name, table: table.name, columns: forms };
+  return readForms(body.subarray(columns.end, typesEnd), body.subarray(meta.end, meta.end + meta.count));
 }
 
 const hasBit = (bits: Buffer, index: number): boolean =>
@@ -55,7 +55,7 @@ const hasBit = (bits: Buffer, index: number): boolean =>
  */
 export function* readRows(
   body: Buffer,
-  { columns }: Pick<LoggedTable, 'columns'>,
+  columns: readonly ColumnForm[],
   { wanted, isUpdate }: { readonly wanted: readonly number[]; readonly isUpdate: boolean },
 ): Generator<readonly LoggedValue[]> {
   const { count, end } = readCount(body, extraAt + body.readUInt16LE(extraAt));

@@ -1,0 +1,33 @@
+import { unreadable, type ChangedRows } from './change-queue.ts';
+import { columnText, type ColumnKind } from './column-text.ts';
+import { bodyOf, logEvents } from '../../../core/binary-log/log-events.ts';
+import { readColumnForms, readRows } from './row-events.ts';
+
+/** A MySQL table whose changed rows are identified by their key. */
+export interface FollowedTable {
+  readonly database: string;
+  readonly table: string;
+  /** Columns of the key: positions in the table (from 0) and types. */
+  readonly key: readonly { readonly place: number; readonly kind: ColumnKind }[];
+}
+
+/** The values of a key, in the text format of PostgreSQL. */
+export type RowKey = readonly string[];
+export const keyText = (key: RowKey): string => JSON.stringify(key);
+
+/**
+ * Keys of inserted, updated and deleted rows; for updates also the former key.
+ * @throws KlusterError binary_log_unreadable, RangeError
+ */
+export function* changedKeys({ table, map, rows }: ChangedRows<FollowedTable>): Generator<RowKey> {
+  if (rows.type === logEvents.partiallyUpdated)
+    throw unreadable(rows, 'parts of JSON values: binlog_row_value_options must be empty');
+  const wanted = table.key.map(({ place }) => place);
+  const isUpdate = rows.type === logEvents.rowsUpdated;
+  for (const values of readRows(bodyOf(rows), readColumnForms(bodyOf(map)), { wanted, isUpdate }))
+    yield table.key.map(({ kind }, index) => {
+      const value = values[index];
+      if (value === null || value === undefined) throw new RangeError('a key in the binary log is NULL');
+      return columnText(value.bytes, value.form, kind);
+    });
+}

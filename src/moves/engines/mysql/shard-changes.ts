@@ -1,0 +1,158 @@
+import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
+import {
+  ChangeQueue,
+  gtidOf,
+  RowFilter,
+  unreadable,
+  type ChangedRows,
+  type Logged,
+  type WantedChanges,
+} from '../../core/binary-log/change-queue.ts';
+import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
+import type { LogPlace } from '../../../core/binary-log/log-events.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../../core/gtid-set.ts';
+import { colonAddress } from '../../../core/model.ts';
+import { EngineSqlError } from '../../../engines/sql-error.ts';
+import type { SqlAddress } from '../../../engines/sql.ts';
+import { withMysql } from '../../../engines/mysql/session/connection.ts';
+import { executedGtids, purgedGtids, waitForGtids } from '../../../engines/mysql/replication/gtid.ts';
+import { LogStream, type LogServer } from './log-stream.ts';
+import type { TableName } from '../../../engines/mysql/user-tables.ts';
+
+/** Gets the committed transactions of a shard, each once and in order: `begin`, then `change` any number of times, then `end`. */
+export interface ChangeWriter<Table> {
+  /** @param statements DDL, and other statements that are logged as text, of any table */
+  begin(transaction: GtidEvent, statements: readonly LoggedStatement[]): Promise<void> | void;
+  change(rows: readonly ChangedRows<Table>[]): Promise<void> | void;
+  /** @param gtids two for a prepared branch and its decision */
+  end?(gtids: readonly GtidEvent[]): Promise<void>;
+}
+
+/** A new primary of a group may still be applying transactions of the former one. */
+const backlogSeconds = 60;
+
+/**
+ * By server: how far its logs were read, with a position that includes all transactions before this place. Readers are often
+ * ended and started again, and the server would search a log of up to 256 MiB each time.
+ */
+const places = new Map<string, { readonly place: LogPlace; readonly position: GtidSet }>();
+
+/**
+ * Reads the changes of tables from the primary of a shard, on any machine. Only committed transactions are passed on, so a
+ * failover cannot undo any of them; the new primary has the same GTIDs, and a new reader continues there.
+ */
+export class ShardChanges<Table extends TableName> {
+  readonly #server: LogServer;
+  readonly #wanted: WantedChanges<Table>;
+  readonly #stream: LogStream;
+  readonly #queue: ChangeQueue<Table>;
+
+  private constructor(server: LogServer, wanted: WantedChanges<Table>, stream: LogStream) {
+    this.#server = server;
+    this.#wanted = wanted;
+    this.#stream = stream;
+    this.#queue = new ChangeQueue(wanted);
+  }
+
+  /** @throws KlusterError move_interrupted, binary_log_unreadable */
+  static with<Table extends TableName, T>(
+    address: SqlAddress,
+    wanted: WantedChanges<Table>,
+    signal: AbortSignal,
+    work: (changes: ShardChanges<Table>) => Promise<T>,
+  ): Promise<T> {
+    return withMysql(address, signal, async (session) => {
+      const { position } = wanted;
+      const name = colonAddress(address);
+      if (!(await waitForGtids(session, position.toString(), backlogSeconds)))
+        throw new KlusterError('move_interrupted', `${name} has lost transactions that were copied already`);
+      if (!position.contains(GtidSet.parse(await purgedGtids(session))))
+        throw new KlusterError(
+          'binary_log_unreadable',
+          `${name} has deleted binary logs whose changes were not copied yet`,
+        );
+      const server = { address, session, signal };
+      const stream = (await resumed(server, position)) ?? (await LogStream.open(server, position, null));
+      return stream.use(() => work(new ShardChanges(server, wanted, stream)));
+    });
+  }
+
+  /** The format description event, which a server needs to apply row events. */
+  get format(): Buffer {
+    return this.#stream.format;
+  }
+
+  /** Includes all transactions that were passed to a writer. */
+  get position(): GtidSet {
+    return this.#queue.position;
+  }
+
+  /** The transactions that are committed now. */
+  async executed(): Promise<GtidSet> {
+    return GtidSet.parse(await executedGtids(this.#server.session));
+  }
+
+  /**
+   * One round: passes on exactly these transactions, except for prepared branches whose decision is not among them.
+   * @param executed a result of `executed`, or a part of it
+   * @returns whether there were new ones
+   * @throws KlusterError binary_log_unreadable
+   */
+  async readUpTo(executed: GtidSet, writer: ChangeWriter<Table>): Promise<boolean> {
+    const hasNew = !this.#queue.seen.contains(executed);
+    for (;;) {
+      for (const event of this.#stream.take()) this.#queue.read(event);
+      for (const { gtids, changes } of this.#queue.take(executed)) {
+        if (changes !== null) {
+          await writer.begin(changes.gtid, changes.statements);
+          await (changes.rows === null ? this.#readAgain(changes, writer) : writer.change(changes.rows));
+        }
+        await writer.end?.(gtids);
+      }
+      if (this.#queue.seen.contains(executed)) return hasNew;
+      await this.#stream.arrival();
+    }
+  }
+
+  /** Lets the next reader of this server begin here. Call it when the position is stored. */
+  remember(): void {
+    const place = this.#queue.firstHeld ?? this.#stream.place;
+    places.set(colonAddress(this.#server.address), { place, position: this.position });
+  }
+
+  /** Only its last event tells whether a transaction was committed, and a large one does not fit into memory until then. */
+  async #readAgain(logged: Logged<Table>, writer: ChangeWriter<Table>): Promise<void> {
+    const { source, number, length } = logged.gtid;
+    const filter = new RowFilter(this.#wanted);
+    const stream = await LogStream.open(this.#server, GtidSet.empty, logged.place);
+    await stream.use(async () => {
+      for (let read = 0; read < length;) {
+        await stream.arrival();
+        for (const event of stream.take()) {
+          if (read >= length) break;
+          const first = read === 0 ? gtidOf(event) : logged.gtid;
+          if (first?.source !== source || first.number !== number)
+            throw unreadable(logged, 'another transaction than before');
+          read += event.length;
+          const rows = filter.read(event);
+          if (rows !== null) await writer.change([rows]);
+        }
+      }
+    });
+  }
+}
+
+/** A stream from the place at which an earlier reader has ended; null if this place is of no use. */
+async function resumed(server: LogServer, position: GtidSet): Promise<LogStream | null> {
+  const last = places.get(colonAddress(server.address));
+  if (last === undefined || !position.contains(last.position)) return null;
+  const stream = await LogStream.open(server, position, last.place).catch((error: unknown) => {
+    // The log may have been deleted.
+    if (error instanceof EngineSqlError && !error.connectionLost) return null;
+    throw error;
+  });
+  if (stream?.firstCreatedAt === last.place.createdAt) return stream;
+  stream?.close();
+  return null;
+}

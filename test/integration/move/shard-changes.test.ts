@@ -1,0 +1,150 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { changedKeys, type FollowedTable } from '../../../src/moves/core/binary-log/changed-keys.ts';
+import { GtidSet } from '../../../src/core/gtid-set.ts';
+import { binaryLogs, purgeBefore } from '../../../src/engines/mysql/replication/binary-logs.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
+import { withLargePackets } from '../../../src/engines/mysql/session/large-packets.ts';
+import { RowApplier, storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
+import { ShardChanges } from '../../../src/moves/engines/mysql/shard-changes.ts';
+import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../../src/engines/sql.ts';
+import { eventually } from '../../support/catalog/catalog-probe.ts';
+import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
+
+let server: MetadataServer;
+let address: SqlAddress;
+const { signal } = new AbortController();
+const table: FollowedTable = { database: 'origin', table: 't', key: [{ place: 0, kind: 'plain' }] };
+const definition = '(id int PRIMARY KEY, body longblob)';
+
+const onServer = <T>(work: (session: SqlSession) => Promise<T>): Promise<T> =>
+  withMysql(address, signal, work);
+
+/** In one session. Returns the position afterwards. */
+const run = (...statements: readonly string[]): Promise<GtidSet> =>
+  onServer(async (session) => {
+    for (const statement of statements) await session.query(statement);
+    return GtidSet.parse(await executedGtids(session));
+  });
+
+const insert = (id: number, body = 'NULL'): string => `INSERT INTO origin.t VALUES (${String(id)}, ${body})`;
+const branch = (name: string, ...changes: readonly string[]): readonly string[] => [
+  `XA START '${name}'`,
+  ...changes,
+  `XA END '${name}'`,
+];
+
+const reading = <T>(
+  position: GtidSet,
+  work: (changes: ShardChanges<FollowedTable>) => Promise<T>,
+): Promise<T> => ShardChanges.with(address, { position, tables: [table] }, signal, work);
+
+/** The keys and statements of one round. */
+async function round(changes: ShardChanges<FollowedTable>, upTo?: GtidSet): Promise<readonly string[]> {
+  const found: string[] = [];
+  await changes.readUpTo(upTo ?? (await changes.executed()), {
+    begin: (_, statements) => void found.push(...statements.map(({ text }) => text)),
+    change: (all) => void found.push(...all.flatMap((rows) => [...changedKeys(rows)].flat())),
+  });
+  changes.remember();
+  return found;
+}
+
+const streams = (): Promise<readonly string[]> =>
+  onServer(async (session) => {
+    const all = await session.query('SHOW PROCESSLIST');
+    return all.filter((row) => textOf(row, 'Command').startsWith('Binlog')).map((row) => textOf(row, 'Id'));
+  });
+
+beforeAll(async () => {
+  server = await startMetadataServer({ hasLogs: true });
+  const { hostaddr, port, user, password } = server.options('mysql');
+  address = { hostaddr, port, user, password };
+  await run(
+    'CREATE DATABASE origin',
+    `CREATE TABLE origin.t ${definition}`,
+    `CREATE TABLE origin.copy ${definition}`,
+  );
+});
+afterAll(() => server?.stop());
+
+it('passes on each change once, through new logs and by several readers', async () => {
+  const start = await run(insert(1));
+  await run(...branch('slow', insert(2)), "XA PREPARE 'slow'");
+  const middle = await run(insert(3), 'FLUSH BINARY LOGS');
+  await run(
+    'CREATE TABLE origin.other (id int PRIMARY KEY)',
+    'INSERT INTO origin.other VALUES (1)',
+    insert(4),
+  );
+  const position = await reading(start, async (changes) => {
+    expect(await round(changes, middle)).toEqual(['3']);
+    expect(await round(changes)).toEqual([expect.stringContaining('CREATE TABLE'), '4']);
+    expect(await round(changes)).toEqual([]);
+    return changes.position;
+  });
+  await run("XA COMMIT 'slow'", insert(5));
+  expect(await reading(position, round)).toEqual(['2', '5']);
+  // The remembered place is behind this position.
+  expect(await reading(position, round)).toEqual(['2', '5']);
+  await eventually(async () => expect(await streams()).toEqual([]));
+});
+
+it('repeats large transactions and rows in a copy, unless they are rolled back', async () => {
+  const place = { database: 'origin', table: 'position' };
+  const position = await run('DELETE FROM origin.t');
+  await onServer((session) => storePosition(session, place, position.toString()));
+  const large = "REPEAT('x', 17000000)";
+  await run(...branch('kept', insert(10, large)), "XA PREPARE 'kept'");
+  await run(...branch('undone', insert(11, large)), "XA PREPARE 'undone'");
+  await run(...branch('alone', insert(12, large), insert(13)), "XA COMMIT 'alone' ONE PHASE");
+  await run('SET GLOBAL binlog_checksum = NONE', insert(14), 'SET GLOBAL binlog_checksum = CRC32');
+  await run("XA ROLLBACK 'undone'", "XA COMMIT 'kept'", 'DELETE FROM origin.t WHERE id = 13');
+  const copy = { database: 'origin', table: 'copy' };
+  await withLargePackets({ ...address, severalStatements: true }, signal, (target) =>
+    reading(position, async (changes) => {
+      const applier = await RowApplier.begin(target, { place, position }, changes.format);
+      const executed = await changes.executed();
+      await changes.readUpTo(executed, {
+        begin: ({ length }) => applier.expect(length),
+        async change(all) {
+          for (const rows of all) await applier.add(copy, rows);
+        },
+        end: (gtids) => applier.finish(gtids),
+      });
+      await applier.commit();
+      expect(applier.position).toEqual(executed);
+    }),
+  );
+  const [there, here] = await onServer(async (session) => [
+    await digestOf(session, table),
+    await digestOf(session, copy),
+  ]);
+  expect(here).toBe(there);
+  expect(here).toMatch(/^3 rows/);
+});
+
+it('reports a stream that the server has ended as a lost connection', async () => {
+  const lost = reading(await run(), async (changes) => {
+    for (const id of await streams()) await run(`KILL ${id}`);
+    await run(insert(20));
+    return round(changes);
+  });
+  await expect(lost).rejects.toMatchObject({ kind: 'engine_sql', connectionLost: true });
+});
+
+it('needs only the logs with unknown transactions', async () => {
+  const early = await run();
+  await reading(early, round);
+  const late = await run(insert(30), 'FLUSH BINARY LOGS');
+  await eventually(() =>
+    onServer(async (session) => {
+      await purgeBefore(session, (await binaryLogs(session)).at(-1)?.name ?? '');
+      expect(await binaryLogs(session)).toHaveLength(1);
+    }),
+  );
+  await run(insert(31));
+  await expect(reading(early, round)).rejects.toMatchObject({ kind: 'binary_log_unreadable' });
+  expect(await reading(late, round)).toEqual(['31']);
+});
