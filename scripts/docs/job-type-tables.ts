@@ -1,5 +1,5 @@
 import type { FieldMetadata } from '../../src/core/parameters/fields.ts';
-import { documentedJobTypes } from '../../src/http/documented-job-types.ts';
+import { documentedJobTypes } from '../../src/http/job-types.ts';
 import { immediateJobs, missions } from '../../src/manager/job-types.ts';
 
 interface Documented {

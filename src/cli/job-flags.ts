@@ -8,7 +8,7 @@ import { metadataKeyword } from '../core/parameters/fields.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
 import { withAnyIds } from '../core/parameters/names.ts';
 import { isUnit, unitExamples } from '../core/parameters/quantity.ts';
-import { idKindOf } from '../core/parameters/id-names.ts';
+import { idKindOf } from '../core/parameters/references.ts';
 import { savedText } from '../core/saved-text.ts';
 
 /** The data of a job type that the command line needs. */

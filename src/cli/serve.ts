@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { LogWatch } from '../system/bounded-log.ts';
+import { remark, type Terminal } from './terminal.ts';
 
 /** A server in this process. */
 export interface RunningServer {
@@ -24,5 +26,25 @@ export async function serveUntilSignal(start: () => Promise<RunningServer>): Pro
     await server.close();
   } finally {
     received.abort();
+  }
+}
+
+/** Limits the size of the log that `kluster up` has set for a server, while the server runs. */
+export async function boundingOwnLog<Result>(
+  terminal: Terminal,
+  path: string,
+  serve: () => Promise<Result>,
+): Promise<Result> {
+  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  const logs = new LogWatch(
+    () => [{ path, owner }],
+    (log, reason) => {
+      remark(terminal, `${log} cannot be shortened: ${reason}`);
+    },
+  );
+  try {
+    return await serve();
+  } finally {
+    await logs.stop();
   }
 }

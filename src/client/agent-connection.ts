@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { managerTlsKey, passTlsKey, type TlsKey } from '../trust/core/agent-tls.ts';
-import { isLoopback } from '../core/loopback.ts';
+import { isLoopback } from '../core/url-host.ts';
 import { machineKey, orderKey } from '../trust/core/machine-keys.ts';
 import { colonAddress, type HostPort } from '../core/model.ts';
 import {

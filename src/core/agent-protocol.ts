@@ -30,7 +30,7 @@ import type { Json, JsonObject } from './json.ts';
  *   POST   /v1/paths/strays                    { paths: string[] } → Strays below these base directories
  *   POST   /v1/vaults/probe                    { sealedAddress } → {}: a place for backups could be used from the machine
  *   GET    /v1/certificate                     → { sealed: MachineIdentity }: the key that a manager may certify
- *   PUT    /v1/keys                            { letter } → {}: accepts other keys of managers too (`key-route.ts`)
+ *   PUT    /v1/keys                            { letter } → {}: accepts other keys of managers too (`certificate-routes.ts`)
  *   PUT    /v1/certificate                     { certificate, authority } → {}: for all servers of the machine, without a restart
  *   PUT    /v1/operations/:key                 OperationRequest → OperationView: begins what may take hours, or finds it
  *   GET    /v1/operations/:key?waitMs=         → OperationView when it ends or after this time, or operation_not_found

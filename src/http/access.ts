@@ -1,6 +1,6 @@
 import { bearerToken, tokenAmong, tokenDigest } from '../trust/core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
-import { isLoopback } from '../core/loopback.ts';
+import { isLoopback } from '../core/url-host.ts';
 import type { Role } from '../core/api/roles.ts';
 
 /** A token of one person or program. Exactly one of `token` and `sha256` (hexadecimal) is set. */

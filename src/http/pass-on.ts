@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { consolePath } from './console.ts';
-import { readBody } from './emit/read-body.ts';
+import { readBody } from './emit/envelope.ts';
 import { healthPath } from './health.ts';
 import type { Leadership, OtherManagers } from './leadership.ts';
 import { logFailure } from './request-log.ts';

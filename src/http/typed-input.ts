@@ -7,7 +7,7 @@ import { metadataKeyword } from '../core/parameters/fields.ts';
 import { hasNames, idCalled, isName, withIds, type NamedCluster } from '../core/parameters/names.ts';
 import { parseParameters, shownValue } from '../core/parameters/parse.ts';
 import { isUnit, parseQuantity, unitExamples } from '../core/parameters/quantity.ts';
-import { idKindOf } from '../core/parameters/id-names.ts';
+import { idKindOf } from '../core/parameters/references.ts';
 import type { Caller } from './access.ts';
 import { maySee, requireClustersFor } from './cluster-limits.ts';
 import type { JobDefinition } from './job-types.ts';

@@ -1,8 +1,9 @@
 import type Type from 'typebox';
-import type { Violation } from '../core/errors/kluster-error.ts';
+import { Value } from 'typebox/value';
+import type { PlanJson } from '../core/api/plan-json.ts';
+import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
-import type { PlanJson } from '../core/api/plan-json.ts';
 import type { PlanNode, StepContext, StepWork } from './plan.ts';
 
 /** Job states as spelled in the API and in `cluster_general_job_log.status`. */
@@ -138,4 +139,12 @@ export function defineMission<Services>() {
   return <Paras extends Type.TObject, Prepared extends Type.TSchema>(
     mission: Mission<Services, Paras, Prepared>,
   ): Mission<Services, Paras, Prepared> => mission;
+}
+
+/** Checks the result of `prepare` against the mission's own schema. */
+export function checkedPrepared<Services>(mission: AnyMission<Services>, prepared: Json): Json {
+  if (Value.Check(mission.prepared, prepared)) return prepared;
+  const [first] = Value.Errors(mission.prepared, prepared);
+  const where = first === undefined ? '' : ` (${first.instancePath} ${first.message})`;
+  throw new KlusterError('internal', `what ${mission.jobType} prepared breaks its schema${where}`);
 }

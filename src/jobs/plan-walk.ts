@@ -1,3 +1,4 @@
+import type { PlanJson } from '../core/api/plan-json.ts';
 import { sharedAbort } from '../core/shared-abort.ts';
 import { whenAborted } from '../core/timing.ts';
 import type { PlacedNode, PlacedStep } from './placed-plan.ts';
@@ -93,5 +94,20 @@ export async function walkBackward<Services>(
       return;
     }
     case 'point_of_no_return':
+  }
+}
+
+/** A plan without its functions, for storage and display. */
+export function planJson<Services>(node: PlacedNode<Services>): PlanJson {
+  switch (node.kind) {
+    case 'step': {
+      const { title, weight = 1 } = node.step;
+      return { kind: 'step', path: node.path, title, weight };
+    }
+    case 'serial':
+    case 'parallel':
+      return { kind: node.kind, path: node.path, title: node.title, steps: node.members.map(planJson) };
+    case 'point_of_no_return':
+      return { kind: 'point_of_no_return' };
   }
 }

@@ -8,7 +8,7 @@ import { doubledDelayMs, pause, until } from '../core/timing.ts';
 import { urlHost } from '../core/url-host.ts';
 import { EngineProcess } from '../engines/engine-process.ts';
 import type { EngineUser } from '../system/engine-user.ts';
-import { LogWatch } from '../system/log-watch.ts';
+import { LogWatch } from '../system/bounded-log.ts';
 import { anyPeerAddressFlag, findEtcd } from '../engines/installation/etcd-installation.ts';
 import { findByArgument, type ProcessIdentity } from '../system/process-identity.ts';
 import { cleanEnvironment } from '../system/run-program.ts';

@@ -1,4 +1,5 @@
-import { Gauge, type Metric } from 'prom-client';
+import { Gauge, Histogram, type Metric } from 'prom-client';
+import type { JobChange } from '../jobs/environment.ts';
 import { packageVersion } from '../system/package-version.ts';
 
 /** Metrics about this manager: version and leadership. */
@@ -19,4 +20,31 @@ export function managerMetrics(isLeader: () => boolean): readonly Metric[] {
     },
   });
   return [build, leader];
+}
+
+const buckets = [1, 5, 15, 60, 300, 1800, 7200, 43_200];
+
+/** How long jobs take, and how they end. */
+export class JobMetrics {
+  readonly #durations = new Histogram({
+    name: 'kluster_job_duration_seconds',
+    help: 'Seconds from the start of a job to its end, by type and status',
+    labelNames: ['job_type', 'status'],
+    buckets,
+    registers: [],
+  });
+
+  /** For /metrics. */
+  get all(): readonly Metric[] {
+    return [this.#durations];
+  }
+
+  note({ job, events }: JobChange): void {
+    const hasEnded = events.some((event) => event.type === 'job' && event.phase === 'ended');
+    const { jobType, status, startedAt, endedAt } = job;
+    // A job that was cancelled while it waited has never started.
+    if (!hasEnded || startedAt === null || endedAt === null) return;
+    const seconds = (endedAt.getTime() - startedAt.getTime()) / 1000;
+    this.#durations.observe({ job_type: jobType, status }, Math.max(0, seconds));
+  }
 }

@@ -3,8 +3,7 @@ import Type from 'typebox';
 import { packageVersion } from '../system/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { pause } from '../core/timing.ts';
-import { bootId } from '../system/boot-id.ts';
-import { identityOf, isAlive, sendSignal, type ProcessIdentity } from '../system/process-identity.ts';
+import { bootId, identityOf, isAlive, sendSignal, type ProcessIdentity } from '../system/process-identity.ts';
 import { replaceFile } from '../system/replace-file.ts';
 import { readJsonFile, readTextFile, writeJsonFile } from '../system/json-file.ts';
 

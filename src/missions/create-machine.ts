@@ -5,11 +5,7 @@ import { defineMission } from '../jobs/mission.ts';
 import { serial, type Step, type StepContext } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
 import { agentAt, machineLock, machinesOf } from './machine/catalog.ts';
-import {
-  createMachineExample,
-  createMachineParas,
-  type CreateMachineParas,
-} from './machine/create-machine-paras.ts';
+import { createMachineExample, createMachineParas, type CreateMachineParas } from './machine/parameters.ts';
 import { directoryViolations, requireUsableDirectories } from './machine/directory-rules.ts';
 import { portRangeViolations, requestedRange } from './machine/port-range.ts';
 import { measuredNumber, missingDirectories, pathList } from './machine/rules.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { findEtcd, type EtcdInstallation } from '../engines/installation/etcd-installation.ts';
 import { isDirectory, printedVersion } from '../system/programs.ts';
-import { findVersion } from '../engines/installation/version.ts';
+import { findVersion } from '../engines/installation/engine-installation.ts';
 import { PrivateApt } from './private-apt.ts';
 import { flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';

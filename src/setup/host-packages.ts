@@ -1,5 +1,6 @@
 import { access } from 'node:fs/promises';
-import { SetupError, progress } from './report.ts';
+import { newestPostgres, oldestPostgres } from '../engines/installation/postgres-installation.ts';
+import { progress, SetupError } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 
 /** Manages the host's own packages with apt-get. Only one setup at a time may do this. */
@@ -50,4 +51,12 @@ export async function aptInstall(names: readonly string[]): Promise<void> {
   // Outdated lists have versions that no longer exist on the mirror.
   await updateLists();
   await runOrFail([...install, ...waiting], aptAdvice, options);
+}
+
+/** The newest major version among the package names that the extension supports. */
+export function newestOffered(packages: readonly string[]): number | undefined {
+  return packages
+    .map((name) => Number(/^postgresql-(\d+)$/.exec(name)?.[1]))
+    .filter((major) => major >= oldestPostgres && major <= newestPostgres)
+    .toSorted((a, b) => b - a)[0];
 }

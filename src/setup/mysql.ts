@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { findMysql, type MysqlInstallation } from '../engines/installation/installation.ts';
 import { engineMarkFile, type PrivatePrefix } from '../engines/installation/private-prefix.ts';
-import { findVersion } from '../engines/installation/version.ts';
+import { findVersion } from '../engines/installation/engine-installation.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';

@@ -1,13 +1,23 @@
 import { access, constants, readdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { removeTree } from '../system/file-tree.ts';
-import { lookUpUser } from '../system/engine-user.ts';
-import { enginesDirectory } from '../engines/installation/installation.ts';
-import { hasProcesses } from '../system/process-identity.ts';
+import {
+  enginesDirectory,
+  findEachPostgres,
+  type PostgresInstallation,
+} from '../engines/installation/installation.ts';
+import {
+  extensionDirectory,
+  extensionName,
+  installedExtension,
+  libraryDirectory,
+  packagedMark,
+} from '../engines/installation/postgres-extension.ts';
 import { engineKinds } from '../engines/registry.ts';
+import { lookUpUser } from '../system/engine-user.ts';
+import { removeTree } from '../system/file-tree.ts';
+import { hasProcesses } from '../system/process-identity.ts';
 import { findMadeUser, removeEngineUser } from './engine-user.ts';
 import type { Removable } from './removable.ts';
-import { installedExtensions } from './remove-extension.ts';
 import { progress } from './report.ts';
 
 /** Everything that setup creates in the engines directory, also for tests or when it was interrupted. */
@@ -65,4 +75,33 @@ export async function removePrograms(programs: readonly Removable[]): Promise<vo
     await remove();
     progress(`removed ${text}`);
   }
+}
+
+/** What `make install` and setup have written into the PostgreSQL of the system. */
+async function filesIn(postgres: PostgresInstallation): Promise<readonly string[]> {
+  const directory = await extensionDirectory(postgres);
+  const isOurs = (name: string): boolean =>
+    name.startsWith(`${extensionName}--`) ||
+    name === `${extensionName}.control` ||
+    name === `${extensionName}.build`;
+  const names = (await readdir(directory)).filter(isOurs);
+  return [
+    join(await libraryDirectory(postgres), `${extensionName}.so`),
+    ...names.map((name) => join(directory, name)),
+  ];
+}
+
+/** The extension in each PostgreSQL of the system. Copies of PostgreSQL are in the engines directory. */
+async function installedExtensions(): Promise<readonly Removable[]> {
+  const found = await findEachPostgres('originals');
+  const ofSystem = found.filter(({ directory }) => !directory.startsWith(join(enginesDirectory(), '/')));
+  const builds = await Promise.all(ofSystem.map(installedExtension));
+  return ofSystem
+    .filter((_, index) => builds[index]?.endsWith(packagedMark) === false)
+    .map((postgres) => ({
+      text: `the extension ${extensionName} in ${postgres.directory}`,
+      remove: async () => {
+        for (const file of await filesIn(postgres)) await removeTree(file);
+      },
+    }));
 }

@@ -4,7 +4,6 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { errorText } from '../core/errors/kluster-error.ts';
-import { firstError } from './first-error.ts';
 import { SetupError } from './report.ts';
 
 interface ProgramResult {
@@ -97,4 +96,14 @@ export async function runOrFail(
 /** apt prints the addresses of mirrors, which may contain a password. */
 function withoutPasswords(text: string): string {
   return text.replaceAll(/:\/\/[^/@\s]+@/g, '://');
+}
+
+/** The start of error lines of compilers, make, apt and dpkg. Later lines are mostly consequences. */
+const errorLine = /(?:^|[\s:])(?:fatal )?error:|^(?:E|Err:\d+|dpkg|make(?:\[\d+\])?): |^Err:/i;
+
+/** The first error in the output of a program, or its last line if no line looks like an error. */
+export function firstError(printed: string): string {
+  const lines = printed.split('\n').map((line) => line.trim());
+  const found = lines.find((line) => errorLine.test(line)) ?? lines.findLast((line) => line !== '');
+  return found ?? 'it printed nothing';
 }

@@ -9,7 +9,7 @@ import {
 } from '../engines/installation/postgres-installation.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, unpack, whileFilling } from './private-prefix.ts';
-import { newestOffered } from './postgres-packages.ts';
+import { newestOffered } from './host-packages.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail } from './run-program.ts';
 

@@ -1,4 +1,5 @@
-import { readFileSync, readdirSync, readlinkSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { hasCode } from '../core/errors/has-code.ts';
 
 /**
@@ -176,3 +177,7 @@ export function sendSignal(identity: ProcessIdentity, signal: NodeJS.Signals): b
     throw error;
   }
 }
+
+/** Changes with each start of the machine. */
+export const bootId = async (): Promise<string> =>
+  (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();

@@ -1,4 +1,4 @@
-import { idKindOf } from '../../../src/core/parameters/id-names.ts';
+import { idKindOf } from '../../../src/core/parameters/references.ts';
 import { client } from './client.ts';
 
 /** A parameter, read from its schema in /api/openapi.json. So new job types need no code here. */

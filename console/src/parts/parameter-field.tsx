@@ -1,4 +1,4 @@
-import { idKindOf } from '../../../src/core/parameters/id-names.ts';
+import { idKindOf } from '../../../src/core/parameters/references.ts';
 import type { Parameter } from '../data/job-types.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';

@@ -24,3 +24,17 @@ export const periodUs = 100_000;
 export const quotaUs = (cores: number): number => Math.max(1_000, Math.round(cores * periodUs));
 
 export const coresOfQuota = (quota: number, period: number): number => quota / period;
+
+/**
+ * Adds the token of an instance to the names of its groups. Ids are unique only within an installation, but
+ * several installations on one host share the parent group.
+ */
+export function tokened(driver: CgroupDriver, token: string): CgroupDriver {
+  const group = (id: string): string => `${id}.${token}`;
+  return {
+    version: driver.version,
+    join: (id, pid) => driver.join(group(id), pid),
+    setLimit: (id, limit) => driver.setLimit(group(id), limit),
+    remove: (id) => driver.remove(group(id)),
+  };
+}

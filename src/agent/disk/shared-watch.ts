@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DiskReport } from '../../core/agent-protocol.ts';
 import type { EngineUser } from '../../engines/installation/installation.ts';
@@ -20,7 +21,7 @@ const watches = new Map<string, SharedWatch>();
  * One watch per file system and engine user, shared by all instances, because every check starts a process
  * and has the same result for all.
  */
-export class SharedWatch {
+class SharedWatch {
   readonly #key: string;
   readonly #tenants: Set<DiskTenant>;
   readonly #watch: DiskWatch;
@@ -75,5 +76,38 @@ export class SharedWatch {
     if (this.#tenants.size > 0 || watches.get(this.#key) !== this) return;
     watches.delete(this.#key);
     this.#watch.stop();
+  }
+}
+
+/** Worst state first. */
+const severity: readonly DiskReport['state'][] = ['frozen', 'failing', 'full', 'low', 'room'];
+
+/** The disks with directories of one instance. */
+export class InstanceDisks {
+  readonly #watches: readonly { readonly watch: SharedWatch; readonly leave: () => void }[];
+
+  /** Creates one watch per file system. The engine's user must be able to write to the directories. */
+  constructor(directories: readonly string[], user: EngineUser, changed: () => void) {
+    const byDevice = new Map(
+      directories.flatMap((directory) => {
+        const found = statSync(directory, { throwIfNoEntry: false });
+        return found === undefined ? [] : [[found.dev, directory] as const];
+      }),
+    );
+    this.#watches = [...byDevice].map(([device, directory]) => {
+      const tenant = { directory, changed };
+      const watch = SharedWatch.join(device, user, tenant);
+      return { watch, leave: () => watch.leave(tenant) };
+    });
+  }
+
+  /** Report of the disk in the worst state. */
+  get report(): DiskReport | null {
+    const reports = this.#watches.map(({ watch }) => watch.report);
+    return severity.flatMap((state) => reports.find((report) => report.state === state) ?? [])[0] ?? null;
+  }
+
+  stop(): void {
+    for (const { leave } of this.#watches) leave();
   }
 }

@@ -6,7 +6,7 @@ import type { ProcessIdentity } from '../../system/process-identity.ts';
 import type { CgroupDriver } from '../cgroup/driver.ts';
 import { engineProcesses, takeOver } from './engine-owner.ts';
 import { EngineProcess, type ProcessExit } from '../../engines/engine-process.ts';
-import { endsInOrder } from './in-order.ts';
+import { endsInOrder } from './shut-down.ts';
 import { restoreTemporary, type OwnedDirectories } from './instance-directories.ts';
 import { fileSize, logSince, errorLines } from './log-tail.ts';
 import { assertPortsFree } from '../../system/ports.ts';

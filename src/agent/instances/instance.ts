@@ -11,7 +11,7 @@ import { whenNotBusy } from '../cgroup/files.ts';
 import { engineProcesses } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
 import type { ProcessExit } from '../../engines/engine-process.ts';
-import { afterEnd } from './after-end.ts';
+import { afterEnd } from './shut-down.ts';
 import { EngineRun } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from '../cgroup/apply-limit.ts';
 import { makeDirectories, removeDirectories, type OwnedDirectories } from './instance-directories.ts';

@@ -1,22 +1,22 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDeadlineError } from '../../core/abort.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
+import type { Logger } from 'pino';
+import { detectCgroup } from '../cgroup/detect.ts';
+import { tokened } from '../cgroup/driver.ts';
+import { whenNotBusy } from '../cgroup/files.ts';
+import { RecordStore, type InstanceRecord } from '../instance-record.ts';
+import { isDeadlineError, withDeadline } from '../../core/abort.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { within } from '../../core/timing.ts';
+import { EngineProcess } from '../../engines/engine-process.ts';
 import type { EngineInstance } from '../../engines/engine.ts';
+import { engineKinds } from '../../engines/registry.ts';
 import { lockFile } from '../../system/file-lock.ts';
 import type { ProcessIdentity } from '../../system/process-identity.ts';
-import { engineKinds } from '../../engines/registry.ts';
-import { detectCgroup } from '../cgroup/detect.ts';
-import { whenNotBusy } from '../cgroup/files.ts';
-import { tokened } from '../cgroup/tokened.ts';
 import { engineProcesses } from './engine-owner.ts';
-import { EngineProcess } from '../../engines/engine-process.ts';
 import { Engines } from './engines.ts';
-import { endsInOrder } from './in-order.ts';
 import { removeDirectories } from './instance-directories.ts';
-import { RecordStore, type InstanceRecord } from '../instance-record.ts';
 
 export interface ShutDownOptions {
   /** State directory of an agent that has ended or will end soon. */
@@ -128,4 +128,39 @@ async function removeAll(found: readonly Found[], store: RecordStore): Promise<r
     await store.delete(instanceId);
   }
   return foreign;
+}
+
+/** In ms; longer than an engine normally needs to end the waiting commits of its clients. */
+const closingMs = 6_000;
+
+/**
+ * Whether the process can be shut down safely. Otherwise, or if it does not answer in time, it must be
+ * killed.
+ */
+export async function endsInOrder(engine: EngineInstance): Promise<boolean> {
+  const ask = engine.mayEndInOrder?.bind(engine);
+  if (ask === undefined) return true;
+  try {
+    return await withDeadline(closingMs, undefined, ask);
+  } catch (error) {
+    if (isDeadlineError(error)) return false;
+    throw error;
+  }
+}
+
+interface Ended {
+  readonly engine: EngineInstance;
+  readonly logger: Logger;
+}
+
+/** Never fails, e.g. on a full disk: the next start then treats the data as after a failure of the machine. */
+export async function afterEnd({ engine, logger }: Ended): Promise<void> {
+  try {
+    await engine.afterEnd?.();
+  } catch (error) {
+    logger.warn(
+      { datadir: engine.datadir, reason: errorText(error) },
+      'the files of an ended server are not synced',
+    );
+  }
 }

@@ -1,6 +1,6 @@
 import { withDeadline } from '../../core/abort.ts';
 import type { InstanceStanding } from '../../core/agent-protocol.ts';
-import { BranchAges } from '../../core/branch-ages.ts';
+import { BranchAges } from '../../core/global-transaction.ts';
 import type { StandingSample, StandingSession } from '../../engines/engine.ts';
 import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 

@@ -1,6 +1,6 @@
 import type { InstanceView } from '../../core/agent-protocol.ts';
 import type { EngineInstance } from '../../engines/engine.ts';
-import { InstanceDisks } from '../disk/disks.ts';
+import { InstanceDisks } from '../disk/shared-watch.ts';
 import { HealthOfRuns } from './heartbeat.ts';
 
 export interface VitalSignsOptions {

@@ -3,9 +3,8 @@ import { isIP } from 'node:net';
 import type { Logger } from 'pino';
 import { bearerToken, tokenAmong, tokenDigest } from '../../trust/core/bearer-tokens.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import { isLoopback } from '../../core/loopback.ts';
+import { hostName, isLoopback } from '../../core/url-host.ts';
 import { localReaders, unsealReaders, type MetricReaders } from '../../trust/core/metric-readers.ts';
-import { hostName } from '../../core/url-host.ts';
 import { readPlainFile } from '../../system/plain-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 

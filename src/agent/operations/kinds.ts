@@ -2,13 +2,15 @@ import { archiveLogsOperation } from '../../backups/agent/operations/archive-log
 import { copyRowsOperation } from '../../moves/agent/operations/copy-rows.ts';
 import { copyTableRowsOperation } from '../../moves/agent/operations/copy-table-rows.ts';
 import { copyTablesOperation } from '../../backups/agent/operations/copy-tables.ts';
-import { describeBackupsOperation } from '../../backups/agent/operations/describe-backups.ts';
-import { findBackupsOperation } from '../../backups/agent/operations/find-backups.ts';
-import { missingImagesOperation } from '../../backups/agent/operations/missing-images.ts';
+import {
+  describeBackupsOperation,
+  findBackupsOperation,
+  missingImagesOperation,
+  removeBackupsOperation,
+} from '../../backups/agent/operations/stored-backups.ts';
 import { dropTableFilesOperation } from '../../moves/agent/operations/drop-table-files.ts';
 import { followTablesOperation } from '../../moves/agent/operations/follow-tables.ts';
 import type { OperationKind } from './operation.ts';
-import { removeBackupsOperation } from '../../backups/agent/operations/remove-backups.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
 import { tryImageOperation } from '../../backups/agent/operations/try-image.ts';
 import { storeImageOperation } from '../../backups/agent/operations/store-image.ts';

@@ -16,8 +16,7 @@ import { FigureMeter } from '../../engines/figure-meter.ts';
 import type { Instances } from '../instances/instances.ts';
 import type { MachineMetrics } from '../monitoring/machine-metrics.ts';
 import { machineFigureSources } from './machine-figures.ts';
-import { noRecords, type RecordedValues, type RingFile } from './ring-file.ts';
-import { RingFiles } from './ring-files.ts';
+import { noRecords, RingFiles, type RecordedValues, type RingFile } from './ring-file.ts';
 import { ServerFigures } from './server-figures.ts';
 import { recordedPart, thinOut, wantedFigures } from './thin-out.ts';
 

@@ -3,7 +3,7 @@ import { jobsUnderLock } from '../../catalog/jobs.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
 import { runOnce } from '../../client/agent-operation.ts';
 import { descriptionFolder } from '../core/folders.ts';
-import { leftBackups } from '../core/old-series.ts';
+import { leftBackups } from '../core/retention.ts';
 import { installationName } from '../../trust/core/seal.ts';
 import { backupLock } from '../core/lock.ts';
 import type { Services } from '../../jobs/services.ts';

@@ -1,7 +1,6 @@
 import { isDeadlineError, linkedSignal, withDeadline } from '../../core/abort.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { doubledDelayMs, sleep, type Doubling } from '../../core/timing.ts';
-import { checkedName } from './object-name.ts';
 import type { ByteRange, StoredObject, Vault } from './vault.ts';
 
 export interface RepetitionPolicy extends Doubling {
@@ -106,4 +105,21 @@ async function abortedAfterwards<T>(
     linked.release();
     linked.abort(new Error('the call has ended'));
   }
+}
+
+/**
+ * Parts separated by `/`, with letters, digits, `.`, `_` and `-`, not beginning with a dot. Every kind of
+ * vault accepts such names.
+ */
+const allowed = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$/;
+const longestName = 400;
+
+/**
+ * Checks a name. Names also come from manifests, which somebody with write access to the storage could have
+ * changed.
+ * @throws KlusterError vault_refused
+ */
+function checkedName(name: string): string {
+  if (allowed.test(name) && name.length <= longestName) return name;
+  throw new KlusterError('vault_refused', `${JSON.stringify(name)} is not a valid object name`);
 }

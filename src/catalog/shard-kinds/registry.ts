@@ -1,5 +1,5 @@
-import { clusterShards } from './clusters/kind.ts';
-import { metadataShard } from './metadata/kind.ts';
+import { clusterShards } from './clusters.ts';
+import { metadataShard } from './metadata.ts';
 import type { OpenShardKind } from './sources.ts';
 
 /** All kinds of shards. */

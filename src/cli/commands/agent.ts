@@ -18,8 +18,7 @@ import {
   type GlobalOptions,
   type RunningAgent,
 } from '../context.ts';
-import { boundingOwnLog } from '../own-log.ts';
-import { serveUntilSignal, type RunningServer } from '../serve.ts';
+import { boundingOwnLog, serveUntilSignal, type RunningServer } from '../serve.ts';
 import { remark, type Terminal } from '../terminal.ts';
 import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 

@@ -7,8 +7,7 @@ import { readHomeConfig } from '../../manager/home-config.ts';
 import { printLine } from '../terminal.ts';
 import { ensureServer, stopServer } from '../up/servers.ts';
 import { homeOf, managerUrls, type CliContext, type GlobalOptions } from '../context.ts';
-import { boundingOwnLog } from '../own-log.ts';
-import { serveUntilSignal } from '../serve.ts';
+import { boundingOwnLog, serveUntilSignal } from '../serve.ts';
 
 /** `kluster manager`: runs the manager in the foreground, for service supervisors such as systemd. */
 export function addManagerCommand(program: Command, context: CliContext): void {

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { isLoopback } from '../../core/loopback.ts';
+import { isLoopback } from '../../core/url-host.ts';
 import { proxyKinds } from '../../engines/proxy-kinds.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { connectionUrl } from '../connection-url.ts';

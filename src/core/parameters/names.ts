@@ -5,7 +5,7 @@ import { sameAddress, type HostPort } from '../model.ts';
 import { parseHostPort } from './address.ts';
 import { metadataKeyword } from './fields.ts';
 import { normaliseParas, shownValue } from './parse.ts';
-import { idKindOf, type IdKind } from './id-names.ts';
+import { idKindOf, type IdKind } from './references.ts';
 
 export interface Named {
   readonly id: number;

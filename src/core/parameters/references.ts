@@ -1,7 +1,6 @@
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import type { HostPort } from '../model.ts';
 import { metadataKeyword } from './fields.ts';
-import { idKindOf } from './id-names.ts';
 
 /** An object of a cluster that a parameter identifies. */
 export type Reference =
@@ -32,3 +31,16 @@ function named(name: string, property: Json | undefined, paras: JsonObject): rea
   if (names === 'node') return [{ kind: 'node', at: { hostaddr: value, port: Number(paras['port']) } }];
   return [];
 }
+
+/** Parameters with these names are the same in all job types, for example `src_cluster_id`. */
+const idNames = [
+  [/(^|_)cluster_id$/, 'cluster'],
+  [/(^|_)shard_id$/, 'shard'],
+  [/(^|_)comp_id$/, 'comp'],
+] as const;
+
+export type IdKind = (typeof idNames)[number][1];
+
+/** Undefined if a parameter of this name is no id of a cluster, shard or compute node. */
+export const idKindOf = (parameter: string): IdKind | undefined =>
+  idNames.find(([pattern]) => pattern.test(parameter))?.[1];

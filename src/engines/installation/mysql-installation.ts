@@ -1,10 +1,9 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import type { EngineInstallation } from './engine-installation.ts';
+import { findVersion, isAtLeast, type EngineInstallation } from './engine-installation.ts';
 import { readPrivatePrefix, type PrivatePrefix } from './private-prefix.ts';
 import { firstHolding, isDirectory, printedVersion, programPath, programsIn } from '../../system/programs.ts';
-import { findVersion, isAtLeast } from './version.ts';
 
 /**
  * MySQL with the directories that mysqld needs as options, because it may have been moved after its build.

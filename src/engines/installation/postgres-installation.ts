@@ -1,9 +1,8 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import type { EngineInstallation } from './engine-installation.ts';
+import { findVersion, type EngineInstallation } from './engine-installation.ts';
 import { isDirectory, isProgram, printedVersion, programPath, programsIn } from '../../system/programs.ts';
-import { findVersion } from './version.ts';
 
 /** PostgreSQL; `directory` is the parent of `bin`. */
 export interface PostgresInstallation extends EngineInstallation {

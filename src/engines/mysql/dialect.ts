@@ -1,4 +1,4 @@
-import { isAtLeast } from '../installation/version.ts';
+import { isAtLeast } from '../installation/engine-installation.ts';
 
 /** Differences between the supported MySQL versions (8.4 and newer). */
 export interface MysqlDialect {

@@ -1,7 +1,6 @@
 import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
 import { poolerRole } from '../postgres/configuration.ts';
-import type { PgbouncerLayout } from './layout.ts';
-import type { PgbouncerInstanceSpec } from './spec.ts';
+import type { PgbouncerInstanceSpec, PgbouncerLayout } from './spec.ts';
 
 /** Each needs a file descriptor and some kilobytes. */
 const mostClients = 10_000;

@@ -1,11 +1,10 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { EngineInstallation } from '../installation/engine-installation.ts';
+import { findVersion, isAtLeast, type EngineInstallation } from '../installation/engine-installation.ts';
 import { enginesDirectory, firstUsable, type FindOptions } from '../installation/installation.ts';
 import { isProgram, printedVersion, programPath, programsIn } from '../../system/programs.ts';
 import type { ProgramCommand } from '../../system/run-program.ts';
-import { findVersion, isAtLeast } from '../installation/version.ts';
 
 /**
  * Older ones lose prepared statements when clients share a connection (before 1.21), and have no signal that ends them

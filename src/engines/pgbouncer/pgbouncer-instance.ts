@@ -15,9 +15,8 @@ import { replaceFile } from '../../system/replace-file.ts';
 import { cleanEnvironment } from '../../system/run-program.ts';
 import type { SqlRow } from '../sql.ts';
 import { consoleLogin, pgbouncerConfiguration, pgbouncerUsers } from './configuration.ts';
-import { pgbouncerLayout, type PgbouncerLayout } from './layout.ts';
+import { pgbouncerLayout, type PgbouncerInstanceSpec, type PgbouncerLayout } from './spec.ts';
 import { readPgbouncerMetrics } from './metrics.ts';
-import type { PgbouncerInstanceSpec } from './spec.ts';
 
 type PgbouncerInstanceInput = InstanceInput<PgbouncerInstanceSpec> & {
   /** @throws KlusterError engine_missing */

@@ -1,7 +1,6 @@
 import { urlHost } from '../../core/url-host.ts';
 import { proxyDirectoryId } from '../mysql/proxy-directory.ts';
-import type { RouterLayout } from './layout.ts';
-import type { RouterInstanceSpec } from './spec.ts';
+import type { RouterInstanceSpec, RouterLayout } from './spec.ts';
 
 /** Distance from the port for writes to the port for reads from replicas. */
 export const readPortOffset = 1;

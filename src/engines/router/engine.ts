@@ -1,10 +1,23 @@
 import { defineEngine } from '../engine-kind.ts';
-import { storageUser } from '../../system/engine-user.ts';
 import { findMysql, type FindOptions, type MysqlInstallation } from '../installation/installation.ts';
 import { Installed } from '../installed.ts';
-import { mysqlProxy } from './proxy-kind.ts';
+import type { ProxyKind } from '../proxy-kind.ts';
+import { storageUser } from '../../system/engine-user.ts';
 import { RouterInstance } from './router-instance.ts';
-import { routerSpec } from './spec.ts';
+import { routerSpec, type RouterInstanceSpec } from './spec.ts';
+
+const mysqlProxy: ProxyKind = {
+  name: 'proxy',
+  parameter: 'install_proxysql',
+  purpose: 'for applications that use MySQL',
+  remedy: 'run `kluster setup` there, or install the package mysql-router',
+  protocol: 'mysql',
+  spec: (common, members): RouterInstanceSpec => ({
+    ...common,
+    engine: 'router',
+    members: members.map(({ hostaddr, port }) => ({ hostaddr, port })),
+  }),
+};
 
 /** MySQL Router comes with MySQL, but packages of distributions have it apart. @throws KlusterError engine_missing */
 async function findRouter(where: FindOptions): Promise<MysqlInstallation> {

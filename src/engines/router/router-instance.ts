@@ -10,8 +10,7 @@ import { isDirectory } from '../../system/programs.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 import { cleanEnvironment, runProgram } from '../../system/run-program.ts';
 import { isUsableState, readPortOffset, routerConfiguration, routerState } from './configuration.ts';
-import { routerLayout, type RouterLayout } from './layout.ts';
-import type { RouterInstanceSpec } from './spec.ts';
+import { routerLayout, type RouterInstanceSpec, type RouterLayout } from './spec.ts';
 
 type RouterInstanceInput = InstanceInput<RouterInstanceSpec> & {
   /** @throws KlusterError engine_missing */

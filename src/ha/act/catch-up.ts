@@ -3,7 +3,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { executedGtids, waitForGtids } from '../../engines/mysql/replication/gtid.ts';
 import { freeingApplier, type Applying } from './free-applier.ts';
-import { sessionOf } from './opened-session.ts';
+import { sessionOf } from './shard-context.ts';
 
 /** Allowed lag of the target, as execution time in ms, before writes are stopped. */
 const closeEnoughMs = 100;

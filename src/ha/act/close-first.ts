@@ -3,7 +3,7 @@ import { errorText } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { closeForWrites, closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
-import { sessionOf } from './opened-session.ts';
+import { sessionOf } from './shard-context.ts';
 import type { RepairContext } from './repair-context.ts';
 
 /** Closing normally ends within two seconds. A server with a hung disk may not even accept a connection. */

@@ -13,7 +13,7 @@ import { follow } from './follow.ts';
 import { freeingApplier, makeRoomForWrites, type Applying } from './free-applier.ts';
 import { openPrimary } from './open-primary.ts';
 import { reachableCandidates } from './reachable-candidates.ts';
-import { safeSuccessor } from './safe-successor.ts';
+import { safeSuccessor } from './choose-successor.ts';
 import type { RepairContext } from './repair-context.ts';
 import { Rerouting } from './rerouting.ts';
 

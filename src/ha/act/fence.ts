@@ -1,13 +1,15 @@
+import { randomUUID } from 'node:crypto';
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import { linkedSignal } from '../../core/abort.ts';
-import { GtidSet } from '../../core/gtid-set.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
+import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { pause, whenAborted } from '../../core/timing.ts';
 import { readChannel, stopReceiver } from '../../engines/mysql/replication/channel.ts';
 import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { readRelayLoss } from '../../engines/mysql/replication/relay-loss.ts';
 import type { SqlSession } from '../../engines/sql.ts';
+import type { RepairContext } from './repair-context.ts';
 
 export interface Fenced {
   readonly node: StorageNode;
@@ -92,4 +94,20 @@ function fenceReplica(access: NodeAccess, node: StorageNode, signal: AbortSignal
     return { node, follows, isComplete, gtids: executed.union(GtidSet.parse(await receivedGtids(session))) };
   };
   return access.mysql(node, signal, stop);
+}
+
+/**
+ * In ms; a process that waits for a hung disk ends only when the disk answers, so the caller does not wait
+ * for it.
+ */
+const killWaitMs = 8000;
+
+/** Kills the server process of a node. Its agent restarts it as soon as its disk accepts writes. */
+export async function killServer(
+  { agents }: Pick<RepairContext, 'agents'>,
+  node: StorageNode,
+  signal: AbortSignal,
+): Promise<void> {
+  const options = { signal, deadlineMs: killWaitMs };
+  await agents.of(node).killAndStart(node.instanceId, `kill ${randomUUID()}`, options);
 }

@@ -1,4 +1,5 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import type { StorageNodeId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import {
   followSource,
@@ -10,8 +11,9 @@ import {
 } from '../../engines/mysql/replication/channel.ts';
 import { receivedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { applyReceived } from '../../engines/mysql/replication/interrupted-branch.ts';
-import { makeReadOnly, closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
+import { closeAndDisconnect, makeReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
+import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
 import { freeingApplier } from './free-applier.ts';
@@ -70,4 +72,35 @@ async function leave(session: SqlSession, at: string): Promise<void> {
     );
   }
   await stopChannel(session);
+}
+
+/**
+ * Failures in a row, each after ten seconds. A single one may only mean that the old source did not answer.
+ */
+const patience = 3;
+
+/**
+ * Kills a server that repeatedly does not answer when it is told to follow. If a replication thread hangs,
+ * for example on a full disk, every statement about replication hangs too, even after the client has
+ * disconnected. Killing the process loses nothing: received transactions are in the relay logs.
+ */
+export class HungFollows {
+  readonly #hangs = new Map<StorageNodeId, number>();
+
+  /** @throws the error of `follow`, or of `kill` when `kill` is called instead */
+  async attempt(node: StorageNodeId, follow: () => Promise<void>, kill: () => Promise<void>): Promise<void> {
+    try {
+      await follow();
+      this.#hangs.delete(node);
+    } catch (error) {
+      const hangs = isUnanswered(error) ? (this.#hangs.get(node) ?? 0) + 1 : 0;
+      this.#hangs.set(node, hangs % patience);
+      if (hangs < patience) throw error;
+      await kill();
+    }
+  }
+}
+
+function isUnanswered(error: unknown): boolean {
+  return error instanceof EngineSqlError && error.symbol === 'ETIMEDOUT';
 }

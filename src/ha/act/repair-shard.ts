@@ -1,20 +1,24 @@
 import type { StorageNode } from '../../core/model.ts';
 import { startChannel } from '../../engines/mysql/replication/channel.ts';
-import { leaveGroup } from '../../engines/mysql/replication/group.ts';
+import {
+  bootstrapGroup,
+  joinGroup,
+  leaveGroup,
+  ownGroupState,
+} from '../../engines/mysql/replication/group.ts';
 import { closeAndDisconnect } from '../../engines/mysql/replication/read-only.ts';
 import { commitEmptyTransaction } from '../../engines/mysql/replication/semi-sync.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
 import { failOver } from './fail-over.ts';
+import { killServer } from './fence.ts';
 import { follow } from './follow.ts';
-import { bootstrapAgain, joinAgain } from './join-again.ts';
-import { killServer } from './kill-server.ts';
 import { openPrimary } from './open-primary.ts';
-import { changeAcknowledgements } from './set-acknowledgements.ts';
 import { pushTopology } from './push-topology.ts';
 import { requestRebuild } from './rebuild-request.ts';
 import type { RepairContext } from './repair-context.ts';
+import { changeAcknowledgements } from './set-acknowledgements.ts';
 
 /** For actions without limits of their own. */
 const usualLimits = { statementTimeoutMs: 60_000 };
@@ -80,4 +84,33 @@ async function closeNode(context: RepairContext, node: StorageNode, signal: Abor
     if (!(error instanceof EngineSqlError)) throw error;
     await killServer(context, node, signal);
   }
+}
+
+/**
+ * In ms. Joining normally takes seconds, but a minute when the group loses its majority meanwhile; no check
+ * of the group could run then. The server continues the statement without the client and refuses another one
+ * until it has ended (seen with 9.7).
+ */
+const joinPatienceMs = 5000;
+
+/** Brings a server back into its group after it was down or expelled. */
+export async function joinAgain(session: SqlSession): Promise<void> {
+  await leaveFormer(session);
+  await joinGroup(session, joinPatienceMs);
+}
+
+/** Bootstraps the group again with this server, when no member runs; see `bootstrapGroup`. */
+export async function bootstrapAgain(session: SqlSession): Promise<void> {
+  await leaveFormer(session);
+  await bootstrapGroup(session);
+}
+
+/**
+ * Leaves the old group first. An expelled member, or one without a majority, refuses to start replication: it
+ * has closed its client connections (group_replication_exit_state_action) or tries to rejoin for a quarter of
+ * an hour (group_replication_autorejoin_tries). If all other members were killed, the shard would stay down.
+ */
+async function leaveFormer(session: SqlSession): Promise<void> {
+  if ((await ownGroupState(session)) === 'ERROR') await leaveGroup(session);
+  await session.execute('SET GLOBAL offline_mode = OFF');
 }

@@ -1,6 +1,8 @@
 import type { ShardRecord } from '../../catalog/shard-records.ts';
-import { keepApplicationAccount } from '../../engines/mysql/accounts/application-account.ts';
-import { keepProxyAccount } from '../../engines/mysql/accounts/proxy-account.ts';
+import {
+  keepApplicationAccount,
+  keepProxyAccount,
+} from '../../engines/mysql/accounts/application-account.ts';
 import { keepProxyDirectory } from '../../engines/mysql/proxy-directory.ts';
 import { isSuperReadOnly } from '../../engines/mysql/replication/read-only.ts';
 

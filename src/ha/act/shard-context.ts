@@ -1,8 +1,9 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { ShardLedger } from '../../catalog/shard-ledger.ts';
 import type { ShardRecord } from '../../catalog/shard-records.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ShardId } from '../../core/ids.ts';
+import type { SqlSession } from '../../engines/sql.ts';
 
 /** A shard whose primary will be moved. */
 export interface ShardContext extends ShardRecord {
@@ -22,4 +23,17 @@ export async function readShardContext(
   throw new KlusterError('switchover_refused', `there is no shard ${String(id)}`, {
     code: 70_027,
   });
+}
+
+/**
+ * A session without which a switchover cannot continue.
+ * @throws KlusterError switchover_refused
+ */
+export function sessionOf(outcome: PromiseSettledResult<SqlSession> | undefined): SqlSession {
+  if (outcome?.status === 'fulfilled') return outcome.value;
+  throw new KlusterError(
+    'switchover_refused',
+    `a node cannot be connected to: ${outcome === undefined ? 'no session' : errorText(outcome.reason)}`,
+    { code: 70_021, cause: outcome?.reason },
+  );
 }

@@ -3,7 +3,7 @@ import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { electPrimary, groupMembers } from '../../engines/mysql/replication/group.ts';
 import { serverUuid } from '../../engines/mysql/replication/gtid.ts';
 import type { SqlSession } from '../../engines/sql.ts';
-import { sessionOf } from './opened-session.ts';
+import { sessionOf } from './shard-context.ts';
 import { PhaseClock } from './phase-clock.ts';
 import { Rerouting } from './rerouting.ts';
 import type { Switchover, SwitchoverResult } from './switch-over.ts';

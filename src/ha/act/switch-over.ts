@@ -9,12 +9,11 @@ import { executedGtids, serverUuid, waitForGtids } from '../../engines/mysql/rep
 import { closeForWrites, makeWritable } from '../../engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { freeingApplier, makeRoomForWrites } from './free-applier.ts';
-import { sessionOf } from './opened-session.ts';
+import { sessionOf, type ShardContext } from './shard-context.ts';
 import { followIn, type Following } from './follow.ts';
 import { becomePrimary, leaveSource } from './open-primary.ts';
 import { PhaseClock } from './phase-clock.ts';
 import { Rerouting } from './rerouting.ts';
-import type { ShardContext } from './shard-context.ts';
 
 export interface Switchover {
   readonly context: ShardContext;

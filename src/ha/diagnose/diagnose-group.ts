@@ -5,8 +5,14 @@ import type { Diagnosis } from './diagnosis.ts';
 import { otherDisk } from './disk-faults.ts';
 import { errantNode } from './errant-node.ts';
 import { groupPrimaryDisk } from './group-disk.ts';
-import { oneRebuild } from './one-rebuild.ts';
-import { addresses, busyPrimary, healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
+import {
+  addresses,
+  busyPrimary,
+  healthy,
+  oneRebuild,
+  staleRoute,
+  unreachableNode,
+} from './shared-diagnoses.ts';
 import { type NodeAnswer, type ShardObservation } from '../observe/shard-observation.ts';
 import { answered, writtenOutsideGroup, type Answered } from '../observe/evidence.ts';
 

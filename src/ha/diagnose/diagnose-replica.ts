@@ -4,7 +4,7 @@ import { stoppedAtInterruptedBranch } from '../../engines/mysql/replication/inte
 import { diskTrouble } from '../observe/disk-report.ts';
 import { rebuild, type Diagnosis } from './diagnosis.ts';
 import { errantNode, unsavableNode } from './errant-node.ts';
-import { oneRebuild } from './one-rebuild.ts';
+import { oneRebuild } from './shared-diagnoses.ts';
 import { type NodeObservation, type ShardObservation } from '../observe/shard-observation.ts';
 import { errantOf, isBroken, isStarved, ownTransactions, type Answered } from '../observe/evidence.ts';
 

@@ -1,16 +1,16 @@
+import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { dueChange, heldPrimary, pendingStarvation } from './degrade.ts';
-import { otherDisk, primaryDisk } from './disk-faults.ts';
 import { diskTrouble } from '../observe/disk-report.ts';
+import { acknowledgingReplicas, answered, demanded, isStarved, type Answered } from '../observe/evidence.ts';
+import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
+import { dueChange, heldPrimary, pendingStarvation } from './degrade.ts';
 import { replicaFault } from './diagnose-replica.ts';
+import type { Diagnosis } from './diagnosis.ts';
+import { otherDisk, primaryDisk } from './disk-faults.ts';
 import { incompleteReplicas } from './incomplete-replicas.ts';
 import { cutOffReplica, isolatedPrimary } from './isolated-primary.ts';
-import type { Diagnosis } from './diagnosis.ts';
-import { healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
-import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
+import { addresses, healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
 import { silentPrimary } from './silent-primary.ts';
-import { unacknowledgedCommits } from './unacknowledged-commits.ts';
-import { answered, demanded, isStarved, type Answered } from '../observe/evidence.ts';
 
 /** For no_rep and rbr: the catalog names the primary. */
 export function diagnoseSource(shard: ShardObservation): Diagnosis {
@@ -106,4 +106,31 @@ function ofAnswered(
   judge: (primary: Answered) => Diagnosis | null,
 ): Diagnosis | null {
   return answer === null ? null : judge({ node, answer });
+}
+
+/**
+ * For rbr: finds commits that wait for an acknowledgement that never comes. A replica does not acknowledge a
+ * transaction it already has, if its connection broke in between or started before semi-sync was on. The
+ * acknowledgement of a later transaction also counts for the earlier one, but without other commits there is
+ * no later one.
+ */
+function unacknowledgedCommits(shard: ShardObservation, primary: Answered): Diagnosis | null {
+  const { superReadOnly, commitsWaiting, acknowledgements, gtids } = primary.answer;
+  if (shard.haMode !== 'rbr' || superReadOnly || commitsWaiting === 0) return null;
+  const { agent } = shard.nodes.find(({ node }) => node.id === primary.node.id) ?? { agent: null };
+  // Short waits are normal. The agent reports when no commit has ended for seconds.
+  if (agent?.instance?.standing?.stalled !== true || isStarved(shard, primary)) return null;
+  const executed = GtidSet.parse(gtids);
+  const holders = acknowledgingReplicas(shard, primary).filter(
+    ({ answer }) => answer !== null && !executed.contains(GtidSet.parse(answer.gtids)),
+  );
+  if (acknowledgements === 0 || holders.length < acknowledgements) return null;
+  const verb = holders.length === 1 ? 'has' : 'have';
+  return {
+    state: 'primary_unheard',
+    reason:
+      `commits on ${colonAddress(primary.node)} wait: ${addresses(holders)} ${verb} received them, but lost the connection before ` +
+      'the acknowledgement. Committing an empty transaction, whose acknowledgement covers them',
+    action: { kind: 'commit_nothing', node: primary.node },
+  };
 }

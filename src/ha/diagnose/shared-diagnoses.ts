@@ -1,6 +1,6 @@
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
-import type { Diagnosis } from './diagnosis.ts';
-import { type NodeObservation, type ShardObservation } from '../observe/shard-observation.ts';
+import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
+import type { Diagnosis, RebuildAction } from './diagnosis.ts';
 
 export const healthy: Diagnosis = { state: 'healthy', reason: 'every node works', action: null };
 
@@ -35,4 +35,18 @@ export function unreachableNode(shard: ShardObservation): Diagnosis | null {
     reason: `no answer from ${addresses(silent)}; their agents restart them`,
     action: null,
   };
+}
+
+/** One rebuild at a time. The node is chosen among the candidates when the job is submitted. */
+export function oneRebuild(
+  faults: readonly Diagnosis[],
+  urgent: boolean,
+): (Diagnosis & { readonly action: RebuildAction }) | null {
+  const all = faults.flatMap(({ action, ...fault }) =>
+    action?.kind === 'rebuild' ? [{ ...fault, action }] : [],
+  );
+  const [first, ...rest] = all;
+  if (first === undefined) return null;
+  const others = rest.map(({ action: { node, cause } }) => ({ node, cause }));
+  return { ...first, action: { ...first.action, others, urgent } };
 }

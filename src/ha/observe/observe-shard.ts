@@ -5,8 +5,7 @@ import { observeNode } from './observe-node.ts';
 import { observeRoutes } from './routes.ts';
 import type { AgentReport, FailoverPolicy, NodeObservation, ShardObservation } from './shard-observation.ts';
 import { diskTrouble, freshReportMs } from './disk-report.ts';
-import type { Since } from './since.ts';
-import type { Silences } from './silences.ts';
+import type { Silences, Since } from './silences.ts';
 import { answered, isIsolated, isSpoilt, isStarved } from './evidence.ts';
 
 /**

@@ -5,10 +5,9 @@ import type { AgentEvent, InstanceView } from '../../core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type AgentPlace, type StorageNode } from '../../core/model.ts';
 import { pause } from '../../core/timing.ts';
-import { startPeriodic, type Periodic } from '../../system/periodic.ts';
-import { removePending } from './pending-removals.ts';
 import type { AgentReport } from '../observe/shard-observation.ts';
 import { silentSince, type LostMachine } from '../observe/silences.ts';
+import { startPeriodic, type Periodic } from '../../system/periodic.ts';
 
 export interface AgentWatchOptions {
   readonly catalog: Catalog;
@@ -260,5 +259,42 @@ export class AgentWatch {
   #remember(agent: WatchedAgent, instance: InstanceView): void {
     agent.instances.set(instance.instanceId, instance);
     this.#options.onSuspicion(instance);
+  }
+}
+
+export interface PendingRemovalContext {
+  readonly catalog: Catalog;
+  readonly agents: AgentClients;
+  readonly logger: Logger;
+}
+
+/**
+ * Removes instances that could not be removed while the machine was unreachable. Failed removals stay
+ * recorded for the next time.
+ */
+async function removePending(
+  { catalog, agents, logger }: PendingRemovalContext,
+  agent: AgentPlace,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    const pending = await catalog.database.read(
+      (sql) => catalog.pendingRemovals.list(sql, agent.hostaddr),
+      signal,
+    );
+    for (const { instanceId } of pending) {
+      await agents.of(agent).remove(instanceId, { signal });
+      await catalog.database.write(async (sql) => {
+        await catalog.ports.release(sql, instanceId);
+        await catalog.pendingRemovals.remove(sql, { hostaddr: agent.hostaddr, instanceId });
+      }, signal);
+      logger.info(
+        { instanceId, hostaddr: agent.hostaddr },
+        'removed an old instance from a machine that is back',
+      );
+    }
+  } catch (error) {
+    if (!signal.aborted)
+      logger.warn({ err: error, hostaddr: agent.hostaddr }, 'old instances could not be removed yet');
   }
 }

@@ -1,7 +1,7 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
+import { BranchAges, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../core/model.ts';
 import { allowLockWaits } from '../../engines/mysql/accounts/lock-waits.ts';
@@ -10,7 +10,6 @@ import { preparedBranches } from '../../engines/mysql/replication/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { AddressBook } from './address-book.ts';
 import { branchPlace, endLeftBranch, primaryInUse, type BranchPlace } from './branches.ts';
-import { BranchAges } from '../../core/branch-ages.ts';
 import type { NextCheck } from './check-queue.ts';
 import { areWatched, routineCheck, type Pace } from './pace.ts';
 import type { AgentReport } from '../observe/shard-observation.ts';

@@ -15,8 +15,8 @@ import type { Diagnosis, ShardAction } from '../diagnose/diagnosis.ts';
 import { outageStates, type ShardState } from '../diagnose/shard-states.ts';
 import { SourceContacts } from '../observe/contact.ts';
 import { freeLagging } from '../act/free-applier.ts';
-import { HungFollows } from '../act/hung-follows.ts';
-import { killServer } from '../act/kill-server.ts';
+import { HungFollows } from '../act/follow.ts';
+import { killServer } from '../act/fence.ts';
 import { observeShard, type ShardWitnesses, type WatchedShard } from '../observe/observe-shard.ts';
 import { unfinishedNodes } from '../observe/unfinished-nodes.ts';
 import { areWatched, routineCheck, type Pace } from './pace.ts';
@@ -29,8 +29,7 @@ import {
   type AgentReport,
   type FailoverPolicy,
 } from '../observe/shard-observation.ts';
-import { Silences, type LostMachine } from '../observe/silences.ts';
-import { Since } from '../observe/since.ts';
+import { Silences, Since, type LostMachine } from '../observe/silences.ts';
 import { WatchLoop, type CheckContext, type WatchContext } from './watch-loop.ts';
 
 export interface ShardWatchOptions extends WatchContext {

@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
+import { linkedSignal } from '../../core/abort.ts';
 import type { KlusterError } from '../../core/errors/kluster-error.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
 import { pause } from '../../core/timing.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
-import { WakeUp } from './wake-up.ts';
 import { CheckQueue, type AdmittedCheck, type CheckLimits, type NextCheck } from './check-queue.ts';
 import type { LoadLimit } from './load-limit.ts';
 import { overdueMs, type WatchMetrics } from './watch-metrics.ts';
@@ -212,4 +212,29 @@ const outOfStep = (next: NextCheck): NextCheck =>
 /** Varies an interval at random, so that checks do not stay synchronized. */
 export function spread(intervalMs: number): NextCheck {
   return { inMs: intervalMs * (0.75 + 0.5 * Math.random()) };
+}
+
+/**
+ * Lets a loop sleep until a time or until `now`. A `now` before the sleep makes the next sleep end at once.
+ */
+class WakeUp {
+  #requested = false;
+  #wake: (() => void) | null = null;
+
+  now(): void {
+    this.#requested = true;
+    this.#wake?.();
+  }
+
+  /** Also returns early when the signal is aborted, without an error. */
+  async sleep(ms: number, signal: AbortSignal): Promise<void> {
+    if (!this.#requested) {
+      const woken = linkedSignal(signal);
+      this.#wake = () => woken.abort(new Error('woken'));
+      await pause(ms, woken.signal);
+      woken.release();
+      this.#wake = null;
+    }
+    this.#requested = false;
+  }
 }

@@ -11,8 +11,7 @@ import { requireRoleFor } from '../roles.ts';
 import { logAccepted, logFailure } from '../request-log.ts';
 import type { ServerOptions } from '../options.ts';
 import { permittedParas } from '../typed-input.ts';
-import { parseEnvelope, type Envelope } from './envelope.ts';
-import { readBody } from './read-body.ts';
+import { parseEnvelope, readBody, type Envelope } from './envelope.ts';
 import { acceptReply, failedReply, fullReply, type ReplyContext } from './replies.ts';
 import { StatusReplies } from './status-reply.ts';
 

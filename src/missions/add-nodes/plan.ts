@@ -1,5 +1,8 @@
-import { clusterId, instanceId, metadataClusterId, shardId } from '../../core/ids.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { clusterId, instanceId, metadataClusterId, metadataShardId, shardId } from '../../core/ids.ts';
+import { until } from '../../core/timing.ts';
 import { leaveGroup, ownGroupState } from '../../engines/mysql/replication/group.ts';
+import { readShardContext } from '../../ha/act/shard-context.ts';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { placeOf, type ShardOrder } from '../clusters/orders.ts';
@@ -10,10 +13,8 @@ import { drain } from '../nodes/drain.ts';
 import { fillStep, followStep, serveStep, setNodeStatus, type JoiningNode } from '../nodes/life-cycle.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { nodeSizing } from '../placing/sizing.ts';
-import type { Growing } from './growing.ts';
-import { awaitAcknowledgements } from './await-acknowledgements.ts';
 import { metadataSizing } from './metadata-sizing.ts';
-import { stepPaths, type AddNodesPrepared, type GrowingShard } from './prepared.ts';
+import { stepPaths, type AddNodesPrepared, type Growing, type GrowingShard } from './prepared.ts';
 import { recordNodes } from './record-nodes.ts';
 import { takeOverMetadata } from './take-over-metadata.ts';
 
@@ -179,6 +180,34 @@ function complete(prepared: AddNodesPrepared, growing: readonly Growing[]): Step
         const most = Math.max(...counts);
         await clusters.changeMemo(sql, cluster, { nodes: String(most) });
       }, context.signal);
+      return null;
+    },
+  };
+}
+
+const patienceMs = 30_000;
+
+/**
+ * The health checks let commits of the metadata cluster wait for its new replicas. Until then no replica can replace the
+ * primary, so the job does not end before.
+ */
+function awaitAcknowledgements(): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'acknowledge',
+    title: 'wait until commits need the new replicas',
+    deadlineMs: 2 * patienceMs,
+    async run(context) {
+      const { services, signal } = context;
+      try {
+        await until(signal, patienceMs, 'the replicas to acknowledge', async () => {
+          const { shard } = await readShardContext(services.catalog, metadataShardId, signal);
+          return shard.acknowledgements >= shard.fullsyncLevel ? true : 'the primary cannot be replaced yet';
+        });
+      } catch (error) {
+        if (!(error instanceof KlusterError) || error.kind !== 'step_deadline') throw error;
+        await context.note(`${error.message}; the health checks continue`);
+      }
       return null;
     },
   };

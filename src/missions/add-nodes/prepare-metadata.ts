@@ -1,7 +1,7 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { violationsError } from '../../core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId } from '../../core/ids.ts';
-import { isLoopback } from '../../core/loopback.ts';
+import { isLoopback } from '../../core/url-host.ts';
 import type { Machine } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
 import type { Admission } from '../../jobs/mission.ts';

@@ -1,9 +1,10 @@
 import Type from 'typebox';
 import { haModes } from '../../core/model.ts';
 import { clusterSettingsSchema } from '../clusters/cluster-settings.ts';
+import type { ShardOrder } from '../clusters/orders.ts';
+import { namedComp } from '../clusters/update-compute-nodes.ts';
 import { storagePlace } from '../placing/places.ts';
 import { promises } from '../placing/promised-nodes.ts';
-import { namedComp } from '../clusters/update-compute-nodes.ts';
 
 const growingShard = Type.Object({
   shardId: Type.Integer(),
@@ -37,3 +38,9 @@ export type AddNodesPrepared = Type.Static<typeof addNodesPrepared>;
 export const recordedNodes = Type.Object({ nodeIds: Type.Array(Type.Array(Type.Integer())) });
 
 export const stepPaths = { install: 'add_nodes/install', record: 'add_nodes/record' } as const;
+
+/** A shard that gets new nodes, with the data that its steps need. */
+export interface Growing {
+  readonly shard: GrowingShard;
+  readonly order: ShardOrder;
+}

@@ -3,8 +3,7 @@ import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import { placeOf, type Context } from '../clusters/orders.ts';
-import type { Growing } from './growing.ts';
-import type { AddNodesPrepared } from './prepared.ts';
+import type { AddNodesPrepared, Growing } from './prepared.ts';
 
 /**
  * Records the new nodes of all shards in one transaction. They are marked as being created, so the health

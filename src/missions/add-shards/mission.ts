@@ -1,12 +1,16 @@
-import { defineMission } from '../../jobs/mission.ts';
+import { Check } from 'typebox/value';
+import type { JsonObject } from '../../core/json.ts';
+import { defineMission, type JobView } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
+import { jobPart, outputOf } from '../attachment-parts.ts';
 import { admitChange } from '../clusters/admit-change.ts';
+import { storageNodePath } from '../clusters/orders.ts';
+import { shardPart, startedNode } from '../clusters/part-attachments.ts';
 import { machineViolations } from '../placing/machine-violations.ts';
-import { addShardsAttachment } from './attachment.ts';
 import { addShardsExample, addShardsParas } from './parameters.ts';
 import { addShardsPlan } from './plan.ts';
 import { addShardsRules, prepareAddShards } from './prepare.ts';
-import { addShardsPrepared } from './prepared.ts';
+import { addShardsPrepared, recordedShards, stepPaths } from './prepared.ts';
 
 export const addShards = defineMission<Services>()({
   jobType: 'add_shards',
@@ -34,3 +38,34 @@ export const addShards = defineMission<Services>()({
   plan: (_, prepared) => addShardsPlan(prepared),
   attachment: addShardsAttachment,
 });
+
+/**
+ * The attachment has the keys of the API document and the keys that consoles read. `shards` and `comps` are
+ * the totals of the cluster.
+ */
+function addShardsAttachment(job: JobView): JsonObject | null {
+  const { prepared } = job;
+  if (!Check(addShardsPrepared, prepared)) return null;
+  const shardIds = outputOf(job, stepPaths.record, recordedShards)?.shardIds;
+  const shards = prepared.shards.map(({ name, nodes }, index) => ({
+    name,
+    id: shardIds?.[index],
+    nodes: nodes.flatMap(({ hostaddr }, node) =>
+      startedNode(job, storageNodePath({ parent: stepPaths.install, name }, node + 1), hostaddr),
+    ),
+  }));
+  return {
+    cluster_id: String(prepared.clusterId),
+    cluster_name: prepared.clusterName,
+    nick_name: prepared.nickName,
+    ha_mode: prepared.haMode,
+    shards: String(prepared.shardsBefore + prepared.shards.length),
+    comps: String(prepared.comps.length),
+    list_shard: shards.map(({ name, id }) => ({ shard_id: String(id ?? ''), shard_name: name })),
+    ...shardPart(
+      job,
+      jobPart(job, () => true),
+      shards,
+    ),
+  };
+}

@@ -1,7 +1,7 @@
 import { clusterId, instanceId, shardId } from '../../core/ids.ts';
 import { parallel, pointOfNoReturn, serial, type Group } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { installShard } from '../clusters/install-shard.ts';
+import { installShard } from '../clusters/replicate-shard.ts';
 import { beginMirrors, copyMirrors, type MirrorOrder } from '../clusters/mirror-steps.ts';
 import type { ShardOrder } from '../clusters/orders.ts';
 import { reachShards } from '../clusters/reach-shard.ts';

@@ -1,9 +1,10 @@
-import type { Step, StepContext } from '../../jobs/plan.ts';
+import { parallel, serial, type Group, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { freshShard, type ShardOrder } from './orders.ts';
-import { testReplicatedWrite } from './test-write.ts';
 import { startReplication } from './shard-replication.ts';
+import { startStorageNode } from './start-storage-node.ts';
+import { testReplicatedWrite } from './test-write.ts';
 
 /** In ms; members join their group one after another, and each takes some seconds. */
 const deadlineMs = 180_000;
@@ -42,4 +43,18 @@ export function testShard(order: ShardOrder): Step<Services> {
       return null;
     },
   };
+}
+
+/** Starts all nodes of a shard in parallel, then starts the replication and checks it. */
+export function installShard(order: ShardOrder): Group<Services> {
+  const { name } = order;
+  return serial(name, `install ${name}`, [
+    parallel(
+      'nodes',
+      `start the nodes of ${name}`,
+      order.nodes.map((place, index) => startStorageNode(order, place, index + 1)),
+    ),
+    replicateShard(order),
+    testShard(order),
+  ]);
 }

@@ -2,10 +2,15 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
-import { chooseTarget } from '../manual-switch/choose-target.ts';
+import { chooseTarget } from '../manual-switch/request.ts';
 import type { ManualSwitchPrepared } from '../manual-switch/parameters.ts';
-import { controlledAt, type ControlledNode } from './controlled-node.ts';
-import { controlInstanceParas, controlInstancePrepared, type ControlInstanceParas } from './parameters.ts';
+import {
+  controlInstanceParas,
+  controlInstancePrepared,
+  controlledAt,
+  type ControlInstanceParas,
+  type ControlledNode,
+} from './parameters.ts';
 import { controlInstancePlan } from './plan.ts';
 
 /** Starts, stops or restarts one storage node, compute node or proxy. */

@@ -1,6 +1,9 @@
 import Type from 'typebox';
+import type { HostPort, ProxyNode } from '../../core/model.ts';
 import { choice, hostAddress, port } from '../../core/parameters/fields.ts';
+import type { Services } from '../../jobs/services.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
+import { nodeAt, type ClusterNode } from '../../queries/node-at.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
 
@@ -44,3 +47,17 @@ export const controlInstancePrepared = Type.Object({
 });
 
 export type ControlInstancePrepared = Type.Static<typeof controlInstancePrepared>;
+
+/** What control_instance starts and stops. */
+export type ControlledNode = ClusterNode | { readonly kind: 'proxy'; readonly node: ProxyNode };
+
+/** @throws KlusterError instance_address_unknown */
+export async function controlledAt(
+  services: Services,
+  at: HostPort,
+  signal?: AbortSignal,
+): Promise<ControlledNode> {
+  const { database, proxies } = services.catalog;
+  const proxy = await database.read((sql) => proxies.findByAddress(sql, at), signal);
+  return proxy === undefined ? nodeAt(services, at, signal) : { kind: 'proxy', node: proxy };
+}

@@ -7,8 +7,12 @@ import type { Services } from '../../jobs/services.ts';
 import { handOverSteps } from '../manual-switch/plan.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { awaitReplication } from './await-replication.ts';
-import { controlledAt, type ControlledNode } from './controlled-node.ts';
-import type { ControlInstanceParas, ControlInstancePrepared } from './parameters.ts';
+import {
+  controlledAt,
+  type ControlInstanceParas,
+  type ControlInstancePrepared,
+  type ControlledNode,
+} from './parameters.ts';
 
 type Context = StepContext<Services>;
 

@@ -1,6 +1,6 @@
 import { parallel, serial, type Group } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { installShard } from '../clusters/install-shard.ts';
+import { installShard } from '../clusters/replicate-shard.ts';
 import { startComputeNode } from '../clusters/start-compute-node.ts';
 import { startProxies } from '../proxies/start-proxies.ts';
 import { clusterOrder } from './context.ts';

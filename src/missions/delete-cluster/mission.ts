@@ -1,16 +1,39 @@
+import Type from 'typebox';
+import { Check } from 'typebox/value';
 import type { Sql } from '../../catalog/database/sql.ts';
 import { KlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
+import type { JsonObject } from '../../core/json.ts';
 import type { Cluster } from '../../core/model.ts';
+import { identifier, text } from '../../core/parameters/fields.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
-import { defineMission } from '../../jobs/mission.ts';
+import { defineMission, type JobView } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
+import { hostList, jobPart } from '../attachment-parts.ts';
 import { completenessRule } from '../clusters/in-the-making.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
-import { deleteClusterAttachment } from './attachment.ts';
-import { deleteClusterParas, type DeleteClusterParas } from './parameters.ts';
-import { deleteClusterPlan } from './plan.ts';
-import { deleteClusterPrepared, type DeleteClusterPrepared } from './prepared.ts';
+import { deleteClusterPlan, deleteClusterPrepared, type DeleteClusterPrepared } from './plan.ts';
+
+/** `paras` of delete_cluster; either parameter identifies the cluster. */
+const deleteClusterParas = Type.Object({
+  cluster_id: Type.Optional(
+    identifier({
+      description: 'Id of the cluster.',
+      codes: { invalid: 70_098 },
+    }),
+  ),
+  cluster_name: Type.Optional(
+    text({
+      names: 'cluster',
+      description: 'Generated name of the cluster, or its nick name if no other cluster has the same one.',
+      maxLength: 120,
+      codes: { invalid: 70_097 },
+      example: 'cluster_1651903646_000001',
+    }),
+  ),
+});
+
+type DeleteClusterParas = Type.Static<typeof deleteClusterParas>;
 
 export const deleteCluster = defineMission<Services>()({
   jobType: 'delete_cluster',
@@ -114,5 +137,52 @@ async function readCluster(
     })),
     comps: comps.map((comp) => instancePlaceOf(comp)),
     proxies: proxies.map((proxy) => instancePlaceOf(proxy)),
+  };
+}
+
+const isComputerStep = (path: string): boolean => path.startsWith('delete_cluster/instances/computers/');
+
+/**
+ * The keys of the sample in the API document, which consoles read too. There are no sub-jobs, so their ids
+ * are the id of this job.
+ */
+function deleteClusterAttachment(job: JobView): JsonObject | null {
+  const { prepared } = job;
+  if (!Check(deleteClusterPrepared, prepared)) return null;
+  const storage = jobPart(job, (path) => !isComputerStep(path));
+  const computer = jobPart(job, isComputerStep);
+  const id = String(job.id);
+  const clusterId = String(prepared.clusterId);
+  return {
+    cluster_id: clusterId,
+    cluster_name: prepared.clusterName,
+    job_steps: 'shard,computer',
+    shard_id: id,
+    storage_state: storage.state,
+    shard_step: [
+      {
+        cluster_id: clusterId,
+        shard_ids: prepared.shards.map((shard) => `${String(shard.shardId)},`).join(''),
+        storage_hosts: hostList(prepared.shards.flatMap((shard) => shard.nodes)),
+        storage_id: id,
+        storage_state: storage.state,
+        rollback_flag: '1',
+        error_code: storage.errorCode,
+        error_info: storage.errorInfo,
+      },
+    ],
+    computer_id: id,
+    computer_state: computer.state,
+    computer_step: [
+      {
+        cluster_id: clusterId,
+        computer_hosts: hostList(prepared.comps),
+        computer_id: id,
+        computer_state: computer.state,
+        rollback_flag: '1',
+        error_code: computer.errorCode,
+        error_info: computer.errorInfo,
+      },
+    ],
   };
 }

@@ -1,7 +1,21 @@
+import Type from 'typebox';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { removalStep } from '../nodes/removal.ts';
-import type { DeleteClusterPrepared } from './prepared.ts';
+import { instancePlace, removalStep } from '../nodes/removal.ts';
+
+/** Everything to remove, read once before the first change. */
+export const deleteClusterPrepared = Type.Object({
+  clusterId: Type.Integer(),
+  clusterName: Type.String(),
+  shards: Type.Array(
+    Type.Object({ shardId: Type.Integer(), name: Type.String(), nodes: Type.Array(instancePlace) }),
+  ),
+  comps: Type.Array(instancePlace),
+  /** Missing in jobs of earlier versions. */
+  proxies: Type.Optional(Type.Array(instancePlace)),
+});
+
+export type DeleteClusterPrepared = Type.Static<typeof deleteClusterPrepared>;
 
 /**
  * 1. Hide the cluster in consoles. This is the point of no return.

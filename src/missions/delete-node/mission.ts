@@ -1,10 +1,12 @@
+import { Check } from 'typebox/value';
 import { metadataClusterId } from '../../core/ids.ts';
-import { defineMission } from '../../jobs/mission.ts';
+import type { JsonObject } from '../../core/json.ts';
+import { defineMission, type JobView } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
+import { hostList, jobPart } from '../attachment-parts.ts';
 import { admitChange } from '../clusters/admit-change.ts';
-import { deleteNodeAttachment } from './attachment.ts';
-import { deleteNodeExample, deleteNodeParas } from './parameters.ts';
 import { admitMetadataNode, prepareMetadataNode } from './metadata-node.ts';
+import { deleteNodeExample, deleteNodeParas } from './parameters.ts';
 import { deleteNodePlan } from './plan.ts';
 import { deleteNodeRules, prepareDeleteNode } from './prepare.ts';
 import { deleteNodePrepared } from './prepared.ts';
@@ -29,3 +31,19 @@ export const deleteNode = defineMission<Services>()({
   plan: (_, prepared) => deleteNodePlan(prepared),
   attachment: deleteNodeAttachment,
 });
+
+/** The keys that consoles read. */
+function deleteNodeAttachment(job: JobView): JsonObject | null {
+  const { prepared } = job;
+  if (!Check(deleteNodePrepared, prepared)) return null;
+  const part = jobPart(job, () => true);
+  return {
+    cluster_id: String(prepared.clusterId),
+    cluster_name: prepared.clusterName,
+    shard_id: String(prepared.shardId),
+    storage_hosts: hostList([prepared.place]),
+    storage_state: part.state,
+    error_code: part.errorCode,
+    error_info: part.errorInfo,
+  };
+}

@@ -11,8 +11,7 @@ import type { Services } from '../../jobs/services.ts';
 import { settledDiagnosis } from '../nodes/settled-diagnosis.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { requireCluster, requireShard } from '../shard-parameters.ts';
-import { drillPlan } from './plan.ts';
-import { drillPrepared, drillResult, stepPaths } from './prepared.ts';
+import { drillPlan, drillPrepared, drillResult, stepPaths } from './plan.ts';
 
 /** In ms, for the checks before a job is accepted. */
 const admitMs = 20_000;

@@ -1,3 +1,5 @@
+import Type, { type Static } from 'typebox';
+import { onCompute, servingComputeNode } from '../../backups/missions/logical/compute-session.ts';
 import { clusterId, instanceId, shardId } from '../../core/ids.ts';
 import type { Json } from '../../core/json.ts';
 import { colonAddress, underscoreAddress } from '../../core/model.ts';
@@ -8,9 +10,35 @@ import type { Services } from '../../jobs/services.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import { awaitRepairs } from '../nodes/await-repairs.ts';
 import { readShard } from '../nodes/shard-now.ts';
-import { onCompute, servingComputeNode } from '../../backups/missions/logical/compute-session.ts';
 import { DrillWrites, longestGap } from './drill-writes.ts';
-import type { DrillPrepared } from './prepared.ts';
+
+/** The decisions of the job. */
+export const drillPrepared = Type.Object({
+  clusterId: Type.Integer(),
+  shardId: Type.Integer(),
+  shardName: Type.String(),
+  primary: Type.Object({
+    id: Type.Integer(),
+    instanceId: Type.String(),
+    hostaddr: Type.String(),
+    port: Type.Integer(),
+    agentPort: Type.Integer(),
+  }),
+});
+type DrillPrepared = Static<typeof drillPrepared>;
+
+/** What an application noticed. */
+export const drillResult = Type.Object({
+  /** `ip_port` */
+  newPrimary: Type.String(),
+  /** In ms; null if another manager took over during the drill. */
+  outageMs: Type.Union([Type.Integer(), Type.Null()]),
+  writes: Type.Integer(),
+  /** Number of acknowledged writes that are missing. */
+  lost: Type.Integer(),
+});
+
+export const stepPaths = { strike: 'failover_drill/strike' } as const;
 
 type Context = StepContext<Services>;
 

@@ -1,5 +1,8 @@
+import type { Sql } from '../../catalog/database/sql.ts';
+import { unfinishedRequests } from '../../catalog/jobs.ts';
 import { defaultAgentPort } from '../../core/agent-protocol.ts';
-import type { AgentPlace, Machine } from '../../core/model.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { AgentPlace, Machine, MachineType } from '../../core/model.ts';
 import type { Services } from '../../jobs/services.ts';
 
 /** Jobs that change machines of the same host run in sequence. */
@@ -16,4 +19,18 @@ export async function agentAt(services: Services, hostaddr: string): Promise<Age
   const { database, agents } = services.catalog;
   const agent = await database.read((sql) => agents.find(sql, hostaddr));
   return { hostaddr, agentPort: agent?.agentPort ?? defaultAgentPort };
+}
+
+/** Accepted delete_machine jobs by address, for one machine type. These machines get no new nodes. */
+export async function machinesToDelete(
+  sql: Sql,
+  machineType: MachineType,
+): Promise<ReadonlyMap<string, JobId>> {
+  const jobs = await unfinishedRequests(sql, 'delete_machine');
+  return new Map(
+    jobs.flatMap(({ id, paras }) => {
+      const { hostaddr, machine_type: type } = paras;
+      return typeof hostaddr === 'string' && type === machineType ? [[hostaddr, id] as const] : [];
+    }),
+  );
 }

@@ -3,10 +3,9 @@ import type { JsonObject } from '../../core/json.ts';
 import { underscoreAddress } from '../../core/model.ts';
 import { defineMission, type JobView } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
-import { chooseTarget } from './choose-target.ts';
+import { chooseTarget, readRequest, requireRequest } from './request.ts';
 import { manualSwitchParas, manualSwitchPrepared } from './parameters.ts';
 import { manualSwitchPlan, switchSteps } from './plan.ts';
-import { readRequest, requireRequest } from './request.ts';
 
 /** Moves the primary of a shard to another node while both work. Writes pause for a short time. */
 export const manualSwitch = defineMission<Services>()({

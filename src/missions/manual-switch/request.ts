@@ -1,11 +1,14 @@
 import { KlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, metadataClusterId, metadataShardId, shardId } from '../../core/ids.ts';
-import { underscoreAddress, type Cluster, type Shard, type StorageNode } from '../../core/model.ts';
+import { isInUse, underscoreAddress, type Cluster, type Shard, type StorageNode } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
+import { chooseSuccessor } from '../../ha/act/choose-successor.ts';
+import { readShardContext } from '../../ha/act/shard-context.ts';
+import { observeNode } from '../../ha/observe/observe-node.ts';
 import type { Services } from '../../jobs/services.ts';
-import type { ManualSwitchParas } from './parameters.ts';
+import type { ManualSwitchParas, ManualSwitchPrepared } from './parameters.ts';
 
-export interface SwitchRequest {
+interface SwitchRequest {
   readonly cluster: Cluster;
   readonly shard: Shard;
   readonly master: StorageNode;
@@ -103,4 +106,34 @@ export async function requireRequest(
   if ('shard' in request) return request;
   const [{ rule, field, code }] = request;
   throw new KlusterError('switchover_refused', `${field} ${rule}, and no longer is`, { code });
+}
+
+/**
+ * Asks all nodes of the shard and chooses the next primary.
+ * @throws KlusterError switchover_refused
+ */
+export async function chooseTarget(
+  services: Services,
+  { shard, cluster, master, assigned }: SwitchRequest,
+  signal: AbortSignal,
+): Promise<ManualSwitchPrepared> {
+  const context = await readShardContext(services.catalog, shard.id, signal);
+  const serving = context.nodes.filter(isInUse);
+  const observe = (node: StorageNode) => observeNode(context.access, node, cluster, signal);
+  const [primary, ...others] = await Promise.all([
+    observe(master),
+    ...serving.filter(({ id }) => id !== master.id).map(observe),
+  ]);
+  const target = chooseSuccessor(
+    {
+      haMode: cluster.haMode,
+      fullsyncLevel: shard.fullsyncLevel,
+      primary,
+      others,
+      isOnline: ({ hostaddr }) => services.liveness.isOnline(hostaddr),
+    },
+    assigned,
+  );
+  const place = ({ id, hostaddr, port }: StorageNode) => ({ id, hostaddr, port });
+  return { shardId: shardId(shard.id), shardName: shard.name, old: place(master), target: place(target) };
 }

@@ -6,7 +6,7 @@ import type { CandidateMachine } from '../../core/placement.ts';
 import type { HostUse } from '../../catalog/nodes/instances.ts';
 import { lowestFreePort, portStride, type PortReservation } from '../../catalog/nodes/ports.ts';
 import type { Services } from '../../jobs/services.ts';
-import { machinesToDelete } from '../machine/machines-to-delete.ts';
+import { machinesToDelete } from '../machine/catalog.ts';
 import { promisedNodes, type PromisedNode } from './promised-nodes.ts';
 
 /** A machine for new nodes, with the data that the plan needs. */

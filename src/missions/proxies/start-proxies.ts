@@ -1,17 +1,30 @@
-import type { Account, InstanceSpec } from '../../core/agent-protocol.ts';
-import type { Credential } from '../../trust/catalog/credentials.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
-import { computeNodeId, instanceId, machineId, type InstanceId } from '../../core/ids.ts';
+import type { Account, InstanceSpec } from '../../core/agent-protocol.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import {
+  computeNodeId,
+  instanceId,
+  machineId,
+  type ClusterId,
+  type InstanceId,
+  type ShardId,
+} from '../../core/ids.ts';
+import type { HostPort } from '../../core/model.ts';
+import { until } from '../../core/timing.ts';
+import { connectionLimit } from '../../engines/postgres/configuration.ts';
+import { withPostgres } from '../../engines/postgres/connection.ts';
+import { definePoolerRole } from '../../engines/postgres/pooler-role.ts';
+import type { ServedComputeNode } from '../../engines/proxy-kind.ts';
+import type { KnownProxyKind } from '../../engines/proxy-kinds.ts';
+import { serveProxies } from '../../ha/act/serve-proxies.ts';
 import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import type { KnownProxyKind } from '../../engines/proxy-kinds.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
+import { wantedProxies } from '../clusters/proxy-settings.ts';
 import { removeInstance, restartRetry, startInstance } from '../nodes/instances.ts';
 import { sealedAccounts } from '../nodes/node-specs.ts';
 import { startedInstance } from '../placing/places.ts';
-import { servedComputeNode, tryAsApplication } from './served-compute-node.ts';
-import { prepareShard, servedShard } from './served-shard.ts';
-import { wantedProxies } from '../clusters/proxy-settings.ts';
+import type { Credential } from '../../trust/catalog/credentials.ts';
 
 /** A proxy belongs to a compute node, and its instance has the name of this node. */
 const proxyOf = ({ name }: KnownProxyKind, comp: string): InstanceId => instanceId(`${comp}-${name}`);
@@ -130,4 +143,70 @@ export async function recordProxies(
       });
     }
   }
+}
+
+/** The compute node of the order, which must be in the catalog already. It gets the role that proxies use. */
+async function servedComputeNode(context: Context, order: ComputeOrder): Promise<ServedComputeNode> {
+  const { services, signal } = context;
+  const cluster = order.clusterOf(context);
+  const instanceId = order.instanceOf(cluster);
+  const { database, computeNodes } = services.catalog;
+  const comp = await database.read((sql) => computeNodes.findByInstance(sql, instanceId), signal);
+  if (comp === undefined)
+    throw new KlusterError('metadata', `compute node ${instanceId} is not in the catalog`);
+  const access = await services.catalog.nodeAccess(cluster, signal);
+  await access.postgres(comp, signal, definePoolerRole);
+  const { profile, compute } = order.sizing;
+  return { instanceId, port: comp.port, maxConnections: connectionLimit({ profile, ...compute }) };
+}
+
+/** Throws if applications cannot use the started proxy. */
+async function tryAsApplication(context: Context, order: ComputeOrder, at: HostPort): Promise<void> {
+  const { services, signal } = context;
+  const access = await services.catalog.nodeAccess(order.clusterOf(context), signal);
+  await withPostgres({ ...at, ...access.account('application') }, signal, (session) =>
+    session.query('SELECT 1'),
+  );
+}
+
+const writableWaitMs = 60_000;
+
+/** A shard must know its proxies before they start. */
+function prepareShard([order]: readonly ComputeOrder[]): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'shard',
+    title: 'prepare the shard for proxies',
+    deadlineMs: 120_000,
+    retry: restartRetry,
+    async run(context) {
+      if (order === undefined) return null;
+      const { services, signal } = context;
+      const shard = await onlyShard(services, order.clusterOf(context), signal);
+      await until(signal, writableWaitMs, 'the primary to accept writes', async () => {
+        const record = await services.catalog.shardRecords.get(shard, signal);
+        return (
+          (await serveProxies(record, signal)) || `${record.shard.name} has no primary that accepts writes`
+        );
+      });
+      return null;
+    },
+  };
+}
+
+/** The servers of the shard, and the account with which proxies read their roles. */
+async function servedShard(
+  context: Context,
+  order: ComputeOrder,
+): Promise<{ readonly members: readonly HostPort[]; readonly accounts: readonly Account[] }> {
+  const { services, signal } = context;
+  const shard = await onlyShard(services, order.clusterOf(context), signal);
+  const { nodes, access } = await services.catalog.shardRecords.get(shard, signal);
+  return { members: nodes, accounts: [{ purpose: 'proxy', ...access.account('proxy') }] };
+}
+
+async function onlyShard({ catalog }: Services, cluster: ClusterId, signal: AbortSignal): Promise<ShardId> {
+  const [shard] = await catalog.database.read((sql) => catalog.shards.list(sql, cluster), signal);
+  if (shard === undefined) throw new RangeError(`cluster ${String(cluster)} has no shard`);
+  return shard.id;
 }

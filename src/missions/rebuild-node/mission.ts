@@ -1,26 +1,25 @@
-import { shownValue } from '../../core/parameters/parse.ts';
-import type { Sql } from '../../catalog/database/sql.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import type { Sql } from '../../catalog/database/sql.ts';
 import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, metadataClusterId, metadataShardId, shardId, type ShardId } from '../../core/ids.ts';
-import { colonAddress, type HostPort, sameAddress } from '../../core/model.ts';
+import { colonAddress, sameAddress, type HostPort } from '../../core/model.ts';
+import { shownValue } from '../../core/parameters/parse.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { chooseSource } from '../nodes/clone-source.ts';
-import { readShard, notAReplica, type ShardNow } from '../nodes/shard-now.ts';
+import { notAReplica, readShard, type ShardNow } from '../nodes/shard-now.ts';
 import { rebuildNodeAttachment } from './attachment.ts';
+import { backupViolations, oldDataPlace } from './old-data-place.ts';
 import {
   defaultReplicaDelay,
   rebuildNodeExample,
   rebuildNodeParas,
   type RebuildNodeParas,
 } from './parameters.ts';
-import { backupViolations, oldDataPlace } from './old-data-place.ts';
 import { rebuildNodePlan } from './plan.ts';
 import { rebuildNodePrepared, type RebuildingNode, type RebuildNodePrepared } from './prepared.ts';
-import { rebuildWaves } from './waves.ts';
 
 export const rebuildNode = defineMission<Services>()({
   jobType: 'rebuild_node',
@@ -176,4 +175,19 @@ function rebuilding(now: ShardNow, given: RebuildNodeParas['rb_nodes'][number]):
   if (node === undefined || node.id === now.primary.id) throw notAReplica(now, colonAddress(given));
   const { id: nodeId, instanceId, hostaddr, port, agentPort, status: formerStatus } = node;
   return { nodeId, instanceId, hostaddr, port, agentPort, formerStatus, limit: given.pv_limit ?? 0 };
+}
+
+/**
+ * Splits the nodes into waves. The first wave is one node, which copies from an active node. The later waves
+ * have as many nodes as the shard can spare.
+ * @param spare number of replicas that may be missing while enough remain to acknowledge commits or to elect
+ * a primary
+ */
+function rebuildWaves<Node>(nodes: readonly Node[], spare: number): readonly (readonly Node[])[] {
+  const [first, ...others] = nodes;
+  if (first === undefined) return [];
+  const size = Math.max(1, spare);
+  const waves: (readonly Node[])[] = [[first]];
+  for (let start = 0; start < others.length; start += size) waves.push(others.slice(start, start + size));
+  return waves;
 }

@@ -4,7 +4,7 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { HostPort, Shard } from '../../core/model.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
 import { engineOfMachine, serverSettings, type ClusterEngine } from '../../engines/server-settings.ts';
-import { chooseTarget } from '../manual-switch/choose-target.ts';
+import { chooseTarget } from '../manual-switch/request.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';

@@ -1,7 +1,7 @@
 import Type from 'typebox';
+import type { DoctorJson } from '../../core/api/rest-types.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { identifier } from '../../core/parameters/fields.ts';
-import type { DoctorJson } from '../../core/api/rest-types.ts';
 import { sleep } from '../../core/timing.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -9,7 +9,6 @@ import { compare, type Comparison } from './compare.ts';
 import type { Facts } from './facts.ts';
 import type { Finding } from './findings.ts';
 import { gather } from './gather.ts';
-import { settledCheck } from './settle.ts';
 
 /** In ms, between two checks; enough for quick repairs and running commits. */
 const settleMs = 1000;
@@ -73,3 +72,28 @@ export const doctor = defineImmediateJob<Services>()({
     return { ...report };
   },
 });
+
+/** A fault may pass through several states during its repair, each with other differences. */
+const mostChecks = 4;
+
+/**
+ * Checks until there are no differences, or until two checks in a row find the same one. Only such lasting differences
+ * are returned. If each check finds new ones, those of the last check are returned: no check has been clean.
+ * @param rest waits between two checks
+ */
+export async function settledCheck<Result extends { readonly findings: readonly Finding[] }>(
+  check: () => Promise<Result>,
+  rest: () => Promise<void>,
+): Promise<Result> {
+  let last = await check();
+  for (let checks = 1; checks < mostChecks && last.findings.length > 0; checks += 1) {
+    await rest();
+    const before = new Set(last.findings.map(keyOf));
+    last = await check();
+    const lasting = last.findings.filter((found) => before.has(keyOf(found)));
+    if (lasting.length > 0) return { ...last, findings: lasting };
+  }
+  return last;
+}
+
+const keyOf = ({ what, where }: Finding): string => `${what} ${where}`;

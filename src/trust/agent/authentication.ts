@@ -1,6 +1,8 @@
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { TLSSocket } from 'node:tls';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { EpochGuard } from '../../agent/epoch-guard.ts';
+import { metricsPath } from '../../agent/monitoring/routes.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
 import type { MachineKeys } from '../core/machine-keys.ts';
 import {
@@ -13,9 +15,34 @@ import {
 } from '../core/request-signature.ts';
 import { passHeader, tablePass } from '../core/table-pass.ts';
 import type { AcceptedKeys } from './accepted-keys.ts';
-import type { EpochGuard } from '../../agent/epoch-guard.ts';
-import { metricsPath } from '../../agent/monitoring/routes.ts';
-import { NonceMemory } from './nonce-memory.ts';
+
+/** Nonces of accepted requests. Each is kept until the signature of its request has expired. */
+export class NonceMemory {
+  readonly #expiries = new Map<string, number>();
+
+  /** Records a nonce; false if it was used before. */
+  use(nonce: string, expiresAt: number, now: number): boolean {
+    this.#forgetExpired(now);
+    if (this.#expiries.has(nonce)) return false;
+    this.#expiries.set(nonce, expiresAt);
+    return true;
+  }
+
+  get size(): number {
+    return this.#expiries.size;
+  }
+
+  /**
+   * A Map keeps the order of insertion, so the oldest nonces come first. The clocks of managers differ only
+   * slightly.
+   */
+  #forgetExpired(now: number): void {
+    for (const [nonce, expiresAt] of this.#expiries) {
+      if (expiresAt >= now) return;
+      this.#expiries.delete(nonce);
+    }
+  }
+}
 
 export interface AuthenticationOptions {
   readonly keys: AcceptedKeys;

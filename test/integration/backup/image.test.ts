@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
 import { storeInProcess, type Companion } from '../../../src/backups/agent/operations/image-process.ts';
 import type { StoreUpdate } from '../../../src/backups/agent/operations/image-order.ts';
-import { paceStoring } from '../../../src/backups/agent/operations/pace-storing.ts';
+import { paceStoring } from '../../../src/backups/agent/operations/store-image.ts';
 import { readKeys } from '../../../src/trust/agent/read-keys.ts';
 import { runOperation } from '../../../src/client/agent-operation.ts';
 import type { AgentClient } from '../../../src/client/agent.ts';

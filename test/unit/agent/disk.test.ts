@@ -1,9 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { diskAfter } from '../../../src/agent/disk/disk-state.ts';
-import { DiskWatch } from '../../../src/agent/disk/disk-watch.ts';
-import { InstanceDisks } from '../../../src/agent/disk/disks.ts';
+import { diskAfter, DiskWatch } from '../../../src/agent/disk/disk-watch.ts';
+import { InstanceDisks } from '../../../src/agent/disk/shared-watch.ts';
 import { WriteProbe, type WriteOutcome } from '../../../src/agent/disk/write-probe.ts';
 import type { DiskReport } from '../../../src/core/agent-protocol.ts';
 import { engineUser } from '../../../src/engines/installation/installation.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { processUse } from '../../../src/agent/series/process-use.ts';
+import { processUse } from '../../../src/agent/series/server-figures.ts';
 
 test('processor time and memory are those that the kernel reports to the process itself', async () => {
   const { user, system } = process.cpuUsage();

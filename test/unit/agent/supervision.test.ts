@@ -1,15 +1,14 @@
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Backoff } from '../../../src/agent/instances/backoff.ts';
+import { Backoff, RestartTimer } from '../../../src/agent/instances/restart-timer.ts';
 import {
   makeDirectories,
   removeDirectories,
   restoreTemporary,
 } from '../../../src/agent/instances/instance-directories.ts';
 import { errorLines } from '../../../src/agent/instances/log-tail.ts';
-import { RestartTimer } from '../../../src/agent/instances/restart-timer.ts';
-import { NonceMemory } from '../../../src/trust/agent/nonce-memory.ts';
+import { NonceMemory } from '../../../src/trust/agent/authentication.ts';
 import { instanceId } from '../../../src/core/ids.ts';
 import { engineUser } from '../../../src/engines/installation/installation.ts';
 import { socketDirectory } from '../../../src/system/socket-path.ts';

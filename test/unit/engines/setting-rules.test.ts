@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { namesOf } from '../../../src/engines/postgres/name-list.ts';
+import { namesOf } from '../../../src/engines/postgres/settings.ts';
 import { serverSettings } from '../../../src/engines/server-settings.ts';
 
 test.each([

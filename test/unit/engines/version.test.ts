@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { canOpenDataOf } from '../../../src/engines/mysql/dialect.ts';
-import { findVersion, isAtLeast } from '../../../src/engines/installation/version.ts';
+import { findVersion, isAtLeast } from '../../../src/engines/installation/engine-installation.ts';
 
 test('the version is the one after the label, also if the path of the program contains another one', () => {
   const printed = '/opt/mysql-8.0.30/bin/mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { compare } from '../../../src/queries/doctor/compare.ts';
 import { finding, type Finding } from '../../../src/queries/doctor/findings.ts';
-import { settledCheck } from '../../../src/queries/doctor/settle.ts';
+import { settledCheck } from '../../../src/queries/doctor/doctor.ts';
 import {
   catalog,
   job,

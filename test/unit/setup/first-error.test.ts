@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { firstError } from '../../../src/setup/first-error.ts';
+import { firstError } from '../../../src/setup/run-program.ts';
 
 test.each([
   [

@@ -1,6 +1,6 @@
 import type { DataFile } from '../../../engines/engine.ts';
 import { withPlainFile } from '../../../system/plain-file.ts';
-import type { ImageFiles } from '../../vault/image/image-files.ts';
+import type { ImageFiles } from '../../vault/image/format.ts';
 
 /** Files of an engine's user, as an image stores them. */
 export function imageFiles(list: () => Promise<readonly DataFile[]>): ImageFiles {

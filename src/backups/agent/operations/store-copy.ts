@@ -8,7 +8,7 @@ import { filesOfCopy } from '../../engines/mysql/data-copies.ts';
 import { UnchangedBlocks } from '../../../engines/unchanged-blocks.ts';
 import { ChunkReader, type Rest } from '../../vault/image/chunk-reader.ts';
 import { EarlyPass, markAsUnwritten } from '../../vault/image/early-pass.ts';
-import type { ImageFile, ImageFiles } from '../../vault/image/image-files.ts';
+import type { ImageFile, ImageFiles } from '../../vault/image/format.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from '../../vault/image/image-store.ts';
 import { storeImage } from '../../vault/image/store-image.ts';
 import { withBackupPlace } from './backup-place.ts';

@@ -1,11 +1,16 @@
 import Type from 'typebox';
-import { instanceId as nodeId } from '../../../core/ids.ts';
 import { copiesOf } from '../../../agent/operations/copies.ts';
-import { storeInProcess, type StoreTask } from './image-process.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
-import { paceStoring } from './pace-storing.ts';
+import { withDeadline } from '../../../core/abort.ts';
+import { instanceId as nodeId } from '../../../core/ids.ts';
+import { pause } from '../../../core/timing.ts';
+import type { DataCopies } from '../../../engines/engine.ts';
+import { activityOf, ClonePace } from '../../../engines/mysql/clone-pace.ts';
+import type { StoreUpdate } from './image-order.ts';
+import { storeInProcess, type StoreTask } from './image-process.ts';
 import { requireRoom } from './require-room.ts';
 import { prepareCopy, StoreOrder } from './store-copy.ts';
+import { smallestYieldingBytes } from './yield-to-servers.ts';
 
 /** In MB; the server keeps writing while its copy is stored. */
 const spareMb = 512;
@@ -48,3 +53,33 @@ export const storeImageOperation = defineOperation({
     if (isThere) await copiesOf(instances, instanceId).remove();
   },
 });
+
+const lookMs = 1000;
+const answerMs = 10_000;
+
+interface PacedStoring {
+  readonly copies: Pick<DataCopies, 'ask'>;
+  /** Size of the copy. */
+  readonly bytes: number;
+  readonly tell: (update: StoreUpdate) => void;
+}
+
+/**
+ * Limits the storing of a copy like the copying, while applications write to its server. With a low priority alone, they
+ * lost about a tenth of their writes on two cores. Never fails.
+ */
+export async function paceStoring({ copies, bytes, tell }: PacedStoring, ended: AbortSignal): Promise<void> {
+  if (bytes < smallestYieldingBytes) return;
+  const pace = new ClonePace(bytes);
+  while (!ended.aborted) {
+    // An overloaded server may not answer in time. Then the former limit stays.
+    const activity = await withDeadline(answerMs, ended, (signal) => copies.ask(activityOf, signal)).catch(
+      () => null,
+    );
+    if (activity !== null) {
+      const limit = pace.limit(activity);
+      tell({ type: 'limit', mibPerSecond: limit === Infinity ? null : limit });
+    }
+    await pause(lookMs, ended);
+  }
+}

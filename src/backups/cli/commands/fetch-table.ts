@@ -1,7 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { restoreTimeText } from '../../core/restore-time.ts';
-import { tableCopiesFolder } from '../../core/table-copies.ts';
+import { tableCopiesFolder } from '../../core/folders.ts';
 import { fullTableName } from '../../core/table-name.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { parseTime, timeRule } from '../../../core/parameters/time.ts';

@@ -16,7 +16,7 @@ import type {
   OpenedCopy,
   UntestedCopy,
 } from '../../../engines/engine.ts';
-import { bootId } from '../../../system/boot-id.ts';
+import { bootId } from '../../../system/process-identity.ts';
 import { copyTree, filesBelow, makeOwnDirectory, makeTree, removeTree } from '../../../system/file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../../../engines/installation/installation.ts';
 import { readPlainFile } from '../../../system/plain-file.ts';

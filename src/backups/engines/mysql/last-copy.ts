@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
-import { bootId } from '../../../system/boot-id.ts';
+import { bootId } from '../../../system/process-identity.ts';
 import { readPlainFile, removeFiles } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import type { SqlSession } from '../../../engines/sql.ts';

@@ -9,7 +9,7 @@ import { defineMission } from '../../../jobs/mission.ts';
 import { serial, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { outputOf } from '../../../missions/attachment-parts.ts';
-import { findBackups, findParas } from './found-backups.ts';
+import { findBackups, findParas } from './find.ts';
 import { requirePlace } from './place.ts';
 
 const importParas = Type.Object({

@@ -1,7 +1,6 @@
 import type { Backup } from '../../catalog/backups.ts';
 import { folderOf, metadataFolder } from '../../core/folders.ts';
-import { hasOutdatedImage } from '../../core/outdated-images.ts';
-import { beginOf, defaultRetention } from '../../core/retention.ts';
+import { beginOf, defaultRetention, hasOutdatedImage } from '../../core/retention.ts';
 import { clusterId } from '../../../core/ids.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';

@@ -21,8 +21,7 @@ import { stepPaths as restoring } from '../restore/prepared.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { copyStep } from './copy-step.ts';
-import { requireFreeNames } from './require-free-names.ts';
-import { requireKnownTables } from './require-known-tables.ts';
+import { requireFreeNames, requireKnownTables } from './restore-checks.ts';
 import { logicalRestoreParas, type LogicalRestoreParas, type RestoredEntry } from './parameters.ts';
 import {
   copiedItem,

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { runOperation } from '../../../client/agent-operation.ts';
 import { parseTables, type NamedTables } from '../../core/table-name.ts';
-import { tableCopiesFolder } from '../../core/table-copies.ts';
+import { tableCopiesFolder } from '../../core/folders.ts';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../core/model.ts';

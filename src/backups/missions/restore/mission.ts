@@ -1,32 +1,57 @@
+import Type from 'typebox';
 import { Check } from 'typebox/value';
 import type { Backup } from '../../catalog/backups.ts';
 import { shardImages } from '../../core/description.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
 import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
+import { identifier, moment } from '../../../core/parameters/fields.ts';
 import { parseTime, timeRule } from '../../../core/parameters/time.ts';
 import { readUserTables } from '../../../engines/mysql/user-tables.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import {
-  requireWholeCluster,
   admitChange,
+  requireWholeCluster,
   type ShapeRules,
 } from '../../../missions/clusters/admit-change.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { compsToUpdate, updateComputeNodes } from '../../../missions/clusters/update-compute-nodes.ts';
 import type { WholeCluster } from '../../../missions/clusters/whole-cluster.ts';
+import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { awaitArchive, latestRestorable, longestWaitMs } from './archive-step.ts';
 import { chooseBackup, restoreCode, restoreViolation as violation } from './choose-backup.ts';
 import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
 import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
 import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
-import { clusterRestoreParas, type ClusterRestoreParas } from './parameters.ts';
 import { requireShardCount } from './placement.ts';
 import { restorePrepared, type RestorePrepared } from './prepared.ts';
 import { settleMoves } from './settle-moves.ts';
+
+const codes = { missing: 70_516, invalid: 70_516 };
+
+const clusterRestoreParas = Type.Object({
+  src_cluster_id: identifier({
+    description: 'The cluster that was backed up. It may be deleted already.',
+    alsoDeleted: true,
+    codes,
+    example: '1',
+  }),
+  dst_cluster_id: identifier({
+    description:
+      'An empty cluster that gets the data. It needs at least as many shards as the other one had.',
+    codes,
+    example: '2',
+  }),
+  restore_time: moment({
+    description: 'The time to restore, in UTC or as ISO 8601 with an offset. Later commits are left out.',
+    codes,
+    example: '2026-12-17 12:00:00',
+  }),
+});
+
+type ClusterRestoreParas = Type.Static<typeof clusterRestoreParas>;
 
 /** Restores a cluster at a given time into an empty cluster. */
 export const clusterRestore = defineMission<Services>()({

@@ -1,15 +1,15 @@
-import { lstat, mkdir, open, readdir, realpath, rm } from 'node:fs/promises';
+import { lstat, mkdir, open, readdir, realpath, rm, type FileHandle } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { alignedBuffer, withDirectAccess, writeAll } from '../direct-io.ts';
+import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 import { hasCode } from '../../../core/errors/has-code.ts';
-import { KlusterError, errorText } from '../../../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { makeBaseDirectory } from '../../../system/file-tree.ts';
 import { foreignWriter, othersMayWrite } from '../../../system/foreign-writer.ts';
 import { inDirectory } from '../../../system/held-directory.ts';
 import { readPart } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import { describeDirectory, type DirectoryAddress } from './address.ts';
-import { writeObject } from './write-object.ts';
-import type { ByteRange, StoredObject, Vault } from '../vault.ts';
 
 const isMissing = (error: unknown): boolean => hasCode(error, 'ENOENT', 'ENOTDIR');
 
@@ -142,4 +142,34 @@ async function filesBelow(directory: string): Promise<readonly string[]> {
     .filter((entry) => entry.isFile() && !entry.name.endsWith('.tmp'))
     .map((entry) => join(entry.parentPath, entry.name))
     .toSorted();
+}
+
+/** In bytes; of one write. */
+const blockBytes = 512 * 1024;
+/** In bytes. Smaller objects are mostly pieces of logs, which are soon read again and joined. */
+const smallestDirectBytes = 256 * 1024;
+/** In bytes; a multiple of the blocks of usual disks. */
+const sectorBytes = 4096;
+
+/** As many as objects were written at the same time. */
+const spare: Buffer[] = [];
+
+/** Fills an empty file. Large objects do not pass through the cache of the system. */
+async function writeObject(file: FileHandle, content: Uint8Array): Promise<void> {
+  if (content.length < smallestDirectBytes) return file.writeFile(content);
+  const buffer = spare.pop() ?? alignedBuffer(blockBytes);
+  const aligned = content.length - (content.length % sectorBytes);
+  try {
+    await withDirectAccess(file, 'write', async (direct) => {
+      for (let position = 0; position < content.length;) {
+        // The rest after the last whole sector has a write of its own, which goes through the cache.
+        const end = position < aligned ? Math.min(position + blockBytes, aligned) : content.length;
+        buffer.set(content.subarray(position, end));
+        await writeAll(direct, buffer.subarray(0, end - position), position);
+        position = end;
+      }
+    });
+  } finally {
+    spare.push(buffer);
+  }
 }

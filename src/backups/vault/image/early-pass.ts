@@ -2,10 +2,17 @@ import { randomUUID } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { unchangedBlockBytes, type UnchangedBlocks } from '../../../engines/unchanged-blocks.ts';
 import { ChunkReader } from './chunk-reader.ts';
-import { checksumOf, isZero, newChecksumKey } from './chunk-sums.ts';
-import { chunkBytes, chunksPerPart } from './format.ts';
+import {
+  checksumOf,
+  chunkBytes,
+  chunksPerPart,
+  isZero,
+  newChecksumKey,
+  sortedFiles,
+  type ImageFile,
+  type ImageFiles,
+} from './format.ts';
 import { FormerChunks, type StoredChunk } from './former-chunks.ts';
-import { sortedFiles, type ImageFile, type ImageFiles } from './image-files.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
 

@@ -4,9 +4,8 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { groupBy } from '../../../core/group-by.ts';
 import { WorkerPool } from '../../../core/worker-pool.ts';
 import { freeBuffer } from '../free-buffer.ts';
-import { checksumOf } from './chunk-sums.ts';
+import { checksumOf, chunkBytes, type IndexPart } from './format.ts';
 import { ChunkWriter, type PlacedChunk } from './chunk-writer.ts';
-import { chunkBytes, type IndexPart } from './format.ts';
 import { ImageStore, type ImagePlace } from './image-store.ts';
 
 /** Number of packs fetched in parallel; each needs about three times its size in memory. */

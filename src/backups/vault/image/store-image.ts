@@ -1,8 +1,18 @@
-import { checksumOf, isZero, newChecksumKey } from './chunk-sums.ts';
+import {
+  checksumOf,
+  chunkBytes,
+  chunksPerPart,
+  isZero,
+  newChecksumKey,
+  sortedFiles,
+  type ImageFile,
+  type ImageFiles,
+  type IndexPart,
+  type Manifest,
+  type Segment,
+} from './format.ts';
 import { EarlyPass } from './early-pass.ts';
-import { chunkBytes, chunksPerPart, type IndexPart, type Manifest, type Segment } from './format.ts';
 import { FormerChunks, type StoredChunk } from './former-chunks.ts';
-import { sortedFiles, type ImageFile, type ImageFiles } from './image-files.ts';
 import { ImageStore, type ImagePlace, type StoredImage } from './image-store.ts';
 import { PackWriter } from './pack-writer.ts';
 

@@ -1,5 +1,4 @@
 import type { Metric } from '../../../core/metrics.ts';
-import { statusValue } from './status-value.ts';
 
 export type NamedValue = readonly [name: string, value: string];
 
@@ -120,4 +119,14 @@ export function globalVariableMetrics(rows: readonly NamedValue[]): readonly Met
     const name = `mysql_global_variables_${plainName(variable)}`;
     return [{ name, help: `SHOW GLOBAL VARIABLES: ${variable}`, type: 'gauge', samples: [{ value }] }];
   });
+}
+
+const words: Readonly<Record<string, number>> = { yes: 1, on: 1, no: 0, off: 0, disabled: 0, connecting: 0 };
+
+/** A value of SHOW STATUS or SHOW VARIABLES as a number; null for other values. */
+function statusValue(text: string): number | null {
+  const word = words[text.toLowerCase()];
+  if (word !== undefined) return word;
+  const number = text.trim() === '' ? Number.NaN : Number(text);
+  return Number.isFinite(number) ? number : null;
 }

@@ -1,4 +1,6 @@
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
+import { escapeIdentifier, escapeLiteral } from 'pg';
+import type { SqlSession } from '../../../engines/sql.ts';
 
 /** As in PostgreSQL. */
 const defaultIterations = 4096;
@@ -18,4 +20,15 @@ export function scramVerifier(password: string, iterations = defaultIterations):
   const storedKey = createHash('sha256').update(clientKey).digest('base64');
   const serverKey = createHmac('sha256', salted).update('Server Key').digest('base64');
   return `SCRAM-SHA-256$${String(iterations)}:${salt.toString('base64')}$${storedKey}:${serverKey}`;
+}
+
+/** Sets the password of the superuser with which the manager logs in, on this compute node alone. */
+export async function setSuperuserPassword(
+  session: SqlSession,
+  { user, password }: { readonly user: string; readonly password: string },
+): Promise<void> {
+  await session.query('SET kluster.local_ddl = on');
+  await session.query(
+    `ALTER ROLE ${escapeIdentifier(user)} PASSWORD ${escapeLiteral(scramVerifier(password))}`,
+  );
 }

@@ -6,7 +6,7 @@ import { clusterId, computeNodeId } from '../../../core/ids.ts';
 import type { ComputeNode } from '../../../core/model.ts';
 import { endOldPassword } from '../../engines/mysql/password-change.ts';
 import { withPostgres } from '../../../engines/postgres/connection.ts';
-import { setSuperuserPassword } from '../../engines/postgres/superuser-password.ts';
+import { setSuperuserPassword } from '../../engines/postgres/scram.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { pushTopology } from '../../../ha/act/push-topology.ts';
 import type { Step } from '../../../jobs/plan.ts';
@@ -15,8 +15,7 @@ import type { Context } from '../../../missions/clusters/orders.ts';
 import { answerOf } from '../../../missions/nodes/held-by-others.ts';
 import { restartRetry } from '../../../missions/nodes/instances.ts';
 import { accountsOf, type RotatedAccounts, type Version } from './accounts.ts';
-import { membersOf } from './members.ts';
-import type { RotatePasswordsPrepared } from './parameters.ts';
+import { membersOf, type RotatePasswordsPrepared } from './parameters.ts';
 
 const deadlineMs = 120_000;
 

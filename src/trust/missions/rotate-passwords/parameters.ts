@@ -1,5 +1,8 @@
 import Type from 'typebox';
+import { clusterId } from '../../../core/ids.ts';
+import type { ComputeNode, StorageNode } from '../../../core/model.ts';
 import { identifier } from '../../../core/parameters/fields.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
 import { namedComp } from '../../../missions/clusters/update-compute-nodes.ts';
 
 export const unknownCluster = 70_503;
@@ -21,3 +24,16 @@ export const rotatePasswordsPrepared = Type.Object({
 });
 
 export type RotatePasswordsPrepared = Type.Static<typeof rotatePasswordsPrepared>;
+
+/** All nodes that the cluster has now. */
+export async function membersOf(
+  { services, signal }: Context,
+  { clusterId: id }: Pick<RotatePasswordsPrepared, 'clusterId'>,
+): Promise<{ readonly nodes: readonly StorageNode[]; readonly comps: readonly ComputeNode[] }> {
+  const { computeNodes, database, storageNodes } = services.catalog;
+  const of = { clusterId: clusterId(id) };
+  return database.read(
+    async (sql) => ({ nodes: await storageNodes.list(sql, of), comps: await computeNodes.list(sql, of) }),
+    signal,
+  );
+}

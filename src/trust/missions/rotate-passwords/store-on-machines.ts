@@ -5,8 +5,7 @@ import type { Context } from '../../../missions/clusters/orders.ts';
 import { restartRetry } from '../../../missions/nodes/instances.ts';
 import { sealedAccounts } from '../../../missions/nodes/node-specs.ts';
 import { accountsOf, storagePurposes, type RotatedAccounts, type Version } from './accounts.ts';
-import { membersOf } from './members.ts';
-import type { RotatePasswordsPrepared } from './parameters.ts';
+import { membersOf, type RotatePasswordsPrepared } from './parameters.ts';
 
 /** Agents need the accounts when they replace the data of a node. */
 export function storeOnMachines(prepared: RotatePasswordsPrepared): Step<Services> {

@@ -1,13 +1,12 @@
 import Type from 'typebox';
 import { defineMission } from '../../../jobs/mission.ts';
-import { parallel, pointOfNoReturn, serial, type Group } from '../../../jobs/plan.ts';
+import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { childJob } from '../../../missions/child-job.ts';
 import { giveMachineKeys, tryMachineKeys, useMachineKeys } from './machines.ts';
-import { addMetadataPasswords, endMetadataPasswords } from './metadata.ts';
-import { requireMetadataReplicas } from './metadata-replicas.ts';
 import { endOldAuthority, finishEarlierChange, prepareManagers } from './managers.ts';
-import { nameTokens } from './tokens.ts';
+import { requireMetadataReplicas } from './metadata-replicas.ts';
+import { addMetadataPasswords, endMetadataPasswords } from './metadata.ts';
 
 /** In ms, for each job that this one starts. */
 const childMs = 1_800_000;
@@ -76,3 +75,24 @@ const changePasswords = (
       }),
     ),
   );
+
+/** Only people know who uses them. */
+const nameTokens: Step<Services> = {
+  kind: 'step',
+  key: 'tokens',
+  title: 'find tokens that must be replaced or checked by hand',
+  deadlineMs: 10_000,
+  async run(context) {
+    const { catalog, readableTokens } = context.services;
+    if (readableTokens.length > 0)
+      await context.note(
+        `A stolen config.json contains tokens of administrators: ${readableTokens.join(', ')}. Replace them in this file on all machines with a manager, and start the managers again`,
+      );
+    const tokens = await catalog.database.read((sql) => catalog.tokens.list(sql), context.signal);
+    if (tokens.length > 0)
+      await context.note(
+        'The thief may have created tokens before. Revoke those that you do not know: kluster token list',
+      );
+    return null;
+  },
+};

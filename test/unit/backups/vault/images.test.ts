@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { EarlyPass, markAsUnwritten } from '../../../../src/backups/vault/image/early-pass.ts';
-import { chunkBytes, packBytes } from '../../../../src/backups/vault/image/format.ts';
-import type { ImageFiles } from '../../../../src/backups/vault/image/image-files.ts';
+import { chunkBytes, packBytes, type ImageFiles } from '../../../../src/backups/vault/image/format.ts';
 import {
   ImageStore,
   type ImagePlace,
