@@ -1,8 +1,8 @@
 import { defineConfig } from 'vitest/config';
-import { compiledSources } from './test/support/compiled-sources.ts';
+import { compiledSources } from './test/support/run/compiled-sources.ts';
 import { LongestFirst } from './test/support/longest-first.ts';
-import { testFolder, withEngines } from './test/support/test-folder.ts';
-import { announceTestRun } from './test/support/test-run.ts';
+import { testFolder, withEngines } from './test/support/run/test-folder.ts';
+import { announceTestRun } from './test/support/run/test-run.ts';
 
 announceTestRun();
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagerClient } from '../src/client/manager.ts';
 import { sendSignal } from '../src/system/process-identity.ts';
 import { etcdOf } from '../src/leadership/etcd-member.ts';
-import { ManagerOfSeveral, runJob } from '../test/support/several-managers.ts';
+import { ManagerOfSeveral, runJob } from '../test/support/managers/several-managers.ts';
 import { summary } from './failover/figures.ts';
 import { Writer, type WriteTarget } from './failover/writer.ts';
 import type { BenchOptions } from './options.ts';

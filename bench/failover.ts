@@ -1,6 +1,6 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MachineNetwork } from '../test/support/machine-network.ts';
+import { MachineNetwork } from '../test/support/machines/machine-network.ts';
 import { BenchCluster } from './failover/bench-cluster.ts';
 import { Figures, type Round } from './failover/figures.ts';
 import { plainGroupOutages } from './failover/plain-group.ts';

@@ -1,6 +1,6 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MachineNetwork } from '../test/support/machine-network.ts';
+import { MachineNetwork } from '../test/support/machines/machine-network.ts';
 import { summary } from './failover/figures.ts';
 import { ComputeTarget } from './failover/targets.ts';
 import { Writer, type WriteTarget } from './failover/writer.ts';

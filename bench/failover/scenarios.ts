@@ -1,5 +1,5 @@
 import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import type { MachineNetwork } from '../../test/support/machine-network.ts';
+import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 
 export interface Stage {

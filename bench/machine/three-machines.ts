@@ -8,8 +8,8 @@ import type { ClusterJson, StatusJson } from '../../src/core/api/rest-types.ts';
 import { writeHomeConfig } from '../../src/manager/home-config.ts';
 import { answered } from '../../test/chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../../test/support/healthy.ts';
-import type { MachineNetwork } from '../../test/support/machine-network.ts';
-import { runJob } from '../../test/support/several-managers.ts';
+import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
+import { runJob } from '../../test/support/managers/several-managers.ts';
 import { VanishingMachine } from './vanishing-machine.ts';
 
 const apiPort = 35_001;

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { packageRoot } from '../../src/system/package-root.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
 import { leftProcesses } from '../../test/support/leftovers.ts';
-import type { MachineNetwork } from '../../test/support/machine-network.ts';
+import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
 import { shareTemplates } from '../support/shared-templates.ts';
 import { endAll } from '../support/workspace.ts';
 

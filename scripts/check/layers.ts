@@ -115,6 +115,14 @@ function byFolder(references: References): References {
   return folders;
 }
 
-const faults = (await Promise.all(houses.map(faultsOf))).flat();
+/** Folders that are no layers, or whose modules have two files each, may be a little larger. */
+async function crowdedIn(root: string): Promise<readonly string[]> {
+  const names = await readdir(root, { recursive: true });
+  const files = names.filter((name) => /\.(?:tsx?|[ch])$/.test(name)).map((name) => join(root, name));
+  return crowded(files, 49);
+}
+
+const others = ['bench', 'compute', 'scripts', 'test'];
+const faults = (await Promise.all([...houses.map(faultsOf), ...others.map(crowdedIn)])).flat();
 for (const fault of faults) console.error(fault);
 process.exitCode = faults.length === 0 ? 0 : 1;

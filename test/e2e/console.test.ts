@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterMapJson, StorageNodeMapJson } from '../../src/core/api/rest-types.ts';
 import { TestBrowser, type PageSettings } from '../support/browser.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
-import { awaitHealth, seenHealth, watchHealth } from '../support/health-watch.ts';
+import { awaitHealth, seenHealth, watchHealth } from '../support/shards/health-watch.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
 

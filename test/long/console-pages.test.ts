@@ -3,7 +3,7 @@ import { isJsonObject, type Json, type JsonObject } from '../../src/core/json.ts
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import { readHomeConfig, writeHomeConfig } from '../../src/manager/home-config.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
-import { readJobPage, type ChangingJob } from '../support/console-job-pages.ts';
+import { readJobPage, type ChangingJob } from '../support/api/console-job-pages.ts';
 import { readClusterPage } from '../support/fakes/console-model.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';

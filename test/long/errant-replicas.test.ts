@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
-import { WrittenCluster } from '../support/written-cluster.ts';
+import { WrittenCluster } from '../support/clusters/written-cluster.ts';
 
 const patient = { timeout: 240_000, interval: 200 };
 

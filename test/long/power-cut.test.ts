@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ThreeMachines } from '../../bench/machine/three-machines.ts';
-import { MachineNetwork } from '../support/machine-network.ts';
+import { MachineNetwork } from '../support/machines/machine-network.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 test('after a power cut of all three machines, `kluster up --no-cluster` succeeds on each', async () => {

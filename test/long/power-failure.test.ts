@@ -9,7 +9,7 @@ import { readRelayLoss } from '../../src/engines/mysql/replication/relay-loss.ts
 import { textOf } from '../../src/engines/sql.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
-import { underscored, WrittenCluster } from '../support/written-cluster.ts';
+import { underscored, WrittenCluster } from '../support/clusters/written-cluster.ts';
 
 const patient = { timeout: 120_000, interval: 200 };
 

@@ -8,7 +8,7 @@ import { unpackedToolDirectory } from '../../scripts/setup/unpacked-tools.ts';
 import type { ClusterJson } from '../../src/core/api/rest-types.ts';
 import { packageRoot } from '../../src/system/package-root.ts';
 import { TestInstallation } from '../support/installation.ts';
-import { monitoringQueries } from '../support/metric-names.ts';
+import { monitoringQueries } from '../support/api/metric-names.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 const network = '127.0.41';

@@ -6,7 +6,7 @@ import { machineKeys } from '../../src/trust/core/machine-keys.ts';
 import { packageRoot } from '../../src/system/package-root.ts';
 import { ensureHome, homeAt } from '../../src/manager/home.ts';
 import { storeMachineKeys } from '../../src/trust/manager/secrets.ts';
-import { BootedMachine, canBoot } from '../support/booted-machine.ts';
+import { BootedMachine, canBoot } from '../support/machines/booted-machine.ts';
 import { ownDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';
 

@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from '../support/longest-first.ts';
-import { testFolder, withEngines } from '../support/test-folder.ts';
-import { announceTestRun } from '../support/test-run.ts';
+import { testFolder, withEngines } from '../support/run/test-folder.ts';
+import { announceTestRun } from '../support/run/test-run.ts';
 
 announceTestRun();
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { afterAll } from 'vitest';
-import { removeFileDirectories } from './file-directories.ts';
-import { currentTestRun, markerVariable } from './test-run.ts';
+import { removeFileDirectories } from './api/file-directories.ts';
+import { currentTestRun, markerVariable } from './run/test-run.ts';
 
 // Registered before the hooks of every test file, so it runs after them.
 afterAll(removeFileDirectories);

@@ -3,7 +3,7 @@ import { readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { markerVariable, type TestRun } from './test-run.ts';
+import { markerVariable, type TestRun } from './run/test-run.ts';
 
 const execute = promisify(execFile);
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestRunner, onTestFinished } from 'vitest';
 import { engineUser } from '../../src/engines/installation/installation.ts';
-import { removeAfterFile, removeDirectory } from './file-directories.ts';
+import { removeAfterFile, removeDirectory } from './api/file-directories.ts';
 
 /**
  * Creates an empty directory for engines: it belongs to their user, everybody can enter it, and its path is

@@ -1,9 +1,9 @@
 import type { Reporter, SerializedError, TestModule, TestSpecification } from 'vitest/node';
 import { removeLeftovers } from './leftovers.ts';
-import { removeWhenInterrupted } from './interrupted-run.ts';
+import { removeWhenInterrupted } from './run/interrupted-run.ts';
 import { recordDurations } from './longest-first.ts';
-import { keepInMemory } from './run-in-memory.ts';
-import { abandonedRuns, currentTestRun } from './test-run.ts';
+import { keepInMemory } from './run/run-in-memory.ts';
+import { abandonedRuns, currentTestRun } from './run/test-run.ts';
 
 interface Counts {
   passed: number;

@@ -12,7 +12,7 @@ import {
   operationsOf,
   requestFor,
   type KnownCluster,
-} from '../../support/foreign-requests.ts';
+} from '../../support/api/foreign-requests.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { textOf } from '../../../src/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
-import { Metrics } from '../../support/metrics.ts';
+import { Metrics } from '../../support/api/metrics.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';

@@ -3,8 +3,8 @@ import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { definitionLogTable } from '../../../src/catalog/logs/cluster-logs.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { dieAt } from '../../support/dying-session.ts';
-import { inTheWay, sessionIn, someoneWaits } from '../../support/lock-waits.ts';
+import { dieAt } from '../../support/clusters/dying-session.ts';
+import { inTheWay, sessionIn, someoneWaits } from '../../support/clusters/lock-waits.ts';
 import {
   loggedSources,
   misplacedTables,

@@ -4,7 +4,7 @@ import { numberOf, textOf } from '../../../src/engines/sql.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
-import { underscored, WrittenCluster } from '../../support/written-cluster.ts';
+import { underscored, WrittenCluster } from '../../support/clusters/written-cluster.ts';
 
 const patient = { timeout: 40_000, interval: 100 };
 

@@ -11,7 +11,7 @@ import { textOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.t
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
-import { underscored, WrittenCluster } from '../../support/written-cluster.ts';
+import { underscored, WrittenCluster } from '../../support/clusters/written-cluster.ts';
 
 let installation: TestInstallation;
 let rbr: WrittenCluster;

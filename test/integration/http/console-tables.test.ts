@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { ClusterTablesJson, TableJson } from '../../../src/core/api/rest-types.ts';
 import { TestBrowser } from '../../support/browser.ts';
-import { startTestServer, topologyStub } from '../../support/http-server.ts';
+import { startTestServer, topologyStub } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';
 
 const table = (name: string, more: Partial<TableJson> = {}): TableJson => ({

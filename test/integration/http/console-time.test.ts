@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { EventJson } from '../../../src/core/api/event-json.ts';
 import { replayTopology, type Topology } from '../../../src/core/api/replay-topology.ts';
 import { TestBrowser } from '../../support/browser.ts';
-import { startTestServer } from '../../support/http-server.ts';
+import { startTestServer } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';
 
 const at = (second: number): string => new Date(Date.UTC(2026, 0, 1, 12, 0, second)).toISOString();

@@ -12,10 +12,10 @@ import { ApiCertificate } from '../../../src/trust/manager/api-certificate.ts';
 import { ensureHome, homeAt, type Home } from '../../../src/manager/home.ts';
 import type { HomeConfig } from '../../../src/manager/home-config.ts';
 import { Peers } from '../../../src/manager/peers.ts';
-import { agentSecret, startTestServer, type TestServer } from '../../support/http-server.ts';
+import { agentSecret, startTestServer, type TestServer } from '../../support/api/http-server.ts';
 import { runPython } from '../../support/python.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
-import { asStranger, isRoot } from '../../support/stranger.ts';
+import { asStranger, isRoot } from '../../support/api/stranger.ts';
 
 const token = 'correct-horse-battery';
 const hostaddr = '127.0.5.1';

@@ -5,8 +5,8 @@ import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SocketOwners } from '../../../src/http/socket-owner.ts';
 import type { AccessConfig } from '../../../src/http/access.ts';
-import { startTestServer, type TestServer } from '../../support/http-server.ts';
-import { asStranger, isRoot, stranger } from '../../support/stranger.ts';
+import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
+import { asStranger, isRoot, stranger } from '../../support/api/stranger.ts';
 
 const token = 'correct-horse-battery';
 const createSample = '{"job_type":"create_sample","paras":{"shards":1}}';

@@ -1,5 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sampleMission, sampleQuery, startTestServer, type TestServer } from '../../support/http-server.ts';
+import {
+  sampleMission,
+  sampleQuery,
+  startTestServer,
+  type TestServer,
+} from '../../support/api/http-server.ts';
 
 let server: TestServer;
 let document: Record<string, unknown>;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startTestServer, type TestServer } from '../../support/http-server.ts';
+import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
 
 let server: TestServer;
 beforeAll(async () => {

@@ -3,7 +3,7 @@ import { ManagerClient } from '../../../src/client/index.ts';
 import { machineKey } from '../../../src/trust/core/machine-keys.ts';
 import { signRequest } from '../../../src/trust/core/request-signature.ts';
 import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import { agentSecret, startTestServer, type TestServer } from '../../support/http-server.ts';
+import { agentSecret, startTestServer, type TestServer } from '../../support/api/http-server.ts';
 
 let server: TestServer;
 let client: ManagerClient;

@@ -3,7 +3,7 @@ import { ManagerClient } from '../../../src/client/index.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { Role } from '../../../src/core/api/roles.ts';
 import { whenAborted } from '../../../src/core/timing.ts';
-import { startTestServer } from '../../support/http-server.ts';
+import { startTestServer } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';
 
 describe('with tokens', () => {

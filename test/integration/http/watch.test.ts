@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ManagerClient } from '../../../src/client/index.ts';
 import type { JobEventJson, JobJson } from '../../../src/core/api/rest-types.ts';
-import { startTestServer, type TestServer } from '../../support/http-server.ts';
+import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
 
 let server: TestServer;
 let client: ManagerClient;

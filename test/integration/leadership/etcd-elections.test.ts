@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { unlessUnreachable } from '../../../src/leadership/etcd-client.ts';
 import { Membership } from '../../../src/leadership/membership.ts';
-import { GroupSeat } from '../../support/manager-group.ts';
+import { GroupSeat } from '../../support/managers/manager-group.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const signal = new AbortController().signal;

@@ -13,7 +13,7 @@ import { managersAuthority } from '../../../src/trust/leadership/managers-author
 import { Membership } from '../../../src/leadership/membership.ts';
 import type { LeaderLease } from '../../../src/leadership/leader-lease.ts';
 import { sharedRecord } from '../../../src/leadership/shared-record.ts';
-import { GroupSeat } from '../../support/manager-group.ts';
+import { GroupSeat } from '../../support/managers/manager-group.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const signal = new AbortController().signal;

@@ -14,10 +14,10 @@ import { EtcdClient } from '../../../src/leadership/etcd-client.ts';
 import { etcdOf } from '../../../src/leadership/etcd-member.ts';
 import { machineParas, portRange } from '../../support/installation.ts';
 import { kluster, succeeds } from '../../support/command-line.ts';
-import { rawExchange } from '../../support/raw-http.ts';
-import { ended, ManagerOfSeveral, runJob } from '../../support/several-managers.ts';
+import { rawExchange } from '../../support/api/raw-http.ts';
+import { ended, ManagerOfSeveral, runJob } from '../../support/managers/several-managers.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
-import { stealHome } from '../../support/stolen-home.ts';
+import { stealHome } from '../../support/managers/stolen-home.ts';
 
 let managers: [ManagerOfSeveral, ManagerOfSeveral, ManagerOfSeveral];
 let agent: Agent | undefined;

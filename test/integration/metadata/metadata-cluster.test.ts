@@ -9,7 +9,7 @@ import { answered } from '../../chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
-import { stealHome } from '../../support/stolen-home.ts';
+import { stealHome } from '../../support/managers/stolen-home.ts';
 
 const network = '127.0.59';
 const password = 'An0ther-Secret';

@@ -4,9 +4,9 @@ import { figures } from '../../../src/core/figures.ts';
 import type { HostPort } from '../../../src/core/model.ts';
 import { CatalogProbe, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
 import { eventually } from '../../support/agent-fixture.ts';
-import { Metrics } from '../../support/metrics.ts';
+import { Metrics } from '../../support/api/metrics.ts';
 import { TestInstallation } from '../../support/installation.ts';
-import { metricNamesIn, monitoringQueries } from '../../support/metric-names.ts';
+import { metricNamesIn, monitoringQueries } from '../../support/api/metric-names.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 let installation: TestInstallation;

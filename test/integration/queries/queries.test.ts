@@ -11,7 +11,7 @@ import { countJobs } from '../../../src/queries/count-jobs.ts';
 import { ArchiveStates } from '../../../src/ha/watch/archive-states.ts';
 import { LiveTopology } from '../../../src/queries/topology.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
-import { management, startSmallCluster, type SmallCluster } from '../../support/small-cluster.ts';
+import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';
 
 let cluster: SmallCluster;
 let topology: LiveTopology;

@@ -12,7 +12,7 @@ import {
   replica,
   seen,
   uuid,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 
 const behind: NodeAnswer = { ...replica, gtids: `${uuid}:1-9` };
 const ahead: NodeAnswer = { ...replica, gtids: `${uuid}:1-10` };

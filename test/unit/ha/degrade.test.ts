@@ -3,7 +3,15 @@ import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
 import type { Diagnosis, ShardAction } from '../../../src/ha/diagnose/diagnosis.ts';
 import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
 import type { NodeAnswer, ShardObservation } from '../../../src/ha/observe/shard-observation.ts';
-import { following, node, primary, replica, seen, shard, uuid } from '../../support/shard-observations.ts';
+import {
+  following,
+  node,
+  primary,
+  replica,
+  seen,
+  shard,
+  uuid,
+} from '../../support/shards/shard-observations.ts';
 import { isStarved } from '../../../src/ha/observe/evidence.ts';
 
 const on = { enabled: true, afterSeconds: 25 };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
 import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
-import { checkDiagnosis, type DiagnosisCase } from '../../support/diagnosis-cases.ts';
+import { checkDiagnosis, type DiagnosisCase } from '../../support/shards/diagnosis-cases.ts';
 import {
   groupMember as member,
   groupPrimary as leader,
@@ -11,7 +11,7 @@ import {
   seen,
   shard,
   uuid,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 
 const offline = plain;
 const ahead: NodeAnswer = { ...offline, gtids: `${uuid}:1-12` };

@@ -3,7 +3,7 @@ import { clusterId, computeNodeId, instanceId, machineId } from '../../../src/co
 import type { ComputeNode, HostPort } from '../../../src/core/model.ts';
 import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
 import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
-import { checkDiagnosis, type DiagnosisCase } from '../../support/diagnosis-cases.ts';
+import { checkDiagnosis, type DiagnosisCase } from '../../support/shards/diagnosis-cases.ts';
 import {
   at,
   following,
@@ -14,7 +14,7 @@ import {
   seen,
   shard,
   uuid,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 import { isSpoilt } from '../../../src/ha/observe/evidence.ts';
 
 describe('no_rep', () => {

@@ -17,7 +17,7 @@ import {
   replica,
   seen,
   shard,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 import { isStarved } from '../../../src/ha/observe/evidence.ts';
 
 type State = DiskReport['state'];

@@ -14,7 +14,7 @@ import {
   node,
   seen,
   shard,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 
 const member = groupMember(1, 2, 3);
 const primary = groupPrimary(1, 2, 3);

@@ -4,7 +4,15 @@ import type { Diagnosis } from '../../../src/ha/diagnose/diagnosis.ts';
 import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
 import { isolationPatienceMs } from '../../../src/ha/diagnose/isolated-primary.ts';
 import type { NodeAnswer, ShardObservation } from '../../../src/ha/observe/shard-observation.ts';
-import { at, following, node, primary, replica, seen, shard } from '../../support/shard-observations.ts';
+import {
+  at,
+  following,
+  node,
+  primary,
+  replica,
+  seen,
+  shard,
+} from '../../support/shards/shard-observations.ts';
 import { isIsolated } from '../../../src/ha/observe/evidence.ts';
 
 const deaf: NodeAnswer = { ...replica, channel: { ...following, silentMs: 1700 } };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { InstanceView } from '../../../src/core/agent-protocol.ts';
 import { areWatched } from '../../../src/ha/watch/pace.ts';
-import { instanceView, node, standing } from '../../support/shard-observations.ts';
+import { instanceView, node, standing } from '../../support/shards/shard-observations.ts';
 
 const view: InstanceView = { ...instanceView(1), standing };
 const nodes = [node(1), node(2)];

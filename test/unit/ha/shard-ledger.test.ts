@@ -7,7 +7,7 @@ import { EngineSqlError } from '../../../src/engines/sql-error.ts';
 import { FailOverLog } from '../../../src/ha/act/fail-over-log.ts';
 import { changeAcknowledgements } from '../../../src/ha/act/set-acknowledgements.ts';
 import type { ShardLedger } from '../../../src/catalog/shard-ledger.ts';
-import { node, shard as observed } from '../../support/shard-observations.ts';
+import { node, shard as observed } from '../../support/shards/shard-observations.ts';
 
 const shard = { ...observed, id: shardId(1), clusterId: clusterId(1) };
 const cluster = {

@@ -8,7 +8,15 @@ import type {
   NodeObservation,
   ShardObservation,
 } from '../../../src/ha/observe/shard-observation.ts';
-import { at, following, instanceView, node, replica, seen, shard } from '../../support/shard-observations.ts';
+import {
+  at,
+  following,
+  instanceView,
+  node,
+  replica,
+  seen,
+  shard,
+} from '../../support/shards/shard-observations.ts';
 
 describe('a primary that does not answer', () => {
   const deaf = { ...replica, channel: { ...following, silentMs: 1700 } };

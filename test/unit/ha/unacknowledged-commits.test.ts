@@ -11,7 +11,7 @@ import {
   shard,
   standing,
   uuid,
-} from '../../support/shard-observations.ts';
+} from '../../support/shards/shard-observations.ts';
 
 const waiting: NodeAnswer = { ...primary, commitsWaiting: 1 };
 const holder: NodeAnswer = { ...replica, gtids: `${uuid}:1-11` };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { metricNamesIn } from '../../support/metric-names.ts';
+import { metricNamesIn } from '../../support/api/metric-names.ts';
 
 test.each([
   ['sum by (cluster) (rate(a_total{x="b_c"}[5m])) or vector(0)', ['a_total']],

@@ -13,7 +13,7 @@ import { LogArchiver } from '../../../../../src/backups/vault/logs/log-archiver.
 import { LogStore } from '../../../../../src/backups/vault/logs/log-store.ts';
 import { RelayArchiver } from '../../../../../src/backups/vault/logs/relay-archiver.ts';
 import { planReplay, portionsOf } from '../../../../../src/backups/vault/logs/replay-plan.ts';
-import { LoggingShard } from '../../../../support/logging-shard.ts';
+import { LoggingShard } from '../../../../support/shards/logging-shard.ts';
 import { MemoryVault } from '../../../../support/vaults/memory-vault.ts';
 
 const never = sharedAbort().signal;

@@ -1,6 +1,6 @@
-import { GtidSet } from '../../src/core/gtid-set.ts';
-import { logBeginning, loggedTransaction, type WrittenTransaction } from './binary-log-writer.ts';
-import type { LogFile, LogSource } from '../../src/engines/log-source.ts';
+import { GtidSet } from '../../../src/core/gtid-set.ts';
+import type { LogFile, LogSource } from '../../../src/engines/log-source.ts';
+import { logBeginning, loggedTransaction, type WrittenTransaction } from '../binary-log-writer.ts';
 
 interface HistoryEntry extends WrittenTransaction {
   readonly gtid: string;

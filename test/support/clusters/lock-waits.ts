@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { vi } from 'vitest';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
-import type { ComputeNode } from './compute-node.ts';
-import { rowsAt } from './second-compute-node.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { SqlSession } from '../../../src/engines/sql.ts';
+import type { ComputeNode } from '../compute-node.ts';
+import { rowsAt } from '../second-compute-node.ts';
 
 /** Waits until a session waits for the lock of a row. */
 export async function someoneWaits(

@@ -1,11 +1,11 @@
-import { AgentClient } from '../../src/client/agent.ts';
-import { KlusterError } from '../../src/core/errors/kluster-error.ts';
-import type { HostPort } from '../../src/core/model.ts';
-import { openMysql } from '../../src/engines/mysql/session/connection.ts';
-import { acceptsPassword } from '../../src/trust/engines/mysql/password-change.ts';
-import type { Home } from '../../src/manager/home.ts';
-import { installationSecret, readMetadataCredentials } from '../../src/trust/manager/secrets.ts';
-import { obeysEarlierManager } from './fakes/earlier-manager.ts';
+import { AgentClient } from '../../../src/client/agent.ts';
+import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import type { HostPort } from '../../../src/core/model.ts';
+import { openMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { Home } from '../../../src/manager/home.ts';
+import { acceptsPassword } from '../../../src/trust/engines/mysql/password-change.ts';
+import { installationSecret, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { obeysEarlierManager } from '../fakes/earlier-manager.ts';
 
 const waitMs = 10_000;
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { hostsOf, objectOf, textOf, type Unknown } from './fakes/console-model.ts';
+import { hostsOf, objectOf, textOf, type Unknown } from '../fakes/console-model.ts';
 
 /**
  * Repeats how the pages of the existing web console read get_status while a cluster is changed. Code that

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { expect } from 'vitest';
-import type { ComputeNode } from './compute-node.ts';
+import type { ComputeNode } from '../compute-node.ts';
 
 /**
  * Sends the statement to a backend of the compute node, which kills itself at this point; then waits

@@ -1,5 +1,5 @@
 import type { Page } from 'playwright-core';
-import { eventually } from './catalog/catalog-probe.ts';
+import { eventually } from '../catalog/catalog-probe.ts';
 
 /** What a page says about the health of a cluster at one moment. */
 interface Seen {

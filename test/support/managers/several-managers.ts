@@ -1,20 +1,20 @@
-import { join } from 'node:path';
 import { readFile, symlink } from 'node:fs/promises';
-import { serverTrust } from '../../src/trust/cli/server-trust.ts';
-import { trustingFetch } from '../../src/trust/cli/trusting-fetch.ts';
-import { ManagerClient, type Fetch } from '../../src/client/manager.ts';
-import type { JsonObject } from '../../src/core/json.ts';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import { sendSignal } from '../../src/system/process-identity.ts';
-import { etcdOf } from '../../src/leadership/etcd-member.ts';
-import { acceptInvitation, storeBundle } from '../../src/manager/join.ts';
-import { groupPorts } from '../../src/manager/group-file.ts';
-import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
-import { managerUrl, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
-import { endEngines } from './end-engines.ts';
-import type { ManagerOrder } from './manager-main.ts';
-import { compiled, served, startServer, type ServerProcess } from './server-process.ts';
-import { templateCache } from './template-cache.ts';
+import { join } from 'node:path';
+import { ManagerClient, type Fetch } from '../../../src/client/manager.ts';
+import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/core/json.ts';
+import { etcdOf } from '../../../src/leadership/etcd-member.ts';
+import { groupPorts } from '../../../src/manager/group-file.ts';
+import { managerUrl, writeHomeConfig, type HomeConfig } from '../../../src/manager/home-config.ts';
+import { ensureHome, homeAt, type Home } from '../../../src/manager/home.ts';
+import { acceptInvitation, storeBundle } from '../../../src/manager/join.ts';
+import { sendSignal } from '../../../src/system/process-identity.ts';
+import { serverTrust } from '../../../src/trust/cli/server-trust.ts';
+import { trustingFetch } from '../../../src/trust/cli/trusting-fetch.ts';
+import { endEngines } from '../end-engines.ts';
+import type { ManagerOrder } from '../manager-main.ts';
+import { compiled, served, startServer, type ServerProcess } from '../server-process.ts';
+import { templateCache } from '../template-cache.ts';
 
 const port = 35_001;
 
