@@ -78,7 +78,7 @@ export type Wings = Readonly<Record<string, readonly string[]>>;
 
 /**
  * A wing has the same folders as the house around it, and its files obey the rules of that place:
- * `backups/catalog/keys.ts` counts as `catalog/keys.ts (backups)`.
+ * `backups/catalog/archives.ts` counts as `catalog/archives.ts (backups)`.
  */
 export function withoutWings(references: References, wings: Wings): References {
   const placed = (path: string): string => {
