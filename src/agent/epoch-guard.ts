@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { replaceFile } from '../system/replace-file.ts';
 
@@ -15,10 +15,7 @@ export class EpochGuard {
   }
 
   static async open(path: string): Promise<EpochGuard> {
-    const text = await readFile(path, 'utf8').catch((error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return '0\n';
-      throw error;
-    });
+    const text = (await unlessMissing(readFile(path, 'utf8'))) ?? '0\n';
     if (!/^\d{1,15}\n$/.test(text)) throw new KlusterError('internal', `${path} does not hold an epoch`);
     return new EpochGuard(path, Number(text));
   }

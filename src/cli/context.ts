@@ -4,7 +4,6 @@ import { urlHost } from '../core/url-host.ts';
 import { parseAddress } from '../core/parameters/address.ts';
 import { readGroupState } from '../manager/group-file.ts';
 import { defaultHomeDirectory, homeAt, type Home } from '../manager/home.ts';
-import { unlessForbidden } from '../system/json-file.ts';
 import {
   apiScheme,
   defaultPorts,
@@ -17,6 +16,7 @@ import type { ManagerApi } from './manager-api.ts';
 import type { RunningServer } from './serve.ts';
 import { serverTrust, type ServerTrust } from '../trust/cli/server-trust.ts';
 import type { Terminal } from './terminal.ts';
+import { unlessForbidden } from '../core/errors/has-code.ts';
 
 /** Options of all commands. */
 export interface GlobalOptions {

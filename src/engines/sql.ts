@@ -88,3 +88,9 @@ export interface SqlSession {
 
 export const defaultConnectTimeoutMs = 2000;
 export const defaultStatementTimeoutMs = 10_000;
+
+/** A parameter in a form that both drivers accept. */
+export function bindable(parameter: SqlParameter): string | number | boolean | null | Buffer {
+  if (parameter instanceof Uint8Array) return Buffer.from(parameter);
+  return typeof parameter === 'bigint' ? parameter.toString() : parameter;
+}

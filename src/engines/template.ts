@@ -1,6 +1,6 @@
 import { chmod, mkdir, mkdtemp, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import { withDeadline } from '../core/abort.ts';
 import { makeOwnDirectory, removeTree } from '../system/file-tree.ts';
 import { lockFile } from '../system/file-lock.ts';
@@ -79,13 +79,7 @@ export class TemplateStore {
 }
 
 async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    (error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return false;
-      throw error;
-    },
-  );
+  return (await unlessMissing(stat(path))) !== undefined;
 }
 
 /**

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { packageRoot } from '../system/package-root.ts';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 
 export const consolePath = '/console';
@@ -35,10 +35,7 @@ interface ConsoleFile {
  * also while an update replaces the files, and so that no request names a path on the disk.
  */
 async function readFiles(directory: string): Promise<ReadonlyMap<string, ConsoleFile>> {
-  const names = await readdir(directory, { recursive: true }).catch((error: unknown): string[] => {
-    if (hasCode(error, 'ENOENT')) return [];
-    throw error;
-  });
+  const names = (await unlessMissing(readdir(directory, { recursive: true }))) ?? [];
   const files = new Map<string, ConsoleFile>();
   for (const name of names) {
     const type = types[extname(name)];

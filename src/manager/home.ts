@@ -1,7 +1,7 @@
 import { chmod, mkdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 
 /**
@@ -140,12 +140,7 @@ async function makeIfMissing(directory: string): Promise<void> {
 }
 
 async function isDirectory(path: string): Promise<boolean> {
-  try {
-    return (await stat(path)).isDirectory();
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return false;
-    throw error;
-  }
+  return (await unlessMissing(stat(path)))?.isDirectory() ?? false;
 }
 
 export interface EngineOwner {

@@ -10,7 +10,7 @@ import { hasCode } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { references } from '../core/parameters/references.ts';
 import { EventLoopLimit } from '../ha/watch/load-limit.ts';
-import { ArchiveStates } from '../ha/watch/archive-states.ts';
+import { ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import { WatchMetrics } from '../ha/watch/watch-metrics.ts';
 import { checkAccess } from '../http/access.ts';
 import type { EventDirectory } from '../http/event-directory.ts';

@@ -13,7 +13,7 @@ import type { InstallationAuthority } from '../trust/catalog/installation-author
 import type { KnownServers } from '../trust/catalog/known-servers.ts';
 import type { MachineSecret } from '../trust/catalog/machine-secret.ts';
 import { PhaseClock } from '../ha/act/phase-clock.ts';
-import type { ArchiveStates } from '../ha/watch/archive-states.ts';
+import type { ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import type { EventLoopLimit } from '../ha/watch/load-limit.ts';
 import type { WatchMetrics } from '../ha/watch/watch-metrics.ts';
 import { JobEngine } from '../jobs/engine.ts';

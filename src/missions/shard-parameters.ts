@@ -5,7 +5,7 @@ import { clusterId, shardId } from '../core/ids.ts';
 import type { Cluster, Shard } from '../core/model.ts';
 import { shownValue } from '../core/parameters/parse.ts';
 
-const violation = (field: string, value: unknown, rule: string, code: number): Violation => ({
+export const violation = (field: string, value: unknown, rule: string, code: number): Violation => ({
   field: `paras.${field}`,
   value: shownValue(value),
   rule,

@@ -3,7 +3,7 @@ import type { ScheduledCluster } from '../backups/catalog/backups.ts';
 import { GatheredRead } from '../catalog/database/gathered-read.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
 import { colonAddress, type Cluster, type HostPort, type Machine } from '../core/model.ts';
-import { archiveLag, type ArchiveStates, type KnownArchive } from '../ha/watch/archive-states.ts';
+import { archiveLag, type ArchiveStates, type KnownArchive } from '../backups/ha/watch/archive-states.ts';
 import type { Services } from '../jobs/services.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
 

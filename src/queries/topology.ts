@@ -19,7 +19,7 @@ import type {
 import type { ClusterTablesJson } from '../core/api/tables-json.ts';
 import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/api/topology-json.ts';
 import { called } from '../core/parameters/names.ts';
-import type { ArchiveState, ArchiveStates } from '../ha/watch/archive-states.ts';
+import type { ArchiveState, ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';
 import { agentReports, type HostInstances } from './agent-reports.ts';
 import { knownCluster } from './cluster-map.ts';

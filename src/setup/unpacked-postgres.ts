@@ -1,6 +1,6 @@
 import { open, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import {
   packagedPostgres,
   postgresIn,
@@ -52,9 +52,7 @@ export async function unpackPostgres(engines: string): Promise<PostgresInstallat
     const target = join(engines, unpackedPostgres(major));
     await useOwnLibraries(prefix, target, major);
     await flush(prefix);
-    await rename(target, join(temporary, 'replaced')).catch((error: unknown) => {
-      if (!hasCode(error, 'ENOENT')) throw error;
-    });
+    await unlessMissing(rename(target, join(temporary, 'replaced')));
     await rename(prefix, target);
     return postgresIn(join(target, packagedPostgres(major)));
   });

@@ -1,5 +1,5 @@
 import { open, readFile, rename, rm } from 'node:fs/promises';
-import { hasCode } from '../core/errors/has-code.ts';
+import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
 import { sleep } from '../core/timing.ts';
 import { identityOf, isAlive, type ProcessIdentity } from './process-identity.ts';
 
@@ -22,10 +22,7 @@ function parseOwner(text: string): ProcessIdentity | null {
 }
 
 async function readOwner(path: string): Promise<string | null> {
-  return readFile(path, 'utf8').catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return null;
-    throw error;
-  });
+  return (await unlessMissing(readFile(path, 'utf8'))) ?? null;
 }
 
 /** Takes the lock if it is free; otherwise returns its owner. */
@@ -52,9 +49,7 @@ async function breakLock(path: string, deadOwner: ProcessIdentity | null): Promi
   const text = await readOwner(path);
   const owner = text === null ? null : parseOwner(text);
   if (owner?.pid !== deadOwner?.pid || owner?.startTime !== deadOwner?.startTime) return;
-  await rename(path, aside).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error;
-  });
+  await unlessMissing(rename(path, aside));
   await rm(aside, { force: true });
 }
 

@@ -1,7 +1,7 @@
 import { constants, type Dirent } from 'node:fs';
 import { copyFile, lstat, mkdir, open, readdir, rmdir, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasCode } from '../core/errors/has-code.ts';
+import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
 import { eachAtOnce } from '../core/worker-pool.ts';
 import type { EngineUser } from './engine-user.ts';
 import { atEntry, inDirectory, openDirectory } from './held-directory.ts';
@@ -232,9 +232,7 @@ async function giveEntry(entry: string, former: number, user: EngineUser): Promi
 
 /** Deletes a file, or a directory with its content. Nothing happens if it does not exist. */
 export async function removeTree(path: string): Promise<void> {
-  await atEntry(path, removeEntry).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error;
-  });
+  await unlessMissing(atEntry(path, removeEntry));
 }
 
 async function removeEntry(entry: string): Promise<void> {

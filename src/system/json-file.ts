@@ -1,19 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import type Type from 'typebox';
 import Value from 'typebox/value';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { savedText } from '../core/saved-text.ts';
 import { replaceFile } from './replace-file.ts';
 
 /** The content of a file; `undefined` if it does not exist. */
 export async function readTextFile(path: string): Promise<string | undefined> {
-  try {
-    return savedText(await readFile(path));
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  const bytes = await unlessMissing(readFile(path));
+  return bytes && savedText(bytes);
 }
 
 /** `/tokens/0/name` → `tokens[0].name`. */
@@ -62,14 +58,4 @@ export async function writeJsonFile<Schema extends Type.TSchema>(
   value: Type.Static<Schema>,
 ): Promise<void> {
   await replaceFile(path, `${JSON.stringify(value, null, 2)}\n`);
-}
-
-/** Gives undefined if the file belongs to another user and cannot be read. */
-export async function unlessForbidden<T>(reading: Promise<T>): Promise<T | undefined> {
-  try {
-    return await reading;
-  } catch (error) {
-    if (hasCode(error, 'EACCES')) return undefined;
-    throw error;
-  }
 }

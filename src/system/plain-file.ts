@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
-import { hasCode } from '../core/errors/has-code.ts';
+import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
 import type { EngineUser } from './engine-user.ts';
 import { atEntry, type HeldDirectory } from './held-directory.ts';
 
@@ -109,9 +109,7 @@ export async function readPlainFile(path: string): Promise<string | null> {
 /** Deletes files; missing ones are ignored. */
 export async function removeFiles(paths: readonly string[]): Promise<void> {
   for (const path of paths) {
-    await atEntry(path, unlink).catch((error: unknown) => {
-      if (!hasCode(error, 'ENOENT')) throw error;
-    });
+    await unlessMissing(atEntry(path, unlink));
   }
 }
 

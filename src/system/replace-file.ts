@@ -1,19 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { lstat, open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { hasCode } from '../core/errors/has-code.ts';
+import { unlessMissing } from '../core/errors/has-code.ts';
 import type { EngineUser } from './engine-user.ts';
 import { atEntry } from './held-directory.ts';
 import { chownFile } from './plain-file.ts';
 
 /** Owner and mode of the existing file; for a new file this process and mode 0600. */
 async function ownership(path: string): Promise<{ uid: number; gid: number; mode: number } | null> {
-  return lstat(path).then(
-    ({ uid, gid, mode }) => ({ uid, gid, mode: mode & 0o777 }),
-    (error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return null;
-      throw error;
-    },
-  );
+  const found = await unlessMissing(lstat(path));
+  return found === undefined ? null : { uid: found.uid, gid: found.gid, mode: found.mode & 0o777 };
 }
 
 /**

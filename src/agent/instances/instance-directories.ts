@@ -1,6 +1,6 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { hasCode, unlessMissing } from '../../core/errors/has-code.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { makeBaseDirectory, makeOwnDirectory, removeTree, syncDirectory } from '../../system/file-tree.ts';
@@ -40,13 +40,7 @@ export async function assertOwned({ directories, instanceId, token }: OwnedDirec
 }
 
 async function exists(path: string): Promise<boolean> {
-  return lstat(path).then(
-    () => true,
-    (error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return false;
-      throw error;
-    },
-  );
+  return (await unlessMissing(lstat(path))) !== undefined;
 }
 
 async function makeOne(directory: string, owned: OwnedDirectories, user: EngineUser): Promise<void> {

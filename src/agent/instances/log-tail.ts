@@ -1,18 +1,12 @@
 import { stat } from 'node:fs/promises';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { withPlainFile } from '../../system/plain-file.ts';
 
 const longest = 64 * 1024;
 const longestLine = 400;
 
 export async function fileSize(path: string): Promise<number> {
-  return stat(path).then(
-    ({ size }) => size,
-    (error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return 0;
-      throw error;
-    },
-  );
+  return (await unlessMissing(stat(path)))?.size ?? 0;
 }
 
 /** The end of a log file from `from` on, at most 64 KiB. */

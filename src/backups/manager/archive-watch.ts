@@ -7,7 +7,7 @@ import { errorText } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { InstanceId, ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { StorageNode } from '../../core/model.ts';
-import type { ArchiveState, ArchiveStates } from '../../ha/watch/archive-states.ts';
+import type { ArchiveState, ArchiveStates } from '../ha/watch/archive-states.ts';
 import type { NextCheck } from '../../ha/watch/check-queue.ts';
 import { spread, WatchLoop, type WatchContext } from '../../ha/watch/watch-loop.ts';
 import { metadataStorers } from '../../jobs/metadata-storers.ts';

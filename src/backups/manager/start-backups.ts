@@ -1,4 +1,4 @@
-import type { ArchiveStates } from '../../ha/watch/archive-states.ts';
+import type { ArchiveStates } from '../ha/watch/archive-states.ts';
 import type { WatchContext } from '../../ha/watch/watch-loop.ts';
 import type { JobEngine } from '../../jobs/engine.ts';
 import type { Services } from '../../jobs/services.ts';

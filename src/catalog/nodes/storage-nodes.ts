@@ -21,7 +21,7 @@ import type { Credential } from '../../trust/catalog/credentials.ts';
  * Updates node_map_master for a shard: with ha_mode rbr one row per replica with its primary (`ip_port`).
  * Without a given UUID, rows with the same primary keep theirs.
  */
-export async function mapReplicas(
+async function mapReplicas(
   sql: Sql,
   shard: ShardId,
   primaryUuid: string | null = null,

@@ -9,7 +9,6 @@ import { colonAddress } from '../../core/model.ts';
 import { groupPorts, readGroupState } from '../../manager/group-file.ts';
 import { ensureHome, type Home } from '../../manager/home.ts';
 import { readHomeConfig } from '../../manager/home-config.ts';
-import { unlessForbidden } from '../../system/json-file.ts';
 import { isManagersHome, readMetadataCredentials, storeMachineKeys } from '../../trust/manager/secrets.ts';
 import { acceptInvitation, storeBundle } from '../../manager/join.ts';
 import { connectManager, homeOf, type CliContext, type GlobalOptions } from '../context.ts';
@@ -25,6 +24,7 @@ import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 import { describeMayFail } from './status.ts';
 import { addListCommand, machineColumns } from './topology.ts';
 import { completeHome } from './up.ts';
+import { unlessForbidden } from '../../core/errors/has-code.ts';
 
 /** With three machines, any one of them can fail. */
 const enough = 3;

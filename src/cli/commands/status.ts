@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ClusterJson, StatusJson } from '../../core/api/rest-types.ts';
-import { unlessForbidden } from '../../system/json-file.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
 import { readMetadataCredentials } from '../../trust/manager/secrets.ts';
 import { connectManager, homeOf, managerAddress, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
 import { machineColumns } from './topology.ts';
+import { unlessForbidden } from '../../core/errors/has-code.ts';
 
 interface StatusOptions extends GlobalOptions {
   readonly json?: boolean;

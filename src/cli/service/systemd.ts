@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { chmod, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 import type { Home } from '../../manager/home.ts';
@@ -47,12 +47,7 @@ export async function isService(home: Home, role: ServerRole): Promise<boolean> 
 
 /** Services remain when somebody has deleted their home. */
 async function realPath(directory: string): Promise<string> {
-  try {
-    return await realpath(directory);
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return directory;
-    throw error;
-  }
+  return (await unlessMissing(realpath(directory))) ?? directory;
 }
 
 /** Lets systemd start the services with the machine. Does not start them now. */

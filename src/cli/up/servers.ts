@@ -1,5 +1,5 @@
 import { withDeadline } from '../../core/abort.ts';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import type { Home } from '../../manager/home.ts';
 import { managerUrl, type HomeConfig } from '../../manager/home-config.ts';
@@ -141,13 +141,7 @@ export async function stopServer(
 
 async function startError(home: Home, role: ServerRole, reason: string): Promise<KlusterError> {
   const log = logFileOf(home, role);
-  let tail: readonly string[];
-  try {
-    tail = await lastLines(log, shownLogLines);
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT')) throw error;
-    tail = [];
-  }
+  const tail = (await unlessMissing(lastLines(log, shownLogLines))) ?? [];
   return new KlusterError(
     'server_start_failed',
     `the ${role} did not start: ${reason}; last lines of ${log}:\n${tail.join('\n')}`,

@@ -1,7 +1,6 @@
-import { backupErrors } from './backup-errors.ts';
-import { copyErrors } from './copy-errors.ts';
+import { backupErrors } from '../../backups/core/errors/backup-errors.ts';
+import { copyErrors, moveErrors } from '../../moves/core/errors/move-errors.ts';
 import { managerErrors } from './manager-errors.ts';
-import { moveErrors } from './move-errors.ts';
 import { monitoringErrors } from './monitoring-errors.ts';
 import { sqlErrors } from './sql-errors.ts';
 

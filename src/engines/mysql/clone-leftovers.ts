@@ -1,16 +1,13 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { removeFiles } from '../../system/plain-file.ts';
 
 /** Lists of files that a finished clone moves at the next start. The server deletes them afterwards. */
 const pendingLists: ReadonlySet<string> = new Set(['#replace_files', '#old_files', '#new_files']);
 
 async function namesIn(directory: string): Promise<readonly string[]> {
-  return readdir(directory).catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return [];
-    throw error;
-  });
+  return (await unlessMissing(readdir(directory))) ?? [];
 }
 
 /**

@@ -3,6 +3,7 @@ import { Client, type QueryResult } from 'pg';
 import { bounded } from '../bounded.ts';
 import { deadlineError, EngineSqlError, sqlError } from '../sql-error.ts';
 import {
+  bindable,
   defaultConnectTimeoutMs,
   defaultStatementTimeoutMs,
   type Change,
@@ -43,11 +44,6 @@ function parserOf(type: number): (text: string) => SqlCell {
     default:
       return (text) => text;
   }
-}
-
-function bindable(parameter: SqlParameter): string | number | boolean | null | Buffer {
-  if (parameter instanceof Uint8Array) return Buffer.from(parameter);
-  return typeof parameter === 'bigint' ? parameter.toString() : parameter;
 }
 
 export class PostgresSession implements SqlSession {

@@ -1,12 +1,12 @@
 import { KlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId, metadataClusterId, metadataShardId, shardId } from '../../core/ids.ts';
 import { isInUse, underscoreAddress, type Cluster, type Shard, type StorageNode } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { chooseSuccessor } from '../../ha/act/choose-successor.ts';
 import { readShardContext } from '../../ha/act/shard-context.ts';
 import { observeNode } from '../../ha/observe/observe-node.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ManualSwitchParas, ManualSwitchPrepared } from './parameters.ts';
+import { violation } from '../shard-parameters.ts';
 
 interface SwitchRequest {
   readonly cluster: Cluster;
@@ -14,13 +14,6 @@ interface SwitchRequest {
   readonly master: StorageNode;
   readonly assigned: StorageNode | null;
 }
-
-const violation = (field: string, value: unknown, rule: string, code: number): Violation => ({
-  field: `paras.${field}`,
-  value: shownValue(value),
-  rule,
-  code,
-});
 
 /** Reads the objects that the request names from the catalog, or returns the violated rules. */
 export async function readRequest(

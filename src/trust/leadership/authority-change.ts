@@ -1,7 +1,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
-import { hasCode } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { readTextFile } from '../../system/json-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
@@ -98,9 +98,7 @@ export async function adoptAuthority(directory: string, fingerprint: string): Pr
     throw new KlusterError('peer_refused', 'this manager has not got the new authority');
   }
   // The certificate last: an earlier attempt may have ended anywhere.
-  await rename(files.nextAuthorityKey, files.authorityKey).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error;
-  });
+  await unlessMissing(rename(files.nextAuthorityKey, files.authorityKey));
   await replaceFile(files.authority, new X509Certificate(next).toString());
   await rm(files.nextAuthority);
 }

@@ -8,7 +8,7 @@ import { BinaryLogRoom } from '../../../src/ha/watch/binary-log-room.ts';
 import { answerImmediately } from '../../../src/http/immediate.ts';
 import { queries } from '../../../src/queries/all.ts';
 import { countJobs } from '../../../src/queries/count-jobs.ts';
-import { ArchiveStates } from '../../../src/ha/watch/archive-states.ts';
+import { ArchiveStates } from '../../../src/backups/ha/watch/archive-states.ts';
 import { LiveTopology } from '../../../src/queries/topology.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';

@@ -29,7 +29,7 @@ const byTheTimeOfDay = new Set([
   'ha/act/fail-over-log.ts',
   'ha/act/rebuild-request.ts',
   'ha/act/set-acknowledgements.ts',
-  'ha/watch/archive-states.ts',
+  'backups/ha/watch/archive-states.ts',
   'http/rest/agents.ts',
   'http/sessions.ts',
   'trust/leadership/own-certificate.ts',

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode } from '../../../core/errors/has-code.ts';
+import { unlessMissing } from '../../../core/errors/has-code.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { inDirectory } from '../../../system/held-directory.ts';
 import { readPlainFile, withPlainFile } from '../../../system/plain-file.ts';
@@ -31,12 +31,8 @@ function filesNamed(base: string, { binlog, data }: LogPlaces): LogSource {
     },
 
     async files() {
-      const names = await inDirectory(binlog, (directory) => readdir(directory.at('.'))).catch(
-        (error: unknown) => {
-          if (hasCode(error, 'ENOENT')) return [];
-          throw error;
-        },
-      );
+      const names =
+        (await unlessMissing(inDirectory(binlog, (directory) => readdir(directory.at('.'))))) ?? [];
       const files = names.flatMap((name) => {
         const number = pattern.exec(name)?.[1];
         return number === undefined ? [] : [{ name, number: Number(number) }];

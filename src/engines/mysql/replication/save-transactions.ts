@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { SavedTransactions, SaveTransactionsRequest } from '../../../core/agent-protocol.ts';
-import { hasCode } from '../../../core/errors/has-code.ts';
+import { hasCode, unlessMissing } from '../../../core/errors/has-code.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import type { InstanceId } from '../../../core/ids.ts';
@@ -61,21 +61,12 @@ export async function saveTransactions(
 }
 
 async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    (error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return false;
-      throw error;
-    },
-  );
+  return (await unlessMissing(stat(path))) !== undefined;
 }
 
 /** Oldest first; the names sort correctly, because the numbers have leading zeros. */
 async function logsOf(directory: string, pattern: RegExp): Promise<readonly string[]> {
-  const names = await readdir(directory).catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return [];
-    throw error;
-  });
+  const names = (await unlessMissing(readdir(directory))) ?? [];
   const logs = names.filter((name) => pattern.test(name)).toSorted();
   return logs.map((name) => join(directory, name));
 }

@@ -4,6 +4,7 @@ import { serverName as certifiedName } from '../../../trust/core/server-certific
 import { bounded } from '../../bounded.ts';
 import { deadlineError, sqlError } from '../../sql-error.ts';
 import {
+  bindable,
   defaultConnectTimeoutMs,
   defaultStatementTimeoutMs,
   type Change,
@@ -31,11 +32,6 @@ function serverName(address: SqlAddress): string {
 
 function isRows(result: QueryResult): result is RowDataPacket[] {
   return Array.isArray(result);
-}
-
-function bindable(parameter: SqlParameter): string | number | boolean | null | Buffer {
-  if (parameter instanceof Uint8Array) return Buffer.from(parameter);
-  return typeof parameter === 'bigint' ? parameter.toString() : parameter;
 }
 
 /** Runs statements over a link; the signal of the user limits their time. */

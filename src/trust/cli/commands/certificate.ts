@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import { readTextFile, unlessForbidden } from '../../../system/json-file.ts';
+import { readTextFile } from '../../../system/json-file.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../../../cli/context.ts';
 import { printLine } from '../../../cli/terminal.ts';
+import { unlessForbidden } from '../../../core/errors/has-code.ts';
 
 /** `kluster certificate`: prints the authority of the database servers, which is no secret. */
 export function addCertificateCommand(program: Command, context: CliContext): void {

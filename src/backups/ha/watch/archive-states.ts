@@ -1,4 +1,4 @@
-import type { ClusterId, ShardId } from '../../core/ids.ts';
+import type { ClusterId, ShardId } from '../../../core/ids.ts';
 
 /**
  * How much of the binary logs of a shard is in the backup storage, as reported by the node that stores them.
