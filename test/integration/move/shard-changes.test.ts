@@ -5,7 +5,8 @@ import { binaryLogs, purgeBefore } from '../../../src/engines/mysql/replication/
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
 import { withLargePackets } from '../../../src/engines/mysql/session/large-packets.ts';
-import { RowApplier, storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
+import { Follower } from '../../../src/moves/core/pipeline/follow.ts';
+import { readPosition, RowApplier, storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
 import { ShardChanges } from '../../../src/moves/engines/mysql/shard-changes.ts';
 import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
 import { textOf, type SqlAddress, type SqlSession } from '../../../src/engines/sql.ts';
@@ -38,16 +39,17 @@ const branch = (name: string, ...changes: readonly string[]): readonly string[] 
 const reading = <T>(
   position: GtidSet,
   work: (changes: ShardChanges<FollowedTable>) => Promise<T>,
-): Promise<T> => ShardChanges.with(address, { position, tables: [table] }, signal, work);
+  until: GtidSet | null = null,
+): Promise<T> => ShardChanges.with(address, { position, until, tables: [table] }, signal, work);
 
 /** The keys and statements of one round. */
-async function round(changes: ShardChanges<FollowedTable>, upTo?: GtidSet): Promise<readonly string[]> {
+async function round(changes: ShardChanges<FollowedTable>): Promise<readonly string[]> {
   const found: string[] = [];
-  await changes.readUpTo(upTo ?? (await changes.executed()), {
-    begin: (_, statements) => void found.push(...statements.map(({ text }) => text)),
+  await changes.read({
+    begin: ({ statements }) => void found.push(...statements.map(({ text }) => text)),
     change: (all) => void found.push(...all.flatMap((rows) => [...changedKeys(rows)].flat())),
   });
-  changes.remember();
+  changes.release();
   return found;
 }
 
@@ -78,9 +80,9 @@ it('passes on each change once, through new logs and by several readers', async 
     'INSERT INTO origin.other VALUES (1)',
     insert(4),
   );
+  expect(await reading(start, round, middle)).toEqual(['3']);
   const position = await reading(start, async (changes) => {
-    expect(await round(changes, middle)).toEqual(['3']);
-    expect(await round(changes)).toEqual([expect.stringContaining('CREATE TABLE'), '4']);
+    expect(await round(changes)).toEqual(['3', expect.stringContaining('CREATE TABLE'), '4']);
     expect(await round(changes)).toEqual([]);
     return changes.position;
   });
@@ -102,19 +104,13 @@ it('repeats large transactions and rows in a copy, unless they are rolled back',
   await run('SET GLOBAL binlog_checksum = NONE', insert(14), 'SET GLOBAL binlog_checksum = CRC32');
   await run("XA ROLLBACK 'undone'", "XA COMMIT 'kept'", 'DELETE FROM origin.t WHERE id = 13');
   const copy = { database: 'origin', table: 'copy' };
-  await withLargePackets({ ...address, severalStatements: true }, signal, (target) =>
-    reading(position, async (changes) => {
-      const applier = await RowApplier.begin(target, { place, position }, changes.format);
-      const executed = await changes.executed();
-      await changes.readUpTo(executed, {
-        begin: ({ length }) => applier.expect(length),
-        async change(all) {
-          for (const rows of all) await applier.add(copy, rows);
-        },
-        end: (gtids) => applier.finish(gtids),
-      });
-      await applier.commit();
-      expect(applier.position).toEqual(executed);
+  const tables = [{ ...table, to: copy }];
+  const until = await run();
+  await withLargePackets({ ...address, severalStatements: true }, signal, (session) =>
+    ShardChanges.with(address, { position, until, tables }, signal, async (source) => {
+      const target = await RowApplier.open(session, { tables, place, position }, source.format);
+      await new Follower(source, target, signal).toEnd(1, () => undefined);
+      expect(await readPosition(session, place)).toEqual(until);
     }),
   );
   const [there, here] = await onServer(async (session) => [

@@ -8,7 +8,7 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import { parseBody } from '../../../agent/bodies.ts';
 import { CopyNotes } from '../../core/copy-notes.ts';
-import { PartAdded, TableCopy } from '../row-copy/table-copy.ts';
+import { PartAdded, TableCopy } from '../repartition/table-copy.ts';
 import { withTextSession } from '../../../engines/postgres/text-session.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
 
@@ -68,6 +68,7 @@ export const copyRowsOperation = defineOperation({
         writers,
         tables: request.tables,
         logAccount: accounts.log,
+        until: request.until,
         notes,
         signal,
         async keep(now) {
@@ -80,7 +81,7 @@ export const copyRowsOperation = defineOperation({
         },
       });
       if (request.until === null) await copy.copy();
-      else await copy.finish(request.until);
+      else await copy.finish();
       if (request.isClosed) await copy.close();
       return copy.notes;
     };

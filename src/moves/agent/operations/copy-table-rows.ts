@@ -1,12 +1,13 @@
 import Type from 'typebox';
 import { sleep } from '../../../core/timing.ts';
-import { withAll, WorkerPool, type Opener } from '../../../core/worker-pool.ts';
+import { withAll, type Opener } from '../../../core/worker-pool.ts';
 import { withMysql } from '../../../engines/mysql/session/connection.ts';
 import { withLargePackets } from '../../../engines/mysql/session/large-packets.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import { freezeReads } from '../../../engines/mysql/table-digest.ts';
-import { CopyInRanges, prepareSession, type SessionPair } from '../row-copy/copy-in-ranges.ts';
-import { withPatientLocks } from '../row-copy/patient-locks.ts';
+import type { Size } from '../../core/pipeline/copy.ts';
+import { copyInRanges, prepareSession, type SessionPair } from '../../engines/mysql/copy-in-ranges.ts';
+import { withPatientLocks } from '../../engines/mysql/patient-locks.ts';
 import { restMs } from '../../../agent/operations/copy-pace.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
 import { addressesOf, ServerPair, Table, type Addresses } from './server-pair.ts';
@@ -40,24 +41,25 @@ export const copyTableRowsOperation = defineOperation({
       async (pairs) =>
         withMysql(addresses.from, signal, async (guide) => {
           await prepareSession(guide);
-          const copy = new CopyInRanges({
-            guide,
-            workers: new WorkerPool(pairs),
-            own: { position, token },
-            signal,
-            async rest({ bytes: pieceBytes, ms: pieceMs }) {
-              const limit = bytesPerSecond === null ? null : bytesPerSecond / pairs.length;
-              const pauseMs = restMs({ bytesPerSecond: limit, pieceBytes, pieceMs, lag: 0 });
+          const copied = { bytes: 0, rows: 0 };
+          const limit = bytesPerSecond === null ? null : bytesPerSecond / pairs.length;
+          const pass = async (doing: string): Promise<void> => {
+            const written = async ({ rows, bytes, ms }: Size & { readonly ms: number }): Promise<void> => {
+              copied.rows += rows;
+              copied.bytes += bytes;
+              report({ doing, done: copied.bytes, total: 0 });
+              const pauseMs = restMs({ bytesPerSecond: limit, pieceBytes: bytes, pieceMs: ms, lag: 0 });
               if (pauseMs > 0) await sleep(pauseMs, signal);
-            },
-            report: (doing, bytes) => report({ doing, done: bytes, total: 0 }),
-          });
+            };
+            const options = { guide, workers: pairs, own: { position, token }, written, signal };
+            for (const table of tables) await copyInRanges(options, table);
+          };
           // Most rows of large tables are copied from changing tables, because the server must keep all old versions of
           // rows as long as somebody reads the state of one moment.
-          if (size === 'large') for (const table of tables) await copy.copy('copying rows', table);
+          if (size === 'large') await pass('copying rows');
           const waiting = {
             signal,
-            onDelay: () => report({ doing: 'waiting for transactions', done: copy.bytes, total: 0 }),
+            onDelay: () => report({ doing: 'waiting for transactions', done: copied.bytes, total: 0 }),
           };
           const gtids = await withMysql(addresses.from, signal, (locking) =>
             withPatientLocks(
@@ -70,8 +72,8 @@ export const copyTableRowsOperation = defineOperation({
               },
             ),
           );
-          for (const table of tables) await copy.copy('copying the last changed rows', table);
-          return { gtids, bytes: copy.bytes, rows: copy.rows };
+          await pass('copying the last changed rows');
+          return { gtids, ...copied };
         }),
     );
   },

@@ -1,12 +1,10 @@
 import { unreadable, type ChangedRows } from './change-queue.ts';
 import { columnText, type ColumnKind } from './column-text.ts';
 import { bodyOf, logEvents } from '../../../core/binary-log/log-events.ts';
-import { readColumnForms, readRows } from './row-events.ts';
+import { readColumnForms, readRows, type RemoteTable } from './row-events.ts';
 
 /** A MySQL table whose changed rows are identified by their key. */
-export interface FollowedTable {
-  readonly database: string;
-  readonly table: string;
+export interface FollowedTable extends RemoteTable {
   /** Columns of the key: positions in the table (from 0) and types. */
   readonly key: readonly { readonly place: number; readonly kind: ColumnKind }[];
 }

@@ -3,6 +3,9 @@ import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
 import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
 import { checksumBytesOf } from '../../../core/binary-log/log-events.ts';
 import { changesFor } from '../../core/binary-log/row-changes.ts';
+import { mayDefine } from '../../core/binary-log/definitions.ts';
+import type { ChangeTarget, Transaction } from '../../core/pipeline/follow.ts';
+import { renamingMark } from '../../../engines/mysql/table-copies.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
@@ -49,7 +52,12 @@ export async function readPosition(session: SqlSession, place: TableName): Promi
   return GtidSet.parse(row === undefined ? '' : textOf(row, 'gtids'));
 }
 
-interface StoredPosition {
+/** A table of the source with the name of its copy. */
+export type AppliedTable = TableName & { readonly to: TableName };
+
+interface Copies {
+  readonly tables: readonly AppliedTable[];
+  /** Where the position is stored, and its value. */
   readonly place: TableName;
   readonly position: GtidSet;
 }
@@ -60,8 +68,9 @@ interface StoredPosition {
  * crash, because the position is committed together with the rows. If a change does not match the existing
  * rows, this is an error: rows were lost or duplicated before.
  */
-export class RowApplier {
+export class RowApplier implements ChangeTarget<ChangedRows<AppliedTable>, readonly GtidEvent[]> {
   readonly #session: SqlSession;
+  readonly #tables: readonly AppliedTable[];
   readonly #place: TableName;
   readonly #checksumBytes: number;
   #committed: GtidSet;
@@ -74,12 +83,14 @@ export class RowApplier {
   #statementBytes = 0;
   #bytes = 0;
   #transactions = 0;
+  #ended = 0;
   #isOpen = false;
   #isStored = true;
 
-  private constructor(session: SqlSession, { place, position }: StoredPosition, format: Buffer) {
+  private constructor(session: SqlSession, { tables, place, position }: Copies, format: Buffer) {
     this.#session = session;
     this.#checksumBytes = checksumBytesOf(format);
+    this.#tables = tables;
     this.#place = place;
     this.#committed = position;
     this.#stored = position.toString();
@@ -90,13 +101,13 @@ export class RowApplier {
    * @param session must accept several statements at once
    * @param format the first event of the other server's logs
    */
-  static async begin(session: SqlSession, stored: StoredPosition, format: Buffer): Promise<RowApplier> {
+  static async open(session: SqlSession, copies: Copies, format: Buffer): Promise<RowApplier> {
     await session.query("SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')");
     await session.query(`BINLOG '${format.toString('base64')}'`);
     // Earlier statements may have set gtid_next to UNDECIDED, for programs that set a GTID for each
     // transaction.
     await session.query("SET SESSION gtid_next = 'AUTOMATIC'");
-    return new RowApplier(session, stored, format);
+    return new RowApplier(session, copies, format);
   }
 
   /** All changes up to this position are committed. */
@@ -104,39 +115,48 @@ export class RowApplier {
     return this.#committed;
   }
 
-  /** Whether the server has stored this position. */
-  get isStored(): boolean {
-    return this.#isStored;
+  /** How many transactions of the log it has got. */
+  get transactions(): number {
+    return this.#ended;
   }
 
-  /**
-   * Begins a transaction of the log that has this size. A large one is committed alone: it was within the limit of a group
-   * for transactions, but may exceed it together with others.
-   */
-  async expect(bytes: number): Promise<void> {
-    if (bytes >= batchBytes) await this.commit();
+  /** @throws KlusterError moving_table_defined */
+  async begin({ length, statements }: Transaction): Promise<void> {
+    // Row events alone do not show schema changes.
+    for (const statement of statements.filter(({ text }) => !text.includes(renamingMark))) {
+      const defined = this.#tables.find((table) => mayDefine(statement, table));
+      if (defined === undefined) continue;
+      throw new KlusterError(
+        'moving_table_defined',
+        `${defined.database}.${defined.table} was changed by DDL: ${statement.text.slice(0, 200)}`,
+      );
+    }
+    // It was within the limit of a group for transactions, but may exceed it together with others.
+    if (length >= batchBytes) await this.commit();
   }
 
-  async add(table: TableName, rows: ChangedRows<unknown>): Promise<void> {
-    const change = changesFor(table, rows, this.#checksumBytes);
-    if (this.#statementBytes > 0 && this.#statementBytes + change.length > statementBytes)
-      await this.#send(unfinished);
-    this.#statement.push(change);
-    this.#statementBytes += change.length;
-    this.#bytes += change.length;
+  async change(changes: readonly ChangedRows<AppliedTable>[]): Promise<void> {
+    for (const rows of changes) {
+      const change = changesFor(rows.table.to, rows, this.#checksumBytes);
+      if (this.#statementBytes > 0 && this.#statementBytes + change.length > statementBytes)
+        await this.#send(unfinished);
+      this.#statement.push(change);
+      this.#statementBytes += change.length;
+      this.#bytes += change.length;
+    }
   }
 
-  /** Ends a transaction of the log, and commits when enough changes have been collected. */
-  async finish(gtids: readonly Pick<GtidEvent, 'source' | 'number'>[]): Promise<void> {
+  /** Commits when enough changes have been collected. */
+  async end(gtids: readonly GtidEvent[]): Promise<void> {
     for (const gtid of gtids) this.#runs.add(gtid);
     this.#transactions += 1;
+    this.#ended += gtids.length;
     if (this.#bytes >= batchBytes || this.#transactions >= batchTransactions) await this.commit();
   }
 
-  /** @param isStored whether the position must be stored even if no rows have changed */
-  async commit(isStored = false): Promise<void> {
+  async commit(mustStore = false): Promise<{ readonly isStored: boolean }> {
     const position = this.#committed.union(this.#runs.toSet());
-    if (this.#bytes > 0 || isStored) {
+    if (this.#bytes > 0 || mustStore) {
       await this.#send(position.toString());
       await this.#session.query('COMMIT', { timeoutMs: statementMs });
       this.#stored = this.#written;
@@ -147,6 +167,7 @@ export class RowApplier {
     this.#runs = new GtidRuns();
     this.#bytes = 0;
     this.#transactions = 0;
+    return { isStored: this.#isStored };
   }
 
   /**

@@ -1,4 +1,3 @@
-import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
 import {
   ChangeQueue,
   gtidOf,
@@ -17,16 +16,16 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress } from '../../../engines/sql.ts';
 import { withMysql } from '../../../engines/mysql/session/connection.ts';
 import { executedGtids, purgedGtids, waitForGtids } from '../../../engines/mysql/replication/gtid.ts';
+import type { ChangeSource, ChangeWriter, Read } from '../../core/pipeline/follow.ts';
 import { LogStream, type LogServer } from './log-stream.ts';
 import type { TableName } from '../../../engines/mysql/user-tables.ts';
 
-/** Gets the committed transactions of a shard, each once and in order: `begin`, then `change` any number of times, then `end`. */
-export interface ChangeWriter<Table> {
-  /** @param statements DDL, and other statements that are logged as text, of any table */
-  begin(transaction: GtidEvent, statements: readonly LoggedStatement[]): Promise<void> | void;
-  change(rows: readonly ChangedRows<Table>[]): Promise<void> | void;
-  /** @param gtids two for a prepared branch and its decision */
-  end?(gtids: readonly GtidEvent[]): Promise<void>;
+/** A prepared branch and its decision end together, with two GTIDs. */
+export type ShardWriter<Table> = ChangeWriter<ChangedRows<Table>, readonly GtidEvent[]>;
+
+interface Wanted<Table> extends WantedChanges<Table> {
+  /** The reader ends with exactly these transactions, except for prepared branches whose decision is not among them. */
+  readonly until?: GtidSet | null;
 }
 
 /** A new primary of a group may still be applying transactions of the former one. */
@@ -42,13 +41,16 @@ const places = new Map<string, { readonly place: LogPlace; readonly position: Gt
  * Reads the changes of tables from the primary of a shard, on any machine. Only committed transactions are passed on, so a
  * failover cannot undo any of them; the new primary has the same GTIDs, and a new reader continues there.
  */
-export class ShardChanges<Table extends TableName> {
+export class ShardChanges<Table extends TableName> implements ChangeSource<
+  ChangedRows<Table>,
+  readonly GtidEvent[]
+> {
   readonly #server: LogServer;
-  readonly #wanted: WantedChanges<Table>;
+  readonly #wanted: Wanted<Table>;
   readonly #stream: LogStream;
   readonly #queue: ChangeQueue<Table>;
 
-  private constructor(server: LogServer, wanted: WantedChanges<Table>, stream: LogStream) {
+  private constructor(server: LogServer, wanted: Wanted<Table>, stream: LogStream) {
     this.#server = server;
     this.#wanted = wanted;
     this.#stream = stream;
@@ -58,7 +60,7 @@ export class ShardChanges<Table extends TableName> {
   /** @throws KlusterError move_interrupted, binary_log_unreadable */
   static with<Table extends TableName, T>(
     address: SqlAddress,
-    wanted: WantedChanges<Table>,
+    wanted: Wanted<Table>,
     signal: AbortSignal,
     work: (changes: ShardChanges<Table>) => Promise<T>,
   ): Promise<T> {
@@ -88,24 +90,29 @@ export class ShardChanges<Table extends TableName> {
     return this.#queue.position;
   }
 
-  /** The transactions that are committed now. */
-  async executed(): Promise<GtidSet> {
-    return GtidSet.parse(await executedGtids(this.#server.session));
+  /** @throws KlusterError binary_log_unreadable */
+  async read(writer: ShardWriter<Table>): Promise<Read> {
+    const { until = null } = this.#wanted;
+    const executed = GtidSet.parse(await executedGtids(this.#server.session));
+    const hasNew = await this.#readUpTo(until === null ? executed : executed.intersect(until), writer);
+    // `until` may come from a replica, which can be ahead of the commits of its primary, or have transactions of its own.
+    if (until !== null && (executed.contains(until) || !until.contains(executed))) return 'last';
+    return hasNew ? 'some' : 'nothing';
   }
 
-  /**
-   * One round: passes on exactly these transactions, except for prepared branches whose decision is not among them.
-   * @param executed a result of `executed`, or a part of it
-   * @returns whether there were new ones
-   * @throws KlusterError binary_log_unreadable
-   */
-  async readUpTo(executed: GtidSet, writer: ChangeWriter<Table>): Promise<boolean> {
+  /** Lets the next reader of this server begin here. */
+  release(): void {
+    const place = this.#queue.firstHeld ?? this.#stream.place;
+    places.set(colonAddress(this.#server.address), { place, position: this.position });
+  }
+
+  async #readUpTo(executed: GtidSet, writer: ShardWriter<Table>): Promise<boolean> {
     const hasNew = !this.#queue.seen.contains(executed);
     for (;;) {
       for (const event of this.#stream.take()) this.#queue.read(event);
       for (const { gtids, changes } of this.#queue.take(executed)) {
         if (changes !== null) {
-          await writer.begin(changes.gtid, changes.statements);
+          await writer.begin({ ...changes.gtid, statements: changes.statements });
           await (changes.rows === null ? this.#readAgain(changes, writer) : writer.change(changes.rows));
         }
         await writer.end?.(gtids);
@@ -115,14 +122,8 @@ export class ShardChanges<Table extends TableName> {
     }
   }
 
-  /** Lets the next reader of this server begin here. Call it when the position is stored. */
-  remember(): void {
-    const place = this.#queue.firstHeld ?? this.#stream.place;
-    places.set(colonAddress(this.#server.address), { place, position: this.position });
-  }
-
   /** Only its last event tells whether a transaction was committed, and a large one does not fit into memory until then. */
-  async #readAgain(logged: Logged<Table>, writer: ChangeWriter<Table>): Promise<void> {
+  async #readAgain(logged: Logged<Table>, writer: ShardWriter<Table>): Promise<void> {
     const { source, number, length } = logged.gtid;
     const filter = new RowFilter(this.#wanted);
     const stream = await LogStream.open(this.#server, GtidSet.empty, logged.place);

@@ -2,7 +2,9 @@ import { runOperation } from '../../../client/agent-operation.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { atTable } from '../../../engines/mysql/at-table.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
-import { nextKey, readColumns, within, type Key } from '../../../engines/mysql/key-ranges.ts';
+import { readColumns, within, type Key } from '../../../engines/mysql/key-ranges.ts';
+import { firstDifferences } from '../../core/pipeline/compare.ts';
+import { keyRanges } from '../../engines/mysql/copy-in-ranges.ts';
 import { readPosition } from '../../engines/mysql/row-applier.ts';
 import { digestOf, freezeReads, withReadLocks } from '../../../engines/mysql/table-digest.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
@@ -21,8 +23,6 @@ import { endPause, unlessPaused } from './unless-paused.ts';
 const deadlineMs = 24 * 3_600_000;
 const followSeconds = 60;
 const maximumDelay = 60;
-/** For the search of a difference. */
-const rowsAtOnce = 1000;
 
 /**
  * Compares all rows of both shards in the same state. A replica of the old shard reports its executed
@@ -103,18 +103,18 @@ async function firstDifference(
 ): Promise<string> {
   const columns = await readColumns(old, table);
   const shown = (key: Key | null): string => (key === null ? 'an end' : `(${key.join(', ')})`);
-  let after: Key | null = null;
-  do {
-    const upTo: Key | null = await nextKey(old, table, { columns, after, count: rowsAtOnce });
-    const where = within(columns, { after, upTo });
-    const [there, here] = await Promise.all([
-      digestOf(old, table, where),
-      digestOf(fresh, table.copy, where),
-    ]);
-    const names = columns.key.map(({ name }) => name).join(', ');
-    if (there !== here)
-      return `the first difference is between ${names} = ${shown(after)} and ${shown(upTo)}`;
-    after = upTo;
-  } while (after !== null);
-  return 'all ranges were equal when they were read again';
+  const [range] = await firstDifferences({
+    source: keyRanges(old, { from: table, columns, end: null }),
+    async differing(rows) {
+      const where = within(columns, rows);
+      const [there, here] = await Promise.all([
+        digestOf(old, table, where),
+        digestOf(fresh, table.copy, where),
+      ]);
+      return there === here ? [] : [rows];
+    },
+  });
+  if (range === undefined) return 'all ranges were equal when they were read again';
+  const names = columns.key.map(({ name }) => name).join(', ');
+  return `the first difference is between ${names} = ${shown(range.after)} and ${shown(range.upTo)}`;
 }

@@ -8,6 +8,7 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import { isInUse, type HostPort } from '../../../core/model.ts';
 import { sleep } from '../../../core/timing.ts';
 import type { TableName } from '../../../engines/mysql/user-tables.ts';
+import type { CopiedTable } from '../../engines/mysql/copy-in-ranges.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { RetryPolicy } from '../../../jobs/plan.ts';
 import { isPassingFault } from '../../../jobs/retry.ts';
@@ -15,19 +16,13 @@ import type { Context } from '../../../missions/clusters/orders.ts';
 import { failoverRetry } from '../../../missions/nodes/instances.ts';
 import type { NodePlace, ShardNow } from '../../../missions/nodes/shard-now.ts';
 
-/** A table whose changes are applied to another table. */
-interface FollowedTable {
-  readonly from: TableName;
-  readonly to: TableName;
-}
-
 /** The running replication of table changes from one shard to another. */
 export interface Following {
   /** Name of the agent's operation. */
   readonly operation: string;
   readonly from: ShardNow;
   readonly to: ShardNow;
-  readonly tables: readonly FollowedTable[];
+  readonly tables: readonly CopiedTable[];
   /** Table on the target shard that stores the replicated position. */
   readonly position: TableName;
   /** The position table of the replication in the other direction, if there is one. Its changes are not copied back. */
@@ -75,7 +70,7 @@ interface PairOfServers {
   /** The source, whose agent does the work. */
   readonly from: { readonly shard: Pick<ShardNow, 'access'>; readonly node: NodePlace };
   readonly to: HostPort;
-  readonly tables: readonly FollowedTable[];
+  readonly tables: readonly CopiedTable[];
 }
 
 /** The part of a request that tells an agent what to copy, and to where. */

@@ -1,6 +1,5 @@
-import type { WorkerPool } from '../../../core/worker-pool.ts';
 import { atTable } from '../../../engines/mysql/at-table.ts';
-import { requireLastCopy, type CopyToken } from '../../engines/mysql/copy-token.ts';
+import { requireLastCopy, type CopyToken } from './copy-token.ts';
 import {
   averageBytes,
   deleteRange,
@@ -21,7 +20,8 @@ import { digestOf } from '../../../engines/mysql/table-digest.ts';
 import type { TableName } from '../../../engines/mysql/user-tables.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlParameter, SqlSession } from '../../../engines/sql.ts';
-import { fittingCount, mostBytes, rowsOfSize } from './batch-size.ts';
+import { mostBytes } from '../../core/pipeline/batch-size.ts';
+import { copyRows, type RowSource, type Size } from '../../core/pipeline/copy.ts';
 
 /** One worker. */
 export interface SessionPair {
@@ -32,15 +32,14 @@ export interface SessionPair {
 interface RangeCopyOptions {
   /** A session with the source that finds the ranges. */
   readonly guide: SqlSession;
-  readonly workers: WorkerPool<SessionPair>;
+  readonly workers: readonly SessionPair[];
   readonly own: CopyToken;
-  /** Called by a worker after each piece, in ms. May wait, to keep a limit. */
-  readonly rest: (piece: { readonly bytes: number; readonly ms: number }) => Promise<void>;
+  /** Called by a worker after each piece. May wait, to keep a limit. */
+  readonly written: (piece: Size & { readonly ms: number }) => Promise<void>;
   readonly signal: AbortSignal;
-  readonly report: (doing: string, bytes: number) => void;
 }
 
-interface CopiedTable {
+export interface CopiedTable {
   readonly from: TableName;
   readonly to: TableName;
 }
@@ -68,64 +67,34 @@ export async function prepareSession(session: SqlSession): Promise<void> {
  * Makes tables equal to their originals on another server, range by range. Ranges that are equal already are only read. If
  * the originals change meanwhile, another pass is necessary.
  */
-export class CopyInRanges {
-  readonly #options: RangeCopyOptions;
-  #bytes = 0;
-  #rows = 0;
-
-  constructor(options: RangeCopyOptions) {
-    this.#options = options;
-  }
-
-  /** Written by all passes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  get rows(): number {
-    return this.#rows;
-  }
-
-  copy(doing: string, table: CopiedTable): Promise<void> {
-    return atTable(table.from, () => this.#copy(doing, table));
-  }
-
-  async #copy(doing: string, table: CopiedTable): Promise<void> {
-    const { guide, workers, own, report, rest } = this.#options;
-    const columns = await readColumns(guide, table.from);
-    const pass = { ...table, own, columns, end: await highestKey(guide, table.from, columns) };
-    const size = { count: rowsOfSize(await averageBytes(guide, table.from)) };
-    await workers.each(this.#ranges(pass, size), async (pair, range) => {
-      let begun = performance.now();
-      for await (const rows of copyRange(pair, pass, range)) {
-        if (rows.length === 0) continue;
-        const bytes = bytesOf(rows);
-        size.count = fittingCount(rows.length, bytes);
-        this.#bytes += bytes;
-        this.#rows += rows.length;
-        report(doing, this.#bytes);
-        await rest({ bytes, ms: performance.now() - begun });
-        begun = performance.now();
-      }
+export function copyInRanges(
+  { guide, workers, own, written, signal }: RangeCopyOptions,
+  table: CopiedTable,
+): Promise<void> {
+  const { from } = table;
+  return atTable(from, async () => {
+    const columns = await readColumns(guide, from);
+    const pass = { ...table, own, columns, end: await highestKey(guide, from, columns) };
+    await copyRows({
+      source: keyRanges(guide, pass),
+      targets: workers.map((pair) => ({ write: (range: KeyRange) => copyRange(pair, pass, range) })),
+      bytesOfRow: await averageBytes(guide, from),
+      written,
+      signal,
     });
-  }
-
-  /** Together they contain all possible keys, so also rows that only the copy has are found. */
-  async *#ranges({ from, columns, end }: Pass, size: { readonly count: number }): AsyncGenerator<KeyRange> {
-    let after: Key | null = null;
-    do {
-      this.#options.signal.throwIfAborted();
-      const upTo: Key | null = await nextKey(this.#options.guide, from, {
-        columns,
-        after,
-        upTo: end,
-        count: size.count,
-      });
-      yield { after, upTo };
-      after = upTo;
-    } while (after !== null);
-  }
+  });
 }
+
+/** Together the ranges contain all possible keys, so also rows that only the copy has are found. */
+export const keyRanges = (
+  session: SqlSession,
+  { from, columns, end }: Pick<Pass, 'from' | 'columns' | 'end'>,
+): RowSource<Key, KeyRange> => ({
+  async next(after, count) {
+    const upTo = await nextKey(session, from, { columns, after, upTo: end, count });
+    return { rows: { after, upTo }, upTo };
+  },
+});
 
 /** The range without rows that were added during the pass. */
 const known = ({ end }: Pick<Pass, 'end'>, { after, upTo }: KeyRange): KeyRange => ({
@@ -133,12 +102,11 @@ const known = ({ end }: Pick<Pass, 'end'>, { after, upTo }: KeyRange): KeyRange 
   upTo: upTo ?? end,
 });
 
-/** @returns the rows that were written, in pieces */
 async function* copyRange(
   { source, target }: SessionPair,
   pass: Pass,
   range: KeyRange,
-): AsyncGenerator<readonly Row[]> {
+): AsyncGenerator<Size> {
   const { from, to, columns } = pass;
   const there = await digestOf(target, to, within(columns, range));
   const isEmpty = there.startsWith('0 ');
@@ -150,7 +118,7 @@ async function* copyRange(
   for await (const piece of pieces(source, pass, range)) {
     const rows = await readRange(source, from, { columns, where: within(columns, known(pass, piece)) });
     await writeOwn(target, pass, () => replaceRows(target, to, { columns, rows }));
-    yield rows;
+    if (rows.length > 0) yield { rows: rows.length, bytes: bytesOf(rows) };
   }
 }
 

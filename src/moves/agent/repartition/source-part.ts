@@ -4,7 +4,9 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { quoteText as quoteMysqlText } from '../../../engines/mysql/session/quote.ts';
 import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';
 import type { TablePart } from '../../../engines/postgres/table-shape.ts';
-import { textOf, textOrNull, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
+import { textOf, textOrNull, type SqlSession } from '../../../engines/sql.ts';
+import { bytesOfRows } from '../../core/pipeline/batch-size.ts';
+import type { RowSource } from '../../core/pipeline/copy.ts';
 import { numberInTarget, type CopiedTable } from './copied-table.ts';
 import { hasOneOf, isBehind, keyOrder, type Condition, type KeyColumn } from './key-condition.ts';
 import { sourceRowColumn } from '../../core/copy-notes.ts';
@@ -14,14 +16,13 @@ export interface CopiedRow {
   readonly key: RowKey;
   /** Key in the target. */
   readonly targetKey: RowKey;
-  /** In the order of the table's columns. */
+  /** In the order of the table's columns; or the digest alone. */
   readonly values: readonly (string | null)[];
 }
 
-export interface RowDigest {
-  readonly key: RowKey;
-  readonly targetKey: RowKey;
-  readonly digest: string;
+interface PartRows extends RowSource<RowKey, readonly CopiedRow[]> {
+  /** The current rows with these keys; deleted rows are missing. */
+  withKeys(keys: readonly RowKey[]): Promise<readonly CopiedRow[]>;
 }
 
 const kinds: Readonly<Record<string, ColumnKind>> = {
@@ -41,7 +42,7 @@ function kindOf(type: string): ColumnKind {
  */
 export const digestOf = (table: CopiedTable): string => {
   const columns = table.from.columns.map(({ name }) => `entry.${quoteIdentifier(name)}`);
-  return `hashtextextended(ROW(${columns.join(', ')})::text, 0)::text AS digest`;
+  return `hashtextextended(ROW(${columns.join(', ')})::text, 0)::text`;
 };
 
 /** The rows of a table on one shard, read through a compute node. */
@@ -49,6 +50,8 @@ export class SourcePart {
   readonly table: CopiedTable;
   readonly shard: number;
   readonly followed: FollowedTable;
+  readonly rows: PartRows;
+  readonly digests: PartRows;
   /** Distinguishes rows of different parts with the same hidden number. */
   readonly #number: number;
   readonly #relation: string;
@@ -67,6 +70,8 @@ export class SourcePart {
     this.followed = place.followed;
     this.#relation = relationOf(number);
     this.#key = table.key;
+    this.rows = this.#rowsOf(table.columns.map(({ name }) => `entry.${quoteIdentifier(name)}::text`));
+    this.digests = this.#rowsOf([digestOf(table)]);
   }
 
   /**
@@ -114,29 +119,6 @@ export class SourcePart {
     );
   }
 
-  /** The next rows in the order of the key; fewer than `count` at the end. */
-  async next(after: RowKey | null, count: number): Promise<readonly CopiedRow[]> {
-    return this.#select(this.#values(), this.#range(after), count).then((rows) =>
-      rows.map((row) => ({ ...this.#keysOf(row), values: this.#valuesOf(row) })),
-    );
-  }
-
-  /** The current rows with these keys; deleted rows are missing. */
-  async rows(keys: readonly RowKey[]): Promise<readonly CopiedRow[]> {
-    const rows = await this.#select(this.#values(), hasOneOf(this.#key, keys));
-    return rows.map((row) => ({ ...this.#keysOf(row), values: this.#valuesOf(row) }));
-  }
-
-  async nextDigests(after: RowKey | null, count: number): Promise<readonly RowDigest[]> {
-    const rows = await this.#select(digestOf(this.table), this.#range(after), count);
-    return rows.map((row) => ({ ...this.#keysOf(row), digest: textOf(row, 'digest') }));
-  }
-
-  async digests(keys: readonly RowKey[]): Promise<readonly RowDigest[]> {
-    const rows = await this.#select(digestOf(this.table), hasOneOf(this.#key, keys));
-    return rows.map((row) => ({ ...this.#keysOf(row), digest: textOf(row, 'digest') }));
-  }
-
   async count(): Promise<number> {
     const [row] = await this.#session.rows(`SELECT count(*)::text AS count FROM ${this.#relation}`);
     return row === undefined ? 0 : Number(textOf(row, 'count'));
@@ -146,34 +128,37 @@ export class SourcePart {
     return this.table.isNumbered ? key.map((row) => numberInTarget(this.#number, row)) : key;
   }
 
-  #range(after: RowKey | null): Condition {
-    return after === null ? { text: 'true', parameters: [] } : isBehind(this.#key, after);
+  #rowsOf(values: readonly string[]): PartRows {
+    return {
+      withKeys: (keys) => this.#select(values, hasOneOf(this.#key, keys)),
+      next: async (after, count) => {
+        const where = after === null ? { text: 'true', parameters: [] } : isBehind(this.#key, after);
+        const rows = await this.#select(values, where, count);
+        const size = { rows: rows.length, bytes: bytesOfRows(rows) };
+        return { rows, size, upTo: rows[count - 1]?.key ?? null };
+      },
+    };
   }
 
-  #values(): string {
-    return this.table.columns
-      .map(({ name }, index) => `entry.${quoteIdentifier(name)}::text AS v${String(index)}`)
-      .join(', ');
-  }
-
-  #valuesOf(row: SqlRow): readonly (string | null)[] {
-    return this.table.columns.map((_, index) => textOrNull(row, `v${String(index)}`));
-  }
-
-  #keysOf(row: SqlRow): Pick<CopiedRow, 'key' | 'targetKey'> {
-    const key = this.#key.map((_, index) => textOf(row, `k${String(index)}`));
-    return { key, targetKey: this.targetKeyOf(key) };
-  }
-
-  async #select(what: string, { text, parameters }: Condition, count?: number): Promise<readonly SqlRow[]> {
-    const key = this.#key.map(
-      ({ name }, index) => `entry.${quoteIdentifier(name)}::text AS k${String(index)}`,
-    );
+  async #select(
+    values: readonly string[],
+    { text, parameters }: Condition,
+    count?: number,
+  ): Promise<readonly CopiedRow[]> {
+    const selected = [
+      ...this.#key.map(({ name }, index) => `entry.${quoteIdentifier(name)}::text AS k${String(index)}`),
+      ...values.map((value, index) => `${value} AS v${String(index)}`),
+    ];
     const order = count === undefined ? '' : ` ORDER BY ${keyOrder(this.#key)} LIMIT ${String(count)}`;
-    return this.#session.rows(
-      `SELECT ${[...key, what].join(', ')} FROM ${this.#relation} AS entry WHERE ${text}${order}`,
+    const rows = await this.#session.rows(
+      `SELECT ${selected.join(', ')} FROM ${this.#relation} AS entry WHERE ${text}${order}`,
       parameters,
     );
+    return rows.map((row) => {
+      const key = this.#key.map((_, index) => textOf(row, `k${String(index)}`));
+      const texts = values.map((_, index) => textOrNull(row, `v${String(index)}`));
+      return { key, targetKey: this.targetKeyOf(key), values: texts };
+    });
   }
 }
 

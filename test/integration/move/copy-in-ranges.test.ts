@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { CopyInRanges, prepareSession } from '../../../src/moves/agent/row-copy/copy-in-ranges.ts';
-import { withPatientLocks } from '../../../src/moves/agent/row-copy/patient-locks.ts';
-import { WorkerPool } from '../../../src/core/worker-pool.ts';
+import { copyInRanges, prepareSession } from '../../../src/moves/engines/mysql/copy-in-ranges.ts';
+import { withPatientLocks } from '../../../src/moves/engines/mysql/patient-locks.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { beginCopy } from '../../../src/moves/engines/mysql/copy-token.ts';
 import { withLargePackets } from '../../../src/engines/mysql/session/large-packets.ts';
@@ -63,14 +62,18 @@ async function withTables(
     }
     await beginCopy(guide, own);
     await work(guide, async (rest = () => Promise.resolve()) => {
-      const workers = new WorkerPool([
+      const workers = [
         { source: one, target: two },
         { source: three, target: four },
-      ]);
+      ];
       const { signal } = new AbortController();
-      const copy = new CopyInRanges({ guide, workers, own, rest, signal, report: () => undefined });
-      await copy.copy('copying', { from, to });
-      return copy.rows;
+      let rows = 0;
+      const written = (piece: { readonly rows: number; readonly bytes: number }): Promise<void> => {
+        rows += piece.rows;
+        return rest(piece);
+      };
+      await copyInRanges({ guide, workers, own, written, signal }, { from, to });
+      return rows;
     });
   });
 }

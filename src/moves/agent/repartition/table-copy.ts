@@ -1,39 +1,39 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import { GtidSet } from '../../../core/gtid-set.ts';
 import { readTableShape, type TablePart, type TableShape } from '../../../engines/postgres/table-shape.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { compareRows } from './compare-rows.ts';
 import { copiedTable, type CopiedTable } from './copied-table.ts';
-import { copyRows } from './copy-rows.ts';
-import { Follower, type Followed, type FollowerOptions, type Targets } from './follower.ts';
-import { WorkerPool } from '../../../core/worker-pool.ts';
+import { ClusterChanges, type ClusterSource, type LoggedPart } from './cluster-changes.ts';
+import { RowReplacer } from './row-replacer.ts';
+import { rowWriters } from './row-writer.ts';
+import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
+import { copyRows } from '../../core/pipeline/copy.ts';
+import { Follower } from '../../core/pipeline/follow.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
 import { SourcePart } from './source-part.ts';
 import { SourceShards } from './source-shards.ts';
-import { TargetTable } from './target-table.ts';
+import { targetOf, TargetTable, type Targets } from './target-table.ts';
 
 type TableName = Pick<TableShape, 'schema' | 'name'>;
 
-export interface TableCopyOptions {
+export interface TableCopyOptions extends Pick<ClusterSource, 'logAccount' | 'until' | 'signal'> {
   /** A session with a compute node of the source. */
   readonly source: SqlSession;
   /** Sessions with compute nodes of the target; each runs one transaction at a time. */
   readonly writers: readonly SqlSession[];
   readonly tables: readonly { readonly from: TableName; readonly to: TableName }[];
-  readonly logAccount: FollowerOptions['logAccount'];
   /** Null: nothing was copied yet. */
   readonly notes: CopyNotes | null;
   readonly keep: (notes: CopyNotes) => Promise<void>;
   readonly report: (doing: string, rows: number, lagMs: number | null) => void;
-  readonly signal: AbortSignal;
 }
 
 /** The source has a new partition. The copy continues after it is opened again. */
 export class PartAdded extends Error {}
 
 const keepMs = 1000;
-/** In ms; if a round of changes is shorter, the target is up to date. */
-const shortRoundMs = 1000;
+/** In ms, between rounds while a prepared transaction waits for its decision. */
+const idleMs = 100;
 
 const nameOf = ({ database, table }: Pick<TablePart, 'database' | 'table'>): string => `${database}.${table}`;
 
@@ -45,10 +45,10 @@ export class TableCopy {
   readonly #options: TableCopyOptions;
   readonly #tables: readonly CopiedTable[];
   readonly #parts: readonly SourcePart[];
-  readonly #workers: WorkerPool<Targets>;
+  readonly #writers: readonly Targets[];
   readonly #targets: Targets;
-  readonly #isRepeated: boolean;
-  readonly #follower: Follower;
+  readonly #replacer: RowReplacer;
+  readonly #follower: Follower<ChangedRows<LoggedPart>, unknown>;
   #notes: CopyNotes;
 
   private constructor(
@@ -63,20 +63,25 @@ export class TableCopy {
     this.#tables = tables;
     this.#parts = parts;
     this.#notes = notes;
-    this.#isRepeated = options.notes !== null;
-    const targets = options.writers.map(
+    this.#writers = options.writers.map(
       (session): Targets => new Map(tables.map((table) => [table, new TargetTable(session, table)])),
     );
-    this.#workers = new WorkerPool(targets);
-    this.#targets = targets[0] ?? new Map();
-    this.#follower = new Follower({
-      shards: new SourceShards(options.source),
+    this.#targets = this.#writers[0] ?? new Map();
+    const { source, logAccount, until, signal } = options;
+    const changes = new ClusterChanges({
+      ...notes,
+      shards: new SourceShards(source),
       parts,
-      workers: this.#workers,
-      logAccount: options.logAccount,
-      begun: setsOf(notes.begun),
-      applied: setsOf(notes.applied),
+      logAccount,
+      until,
+      signal,
     });
+    this.#replacer = new RowReplacer(this.#writers, async (hasDefinitions) => {
+      if (hasDefinitions) await this.#checkDefinitions();
+      this.#notes = { ...this.#notes, applied: changes.position };
+      await this.#keep();
+    });
+    this.#follower = new Follower(changes, this.#replacer, signal);
   }
 
   /** @throws KlusterError copied_table_changed */
@@ -113,28 +118,27 @@ export class TableCopy {
   async copy(): Promise<void> {
     for (const part of this.#parts) await this.#copyPart(part);
     await this.#keep();
-    await this.#catchUp('following changes');
-    await compareRows({
-      parts: this.#parts,
-      targets: this.#targets,
-      follow: () => this.#follow(),
-      report: (rows) => this.#options.report('comparing', rows, null),
-    });
-    await this.#catchUp('copying the last changes');
+    await this.#follower.catchUp(this.#lag('following changes'));
+    let compared = 0;
+    for (const part of this.#parts)
+      await compareRows({
+        part,
+        target: targetOf(this.#targets, part.table),
+        follow: async () => {
+          await this.#follower.round();
+          return (key) => this.#replacer.hasReplaced(part, key);
+        },
+        compared: (rows) => {
+          compared += rows;
+          this.#options.report('comparing', compared, null);
+        },
+      });
+    await this.#follower.catchUp(this.#lag('copying the last changes'));
   }
 
-  /**
-   * Applies the last changes, up to these GTID sets.
-   * @throws KlusterError copied_rows_differ
-   */
-  async finish(until: Readonly<Record<string, string>>): Promise<void> {
-    const wanted = setsOf(until);
-    const isThere = (): boolean =>
-      [...wanted].every(([shard, set]) => this.#follower.applied.get(shard)?.contains(set) === true);
-    do {
-      const { milliseconds } = await this.#follow();
-      this.#options.report('copying the last changes', this.#notes.rows, milliseconds);
-    } while (!isThere());
+  /** Applies the last changes, up to `until`. */
+  finish(): Promise<void> {
+    return this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
   }
 
   /**
@@ -143,17 +147,17 @@ export class TableCopy {
    */
   async close(): Promise<void> {
     for (const table of this.#tables) {
-      const target = this.#targets.get(table);
+      const target = targetOf(this.#targets, table);
       const parts = this.#parts.filter((part) => part.table === table);
       let rows = 0;
       for (const part of parts) rows += await part.count();
-      const there = (await target?.count()) ?? 0;
+      const there = await target.count();
       if (there !== rows)
         throw new KlusterError(
           'copied_rows_differ',
           `${table.to.schema}.${table.to.name} has ${String(there)} rows instead of ${String(rows)}`,
         );
-      await target?.advanceSequences();
+      await target.advanceSequences();
     }
   }
 
@@ -162,42 +166,25 @@ export class TableCopy {
     const noted = this.#notes.parts.find(({ name }) => name === nameOf({ database, table }));
     if (noted === undefined || noted.copied === 'all') return;
     let keepAt = performance.now() + keepMs;
+    const targets = this.#writers.map((tables) => targetOf(tables, part.table));
     await copyRows({
-      part,
-      workers: this.#workers,
+      source: part.rows,
+      targets: rowWriters(targets, this.#options.notes !== null),
+      signal: this.#options.signal,
       after: noted.copied,
-      isRepeated: this.#isRepeated,
-      copied: async (key, rows) => {
-        noted.copied = [...key];
+      reached: async (key, rows) => {
+        noted.copied = key === null ? 'all' : [...key];
         this.#notes.rows += rows;
         this.#options.report(`copying ${database}.${table}`, this.#notes.rows, null);
         if (performance.now() < keepAt) return;
         keepAt = performance.now() + keepMs;
-        await this.#options.keep(this.#notes);
+        await this.#keep();
       },
     });
-    noted.copied = 'all';
   }
 
-  /**
-   * Applies changes until a round is short, or no shorter than the one before. In the second case
-   * applications write as fast as this copy.
-   */
-  async #catchUp(doing: string): Promise<void> {
-    for (let before = Infinity; ;) {
-      const { milliseconds } = await this.#follow();
-      this.#options.report(doing, this.#notes.rows, milliseconds);
-      if (milliseconds < shortRoundMs || milliseconds > before * 0.8) return;
-      before = milliseconds;
-    }
-  }
-
-  async #follow(): Promise<Followed> {
-    const followed = await this.#follower.follow(this.#options.signal);
-    if (followed.hasDefinitions) await this.#checkDefinitions();
-    this.#notes = { ...this.#notes, applied: textsOf(this.#follower.applied) };
-    await this.#keep();
-    return followed;
+  #lag(doing: string): (lagMs: number) => void {
+    return (lagMs) => this.#options.report(doing, this.#notes.rows, lagMs);
   }
 
   async #checkDefinitions(): Promise<void> {
@@ -221,14 +208,14 @@ async function require(session: SqlSession, name: TableName): Promise<TableShape
 
 /** Determines the position in the binary logs from which changes must be applied. */
 async function begin(shards: SourceShards, signal: AbortSignal): Promise<CopyNotes> {
-  const [applied, begun] = [new Map<number, GtidSet>(), new Map<number, GtidSet>()];
+  const notes: CopyNotes = { begun: {}, applied: {}, definitions: '', parts: [], rows: 0 };
   for (const shard of await shards.ids()) {
-    applied.set(shard, await shards.executed(shard));
+    notes.applied[shard] = (await shards.executed(shard)).toString();
     // The changes of a prepared branch are in the log before this position, but become visible after it.
     await shards.untilDecided(shard, signal);
-    begun.set(shard, await shards.executed(shard));
+    notes.begun[shard] = (await shards.executed(shard)).toString();
   }
-  return { begun: textsOf(begun), applied: textsOf(applied), definitions: '', parts: [], rows: 0 };
+  return notes;
 }
 
 /**
@@ -258,9 +245,3 @@ function notesOf(tables: readonly CopiedTable[], notes: CopyNotes): CopyNotes {
   const added = names.filter((name) => !known.has(name)).map((name) => ({ name, copied: null }));
   return { ...notes, definitions, parts: [...notes.parts, ...added] };
 }
-
-const setsOf = (texts: Readonly<Record<string, string>>): ReadonlyMap<number, GtidSet> =>
-  new Map(Object.entries(texts).map(([shard, text]) => [Number(shard), GtidSet.parse(text)]));
-
-const textsOf = (sets: ReadonlyMap<number, GtidSet>): Record<string, string> =>
-  Object.fromEntries([...sets].map(([shard, set]) => [String(shard), set.toString()]));

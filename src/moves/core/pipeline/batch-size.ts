@@ -1,5 +1,5 @@
 /** For the first transaction, when the size of the rows is unknown. */
-export const fewestRows = 50;
+const fewestRows = 50;
 const mostRows = 2000;
 const wantedBytes = 1024 * 1024;
 /** Larger pieces are divided, because they must fit into memory, and into a transaction of a group. */

@@ -1,11 +1,24 @@
 import { keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
 import { textArray } from '../../../engines/postgres/text-array.ts';
+import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../engines/sql.ts';
 import type { CopiedTable } from './copied-table.ts';
 import { hasOneOf } from './key-condition.ts';
 import { sourceRowColumn } from '../../core/copy-notes.ts';
 import { digestOf, type CopiedRow } from './source-part.ts';
+
+/** The tables of one session. */
+export type Targets = ReadonlyMap<CopiedTable, TargetTable>;
+
+export function targetOf(targets: Targets, table: CopiedTable): TargetTable {
+  const target = targets.get(table);
+  if (target === undefined) throw new TypeError('a table has no target');
+  return target;
+}
+
+export const isUniqueViolation = (error: unknown): error is EngineSqlError =>
+  error instanceof EngineSqlError && error.sqlState === '23505';
 
 /** The rows of a target table, written through a compute node, which chooses the shard. */
 export class TargetTable {
@@ -51,7 +64,7 @@ export class TargetTable {
     const { text, parameters } = hasOneOf(key, keys);
     const names = key.map(({ name }, index) => `entry.${quoteIdentifier(name)}::text AS k${String(index)}`);
     const rows = await this.#session.rows(
-      `SELECT ${[...names, digestOf(this.table)].join(', ')} FROM ${this.#name} AS entry WHERE ${text}`,
+      `SELECT ${names.join(', ')}, ${digestOf(this.table)} AS digest FROM ${this.#name} AS entry WHERE ${text}`,
       parameters,
     );
     return new Map(

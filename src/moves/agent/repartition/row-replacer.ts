@@ -1,0 +1,75 @@
+import { chunks, WorkerPool } from '../../../core/worker-pool.ts';
+import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
+import { changedKeys, keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
+import { smallPieces } from '../../core/pipeline/batch-size.ts';
+import type { ChangeTarget, Transaction } from '../../core/pipeline/follow.ts';
+import type { LoggedPart } from './cluster-changes.ts';
+import type { SourcePart } from './source-part.ts';
+import { isUniqueViolation, targetOf, type Targets } from './target-table.ts';
+
+/** By their text. */
+type ChangedKeys = Map<SourcePart, Map<string, RowKey>>;
+
+const rowsAtOnce = 200;
+
+/**
+ * Takes from the changes only which rows have changed. The current rows are read from the source like all others and
+ * replace the rows of the target. So all data types are copied correctly, the order of changes does not matter, and
+ * everything can be repeated.
+ *
+ * Nothing is lost: a row is read after the transaction that changed it is visible. If it changes again
+ * meanwhile, the log shows this in the next round.
+ */
+export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknown> {
+  readonly #workers: WorkerPool<Targets>;
+  readonly #store: (hasDefinitions: boolean) => Promise<void>;
+  #changed: ChangedKeys = new Map();
+  #replaced: ChangedKeys = new Map();
+  #hasDefinitions = false;
+
+  /** @param store stores the position of the source, and checks the tables after DDL */
+  constructor(targets: readonly Targets[], store: (hasDefinitions: boolean) => Promise<void>) {
+    this.#workers = new WorkerPool(targets);
+    this.#store = store;
+  }
+
+  /** Whether the last round has replaced this row. */
+  hasReplaced(part: SourcePart, key: RowKey): boolean {
+    return this.#replaced.get(part)?.has(keyText(key)) === true;
+  }
+
+  begin({ statements }: Transaction): void {
+    this.#hasDefinitions ||= statements.length > 0;
+  }
+
+  change(changes: readonly ChangedRows<LoggedPart>[]): void {
+    for (const rows of changes) {
+      const keys = this.#changed.get(rows.table.part) ?? new Map<string, RowKey>();
+      for (const key of changedKeys(rows)) keys.set(keyText(key), key);
+      this.#changed.set(rows.table.part, keys);
+    }
+  }
+
+  async commit(): Promise<{ readonly isStored: true } | { readonly conflict: Error }> {
+    const pieces = [...this.#changed].flatMap(([part, keys]) =>
+      [...chunks([...keys.values()], rowsAtOnce)].map((some) => ({ part, keys: some })),
+    );
+    // All are deleted first, because a unique value may have moved from one row to another.
+    await this.#workers.each(pieces, (targets, { part, keys }) =>
+      targetOf(targets, part.table).remove(keys.map((key) => part.targetKeyOf(key))),
+    );
+    try {
+      await this.#workers.each(pieces, async (targets, { part, keys }) => {
+        for (const rows of smallPieces(await part.rows.withKeys(keys)))
+          await targetOf(targets, part.table).insert(rows);
+      });
+    } catch (error) {
+      // The other row has changed too, but its change comes later in the log.
+      if (isUniqueViolation(error)) return { conflict: error };
+      throw error;
+    }
+    await this.#store(this.#hasDefinitions);
+    [this.#replaced, this.#changed, this.#hasDefinitions] = [this.#changed, new Map(), false];
+    return { isStored: true };
+  }
+}
