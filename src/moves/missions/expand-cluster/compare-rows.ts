@@ -14,7 +14,7 @@ import { chooseSource } from '../../../missions/nodes/clone-source.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { requireGtids } from './define-copies.ts';
 import { awaitSmallLag } from './follow-changes.ts';
-import { followRequest, moveRetry, unfollow } from './follower.ts';
+import { followRequest, moveRetry, unfollow, unfollowForRestart } from './follower.ts';
 import { followingOf, moveOf, type Move } from './move.ts';
 import type { ExpandPrepared } from './prepared.ts';
 import { tableText } from '../../queries/tables-to-move.ts';
@@ -49,7 +49,7 @@ export function compareRows(prepared: ExpandPrepared): Step<Services> {
 async function compareAtOneMoment(context: Context, move: Move): Promise<void> {
   const following = await followingOf(context, move);
   const { from, to } = following;
-  await unfollow(context, following);
+  await unfollowForRestart(context, following);
   const wish = { except: [], allowPrimary: true, maximumDelay };
   const replica = await chooseSource(from, wish, context.signal);
   const reached = await to.access.mysql(to.primary, context.signal, (session) =>

@@ -8,7 +8,7 @@ import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { chooseSource } from '../../../missions/nodes/clone-source.ts';
 import { requireGtids } from './define-copies.ts';
-import { serverPair, unfollow } from './follower.ts';
+import { serverPair, unfollow, unfollowForRestart } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
 import type { Copied } from './prepared.ts';
 import { bytesOf, isSmall } from './way.ts';
@@ -30,7 +30,7 @@ export async function copyRows(context: Context, move: Move): Promise<Copied> {
   const from = await chooseSource(source, { except: [], allowPrimary: true, maximumDelay }, signal);
   await source.access.mysql(from, signal, (session) => requireGtids(session, from, written, followSeconds));
   // An earlier attempt may have used another node.
-  await endCopyOfRows(context, move);
+  await unfollowForRestart(context, { from: source, operation: operationOf(move) }, from);
   const { database, table } = move.forward.position;
   const own = { position: { database, table }, token: randomUUID() };
   // Ends copies of agents that do not answer now, but may continue later.

@@ -124,6 +124,20 @@ export async function unfollow(
   await Promise.all(from.nodes.filter(isInUse).map((node) => unfollowAt(follower, node, operation)));
 }
 
+/**
+ * Like `unfollow`, before the operation starts with another request on the machine of `next`. This agent must answer:
+ * otherwise it would continue the former operation after its restart, and return it for the new request.
+ */
+export async function unfollowForRestart(
+  follower: Follower,
+  following: Pick<Following, 'from' | 'operation'>,
+  next: NodePlace = following.from.primary,
+): Promise<void> {
+  const { services, signal } = follower;
+  await services.agents.of(next).removeOperation(following.operation, { signal });
+  await unfollowElsewhere(follower, following, next);
+}
+
 async function unfollowAt({ services, signal }: Follower, node: NodePlace, operation: string): Promise<void> {
   try {
     await services.agents.of(node).removeOperation(operation, { signal });
@@ -137,15 +151,21 @@ async function unfollowAt({ services, signal }: Follower, node: NodePlace, opera
   }
 }
 
-/**
- * Stops the replication on the nodes that were the primary before. Machines have one agent, also when several
- * nodes of the shard are on them.
- */
+/** Stops the replication on the nodes that were the primary before. */
 export async function unfollowFormer(
   follower: Follower,
-  { operation, from }: Pick<Following, 'from' | 'operation'>,
+  following: Pick<Following, 'from' | 'operation'>,
 ): Promise<void> {
-  const others = from.nodes.filter(({ hostaddr }) => hostaddr !== from.primary.hostaddr);
+  await unfollowElsewhere(follower, following, following.from.primary);
+}
+
+/** Machines have one agent, also when several nodes of the shard are on them. */
+async function unfollowElsewhere(
+  follower: Follower,
+  { operation, from }: Pick<Following, 'from' | 'operation'>,
+  node: NodePlace,
+): Promise<void> {
+  const others = from.nodes.filter(({ hostaddr }) => hostaddr !== node.hostaddr);
   await unfollow(follower, { operation, from: { ...from, nodes: others } });
 }
 

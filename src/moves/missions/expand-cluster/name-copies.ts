@@ -5,7 +5,7 @@ import {
   type Renaming,
 } from '../../../engines/mysql/table-copies.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { unfollow } from './follower.ts';
+import { unfollow, unfollowForRestart } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
 
 /** In ms; long, because connecting takes time on a busy machine. */
@@ -24,7 +24,7 @@ export const reversed = (renamings: readonly Renaming[]): readonly Renaming[] =>
  */
 export async function nameCopies(context: Context, move: Move): Promise<Move> {
   const following = await followingOf(context, move);
-  await unfollow(context, following);
+  await unfollowForRestart(context, following);
   const { access, primary } = following.to;
   await access.mysql(
     primary,
