@@ -273,6 +273,20 @@ export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly Jo
   );
 }
 
+/** Unfinished jobs of this type that hold the lock or wait for it. */
+export async function jobsOfTypeUnderLock(
+  sql: Sql,
+  jobType: string,
+  lock: string,
+): Promise<readonly JobId[]> {
+  return await sql.rows(
+    `SELECT job_id FROM kluster_job_locks JOIN kluster_jobs USING (job_id)
+      WHERE lock_name = ? AND job_type = ? ORDER BY job_id`,
+    [lock, jobType],
+    parseJobId,
+  );
+}
+
 /**
  * Whether a repair that needs the lock would wait, or is under way already. A move lets repairs run while it waits for its
  * cutover, also before the jobs that wait for the move.

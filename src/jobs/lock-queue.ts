@@ -21,7 +21,8 @@ interface Entry {
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
  *
  * Two exceptions. While a job waits for the lock of a backup, later jobs may take its other locks first. Otherwise they
- * would all wait for the backup. And while a job allows repairs, they may start, also before the jobs that wait for it.
+ * would all wait for the backup. And while a job allows repairs, these and backups may start, also before the jobs that
+ * wait for it.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
@@ -91,15 +92,21 @@ export class LockQueue {
   #firstBefore(job: JobId, lock: string): JobId | undefined {
     let first: JobId | undefined;
     const all = [...(this.#jobsByLock.get(lock) ?? [])];
-    const isRepair = (one: JobId): boolean => this.#entries.get(one)?.isRepair === true;
+    const mayPass = (one: JobId): boolean => this.#mayPass(one);
     const allows = (one: JobId): boolean => this.#entries.get(one)?.allowsRepairs === true;
-    for (const other of isRepair(job) && all.some(allows) ? all.filter(isRepair) : all) {
+    for (const other of mayPass(job) && all.some(allows) ? all.filter(mayPass) : all) {
       if (other === job) continue;
       if (this.#entries.get(other)?.begun === true) return other;
       if (other > job || (first !== undefined && other > first)) continue;
       if (isBackupLock(lock) || !this.#waitsForBackup(other)) first = other;
     }
     return first;
+  }
+
+  /** Whether the job may start while another one allows repairs. */
+  #mayPass(job: JobId): boolean {
+    const entry = this.#entries.get(job);
+    return entry !== undefined && (entry.isRepair || entry.locks.every(isBackupLock));
   }
 
   #waitsForBackup(job: JobId): boolean {

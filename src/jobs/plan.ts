@@ -85,8 +85,8 @@ export interface StepContext<Services> {
   /** Adds a note to the job, e.g. a warning that its result shows. */
   note(text: string): Promise<void>;
   /**
-   * For a step that only waits, maybe for hours: sets whether repairs may start although they need the locks of this job.
-   * The end of the attempt forbids them again.
+   * For a step that only waits, maybe for hours: sets whether repairs and backups may start although they need the locks of
+   * this job. The end of the attempt forbids them again.
    * @returns the repairs that are running. The step must wait for their end before it changes anything
    */
   readonly allowRepairs: (isAllowed: boolean) => readonly JobId[];

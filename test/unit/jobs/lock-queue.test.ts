@@ -143,6 +143,20 @@ describe('LockQueue', () => {
     expect(queue.waitingFor(next)).toEqual([{ lock: 'cluster:7', job: move }]);
   });
 
+  it('lets a backup start while a move allows repairs, and the next move waits for it', () => {
+    const queue = new LockQueue();
+    const [move, next, daily] = [jobId(1), jobId(2), jobId(3)];
+    queue.add(move, ['cluster:7', backup], true);
+    queue.add(next, ['cluster:7', backup], false);
+    queue.add(daily, [backup], false);
+    expect(queue.waitingFor(daily)).toEqual([{ lock: backup, job: move }]);
+    queue.allowRepairs(move, true);
+    expect(queue.waitingFor(daily)).toEqual([]);
+    queue.begin(daily);
+    queue.remove(move);
+    expect(queue.waitingFor(next)).toEqual([{ lock: backup, job: daily }]);
+  });
+
   it('names the lock and its holder, and the next in line once the holder has ended', () => {
     const queue = new LockQueue();
     queue.add(jobId(1), ['cluster:7'], true);

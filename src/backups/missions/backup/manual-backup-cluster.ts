@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { Backup } from '../../catalog/backups.ts';
-import { jobsUnderLock } from '../../../catalog/jobs.ts';
+import { jobsOfTypeUnderLock } from '../../../catalog/jobs.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { JobId } from '../../../core/ids.ts';
 import { flag, identifierOrMetadata } from '../../../core/parameters/fields.ts';
@@ -51,7 +51,8 @@ export const manualBackupCluster = defineMission<Services>()({
         paras.cluster_id === metadataOnly
           ? 'the metadata server'
           : (await requireCluster(catalog, sql, paras.cluster_id)).name;
-      const [job] = await jobsUnderLock(sql, lock);
+      // Moves have this lock too. The backup waits for them in the queue.
+      const [job] = await jobsOfTypeUnderLock(sql, 'manual_backup_cluster', lock);
       if (job !== undefined)
         throw new KlusterError('backup_under_way', `job ${String(job)} is backing up ${name}`);
     });
