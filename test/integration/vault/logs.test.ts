@@ -191,3 +191,18 @@ test('what a replica has received is restored, also while it does not execute it
   await replay(null);
   expect(await image()).toMatchObject({ rows: [1, 2, 3, 4, 5, 6, 7, 8, 101, 102], branches: [branch] });
 });
+
+test('a replay waits for a last transaction that takes long', async () => {
+  await run('first', 'START REPLICA SQL_THREAD');
+  await run('second', 'INSERT INTO app.t VALUES (9)');
+  await caughtUp('first', 'second');
+  await archiverOf('first').ship(never);
+  await on('image', async (holder) => {
+    await holder.query('SET GLOBAL super_read_only = OFF');
+    await holder.query('BEGIN');
+    await holder.query('INSERT INTO app.t VALUES (9)');
+    // Longer than the server may be idle.
+    await Promise.all([replay(null), pause(12_000).then(() => holder.query('ROLLBACK'))]);
+  });
+  expect((await image()).rows).toContain(9);
+});

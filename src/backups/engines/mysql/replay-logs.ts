@@ -22,7 +22,7 @@ export interface LogsToReplay {
 
 const workers = 8;
 const pollMs = 100;
-/** In ms; the end is reached when the server has nothing left to read for this time. */
+/** In ms; the end is reached when the server has nothing left to read or apply for this time. */
 const idleMs = 10_000;
 const idleState = 'Replica has read all relay log; waiting for more updates';
 
@@ -69,10 +69,19 @@ async function untilExecuted(session: SqlSession, gtids: GtidSet, signal: AbortS
     if (status === undefined) throw failure('the server has lost its channel');
     if (GtidSet.parse(textOf(status, 'Executed_Gtid_Set')).contains(gtids)) return;
     if (textOf(status, 'Replica_SQL_Running') !== 'Yes') throw failure(await reasonOf(session, status));
-    if (textOf(status, 'Replica_SQL_Running_State') !== idleState) busyAt = performance.now();
+    if (textOf(status, 'Replica_SQL_Running_State') !== idleState || (await isApplying(session)))
+      busyAt = performance.now();
     await sleep(pollMs, signal);
   }
   throw failure('the server has executed all logs, but lacks some of their transactions');
+}
+
+/** The coordinator is idle as soon as it has passed the last transaction to a worker, which may need hours for it. */
+async function isApplying(session: SqlSession): Promise<boolean> {
+  const workers = await session.rows(
+    `SELECT 1 FROM performance_schema.replication_applier_status_by_worker WHERE APPLYING_TRANSACTION <> ''`,
+  );
+  return workers.length > 0;
 }
 
 /** The error of a worker. The status of the coordinator may only say that a worker has failed. */
