@@ -136,6 +136,19 @@ test('moves, a move back and a deleted shard', async () => {
   await installation.done('delete_cluster', { cluster_id: cluster });
 });
 
+test('a restore waits for the last commits of a shard that is restarting', async () => {
+  const [cluster, target] = [await filledCluster(1), await createCluster(1)];
+  await backUp(cluster);
+  const { shards } = await installation.client.cluster(cluster);
+  const pid = shards[0]?.nodes[0]?.pid ?? expect.fail('the shard does not run');
+  const { time, rows } = await write(cluster);
+  process.kill(pid, 'SIGKILL');
+  const paras = { src_cluster_id: cluster, dst_cluster_id: target, restore_time: time };
+  expect((await installation.done('cluster_restore', paras)).notes).toEqual([]);
+  expect(await query(target, content)).toEqual(rows);
+  for (const id of [cluster, target]) await installation.done('delete_cluster', { cluster_id: id });
+});
+
 test('a cancelled split, a split and an added shard after the last backup', async () => {
   const cluster = await filledCluster(1);
   const [first = ''] = await shardsOf(cluster);

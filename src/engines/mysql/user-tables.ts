@@ -67,3 +67,7 @@ export async function readTableSizes(
     bytes: numberOf(row, 'bytes'),
   }));
 }
+
+/** Whether one of these jobs has left the table with this name in `oldTablesDatabase`. */
+export const isOldTableOf = (jobs: readonly number[], name: string): boolean =>
+  jobs.some((job) => name.startsWith(`m${String(job)}_`));

@@ -12,7 +12,7 @@ import { contentOf } from './content.ts';
 import { createTable } from './definitions.ts';
 import { runJob } from './jobs.ts';
 import { Life, type Moment, type Plan } from './life.ts';
-import { commonTables, layouts, nameOf } from './tables.ts';
+import { commonTables, family, layouts, nameOf } from './tables.ts';
 import { connect, Twins } from './twins.ts';
 
 export interface Lifetime extends Plan {
@@ -87,10 +87,7 @@ export class Lifetimes {
         await session.end();
       }
     }
-    // A restored cluster has no ways back, but keeps their old tables for the operator.
-    await expectHealthy(this.#installation.client, undefined, ({ findings }) =>
-      findings.every(({ what }) => what === 'old_tables_kept'),
-    );
+    await expectHealthy(this.#installation.client);
     await this.#deleteCluster(target);
   }
 
@@ -124,7 +121,11 @@ export class Lifetimes {
 
 /** The first tables, and the first backup. */
 async function begin(life: Life): Promise<void> {
-  await life.twins.define([...commonObjects, ...commonTables]);
+  await life.twins.define([
+    ...commonObjects,
+    ...commonTables,
+    ...family(life.random.pick(await life.shardIds())),
+  ]);
   const others = life.random.shuffled(layouts.filter((layout) => layout !== 'mirrored'));
   for (const layout of life.random
     .shuffled(['plain', 'plain', 'mirrored', ...others] as const)

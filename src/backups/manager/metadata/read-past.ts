@@ -14,7 +14,12 @@ import { clusterId } from '../../../core/ids.ts';
 import { quoteIdentifier } from '../../../engines/mysql/session/quote.ts';
 import { decidedThen, findCut, planCut } from './find-cut.ts';
 import { CutShard } from '../../missions/restore/past-of-cluster.ts';
-import { imagesInUse, readPastMoves, readPastShards } from '../../missions/restore/past-shards.ts';
+import {
+  imagesInUse,
+  readPastDrops,
+  readPastMoves,
+  readPastShards,
+} from '../../missions/restore/past-shards.ts';
 
 /**
  * In µs; maximum difference between the clocks of two machines. Rows of a moment may contain values that
@@ -79,6 +84,7 @@ export const readPast = defineOperation({
             const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
             const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
             const moves = await readPastMoves(session, cluster.id, definitions.log);
+            const drops = await readPastDrops(session, cluster.id);
             const used =
               shards.length === 0
                 ? []
@@ -94,6 +100,7 @@ export const readPast = defineOperation({
               versions: planned.shards.map(({ version }) => version),
               used: used.map(({ shard }) => shard),
               moves,
+              drops,
             };
           },
         },

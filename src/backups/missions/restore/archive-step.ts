@@ -24,6 +24,9 @@ import { stepPaths, type RestorePrepared } from './prepared.ts';
 export const longestWaitMs = 600_000;
 /** In ms; normally logs are stored within two seconds. */
 const archiveMs = 120_000;
+/** In ms; for the restart or the failover of a shard. */
+const absenceMs = 30_000;
+const absencePollMs = 500;
 
 /** A server that answers, but whose logs could not be stored in time. */
 const Behind = Type.Object({
@@ -72,7 +75,9 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
       );
       const isNeeded = ({ shard, folder }: Archive): boolean =>
         shard === null ? folder === metadata.folder : shards.some(({ id }) => id === shard);
-      const outcomes = await Promise.all(archives.filter(isNeeded).map((one) => awaitOne(context, one)));
+      const outcomes = await Promise.all(
+        archives.filter(isNeeded).map((one) => awaitOne(context, one, until)),
+      );
       // The logs of deleted shards have ended. If all are deleted, so is the cluster.
       const images = candidatesOf(prepared);
       const existing = images.filter(({ shardId }) => shards.some(({ id }) => id === shardId));
@@ -126,14 +131,14 @@ interface Outcome extends StoredLogs {
  * Continues with what is stored if a shard does not answer, because a lost shard is a common reason for a
  * restore. If it answers, a later step refuses a time up to which its logs are not stored.
  */
-async function awaitOne(context: Context, archive: Archive): Promise<Outcome> {
+async function awaitOne(context: Context, archive: Archive, until: number): Promise<Outcome> {
   const { signal } = context;
   const { folder } = archive;
   const askedAt = Date.now() * 1000;
   let archived: Archived = { gtids: GtidSet.empty, until: null };
   let executed: GtidSet | null = null;
   try {
-    executed = await executedNow(context, archive);
+    executed = await executedSoon(context, archive, until);
     await awaitStored(context, archive, executed, (now) => (archived = now));
     return { folder, until: askedAt, behind: null, isComplete: true };
   } catch (error) {
@@ -142,6 +147,38 @@ async function awaitOne(context: Context, archive: Archive): Promise<Outcome> {
     const behind = executed === null ? null : { folder, executed: executed.toString() };
     return { folder, until: archived.until, behind, isComplete: false };
   }
+}
+
+/**
+ * Like `executedNow`, but waits for a shard that may be back soon, because its last commits may not be stored yet.
+ * @param until the restored time, in µs since 1970
+ */
+async function executedSoon(context: Context, archive: Archive, until: number): Promise<GtidSet> {
+  const deadline = performance.now() + absenceMs;
+  for (; ; await sleep(absencePollMs, context.signal)) {
+    try {
+      return await executedNow(context, archive);
+    } catch (error) {
+      context.signal.throwIfAborted();
+      if (performance.now() > deadline || !(await mayGetMore(context, archive, until))) throw error;
+    }
+  }
+}
+
+/** Whether a machine of the shard runs, and the stored logs are not known to reach the time. */
+async function mayGetMore({ services, signal }: Context, archive: Archive, until: number): Promise<boolean> {
+  const { shard } = archive;
+  if (shard === null) return false;
+  const { database, storageNodes } = services.catalog;
+  const nodes = await database.read((sql) => storageNodes.list(sql, { shardId: shard }), signal);
+  const online = nodes.filter(({ hostaddr }) => services.liveness.isOnline(hostaddr));
+  if (online.length === 0) return false;
+  const stored = await readArchived(
+    online.map((node) => services.agents.of(node)),
+    archive,
+    signal,
+  );
+  return (stored.until ?? 0) < until;
 }
 
 /** All transactions committed until now. */

@@ -80,7 +80,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
     deadlineMs,
     retry: restoreRetry,
     async run(context) {
-      const { cut, versions = [], used, moves = [] } = await pastOf(context, prepared);
+      const { cut, versions = [], used, moves = [], drops = [] } = await pastOf(context, prepared);
       const placement = place(prepared, used);
       await requireVersions(context, placement, versions);
       for (const { shard, at } of cut.ends) {
@@ -89,7 +89,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
           `${name} is restored until ${restoreTimeText(at)} only: a transaction of that time was not stored by all of its shards`,
         );
       }
-      return { ...cut, ...(used !== undefined && { used }), moves };
+      return { ...cut, ...(used !== undefined && { used }), moves, drops };
     },
     async undo(context) {
       const { operations } = context.services.metadata;

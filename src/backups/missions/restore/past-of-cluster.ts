@@ -35,4 +35,6 @@ export const pastOfCluster = Type.Object({
   /** Ids of the shards that applications used. Absent in results of earlier versions, like `moves`. */
   used: Type.Optional(Type.Array(Type.Integer())),
   moves: Type.Optional(Type.Array(PastMove)),
+  /** See `readPastDrops`. Absent in results of earlier versions. */
+  drops: Type.Optional(Type.Array(Type.Integer())),
 });

@@ -50,6 +50,20 @@ export async function readPastMoves(
   });
 }
 
+/**
+ * The moves whose old tables were still to be dropped at the end of their ways back.
+ * @param session on the metadata of the restored time
+ */
+export async function readPastDrops(session: SqlSession, cluster: number): Promise<number[]> {
+  const rows = await session.rows(
+    `SELECT job_id FROM cluster_scheduler_jobs
+      WHERE job_type = 'end_way_back' AND status <> 'done' AND cluster_id = ?
+        AND JSON_VALUE(job_info, '$.move.dropOld') = 'true'`,
+    [cluster],
+  );
+  return rows.map((row) => numberOf(row, 'job_id'));
+}
+
 /** @param session on the metadata of the restored time */
 export async function readPastShards(session: SqlSession, cluster: number): Promise<readonly PastShard[]> {
   const rows = await session.rows(

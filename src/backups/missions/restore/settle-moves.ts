@@ -2,13 +2,19 @@ import Type from 'typebox';
 import { jobId, shardId } from '../../../core/ids.ts';
 import { quoteIdentifier } from '../../../engines/mysql/session/quote.ts';
 import {
+  dropTables,
   expectRenaming,
   renamable,
   renameTables,
   unlinkTables,
   type Renaming,
 } from '../../../engines/mysql/table-copies.ts';
-import { copiesDatabase, oldTablesDatabase, readOldTables } from '../../../engines/mysql/user-tables.ts';
+import {
+  copiesDatabase,
+  isOldTableOf,
+  oldTablesDatabase,
+  readOldTables,
+} from '../../../engines/mysql/user-tables.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -20,7 +26,10 @@ import { placementOf } from './placement.ts';
 import { stepPaths, type RestorePrepared } from './prepared.ts';
 
 /** Part of the output of the step `cut`. Absent in jobs of earlier versions. */
-const PastMoves = Type.Object({ moves: Type.Optional(Type.Array(PastMove)) });
+const PastMoves = Type.Object({
+  moves: Type.Optional(Type.Array(PastMove)),
+  drops: Type.Optional(Type.Array(Type.Integer())),
+});
 
 /** In ms; large copies are dropped. */
 const deadlineMs = 3_600_000;
@@ -28,6 +37,7 @@ const deadlineMs = 3_600_000;
 /**
  * No job of the restored cluster continues the moves of the restored time. So each table gets its name on the shard
  * that the definitions of this time name, also in the middle of a switch, and the copies are dropped.
+ * Ways back end: their old tables are dropped if the move has asked for this.
  */
 export function settleMoves(prepared: RestorePrepared): Step<Services> {
   return {
@@ -38,11 +48,15 @@ export function settleMoves(prepared: RestorePrepared): Step<Services> {
     retry: restartRetry,
     async run(context) {
       const { services, signal } = context;
-      const { moves = [] } = context.outputOf(stepPaths.cut, PastMoves);
+      const { moves = [], drops = [] } = context.outputOf(stepPaths.cut, PastMoves);
+      const dropping = [...drops, ...moves.filter((move) => move.prepared.dropOld).map(({ job }) => job)];
       for (const { id, image } of placementOf(context, prepared).shards) {
         const now = await readShard(services, shardId(id), signal);
         const renamings = moves.flatMap((move) => renamingsOn(image.shardId, move));
-        await now.access.mysql(now.primary, signal, (session) => settle(session, renamings));
+        await now.access.mysql(now.primary, signal, async (session) => {
+          await settle(session, renamings);
+          await endWaysBack(session, dropping);
+        });
       }
       return null;
     },
@@ -69,7 +83,14 @@ async function settle(session: SqlSession, renamings: readonly Renaming[]): Prom
     await renameTables(session, needed);
   }
   await session.query(`DROP DATABASE IF EXISTS ${copies}`, { timeoutMs: deadlineMs });
-  // As at the end of a way back.
+}
+
+/** @param dropping the moves whose old tables are not kept */
+async function endWaysBack(session: SqlSession, dropping: readonly number[]): Promise<void> {
   const old = (await readOldTables(session)).map((table) => ({ database: oldTablesDatabase, table }));
   await unlinkTables(session, old);
+  await dropTables(
+    session,
+    old.filter(({ table }) => isOldTableOf(dropping, table)),
+  );
 }
