@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/core/json.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import type { Life } from './life.ts';
@@ -30,8 +31,13 @@ async function afterMove(life: Life, job: JobJson, tables: readonly ShardedTable
   expect(tables.map(where).filter((place) => now.has(place))).toEqual([]);
 }
 
-async function moveTables(life: Life, from: number, tables: readonly ShardedTable[], window: string) {
-  const job = await life.job('expand_cluster', {
+async function moveParas(
+  life: Life,
+  from: number,
+  tables: readonly ShardedTable[],
+  window: string,
+): Promise<JsonObject> {
+  return {
     cluster_id: life.cluster,
     src_shard_id: from,
     dst_shard_id: life.random.pick((await life.shardIds()).filter((id) => id !== from)),
@@ -39,8 +45,22 @@ async function moveTables(life: Life, from: number, tables: readonly ShardedTabl
     with_linked: '1',
     drop_old_table: '1',
     reverse_window: window,
-  });
-  await afterMove(life, job, tables);
+  };
+}
+
+const splitParas = ({ cluster }: Life, shard: number, tables: readonly ShardedTable[]): JsonObject => ({
+  cluster_id: cluster,
+  shard_id: shard,
+  table_list: tables.map(listed),
+  with_linked: '1',
+});
+
+async function moveTables(life: Life, from: number, tables: readonly ShardedTable[], window: string) {
+  await afterMove(
+    life,
+    await life.job('expand_cluster', await moveParas(life, from, tables, window)),
+    tables,
+  );
 }
 
 const move: Action = async (life) => {
@@ -64,13 +84,22 @@ const moveBack: Action = async (life) => {
 const split: Action = async (life) => {
   if ((await life.shardIds()).length >= mostShards) return;
   const { shard, tables } = await someTables(life);
-  const paras = {
-    cluster_id: life.cluster,
-    shard_id: shard,
-    table_list: tables.map(listed),
-    with_linked: '1',
+  await afterMove(life, await life.job('split_shard', splitParas(life, shard, tables)), tables);
+};
+
+/** A backup while a move or split waits for its cutover. */
+const lateCutover: Action = async (life) => {
+  const shards = (await life.shardIds()).length;
+  const { shard, tables } = await someTables(life);
+  const backUp = async (): Promise<void> => {
+    await life.job('manual_backup_cluster', { cluster_id: life.cluster }, false);
+    await life.writer.between(() => life.remember('before a cutover'));
   };
-  await afterMove(life, await life.job('split_shard', paras), tables);
+  const job =
+    shards < mostShards && life.random.next() < 0.5
+      ? await life.waitingJob('split_shard', splitParas(life, shard, tables), backUp)
+      : await life.waitingJob('expand_cluster', await moveParas(life, shard, tables, '3600'), backUp);
+  await afterMove(life, job, tables);
 };
 
 /** As the manual says: create a new table, let the job fill it, and use it instead of the old one. */
@@ -154,6 +183,7 @@ export const actions = {
   move,
   moveBack,
   split,
+  lateCutover,
   repartition,
   addShard,
   deleteShard,

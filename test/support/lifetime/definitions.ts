@@ -24,7 +24,9 @@ async function addForeignKey(life: Life, table: Table): Promise<void> {
   const parents = life.tables.filter((one) => one.isReferable && one !== table);
   if (table.parent !== null || parents.length === 0 || life.random.next() < 0.3) return;
   const parent = life.random.pick(parents);
-  if (await life.tryToDefine(life.maker.foreignKey(table, parent))) table.parent = parent;
+  if (!(await life.tryToDefine(life.maker.foreignKey(table, parent)))) return;
+  table.parent = parent;
+  if (life.random.next() < 0.6) await life.tryToDefine(life.maker.audit(table));
 }
 
 /** Also drops the foreign keys that refer to it. */

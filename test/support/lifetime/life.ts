@@ -99,6 +99,25 @@ export class Life {
     return job;
   }
 
+  /** Runs a move or split that waits for its cutover during `work`. Then it is switched, or cancelled. */
+  async waitingJob(jobType: string, paras: JsonObject, work: () => Promise<void>): Promise<JobJson> {
+    const installation = this.#installation;
+    const isCancelled = this.random.next() < this.plan.disturbed;
+    this.plan.log(`  ${jobType} ${JSON.stringify(paras)}, waiting${isCancelled ? ' and cancelled' : ''}`);
+    const isWaiting = ({ notes }: JobJson): boolean => notes.some((note) => note.includes('set_cutover'));
+    const strike = async (job: number): Promise<void> => {
+      await installation.when(job, 'waiting for its cutover', isWaiting, healMs);
+      await work();
+      if (isCancelled) return cancel(installation, job);
+      const cutover = { cluster_id: this.cluster, move_id: job, cutover: 'automatic' };
+      await installation.client.submit({ job_type: 'set_cutover', paras: cutover });
+    };
+    const wait = { name: 'waiting', mayFail: isCancelled, at: 0, strike };
+    const job = await runJob(installation, { jobType, paras: { ...paras, cutover: 'manual' } }, wait);
+    this.jobs += 1;
+    return job;
+  }
+
   async #disturbance(): Promise<Disturbance> {
     const installation = this.#installation;
     const shard = this.random.pick(await this.shardIds());

@@ -43,6 +43,23 @@ export const commonTables: readonly string[] = [
      $$BEGIN NEW.amount := OLD.amount + 1; RETURN NEW; END$$`,
 ];
 
+/**
+ * Tables whose foreign keys a shard enforces, with actions that fire triggers. Random tables seldom meet all conditions for this.
+ * `toy` has no trigger, so the shard runs its action itself when only a pet is deleted.
+ */
+export const family = (shard: number): readonly string[] => [
+  ...[
+    'owner (id int PRIMARY KEY)',
+    'pet (id int PRIMARY KEY, owner int REFERENCES owner ON DELETE CASCADE ON UPDATE CASCADE)',
+    'visit (id int, owner int REFERENCES owner ON DELETE SET NULL ON UPDATE SET NULL)',
+    'toy (id int PRIMARY KEY, pet int REFERENCES pet ON DELETE CASCADE)',
+  ].map((table) => `CREATE TABLE ${table} WITH (shard = ${String(shard)})`),
+  ...['pet', 'visit'].map(
+    (table) =>
+      `CREATE TRIGGER audit AFTER UPDATE OR DELETE ON ${table} FOR EACH ROW EXECUTE FUNCTION remember()`,
+  ),
+];
+
 /** Makes tables, and statements that define them. It depends only on the seed and on the ids of the shards. */
 export class TableMaker {
   readonly #random: Random;
@@ -157,9 +174,15 @@ export class TableMaker {
       index('(upper(email)) WHERE amount > 0'),
       index('USING hash (email)'),
       index("USING gin (to_tsvector('simple', email))"),
-      `CREATE TRIGGER ${name()} AFTER UPDATE OF amount OR DELETE ON ${on} FOR EACH ROW EXECUTE FUNCTION remember()`,
+      this.audit(table),
       `CREATE TRIGGER ${name()} BEFORE UPDATE OF email ON ${on} FOR EACH ROW EXECUTE FUNCTION count_up()`,
     ];
+  }
+
+  /** A trigger that also the actions of foreign keys fire. */
+  audit(table: Table): string {
+    return `CREATE TRIGGER ${quoteIdentifier(this.name())} AFTER UPDATE OF amount, parent OR DELETE ON ${nameOf(table)}
+      FOR EACH ROW EXECUTE FUNCTION remember()`;
   }
 
   foreignKey(table: Table, parent: Table): string {

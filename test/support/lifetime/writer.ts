@@ -19,6 +19,8 @@ export class Writer {
   readonly #twins: Twins;
   readonly #tables: readonly Table[];
   readonly #random: Random;
+  /** The highest `id` in `owner` so far. */
+  #owners = 0;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(twins: Twins, tables: readonly Table[], random: Random) {
@@ -58,7 +60,29 @@ export class Writer {
     const changes: string[] = [];
     for (let left = this.#random.between(1, 3); left > 0; left -= 1)
       changes.push(await this.#change(this.#random.pick(this.#tables)));
-    await this.#write(changes);
+    await this.#write([...changes, ...this.#familyChanges()]);
+  }
+
+  /** See `family`. */
+  #familyChanges(): readonly string[] {
+    const recent = String(this.#owners - this.#random.between(0, 5));
+    this.#owners += 1;
+    const id = String(this.#owners);
+    switch (this.#random.between(1, 7)) {
+      case 1:
+        return [`DELETE FROM owner WHERE id = ${recent}`];
+      case 2:
+        return [`UPDATE owner SET id = ${id} WHERE id = ${recent}`];
+      case 3:
+        return [`DELETE FROM pet WHERE id = ${recent}`];
+      default:
+        return [
+          `INSERT INTO owner VALUES (${id})`,
+          ...['pet', 'visit', 'toy'].map(
+            (table) => `INSERT INTO ${table} VALUES (${id}, ${id}), (-${id}, ${id})`,
+          ),
+        ];
+    }
   }
 
   async #write(changes: readonly string[]): Promise<void> {
