@@ -1,4 +1,5 @@
-import { numberOf, textOf, textOrNull, type SqlSession } from '../sql.ts';
+import { quoteText } from '../mysql/session/quote.ts';
+import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../sql.ts';
 
 /**
  * The definition of a table with rows on shards, as a compute node describes it. Sessions need an empty
@@ -9,7 +10,7 @@ export interface TableShape {
   readonly name: string;
   /** Without dropped columns. */
   readonly columns: readonly ColumnShape[];
-  /** Columns of the primary key. If there is none, or it is deferrable, a hidden number identifies the rows. */
+  /** Columns of the primary key. Empty if a hidden number identifies the rows on the shards. */
   readonly key: readonly string[];
   /** The partitions with rows, or the table itself. */
   readonly parts: readonly TablePart[];
@@ -29,7 +30,7 @@ export interface TablePart {
   readonly database: string;
   readonly table: string;
   readonly shard: number | 'all';
-  /** The MySQL column with the row number, for tables without a primary key. */
+  /** The MySQL column with the row number, for tables without a primary key in MySQL. */
   readonly rowColumn: string | null;
 }
 
@@ -80,10 +81,13 @@ export async function readTableShape(
   );
   if (found === undefined) return null;
   const oid = numberOf(found, 'oid');
-  const parts = await session.rows(selectParts, [oid]);
-  if (parts.length === 0 && found['partitioned'] !== true) return null;
+  const leaves = await session.rows(selectParts, [oid]);
+  if (leaves.length === 0 && found['partitioned'] !== true) return null;
   const columns = await session.rows(selectColumns, [schema, name, oid]);
   const key = await session.rows(selectKey, [oid]);
+  const parts = leaves.map(partOf);
+  const [first] = parts;
+  const isNumbered = key.length > 0 && first !== undefined && (await hasRowColumn(session, first));
   return {
     schema,
     name,
@@ -93,15 +97,27 @@ export async function readTableShape(
       isGenerated: row['generated'] === true,
       sequence: textOrNull(row, 'sequence'),
     })),
-    key: key.map((row) => textOf(row, 'name')),
-    parts: parts.map((row) => {
-      const shard = textOf(row, 'shard');
-      return {
-        database: textOf(row, 'database'),
-        table: textOf(row, 'name'),
-        shard: shard === 'all' ? shard : Number(shard),
-        rowColumn: row['has_key'] === true ? null : rowColumn,
-      };
-    }),
+    key: isNumbered ? [] : key.map((row) => textOf(row, 'name')),
+    parts: isNumbered ? parts.map((part) => ({ ...part, rowColumn })) : parts,
   };
+}
+
+function partOf(row: SqlRow): TablePart {
+  const shard = textOf(row, 'shard');
+  return {
+    database: textOf(row, 'database'),
+    table: textOf(row, 'name'),
+    shard: shard === 'all' ? shard : Number(shard),
+    rowColumn: row['has_key'] === true ? null : rowColumn,
+  };
+}
+
+/** A primary key on values that MySQL cannot index, such as arrays, is only a unique index of their digests there. */
+async function hasRowColumn(session: SqlSession, { database, table, shard }: TablePart): Promise<boolean> {
+  if (shard === 'all') return false;
+  const select = `SELECT 1 FROM information_schema.COLUMNS
+    WHERE TABLE_SCHEMA = ${quoteText(database)} AND TABLE_NAME = ${quoteText(table)} AND COLUMN_NAME = ${quoteText(rowColumn)}`;
+  return (
+    (await session.rows('SELECT 1 AS found FROM kluster.query_on_shard($1, $2)', [shard, select])).length > 0
+  );
 }

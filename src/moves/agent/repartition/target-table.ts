@@ -80,14 +80,22 @@ export class TargetTable {
     return row === undefined ? 0 : Number(textOf(row, 'count'));
   }
 
-  /** Advances the target's own sequences beyond the copied values. */
+  /** Advances the target's own sequences beyond the copied values that they could return. */
   async advanceSequences(): Promise<void> {
     for (const { name, sequence } of this.table.to.columns) {
       if (sequence === null) continue;
-      await this.#session.rows(
-        `SELECT kluster.setval($1::regclass, highest) FROM (SELECT max(${quoteIdentifier(name)})::bigint AS highest FROM ${this.#name}) AS used
-          WHERE highest >= (SELECT last_value FROM ${sequence})`,
+      const [range] = await this.#session.rows(
+        'SELECT seqmin::text, seqmax::text, seqincrement > 0 AS ascends FROM pg_sequence WHERE seqrelid = $1::regclass',
         [sequence],
+      );
+      if (range === undefined) continue;
+      const column = quoteIdentifier(name);
+      const [furthest, isAhead] = range['ascends'] === true ? ['max', '>='] : ['min', '<='];
+      await this.#session.rows(
+        `SELECT kluster.setval($1::regclass, value)
+           FROM (SELECT ${furthest}(${column})::bigint AS value FROM ${this.#name} WHERE ${column} BETWEEN $2::bigint AND $3::bigint) AS used
+          WHERE value ${isAhead} (SELECT last_value FROM ${sequence})`,
+        [sequence, textOf(range, 'seqmin'), textOf(range, 'seqmax')],
       );
     }
   }

@@ -31,6 +31,7 @@ export async function tableViolations(
       ...columnRules(there, here),
       ...(await sourceRules(source, there)),
       ...(await targetRules(target, here, pairs)),
+      ...(await sequenceRules(target, here)),
       ...(await inheritanceRules(source, there)),
       ...(await inheritanceRules(target, here)),
     ];
@@ -128,6 +129,20 @@ async function targetRules(
     );
   }
   return rules;
+}
+
+/** At the end of the job, each sequence is advanced beyond the values of its column. */
+async function sequenceRules(session: SqlSession, table: TableShape): Promise<readonly string[]> {
+  const owning = table.columns.filter(({ sequence }) => sequence !== null).map(({ name }) => name);
+  const rows = await session.rows(
+    `SELECT attname::text AS name FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      WHERE attrelid = $1::regclass AND attname = ANY ($2::text[]) AND (typcategory <> 'N' OR atttypid = 'money'::regtype)`,
+    [quoted(table), textArray(owning)],
+  );
+  return rows.map(
+    (row) =>
+      `column ${textOf(row, 'name')} of the second must not own a sequence, because it has no numbers from which the sequence could continue: use ALTER SEQUENCE … OWNED BY NONE, and set the sequence yourself`,
+  );
 }
 
 /** Queries of such a table also return the rows of the other tables, which are not copied. */
