@@ -1,6 +1,9 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { JobJson } from '../../src/core/api/rest-types.ts';
+import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../support/installation-process.ts';
 import { leftProcesses, type LeftProcess } from '../support/leftovers.ts';
 import { expectNothingLeft, whatIsLeft } from '../support/nothing-left.ts';
@@ -142,5 +145,57 @@ describe('when agents die while a cluster is being deleted', { timeout: testMs }
     installation.freezeAgent(silent, false);
     await installation.startAgent(down);
     await eventuallyNothingLeft();
+  });
+});
+
+describe('when agents restart during a move', { timeout: 3 * testMs }, () => {
+  const hosts = (): readonly string[] => installation.machines.map(({ hostaddr }) => hostaddr);
+
+  /** Lets a manager that stops at every fault point go on, until it has reached this one. */
+  async function continueUntil(file: string, point: string): Promise<void> {
+    const pid = installation.managerPid ?? expect.fail('there is no manager');
+    const deadline = performance.now() + testMs;
+    for (; performance.now() < deadline; await sleep(10)) {
+      if (!/^State:\s+T/m.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) continue;
+      if ((await readFile(file, 'utf8')).endsWith(`${point}\n`)) return;
+      process.kill(pid, 'SIGCONT');
+    }
+    throw new Error(`the manager has not reached ${point}`);
+  }
+
+  it('the comparison does not take the continued copy of changes for its own', async () => {
+    const id = clusterOf(await installation.run('create_cluster', { ...single, shards: '2' }));
+    const probe = await CatalogProbe.open(installation.home);
+    onTestFinished(() => probe.close());
+    const { shards, comps } = await probe.cluster(id);
+    const [from = expect.fail('there is no shard'), to] = shards;
+    await probe.onCompute(comps[0] ?? expect.fail('there is no compute node'), (session) =>
+      session.query(`CREATE TABLE t (id int PRIMARY KEY) WITH (shard = ${String(from.id)})`),
+    );
+    const file = join(installation.home.directory, 'points');
+    await installation.killManager();
+    await installation.startManager({ mode: 'stop-everywhere', file });
+    const paras = {
+      cluster_id: id,
+      src_shard_id: from.id,
+      dst_shard_id: to?.id ?? 0,
+      table_list: 'postgres.public.t',
+    };
+    const [move] = await Promise.all([
+      installation.submit('expand_cluster', { ...paras, reverse_window: '0', drop_old_table: '1' }),
+      continueUntil(file, 'expand_cluster:move_tables/compare:before'),
+    ]);
+    await installation.killManager();
+    for (const host of hosts()) await installation.killAgent(host);
+    // The lock holds the step up between the end of the former copy and the start of its own.
+    await probe.onStorage(from.primary, async (session) => {
+      await session.query('LOCK TABLES `postgres_$$_public`.t WRITE');
+      await installation.startManager();
+      await installation.when(move, 'comparing', isRunning('compare'));
+      await sleep(500);
+      await Promise.all(hosts().map((host) => installation.startAgent(host)));
+    });
+    expect(await installation.ended(move)).toMatchObject({ status: 'done' });
+    expect(await installation.run('delete_cluster', { cluster_id: id })).toMatchObject({ status: 'done' });
   });
 });
