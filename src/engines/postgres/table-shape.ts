@@ -20,6 +20,8 @@ export interface ColumnShape {
   readonly name: string;
   /** In PostgreSQL's notation, with its length. */
   readonly type: string;
+  /** For a domain the type on which it is built, otherwise the same type; without a length. */
+  readonly baseType: string;
   readonly isGenerated: boolean;
   /** Name of the sequence that belongs to the column; null if there is none. */
   readonly sequence: string | null;
@@ -38,6 +40,9 @@ const rowColumn = 'kluster_row_id';
 
 const selectColumns = `
   SELECT attname::text AS name, format_type(atttypid, atttypmod) AS type, attgenerated <> '' AS generated,
+         (WITH RECURSIVE base (type) AS (
+            SELECT atttypid UNION SELECT typbasetype FROM base JOIN pg_type ON pg_type.oid = type AND typtype = 'd')
+          SELECT format_type(type, NULL) FROM base JOIN pg_type ON pg_type.oid = type AND typtype <> 'd') AS base_type,
          pg_get_serial_sequence(format('%I.%I', $1::text, $2::text), attname) AS sequence
     FROM pg_attribute
    WHERE attrelid = $3 AND attnum > 0 AND NOT attisdropped
@@ -94,6 +99,7 @@ export async function readTableShape(
     columns: columns.map((row) => ({
       name: textOf(row, 'name'),
       type: textOf(row, 'type'),
+      baseType: textOf(row, 'base_type'),
       isGenerated: row['generated'] === true,
       sequence: textOrNull(row, 'sequence'),
     })),

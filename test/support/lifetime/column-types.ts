@@ -15,6 +15,8 @@ export const commonObjects: readonly string[] = [
   "CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy', 'größer')",
   'CREATE TYPE pair AS (n int, t text)',
   'CREATE DOMAIN positive AS int CHECK (VALUE >= 0)',
+  'CREATE DOMAIN bytes AS bytea',
+  'CREATE DOMAIN token AS bytes',
   'CREATE EXTENSION btree_gist',
   'CREATE EXTENSION citext',
   'CREATE EXTENSION hstore',
@@ -99,6 +101,7 @@ export const columnTypes: readonly ColumnType[] = [
   digested('pair', (n) => `(${n},"a b")`, '(,)', '(1,"")'),
   plain('pair[]', (n) => `{"(${n},é)"}`),
   keyed('positive', (n) => n),
+  keyed('token', (_, number) => `\\x41${hex(number, 4)}ff`),
   plain('citext', (n) => `MiXed ${n}`),
   plain('hstore', (n) => `a=>${n}, "b c"=>NULL`),
 ];

@@ -28,6 +28,7 @@ interface PartRows extends RowSource<RowKey, readonly CopiedRow[]> {
 const kinds: Readonly<Record<string, ColumnKind>> = {
   boolean: 'boolean',
   oid: 'unsigned',
+  money: 'money',
   bytea: 'bytea',
   uuid: 'uuid',
 };
@@ -109,9 +110,13 @@ export class SourcePart {
          OPTIONS (shard '${String(at)}', remote_database ${quoteText(database)}, remote_table ${quoteText(name)})`,
     );
     await session.query('SET kluster.local_ddl = off');
+    const baseTypes = new Map(table.from.columns.map((column) => [column.name, column.baseType]));
     const key = isNumbered
       ? [{ place: place(rowColumn), kind: 'unsigned' as const }]
-      : table.key.map((column) => ({ place: place(column.name), kind: kindOf(column.type) }));
+      : table.key.map((column) => ({
+          place: place(column.name),
+          kind: kindOf(baseTypes.get(column.name) ?? column.type),
+        }));
     return new SourcePart(
       session,
       { table, number },

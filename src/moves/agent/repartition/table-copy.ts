@@ -87,6 +87,8 @@ export class TableCopy {
   /** @throws KlusterError copied_table_changed */
   static async open(options: TableCopyOptions): Promise<TableCopy> {
     const { source, writers, signal } = options;
+    // Keys from binary logs have this form, and the two databases may have different locales.
+    for (const session of [source, ...writers]) await session.query("SET lc_monetary = 'C'");
     const tables: CopiedTable[] = [];
     for (const { from, to } of options.tables) {
       const there = await require(source, from);

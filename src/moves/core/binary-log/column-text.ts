@@ -56,8 +56,21 @@ function integerText(bytes: Buffer, isUnsigned: boolean): string {
   return String(isUnsigned ? bytes.readUIntLE(0, bytes.length) : bytes.readIntLE(0, bytes.length));
 }
 
+/** Shards store cents. The text is for the locale C. */
+function moneyText(bytes: Buffer): string {
+  const cents = bytes.readBigInt64LE(0);
+  const text = String(cents < 0n ? -cents : cents).padStart(3, '0');
+  return `${cents < 0n ? '-' : ''}${text.slice(0, -2)}.${text.slice(-2)}`;
+}
+
+/** The moments as which compute nodes store infinite timestamps (compute/src/types/value.c). */
+const infinite: ReadonlyMap<string, string> = new Map([
+  ['9999-12-31 23:59:59.999999', 'infinity'],
+  ['0000-01-01 00:00:00', '-infinity'],
+]);
+
 /** The PostgreSQL type, as far as it matters for the text of a value. */
-export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'with time zone';
+export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'money' | 'with time zone';
 
 function bytesText(bytes: Buffer, kind: ColumnKind): string {
   if (kind === 'bytea') return String.raw`\x${bytes.toString('hex')}`;
@@ -78,6 +91,7 @@ export function columnText(bytes: Buffer, { type, meta }: ColumnForm, kind: Colu
     case columnTypes.long:
     case columnTypes.longLong:
       if (kind === 'boolean') return bytes.readUInt8(0) === 0 ? 'false' : 'true';
+      if (kind === 'money') return moneyText(bytes);
       return integerText(bytes, kind === 'unsigned');
     case columnTypes.double:
       return String(bytes.readDoubleLE(0));
@@ -87,8 +101,10 @@ export function columnText(bytes: Buffer, { type, meta }: ColumnForm, kind: Colu
       return dateText(bytes.readUIntLE(0, 3));
     case columnTypes.time2:
       return `${clockText(bytes.readUIntBE(0, 3) - 0x80_00_00)}${fraction(bytes, 3, meta)}`;
-    case columnTypes.datetime2:
-      return `${datetimeText(bytes, meta)}${kind === 'with time zone' ? '+00' : ''}`;
+    case columnTypes.datetime2: {
+      const text = datetimeText(bytes, meta);
+      return infinite.get(text) ?? `${text}${kind === 'with time zone' ? '+00' : ''}`;
+    }
     case columnTypes.varchar:
     case columnTypes.text:
     case columnTypes.blob:

@@ -29,7 +29,13 @@ describe('columns of two tables', () => {
   const shape = (columns: readonly [string, string, boolean][]): TableShape => ({
     schema: 'public',
     name: 't',
-    columns: columns.map(([name, type, isGenerated]) => ({ name, type, isGenerated, sequence: null })),
+    columns: columns.map(([name, type, isGenerated]) => ({
+      name,
+      type,
+      baseType: type,
+      isGenerated,
+      sequence: null,
+    })),
     key: ['a'],
     parts: [],
   });
