@@ -41,7 +41,7 @@ export class Lifetimes {
   }
 
   static async start(network: string): Promise<Lifetimes> {
-    const installation = await ProcessInstallation.start(await scratchDirectory(), { network, machines: 1 });
+    const installation = await ProcessInstallation.start(await scratchDirectory(), { network, machines: 2 });
     const paras = { name: 'lifetimes', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') };
     await runJob(installation, { jobType: 'create_backup_storage', paras });
     const plain = await startPostgresServer(`${network}.2`, 5432, { parameters: ['fsync=off'] });
@@ -69,7 +69,10 @@ export class Lifetimes {
     }
     const [last, ...earlier] = life.moments.toReversed();
     const moments = [last ?? expect.fail('no moment'), ...life.random.shuffled(earlier)];
-    for (const moment of moments.slice(0, lifetime.restores)) await this.#restore(life, moment);
+    // At the same time, because much of a restore is waiting. All must have ended before the installation does.
+    const restores = moments.slice(0, lifetime.restores).map((moment) => this.#restore(life, moment));
+    await Promise.allSettled(restores);
+    await Promise.all(restores);
     await this.#deleteCluster(cluster);
     return { jobs: life.jobs, commits: life.writer.committed };
   }
