@@ -21,6 +21,11 @@ export function obeyClock(environment: NodeJS.ProcessEnv): void {
       super(parts.length === 0 ? present() + ahead : parts[0]);
     }
 
+    /** Modules have made dates before this class replaced the original. */
+    static override [Symbol.hasInstance](value: unknown): boolean {
+      return value instanceof Original;
+    }
+
     static override now(): number {
       return present() + ahead;
     }
