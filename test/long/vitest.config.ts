@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { compiledSources } from '../support/compiled-sources.ts';
+import { compiledSources } from '../support/run/compiled-sources.ts';
 import { LongestFirst } from '../support/longest-first.ts';
 import { testFolder, withEngines } from '../support/run/test-folder.ts';
 import { announceTestRun } from '../support/run/test-run.ts';
