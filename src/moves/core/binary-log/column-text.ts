@@ -72,6 +72,10 @@ const infinite: ReadonlyMap<string, string> = new Map([
 /** The PostgreSQL type, as far as it matters for the text of a value. */
 export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'money' | 'with time zone';
 
+function timestampText(moment: string, kind: ColumnKind): string {
+  return infinite.get(moment) ?? `${moment}${kind === 'with time zone' ? '+00' : ''}`;
+}
+
 function bytesText(bytes: Buffer, kind: ColumnKind): string {
   if (kind === 'bytea') return String.raw`\x${bytes.toString('hex')}`;
   // The log leaves out the zeros at the end of a BINARY column.
@@ -101,10 +105,8 @@ export function columnText(bytes: Buffer, { type, meta }: ColumnForm, kind: Colu
       return dateText(bytes.readUIntLE(0, 3));
     case columnTypes.time2:
       return `${clockText(bytes.readUIntBE(0, 3) - 0x80_00_00)}${fraction(bytes, 3, meta)}`;
-    case columnTypes.datetime2: {
-      const text = datetimeText(bytes, meta);
-      return infinite.get(text) ?? `${text}${kind === 'with time zone' ? '+00' : ''}`;
-    }
+    case columnTypes.datetime2:
+      return timestampText(datetimeText(bytes, meta), kind);
     case columnTypes.varchar:
     case columnTypes.text:
     case columnTypes.blob:
