@@ -58,10 +58,12 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
     await this.#workers.each(pieces, (targets, { part, keys }) =>
       targetOf(targets, part.table).remove(keys.map((key) => part.targetKeyOf(key))),
     );
+    const found: { readonly part: SourcePart; readonly key: RowKey }[] = [];
     try {
       await this.#workers.each(pieces, async (targets, { part, keys }) => {
-        for (const rows of smallPieces(await part.rows.withKeys(keys)))
-          await targetOf(targets, part.table).insert(rows);
+        const now = await part.rows.withKeys(keys);
+        for (const rows of smallPieces(now)) await targetOf(targets, part.table).insert(rows);
+        found.push(...now.map(({ key }) => ({ part, key })));
       });
     } catch (error) {
       // The other row has changed too, but its change comes later in the log.
@@ -69,6 +71,8 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
       throw error;
     }
     await this.#store(this.#hasDefinitions);
+    // `hasReplaced` gets PostgreSQL's text of a key. That of the log can differ, as for `real` and `money`.
+    for (const { part, key } of found) this.#changed.get(part)?.set(keyText(key), key);
     [this.#replaced, this.#changed, this.#hasDefinitions] = [this.#changed, new Map(), false];
     return { isStored: true };
   }
