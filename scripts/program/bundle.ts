@@ -1,6 +1,6 @@
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rolldown } from 'rolldown';
+import { build, rolldown, type InputOptions } from 'rolldown';
 import { licencesOf } from './licences.ts';
 import { writeBundled } from './packages.ts';
 
@@ -8,18 +8,25 @@ import { writeBundled } from './packages.ts';
 const isExternal = (id: string): boolean =>
   id.endsWith('.node') || ['cpu-features', 'pg-native'].includes(id);
 
+const onLog: NonNullable<InputOptions['onLog']> = (level, log) => {
+  if (level === 'warn') throw new Error(log.message);
+};
+
 /**
  * Joins compiled modules and all packages that they need into a few files, which replace the directory `output`.
  * @param input the compiled files to start from, by the name that they get
+ * @param forBrowsers more such files. Each is joined alone, because shared files import a module of Node
  */
-export async function joinModules(input: Record<string, string>, output: string): Promise<void> {
+export async function joinModules(
+  input: Record<string, string>,
+  output: string,
+  forBrowsers: Record<string, string> = {},
+): Promise<void> {
   const bundle = await rolldown({
     input,
     platform: 'node',
     external: isExternal,
-    onLog(level, log) {
-      if (level === 'warn') throw new Error(log.message);
-    },
+    onLog,
   });
   const next = `${output}.new`;
   await rm(next, { recursive: true, force: true });
@@ -33,7 +40,14 @@ export async function joinModules(input: Record<string, string>, output: string)
     comments: false,
   });
   await bundle.close();
-  const modules = files.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  const alone = await Promise.all(
+    Object.entries(forBrowsers).map(([name, file]) =>
+      build({ input: { [name]: file }, platform: 'browser', onLog, output: { dir: next, comments: false } }),
+    ),
+  );
+  const modules = [...files, ...alone.flatMap((one) => one.output)].flatMap((file) =>
+    file.type === 'chunk' ? file.moduleIds : [],
+  );
   await writeFile(join(next, 'licences.txt'), await licencesOf(modules));
   await writeBundled(next, modules);
   await rm(output, { recursive: true, force: true });

@@ -17,10 +17,10 @@ const forTests = (name: string) => ({ [name]: join(dist, 'test', 'support', `${n
 await joinModules(
   {
     kluster: join(dist, 'src', 'cli', 'main.js'),
-    client: join(dist, 'src', 'client', 'index.js'),
     ...imageProcess,
   },
   join(dist, 'program'),
+  { client: join(dist, 'src', 'client', 'index.js') },
 );
 // Tests with faults start hundreds of managers and agents.
 await joinModules(

@@ -21,6 +21,12 @@ it('the published client loads in a browser: nothing in it needs a module of Nod
   expect([...loaded].some((name) => name.endsWith('/core/timing.ts'))).toBe(true);
 });
 
+it('the published file of the client imports nothing', async () => {
+  const file = new URL('../../../dist/program/client.js', import.meta.url);
+  expect(await readFile(file, 'utf8')).not.toMatch(/^import /m);
+  expect(Object.keys((await import(file.href)) as object)).toEqual(['KlusterError', 'ManagerClient']);
+});
+
 it('an abort controller can be had where there is no process', () => {
   // Removed only for this test, because the test runner needs it.
   vi.stubGlobal('process', undefined);
