@@ -52,8 +52,8 @@ const houses: readonly House[] = [
     ],
     // A move copies from images, and a restore settles the moves that ran at the restored time.
     wings: { moves: ['backups', 'trust'], backups: ['moves', 'trust'], trust: [] },
-    // The manager runs its own metadata server with the code of an agent. With all other agents it speaks HTTP.
-    closed: { agent: ['cli', 'manager/metadata'] },
+    // The command starts and stops agents. The manager speaks HTTP with them, and embeds one for its metadata server.
+    closed: { agent: { users: ['cli'], entry: 'agent/embedded.ts' } },
     filesPerFolder: 40,
     files: /\.ts$/,
     reference: /\b(?:from|import)\s*\(?\s*'(\.[^']+)'/g,

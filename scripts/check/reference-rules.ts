@@ -101,16 +101,19 @@ export function wingFaults(references: References, wings: Wings): readonly strin
   });
 }
 
-/** The layers that only some folders may use, with these folders. */
-export type ClosedLayers = Readonly<Record<string, readonly string[]>>;
+/** Layers whose files only `users` may refer to. All others know one file, the `entry`. */
+export type ClosedLayers = Readonly<
+  Record<string, { readonly users: readonly string[]; readonly entry: string }>
+>;
 
 export function intoClosedLayers(references: References, closed: ClosedLayers): readonly string[] {
   return [...references].flatMap(([file, targets]) =>
     targets.flatMap((target) => {
       const layer = topFolder(target);
-      const users = closed[layer];
-      if (users === undefined || [layer, ...users].some((user) => file.startsWith(`${user}/`))) return [];
-      return [`${file} refers to ${target}, but only ${users.join(' and ')} may use ${layer}`];
+      const rule = closed[layer];
+      if (rule === undefined || target === rule.entry || [layer, ...rule.users].includes(topFolder(file)))
+        return [];
+      return [`${file} refers to ${target}, but may use ${layer} only through ${rule.entry}`];
     }),
   );
 }

@@ -1,11 +1,7 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { copyExpiry } from '../../backups/agent/copy-expiry.ts';
-import { Instances } from '../../agent/instances/instances.ts';
-import { operationKinds } from '../../agent/operations/kinds.ts';
+import { embedAgent, type LocalServers } from '../../agent/embedded.ts';
 import type { OperationHost } from '../../client/agent-operation.ts';
-import { Operations } from '../../agent/operations/operations.ts';
-import { ServerRoutine } from '../../agent/server-routine.ts';
 import type { Credential } from '../../trust/catalog/credentials.ts';
 import type { InstallationAuthority } from '../../trust/catalog/installation-authority.ts';
 import type { MachineSecret } from '../../trust/catalog/machine-secret.ts';
@@ -90,7 +86,7 @@ const portAttempts = 100;
 export async function openMetadataServer(options: MetadataServerOptions): Promise<MetadataServer> {
   const { home, config, secret, logger, cluster, machineSecret } = options;
   const record = await cluster.read(new AbortController().signal);
-  const instances = await Instances.open({
+  const agent = await embedAgent({
     stateDirectory: home.metadataDirectory,
     templateDirectory: join(home.agentDirectory, 'templates'),
     secret,
@@ -98,7 +94,12 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
     logger,
     engineDirectories: engineDirectories(config),
   });
-  const certificate = await keepOwnCertificate(instances, { ...options, hostaddr: config.hostaddr });
+  const instances = agent.servers;
+  const certificate = await keepOwnCertificate(agent, { ...options, hostaddr: config.hostaddr });
+  const close = async (): Promise<void> => {
+    await certificate.stop();
+    await agent.close();
+  };
   try {
     // The manager may have died right after the agent had taken over the server.
     if (record !== undefined) await instances.letGo(metadataInstance);
@@ -109,14 +110,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
             at: metadataPrimary(record),
             management: metadataManagement(cluster.accounts(record).management, machineSecret),
           };
-    const operations = await Operations.open({
-      directory: join(home.metadataDirectory, 'operations'),
-      kinds: [...operationKinds, readPast],
-      instances,
-      secret,
-      logger,
-    });
-    const expiry = new ServerRoutine(copyExpiry, instances, logger);
+    const operations = await agent.openOperations([readPast]);
     return {
       at,
       hasReplicas: record !== undefined,
@@ -125,12 +119,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
       monitor: monitorAccount(machineSecret),
       backups: {
         instanceId: metadataInstance,
-        operations: {
-          ...managersSeal(secret),
-          beginOperation: (key, request) => operations.begin(key, request),
-          operation: (key, options) => operations.view(key, options?.waitMs),
-          removeOperation: (key) => operations.remove(key),
-        },
+        operations: { ...managersSeal(secret), ...operations },
         accounts: { management, monitor: monitorAccount(machineSecret) },
         workshop: () => workshop(instances, { options, management }),
         instanceRecord: () => Promise.resolve(instances.recordOf(metadataInstance)),
@@ -138,23 +127,17 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
         renewCertificate: (signal) => certificate.renew(signal),
       },
       pid: () => instances.list()[0]?.pid ?? null,
-      async close() {
-        await expiry.stop();
-        await operations.close();
-        await certificate.stop();
-        await instances.close();
-      },
+      close,
     };
   } catch (error) {
-    await certificate.stop();
-    await instances.close();
+    await close();
     throw error;
   }
 }
 
 /** Makes the server writable now and after each restart. */
 async function openedAlone(
-  instances: Instances,
+  instances: LocalServers,
   options: MetadataServerOptions,
 ): Promise<Pick<MetadataServer, 'at' | 'management'>> {
   const { logger, known, machineSecret } = options;
@@ -181,7 +164,7 @@ async function openedAlone(
  * taken over the server.
  */
 async function workshop(
-  instances: Instances,
+  instances: LocalServers,
   { options, management }: { readonly options: MetadataServerOptions; readonly management: Credential },
 ): Promise<InstanceId> {
   if (instances.recordOf(metadataInstance) !== null) return metadataInstance;
@@ -196,16 +179,17 @@ async function workshop(
   return workshopInstance;
 }
 
+/** Creates the server on the first free port, and returns this port. */
 async function onFreePort(
-  instances: Instances,
+  instances: LocalServers,
   id: InstanceId,
   first: number,
-  specify: (port: number) => MysqlInstanceSpec,
-): Promise<void> {
+  specify: (port: number) => MysqlInstanceSpec | Promise<MysqlInstanceSpec>,
+): Promise<number> {
   for (let port = first; ; port += 1) {
     try {
-      await instances.create(id, specify(port));
-      return;
+      await instances.create(id, await specify(port));
+      return port;
     } catch (error) {
       const busy = error instanceof KlusterError && error.kind === 'port_busy';
       if (!busy || port >= first + portAttempts) throw error;
@@ -227,7 +211,10 @@ export const monitorAccount = (machineSecret: { readonly present: string }): Cre
   },
 });
 
-async function started(instances: Instances, options: MetadataServerOptions): Promise<MetadataCredentials> {
+async function started(
+  instances: LocalServers,
+  options: MetadataServerOptions,
+): Promise<MetadataCredentials> {
   const { home, config } = options;
   const known = await readMetadataCredentials(home);
   const created = instances.list().some((view) => view.instanceId === metadataInstance);
@@ -242,19 +229,17 @@ async function started(instances: Instances, options: MetadataServerOptions): Pr
   const user = managementUser;
   const password = known?.password ?? generatePassword();
   const first = known?.nodes[0]?.port ?? config.metadataPort ?? defaultPorts.metadata;
-  for (let port = first; ; port += 1) {
+  const at = (port: number): MetadataCredentials => ({
+    nodes: [{ hostaddr: config.hostaddr, port }],
+    user,
+    password,
+  });
+  const chosen = await onFreePort(instances, metadataInstance, first, async (port) => {
     // Written before the server is created: after a crash in between, the password would be lost.
-    const credentials = { nodes: [{ hostaddr: config.hostaddr, port }], user, password };
-    await writeMetadataCredentials(home, credentials);
-    try {
-      await instances.create(metadataInstance, specification(options, port, { user, password }));
-      return credentials;
-    } catch (error) {
-      const busy = error instanceof KlusterError && error.kind === 'port_busy';
-      if (!busy || port >= first + portAttempts) throw error;
-      await instances.remove(metadataInstance);
-    }
-  }
+    await writeMetadataCredentials(home, at(port));
+    return specification(options, port, { user, password });
+  });
+  return at(chosen);
 }
 
 /**
@@ -263,7 +248,7 @@ async function started(instances: Instances, options: MetadataServerOptions): Pr
  * @throws KlusterError configuration when the address of this machine was changed
  */
 async function startedAgain(
-  instances: Instances,
+  instances: LocalServers,
   known: MetadataCredentials,
   { home, config, logger }: MetadataServerOptions,
 ): Promise<MetadataCredentials> {

@@ -76,14 +76,14 @@ it('lets a wing use only the wings that it names, and have no file outside its l
   ]);
 });
 
-it('keeps all but the named folders out of a closed layer', () => {
+it('lets all but the named layers into a closed layer only through its entry', () => {
   const files = references({
-    'manager/metadata/a.ts': ['agent/b.ts'],
-    'manager/metadata-file.ts': ['agent/b.ts'],
+    'cli/a.ts': ['agent/b.ts'],
+    'manager/a.ts': ['agent/entry.ts', 'agent/b.ts'],
     'agent/b.ts': ['agent/c.ts'],
   });
-  expect(intoClosedLayers(files, { agent: ['manager/metadata'] })).toEqual([
-    'manager/metadata-file.ts refers to agent/b.ts, but only manager/metadata may use agent',
+  expect(intoClosedLayers(files, { agent: { users: ['cli'], entry: 'agent/entry.ts' } })).toEqual([
+    'manager/a.ts refers to agent/b.ts, but may use agent only through agent/entry.ts',
   ]);
 });
 

@@ -1,6 +1,4 @@
 import type { OperationProgress } from '../../../core/agent-protocol.ts';
-import { restoreTimeText } from '../../core/restore-time.ts';
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import type { OpenedCopy } from '../../../engines/engine.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
@@ -12,7 +10,7 @@ import {
   neededRange,
   planReplay,
   portionsOf,
-  type ReplayPlan,
+  requireReachable,
   type ReplayStep,
 } from '../../vault/logs/replay-plan.ts';
 
@@ -60,23 +58,3 @@ export async function replayArchive(
 
 const bytesOf = (steps: readonly ReplayStep[]): number =>
   steps.map(neededRange).reduce((sum, { start, end }) => sum + end - start, 0);
-
-/** @throws KlusterError restore_time_unreachable */
-export function requireReachable(
-  { gap, abandoned }: ReplayPlan,
-  until: number,
-  { folder }: Pick<ImagePlace, 'folder'>,
-): void {
-  if (gap !== null && until > gap.after) {
-    const after = gap.after === 0 ? 'the image' : restoreTimeText(gap.after);
-    throw new KlusterError(
-      'restore_time_unreachable',
-      `${folder} lacks ${String(gap.missing.size)} transactions between ${after} and ${restoreTimeText(gap.before)}`,
-    );
-  }
-  if (abandoned.isEmpty) return;
-  throw new KlusterError(
-    'restore_time_unreachable',
-    `the image in ${folder} has ${String(abandoned.size)} transactions that were lost in a failover: it cannot be restored to a later time`,
-  );
-}

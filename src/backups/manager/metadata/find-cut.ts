@@ -1,6 +1,4 @@
 import type { Static } from 'typebox';
-import { withBackupPlace } from '../../agent/operations/backup-place.ts';
-import { requireReachable } from '../../agent/operations/replay-archive.ts';
 import { writtenShards } from '../../../catalog/logs/commit-log.ts';
 import {
   consistentCut,
@@ -18,8 +16,9 @@ import type { SqlSession } from '../../../engines/sql.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
 import { LogStore } from '../../vault/logs/log-store.ts';
 import { readTail, type Tail } from '../../vault/logs/read-tail.ts';
-import { planReplay, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
+import { planReplay, requireReachable, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
 import type { Cut, CutShard } from '../../missions/restore/past-of-cluster.ts';
+import type { PastServer } from '../../../agent/embedded.ts';
 
 /** In µs; the part of the logs that is compared. */
 const tailUs = 60_000_000;
@@ -34,8 +33,7 @@ export interface CutWish {
   readonly shards: readonly CutShard[];
   /** In µs since 1970. */
   readonly until: number;
-  /** Decrypts the credentials of the storages. */
-  readonly secret: string;
+  readonly withPlace: PastServer['withPlace'];
 }
 
 interface PlannedShard extends CutShard {
@@ -130,10 +128,10 @@ async function requireCertain(
 /** @throws KlusterError restore_time_unreachable when the logs do not reach the restored time */
 async function planShard(
   shard: CutShard,
-  { until, secret }: CutWish,
+  { until, withPlace }: CutWish,
   signal: AbortSignal,
 ): Promise<PlannedShard> {
-  return withBackupPlace(shard.place, secret, async (place) => {
+  return withPlace(shard.place, async (place) => {
     const { version, gtids, takenAt } = await new ImageStore(place).manifest(shard.image, signal);
     const history = await new LogStore(place).history(signal);
     const from = GtidSet.parse(gtids);
@@ -175,10 +173,10 @@ export function requireStored(
 function tailOf(
   { place, plan }: PlannedShard,
   from: number,
-  { until, secret }: CutWish,
+  { until, withPlace }: CutWish,
   signal: AbortSignal,
 ): Promise<Tail> {
-  return withBackupPlace(place, secret, (opened) =>
+  return withPlace(place, (opened) =>
     readTail(new LogStore(opened), { steps: plan.steps, from, until }, signal),
   );
 }
@@ -191,7 +189,7 @@ async function readAhead(
 ): Promise<readonly LogAhead[]> {
   const until = wish.until + tailUs;
   try {
-    return await withBackupPlace(place, wish.secret, async (opened) => {
+    return await wish.withPlace(place, async (opened) => {
       const store = new LogStore(opened);
       const { gtids } = await new ImageStore(opened).manifest(image, signal);
       const plan = planReplay(await store.history(signal), { from: GtidSet.parse(gtids), until });

@@ -1,9 +1,5 @@
 import Type from 'typebox';
-import { withBackupPlace } from '../../agent/operations/backup-place.ts';
-import { copiesOf } from '../../../agent/operations/copies.ts';
-import { fetchInProcess } from '../../agent/operations/image-process.ts';
-import { defineOperation } from '../../../agent/operations/operation.ts';
-import { replayArchive } from '../../agent/operations/replay-archive.ts';
+import { defineOperation, withPastServer, type PastServer } from '../../../agent/embedded.ts';
 import { decidedToCommit } from '../../../catalog/logs/commit-log.ts';
 import { metadataDatabaseName } from '../../../catalog/database/database.ts';
 import { furthest, readDefinitions, readSequences } from '../../../catalog/logs/definitions.ts';
@@ -31,9 +27,9 @@ const clockDifferenceUs = 60_000_000;
  * Replays logs after the restored time as far as they exist. They may be damaged or missing, which must not
  * prevent the restore.
  */
-async function replayAhead(...[engine, replay, signal]: Parameters<typeof replayArchive>): Promise<void> {
+async function replayAhead(server: PastServer, until: number, signal: AbortSignal): Promise<void> {
   try {
-    await replayArchive(engine, replay, signal);
+    await server.replayUntil(until);
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;
@@ -61,51 +57,36 @@ export const readPast = defineOperation({
   }),
   // Not the instance alone: a restore would wait for the end of a backup, or of its test.
   subject: ({ instanceId }) => `past of ${instanceId}`,
-  async run({ signal, instances, secret, report }, request) {
-    const { instanceId, place, image, until, cluster, branches, shards } = request;
-    const progress = (done: number, total: number): void => {
-      report({ doing: 'fetching', done, total });
-    };
-    return withBackupPlace(place, secret, (opened) =>
-      copiesOf(instances, instanceId).tryOut(
-        {
-          purpose: 'restore',
-          fill: (directory) =>
-            fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
-          work: async (engine) => {
-            await replayArchive(engine, { place: opened, until, report }, signal);
-            const { session } = engine;
-            await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
-            const named = branches.flatMap((name) => {
-              const transaction = parseBranchName(name);
-              return transaction === undefined ? [] : [{ name, transaction }];
-            });
-            const transactions = named.map(({ transaction }) => transaction);
-            const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
-            const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
-            const moves = await readPastMoves(session, cluster.id, definitions.log);
-            const drops = await readPastDrops(session, cluster.id);
-            const used =
-              shards.length === 0
-                ? []
-                : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
-            const planned = await planCut({ cluster: cluster.name, shards: used, until, secret }, signal);
-            const decidedRecently = await decidedThen(session, planned);
-            await replayAhead(engine, { place: opened, until: until + clockDifferenceUs, report }, signal);
-            const later = await readSequences(session, clusterId(cluster.id));
-            return {
-              cut: await findCut(session, planned, decidedRecently, signal),
-              commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
-              definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
-              versions: planned.shards.map(({ version }) => version),
-              used: used.map(({ shard }) => shard),
-              moves,
-              drops,
-            };
-          },
-        },
-        signal,
-      ),
-    );
+  run(context, request) {
+    const { signal } = context;
+    const { until, cluster, branches, shards } = request;
+    return withPastServer(context, request, async (server) => {
+      const { session, withPlace } = server;
+      await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
+      const named = branches.flatMap((name) => {
+        const transaction = parseBranchName(name);
+        return transaction === undefined ? [] : [{ name, transaction }];
+      });
+      const transactions = named.map(({ transaction }) => transaction);
+      const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
+      const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
+      const moves = await readPastMoves(session, cluster.id, definitions.log);
+      const drops = await readPastDrops(session, cluster.id);
+      const used =
+        shards.length === 0 ? [] : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
+      const planned = await planCut({ cluster: cluster.name, shards: used, until, withPlace }, signal);
+      const decidedRecently = await decidedThen(session, planned);
+      await replayAhead(server, until + clockDifferenceUs, signal);
+      const later = await readSequences(session, clusterId(cluster.id));
+      return {
+        cut: await findCut(session, planned, decidedRecently, signal),
+        commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
+        definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
+        versions: planned.shards.map(({ version }) => version),
+        used: used.map(({ shard }) => shard),
+        moves,
+        drops,
+      };
+    });
   },
 });

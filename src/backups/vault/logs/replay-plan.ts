@@ -2,6 +2,8 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import type { LogInHistory } from './archived-log.ts';
 import { withWholeHeads } from './cloned-gtids.ts';
 import type { LogPiece } from './log-piece.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { restoreTimeText } from '../../core/restore-time.ts';
 
 export interface ReplayStep {
   readonly log: LogInHistory;
@@ -142,4 +144,24 @@ function inOrder(logs: readonly LogInHistory[], surviving: GtidSet): readonly Lo
 export function keptOf(log: LogInHistory, logs: readonly LogInHistory[]): GtidSet {
   const next = logs.find(({ server, number }) => server === log.server && number === log.number + 1);
   return next === undefined ? log.gtids : log.gtids.intersect(next.head.previous);
+}
+
+/** @throws KlusterError restore_time_unreachable */
+export function requireReachable(
+  { gap, abandoned }: ReplayPlan,
+  until: number,
+  { folder }: { readonly folder: string },
+): void {
+  if (gap !== null && until > gap.after) {
+    const after = gap.after === 0 ? 'the image' : restoreTimeText(gap.after);
+    throw new KlusterError(
+      'restore_time_unreachable',
+      `${folder} lacks ${String(gap.missing.size)} transactions between ${after} and ${restoreTimeText(gap.before)}`,
+    );
+  }
+  if (abandoned.isEmpty) return;
+  throw new KlusterError(
+    'restore_time_unreachable',
+    `the image in ${folder} has ${String(abandoned.size)} transactions that were lost in a failover: it cannot be restored to a later time`,
+  );
 }

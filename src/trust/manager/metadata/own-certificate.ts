@@ -1,8 +1,6 @@
 import type { Logger } from 'pino';
 import { startPeriodic } from '../../../system/periodic.ts';
-import { certificateWatch } from '../../agent/certificate-watch.ts';
-import { ServerRoutine } from '../../../agent/server-routine.ts';
-import type { Instances } from '../../../agent/instances/instances.ts';
+import type { EmbeddedAgent } from '../../../agent/embedded.ts';
 import type { InstallationAuthority } from '../../catalog/installation-authority.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
 import { dueCertificate } from '../../core/server-certificates.ts';
@@ -17,32 +15,25 @@ interface OwnCertificate {
 
 /** Keeps a certificate for the metadata server that the manager runs itself. Agents get theirs from the leader. */
 export async function keepOwnCertificate(
-  instances: Instances,
+  agent: EmbeddedAgent,
   {
     hostaddr,
     authority,
     logger,
   }: { readonly hostaddr: string; readonly authority: InstallationAuthority; readonly logger: Logger },
 ): Promise<OwnCertificate> {
-  const { certificate } = instances.engines;
-  const watch = new ServerRoutine(certificateWatch, instances, logger);
+  const { certificate } = agent;
   const renew = async (signal: AbortSignal): Promise<void> => {
     await authority.refresh(signal);
     const due = await dueCertificate(authority, hostaddr, await certificate.identity());
     if (due === null) return;
     await certificate.install(due);
-    await watch.check();
+    await agent.useCertificate();
   };
   const failed = (error: unknown): void => {
     logger.warn({ reason: errorText(error) }, 'the metadata server gets its certificate later');
   };
   await renew(new AbortController().signal).catch(failed);
   const renewal = startPeriodic({ intervalMs, work: renew, failed });
-  return {
-    renew,
-    async stop() {
-      await renewal.stop();
-      await watch.stop();
-    },
-  };
+  return { renew, stop: () => renewal.stop() };
 }
