@@ -31,6 +31,7 @@
 #include "read/scan.h"
 #include "read/system_column.h"
 #include "remote/transaction.h"
+#include "remote/two_phase.h"
 #include "table/dump.h"
 #include "table/shown_kind.h"
 #include "topology/topology.h"

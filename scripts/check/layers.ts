@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, normalize } from 'node:path';
+import { calls, misplaced, modulesIn, type Reserved, type Sources } from './c-rules.ts';
 import {
   circles,
   crowded,
@@ -20,6 +21,12 @@ interface House {
   readonly wings?: Wings;
   readonly closed?: ClosedLayers;
   readonly filesPerFolder?: number;
+  /** For sources in C. */
+  readonly c?: {
+    /** Folders without circles between their files. In the others, only circles between folders count. */
+    readonly orderedFolders: readonly string[];
+    readonly reserved: readonly Reserved[];
+  };
   readonly files: RegExp;
   /** Its first group is the referenced path. Type imports are included. */
   readonly reference: RegExp;
@@ -71,34 +78,59 @@ const houses: readonly House[] = [
   {
     root: 'compute/src',
     layers: ['definitions', 'write', 'constraints', 'read', 'table', 'types', 'remote', 'topology', 'base'],
+    c: {
+      orderedFolders: ['remote', 'base'],
+      reserved: [
+        {
+          pattern: /\bPG_VERSION_NUM\b/,
+          files: ['base/compat.h'],
+          advice: 'hide the difference in base/compat.h',
+        },
+        {
+          pattern: /\b(?!shmem_)\w+_hook =|\bRegister(?:Xact|SubXact|ResourceRelease)Callback\b/,
+          files: ['hooks.c'],
+          advice: 'add a step to hooks.c',
+        },
+      ],
+    },
     files: /\.[ch]$/,
     reference: /^#include "([^"]+\/[^"]+)"/gm,
     target: (_file, reference) => reference,
   },
 ];
 
-async function referencesIn({ root, files, reference, target, foundation }: House): Promise<References> {
+async function sourcesOf({ root, files }: House): Promise<Sources> {
   const names = (await readdir(root, { recursive: true })).filter((name) => files.test(name)).toSorted();
+  const sources = new Map<string, string>();
+  for (const name of names) sources.set(name, await readFile(join(root, name), 'utf8'));
+  return sources;
+}
+
+function referencesIn(sources: Sources, { reference, target, foundation, c }: House): References {
   const isOurs = (path: string): boolean =>
-    path.startsWith('..') ? foundation?.test(path) !== true : names.includes(path);
+    path.startsWith('..') ? foundation?.test(path) !== true : sources.has(path);
+  const called = c === undefined ? undefined : calls(sources);
   const references = new Map<string, readonly string[]>();
-  for (const name of names) {
-    const text = await readFile(join(root, name), 'utf8');
+  for (const [name, text] of sources) {
     const targets = [...text.matchAll(reference)].map(([, to = '']) => target(name, to));
-    references.set(name, targets.filter(isOurs));
+    references.set(name, [...targets.filter(isOurs), ...(called?.get(name) ?? [])]);
   }
   return references;
 }
 
 async function faultsOf(house: House): Promise<readonly string[]> {
-  const { wings = {}, closed = {}, filesPerFolder = Infinity } = house;
-  const written = await referencesIn(house);
+  const { wings = {}, closed = {}, filesPerFolder = Infinity, c } = house;
+  const sources = await sourcesOf(house);
+  const written = referencesIn(sources, house);
   const references = withoutWings(written, wings);
-  // In C, a header and its source file refer to each other, so only folders are checked.
-  const folders = house.root === 'compute/src' ? byFolder(references) : references;
+  const graphs =
+    c === undefined
+      ? [references]
+      : [byFolder(references), ...c.orderedFolders.map((folder) => modulesIn(folder, references))];
   return [
     ...upward(references, house.layers),
-    ...circles(folders),
+    ...graphs.flatMap(circles),
+    ...misplaced(sources, c?.reserved ?? []),
     ...wingFaults(written, wings),
     ...intoClosedLayers(references, closed),
     ...crowded(written.keys(), filesPerFolder),

@@ -26,8 +26,10 @@
 #include "optimizer/paths.h"
 #include "parser/parse_node.h"
 #include "parser/parse_relation.h"
+#include "storage/latch.h"
 #include "storage/lock.h"
 #include "utils/acl.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #if PG_VERSION_NUM < 150000 || PG_VERSION_NUM >= 190000
@@ -424,6 +426,27 @@ kluster_map_columns(TupleDesc to, TupleDesc from)
 	return build_attrmap_by_name(to, from, false);
 #else
 	return build_attrmap_by_name(to, from);
+#endif
+}
+
+static inline TupleConversionMap *
+kluster_map_to_partition(ResultRelInfo *partition, EState *estate)
+{
+#if PG_VERSION_NUM >= 160000
+	return ExecGetRootToChildMap(partition, estate);
+#else
+	return partition->ri_RootToPartitionMap;
+#endif
+}
+
+/* A set of events that outlives transactions. */
+static inline WaitEventSet *
+kluster_lasting_wait_set(int events)
+{
+#if PG_VERSION_NUM >= 170000
+	return CreateWaitEventSet(NULL, events);
+#else
+	return CreateWaitEventSet(TopMemoryContext, events);
 #endif
 }
 

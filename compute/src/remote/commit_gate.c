@@ -15,7 +15,10 @@
 #include "base/settings.h"
 #include "remote/commit_gate.h"
 #include "remote/commit_log.h"
-#include "remote/remote.h"
+#include "remote/connect.h"
+#include "remote/global_transaction.h"
+#include "remote/wait.h"
+#include "remote/wire.h"
 #include "topology/topology.h"
 
 /* The gate has its own connection, because the usual one may be in a transaction with DDL. */

@@ -19,7 +19,10 @@
 
 #include "remote/commit_log.h"
 #include "base/quote.h"
-#include "remote/remote.h"
+#include "remote/failure.h"
+#include "remote/global_transaction.h"
+#include "remote/settle.h"
+#include "remote/wire.h"
 #include "base/settings.h"
 #include "topology/topology.h"
 

@@ -2,7 +2,7 @@
  * connection.h: connections to the shards.
  *
  * A backend keeps one connection per shard. Requesting it for a statement starts the remote transaction if
- * one is needed. The end of the PostgreSQL transaction ends it (transaction.c). Every wait can be
+ * one is needed. The end of the PostgreSQL transaction ends it (two_phase.c). Every wait can be
  * interrupted, so cancel and statement_timeout work at once. Every failure of a shard raises an error with a
  * suitable SQLSTATE (failure.c). After an error the (sub)transaction must be rolled back, as always in
  * PostgreSQL.

@@ -8,8 +8,9 @@
 
 #include "mb/pg_wchar.h"
 
-#include "remote/remote.h"
 #include "base/quote.h"
+#include "remote/failure.h"
+#include "remote/wire.h"
 
 /* The server is shutting down or has closed the session. */
 #define SERVER_SAYS_GOODBYE 4031
@@ -146,25 +147,22 @@ static bool
 is_moving(KlusterConnection *connection, const char *message)
 {
 	StringInfoData sql;
-	KlusterResult *result;
-	char **values;
-	unsigned long *lengths;
-	bool found = false;
+	int level = connection->reply_level;
+	bool found;
 
 	if (connection->key.purpose != KLUSTER_DATA || connection->in_reply || strstr(message, "_$$_") == NULL)
 		return false;
 	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT 1 FROM information_schema.TABLES"
+	appendStringInfoString(&sql, "SELECT 1 INTO @moving FROM information_schema.TABLES"
 								 " WHERE TABLE_SCHEMA = 'kluster_moved' AND INSTR(");
 	kluster_append_literal(&sql, message, strlen(message));
 	appendStringInfoString(
 		&sql, ", CONCAT('.', SUBSTRING(TABLE_NAME, LOCATE('_', TABLE_NAME, LOCATE('_', TABLE_NAME) + 1) + 1),"
 			  " IF(CHAR_LENGTH(TABLE_NAME) < 64, '''', ''))) > 0 LIMIT 1");
-	/* At the level of the failed statement, because the error may belong to an outer subtransaction. */
-	result = kluster_query_start(connection, sql.data, connection->reply_level);
-	while (kluster_fetch(result, &values, &lengths))
-		found = true;
-	kluster_close(result);
+	kluster_send(connection, sql.data, 0);
+	/* The level of the failed statement stays, because the error may belong to an outer subtransaction. */
+	connection->reply_level = level;
+	found = kluster_receive(connection, 0) && mysql_affected_rows(connection->mysql) == 1;
 	connection->explained = ER_NO_SUCH_TABLE;
 	return found;
 }
@@ -224,4 +222,52 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 					sql == NULL ? 0
 								: (errcontext("statement for the shard: %.*s%s", shown, sql,
 											  sql[shown] == '\0' ? "" : "..."))));
+}
+
+bool
+kluster_violates_foreign_key(KlusterConnection *connection)
+{
+	unsigned int code = kluster_error_code(connection);
+
+	return code == ER_NO_REFERENCED_ROW_2 || code == ER_ROW_IS_REFERENCED_2;
+}
+
+/* Did the error end the whole remote transaction, and not only the statement? */
+static bool
+is_fatal(unsigned int code)
+{
+	return code == ER_LOCK_DEADLOCK || kluster_is_connection_failure(code);
+}
+
+/* Raises PostgreSQL's error for a violated constraint, if the failure is one. */
+static void
+raise_violation(KlusterConnection *connection)
+{
+	KlusterBlame blame = connection->blame;
+
+	kluster_blame(connection, NULL);
+	if (blame.raise != NULL)
+		blame.raise(blame.relation, blame.row, kluster_error_code(connection),
+					pstrdup(mysql_error(connection->mysql)));
+}
+
+void
+kluster_fail(KlusterConnection *connection, const char *sql)
+{
+	if (connection->mysql == NULL)
+		kluster_lost(connection);
+	if (connection->begun && is_fatal(kluster_error_code(connection)))
+		connection->doomed = true;
+	raise_violation(connection);
+	kluster_raise(connection, sql);
+}
+
+void
+kluster_lost(KlusterConnection *connection)
+{
+	if (connection->begun)
+		connection->doomed = true;
+	ereport(ERROR, (errcode(ERRCODE_CONNECTION_FAILURE),
+					errmsg("%s: %s", connection->label, kluster_loss(connection)),
+					connection->given_up ? errhint("Run the transaction again.") : 0));
 }

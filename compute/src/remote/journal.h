@@ -1,10 +1,10 @@
 /*
- * journal.h: records the inserts of a transaction on a shard, to repeat them after a deadlock.
+ * journal.h: records the inserts of a transaction on a shard, to repeat them after a deadlock (repetition.h).
  */
 #ifndef KLUSTER_JOURNAL_H
 #define KLUSTER_JOURNAL_H
 
-#include "remote/remote.h"
+#include "remote/state.h"
 
 /* Call it before a statement uses the connection. */
 extern void kluster_journal_access(KlusterConnection *connection, KlusterAccess access);
@@ -20,15 +20,5 @@ extern void kluster_journal_insert(KlusterConnection *connection, const char *sq
  * transaction has ended.
  */
 extern void kluster_journal_close(KlusterConnection *connection);
-
-/* Did the current statement fail with a deadlock, after nothing but inserts? */
-extern bool kluster_may_repeat_inserts(KlusterConnection *connection);
-
-/*
- * Call it when the current statement has failed with a deadlock, after which the shard has rolled back
- * everything. Returns true if the inserts were repeated and the statement can be sent again. Returns false
- * after other statements or another error. `since` must be 0 at first.
- */
-extern bool kluster_repeat_inserts(KlusterConnection *connection, TimestampTz *since);
 
 #endif

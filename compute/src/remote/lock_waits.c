@@ -11,7 +11,8 @@
 #include "utils/timeout.h"
 
 #include "remote/lock_waits.h"
-#include "remote/remote.h"
+#include "remote/state.h"
+#include "remote/wait_graph.h"
 #include "topology/topology.h"
 
 /* In ms, for one question to one shard. */

@@ -6,14 +6,9 @@
 #include <mysqld_error.h>
 
 #include "access/xact.h"
-#include "common/hashfn.h"
-#include "utils/memutils.h"
 
 #include "remote/prepared.h"
-#include "remote/remote.h"
-
-/* Number of statements that a connection remembers. A server has at most 16382 prepared statements (max_prepared_stmt_count). */
-#define MOST_STATEMENTS 12
+#include "remote/wait.h"
 
 /* A statement is prepared when it is executed for this time, because preparing needs a round trip of its own. */
 #define USES_UNTIL_PREPARED 4
@@ -21,75 +16,7 @@
 /* In bytes; longer values are copied once more. */
 #define SHORT_VALUE 256
 
-struct KlusterKept
-{
-	char *sql; /* NULL: this place is free */
-	uint32 hash;
-	uint64 used_at; /* number of this execution in the backend */
-	int uses;
-	bool refused;		   /* the shard cannot prepare it, or a column needs the text form */
-	MYSQL_STMT *statement; /* NULL: not prepared */
-	int64 values[KLUSTER_LOOKUP_VALUES];
-};
-
 static uint64 executions = 0;
-
-/*
- * mysql_stmt_close() makes the socket blocking. Then reading from an encrypted connection could not be interrupted, so this is
- * undone.
- */
-static void
-close_statement(KlusterConnection *connection, KlusterKept *kept)
-{
-	if (kept->statement != NULL)
-		mysql_stmt_close(kept->statement);
-	if (kept->statement != NULL && connection->mysql != NULL)
-		(void) pg_set_noblock(mysql_get_socket(connection->mysql));
-	kept->statement = NULL;
-	kept->uses = 0;
-}
-
-static void
-forget(KlusterConnection *connection, KlusterKept *kept)
-{
-	close_statement(connection, kept);
-	if (kept->sql != NULL)
-		pfree(kept->sql);
-	memset(kept, 0, sizeof(*kept));
-}
-
-void
-kluster_forget_prepared(KlusterConnection *connection)
-{
-	connection->running = NULL;
-	for (int i = 0; connection->kept != NULL && i < MOST_STATEMENTS; i++)
-		forget(connection, &connection->kept[i]);
-}
-
-/* Finds the statement, or gives it the place of the one that was not used for the longest time. */
-static KlusterKept *
-find(KlusterConnection *connection, const char *sql)
-{
-	uint32 hash = hash_bytes((const unsigned char *) sql, (int) strlen(sql));
-	KlusterKept *oldest;
-
-	if (connection->kept == NULL)
-		connection->kept = MemoryContextAllocZero(TopMemoryContext, sizeof(KlusterKept) * MOST_STATEMENTS);
-	oldest = connection->kept;
-	for (int i = 0; i < MOST_STATEMENTS; i++)
-	{
-		KlusterKept *kept = &connection->kept[i];
-
-		if (kept->sql != NULL && kept->hash == hash && strcmp(kept->sql, sql) == 0)
-			return kept;
-		if (kept->used_at < oldest->used_at)
-			oldest = kept;
-	}
-	forget(connection, oldest);
-	oldest->sql = MemoryContextStrdup(TopMemoryContext, sql);
-	oldest->hash = hash;
-	return oldest;
-}
 
 /* Continues the operation until its end; false if the connection was closed instead. */
 static bool
@@ -260,7 +187,7 @@ end_running(KlusterConnection *connection, TimestampTz until)
 	while (next_row(connection, kept->statement, until) == 0)
 		;
 	if (connection->mysql != NULL)
-		close_statement(connection, kept);
+		kluster_close_kept(connection->mysql, kept);
 }
 
 KlusterFetch
@@ -271,7 +198,7 @@ kluster_look_up(KlusterConnection *connection, const KlusterLookup *lookup, Klus
 
 	if (!is_ready(connection, lookup->level))
 		return KLUSTER_LATER;
-	kept = find(connection, lookup->sql);
+	kept = kluster_find_kept(&connection->kept, connection->mysql, lookup->sql);
 	kept->used_at = ++executions;
 	if (kept->refused || ++kept->uses < USES_UNTIL_PREPARED)
 		return KLUSTER_LATER;

@@ -8,10 +8,9 @@
 #ifndef KLUSTER_PREPARED_H
 #define KLUSTER_PREPARED_H
 
-#include "remote/connection.h"
+#include "remote/kept.h"
 
-/* Maximum number of values; a primary key in MySQL has at most 16 columns. */
-#define KLUSTER_LOOKUP_VALUES 16
+#include "datatype/timestamp.h"
 
 typedef struct KlusterLookup
 {
@@ -34,5 +33,8 @@ typedef struct KlusterRow
  */
 extern KlusterFetch
 kluster_look_up(KlusterConnection *connection, const KlusterLookup *lookup, KlusterRow *row);
+
+/* Ends a prepared statement whose wait was interrupted. Closes the connection if it takes too long. */
+extern void kluster_abandon_lookup(KlusterConnection *connection, TimestampTz until);
 
 #endif

@@ -20,7 +20,9 @@
 #include "remote/commit_gate.h"
 #include "remote/global_transaction.h"
 #include "remote/snapshot.h"
-#include "remote/transaction.h"
+#include "remote/branch.h"
+#include "remote/connect.h"
+#include "remote/result.h"
 #include "topology/topology.h"
 
 /* In ms; how long step 2 may keep the gate closed. */

@@ -41,38 +41,27 @@
 
 #include <mysqld_error.h>
 
-#include "access/xact.h"
 #include "miscadmin.h"
-#include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "remote/commit_log.h"
 #include "base/fault.h"
-#include "remote/global_transaction.h"
-#include "remote/remote.h"
 #include "base/settings.h"
-#include "topology/topology.h"
-#include "remote/transaction.h"
+#include "remote/branch.h"
+#include "remote/connect.h"
+#include "remote/failure.h"
+#include "remote/settle.h"
+#include "remote/two_phase.h"
+#include "remote/wait.h"
+#include "remote/wire.h"
 
 /* In µs, between attempts to commit a branch whose shard does not answer. */
 #define PAUSE_MICROSECONDS 200000L
-
-/* The current transaction of this backend's branches; an empty name if there is none. */
-static KlusterGlobalTransaction current = {.name = ""};
 
 typedef struct Participants
 {
 	List *writers;
 	List *readers;
 } Participants;
-
-void
-kluster_name_branch(KlusterConnection *connection)
-{
-	if (current.name[0] == '\0')
-		kluster_name_transaction(&current);
-	strlcpy(connection->xid, current.name, sizeof(connection->xid));
-}
 
 static void
 collect(KlusterConnection *connection, void *argument)
@@ -284,13 +273,14 @@ leave_in_doubt(List *writers)
 static void
 commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 {
+	const KlusterGlobalTransaction *current = kluster_current_transaction();
 	char *shards = shard_list(writers);
 	KlusterDecision decision;
 
 	kluster_open_commit_log();
 	prepare_all(writers);
 	HOLD_INTERRUPTS();
-	decision = kluster_decide_commit(&current, shards, ddl);
+	decision = kluster_decide_commit(current, shards, ddl);
 	if (decision == KLUSTER_DECIDED_COMMIT)
 	{
 		kluster_fault("after_decision");
@@ -300,14 +290,14 @@ commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 		leave_in_doubt(writers);
 	RESUME_INTERRUPTS();
 	if (decision == KLUSTER_DECIDED_ABORT)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("the cluster manager has rolled back transaction %s before the commit", current.name),
-				 errhint("Run the transaction again.")));
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("the cluster manager has rolled back transaction %s before the commit",
+							   current->name),
+						errhint("Run the transaction again.")));
 	if (decision == KLUSTER_UNDECIDED)
 		ereport(ERROR, (errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
 						errmsg("the metadata server does not answer: the result of transaction %s is unknown",
-							   current.name),
+							   current->name),
 						errhint("The cluster manager ends it as soon as the metadata server answers.")));
 }
 
@@ -348,7 +338,7 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 		commit_definitions(ddl);
 	foreach(cell, participants.readers)
 		release_reader(lfirst(cell));
-	current.name[0] = '\0';
+	kluster_end_global_transaction();
 }
 
 /* The answer to XA PREPARE is missing or was lost, so the branch may be prepared. */
@@ -380,26 +370,6 @@ undo_prepare(KlusterConnection *connection)
 	PG_END_TRY();
 }
 
-void
-kluster_undo_branch(KlusterConnection *connection)
-{
-	char sql[128];
-
-	kluster_settle(connection, kluster_cleanup_end());
-	if (connection->mysql == NULL)
-		return;
-	snprintf(sql, sizeof(sql), "XA END '%s'; XA ROLLBACK '%s'", connection->xid, connection->xid);
-	if (kluster_try_execute(connection, sql, kluster_cleanup_end()))
-		return;
-	/*
-	 * After a deadlock XA END fails, and XA ROLLBACK is needed. After other errors, closing the connection
-	 * ends the branch.
-	 */
-	snprintf(sql, sizeof(sql), "XA ROLLBACK '%s'", connection->xid);
-	if (connection->mysql == NULL || !kluster_try_execute(connection, sql, kluster_cleanup_end()))
-		kluster_drop(connection);
-}
-
 static void
 roll_back(KlusterConnection *connection, void *argument)
 {
@@ -418,5 +388,5 @@ void
 kluster_roll_back_shards(void)
 {
 	kluster_each_connection(roll_back, NULL);
-	current.name[0] = '\0';
+	kluster_end_global_transaction();
 }

@@ -7,7 +7,7 @@
 #include "utils/hsearch.h"
 
 #include "remote/global_transaction.h"
-#include "remote/remote.h"
+#include "remote/state.h"
 #include "remote/wait_graph.h"
 
 typedef struct Transaction

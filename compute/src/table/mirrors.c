@@ -10,7 +10,7 @@
 
 #include "table/mirrors.h"
 #include "table/options.h"
-#include "remote/remote.h"
+#include "remote/failure.h"
 #include "base/settings.h"
 #include "topology/topology.h"
 

@@ -13,7 +13,7 @@
 #include "lib/ilist.h"
 #include "utils/syscache.h"
 
-#include "remote/transaction.h"
+#include "remote/level.h"
 #include "write/deferral.h"
 #include "write/modify_state.h"
 #include "write/pending.h"

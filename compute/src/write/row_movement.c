@@ -33,16 +33,6 @@ prepare_routing(ModifyTableState *state)
 	MemoryContextSwitchTo(caller);
 }
 
-static TupleConversionMap *
-map_to_partition(ResultRelInfo *partition, EState *estate)
-{
-#if PG_VERSION_NUM >= 160000
-	return ExecGetRootToChildMap(partition, estate);
-#else
-	return partition->ri_RootToPartitionMap;
-#endif
-}
-
 /* As PostgreSQL executes an INSERT into the partition. */
 static void
 insert(EState *estate, ResultRelInfo *partition, TupleTableSlot *row)
@@ -132,7 +122,7 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 						errmsg("UPDATE cannot move a row into \"%s\", which is not on a shard",
 							   RelationGetRelationName(partition->ri_RelationDesc)),
 						errhint("Delete the row and insert it again.")));
-	map = map_to_partition(partition, estate);
+	map = kluster_map_to_partition(partition, estate);
 	if (map != NULL)
 		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
 	insert(estate, partition, row);

@@ -18,7 +18,7 @@
 #include "table/table_connection.h"
 #include "table/table_shape.h"
 #include "base/quote.h"
-#include "remote/remote.h"
+#include "remote/statement.h"
 #include "write/targets.h"
 #include "write/unchecked.h"
 #include "constraints/violation.h"

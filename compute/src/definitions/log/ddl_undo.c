@@ -12,8 +12,8 @@
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_undo.h"
 #include "base/quote.h"
-#include "remote/remote.h"
-#include "remote/transaction.h"
+#include "remote/wait.h"
+#include "remote/wire.h"
 
 /* MySQL errors: the object to drop does not exist. */
 #define COLUMN_IS_GONE 1091

@@ -26,7 +26,7 @@
 #include "definitions/log/ddl_work.h"
 #include "base/fault.h"
 #include "base/quote.h"
-#include "remote/remote.h"
+#include "remote/wire.h"
 #include "table/shape_text.h"
 #include "topology/topology.h"
 

@@ -23,14 +23,15 @@
 #include "definitions/log/ddl_work.h"
 #include "constraints/violation.h"
 #include "base/quote.h"
-#include "remote/remote.h"
+#include "remote/settle.h"
+#include "remote/wait.h"
+#include "remote/wire.h"
 #include "table/mirrors.h"
 #include "table/shape_doubt.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 #include "table/shape_type.h"
 #include "topology/topology.h"
-#include "remote/transaction.h"
 
 /* The last transaction that has dropped a table after it had read or changed its rows. */
 static TransactionId dropped_used_table = InvalidTransactionId;

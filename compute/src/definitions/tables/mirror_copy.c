@@ -18,7 +18,7 @@
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "base/quote.h"
-#include "remote/remote.h"
+#include "remote/state.h"
 #include "table/shape_text.h"
 #include "table/table_shape.h"
 

@@ -1,5 +1,5 @@
 /*
- * connection.c: opens, caches and closes this backend's connections.
+ * connect.c: opens connections to the servers of the current topology.
  */
 #include "postgres.h"
 
@@ -8,17 +8,15 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "miscadmin.h"
-#include "pgstat.h"
-#include "storage/ipc.h"
-#include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "remote/deadlock.h"
-#include "remote/remote.h"
-#include "remote/tls.h"
 #include "base/settings.h"
+#include "remote/connect.h"
+#include "remote/failure.h"
+#include "remote/tls.h"
+#include "remote/wait.h"
+#include "remote/wire.h"
 #include "topology/topology.h"
 
 /*
@@ -45,92 +43,7 @@
 /* In ms, between attempts to connect; a new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
 
-static HTAB *cache = NULL;
 static uint64 connections_made = 0;
-
-static void
-drop_all(int code, Datum argument)
-{
-	HASH_SEQ_STATUS scan;
-	KlusterConnection *connection;
-
-	hash_seq_init(&scan, cache);
-	while ((connection = hash_seq_search(&scan)) != NULL)
-		kluster_drop(connection);
-}
-
-static KlusterConnection *
-cached(KlusterPurpose purpose, uint32 shard)
-{
-	KlusterConnection lookup;
-	KlusterConnection *connection;
-	bool found;
-
-	if (cache == NULL)
-	{
-		HASHCTL control = {.keysize = sizeof(lookup.key),
-						   .entrysize = sizeof(KlusterConnection),
-						   .hcxt = TopMemoryContext};
-
-		cache = hash_create("kluster connections", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-		before_shmem_exit(drop_all, (Datum) 0);
-	}
-	memset(&lookup.key, 0, sizeof(lookup.key));
-	lookup.key.purpose = purpose;
-	lookup.key.shard = shard;
-	connection = hash_search(cache, &lookup.key, HASH_ENTER, &found);
-	if (!found)
-	{
-		memset((char *) connection + sizeof(connection->key), 0,
-			   sizeof(*connection) - sizeof(connection->key));
-		connection->wait_socket = PGINVALID_SOCKET;
-	}
-	return connection;
-}
-
-void
-kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argument), void *argument)
-{
-	HASH_SEQ_STATUS scan;
-	KlusterConnection *connection;
-
-	if (cache == NULL)
-		return;
-	hash_seq_init(&scan, cache);
-	while ((connection = hash_seq_search(&scan)) != NULL)
-		visit(connection, argument);
-}
-
-void
-kluster_drop(KlusterConnection *connection)
-{
-	if (connection->wait_set != NULL)
-		FreeWaitEventSet(connection->wait_set);
-	connection->wait_set = NULL;
-	connection->wait_socket = PGINVALID_SOCKET;
-	if (connection->rows != NULL)
-	{
-		/* mysql_free_result would read all remaining rows if the result still had its connection. */
-		connection->rows->handle = NULL;
-		mysql_free_result(connection->rows);
-	}
-	connection->rows = NULL;
-	connection->stream = NULL;
-	if (connection->mysql != NULL)
-	{
-		/* mysql_close() sends a message, and would wait if a lost server has not received the statement yet. */
-		if (connection->in_reply)
-			(void) shutdown(mysql_get_socket(connection->mysql), SHUT_RDWR);
-		mysql_close(connection->mysql);
-	}
-	connection->mysql = NULL;
-	kluster_forget_prepared(connection);
-	connection->in_reply = false;
-	connection->waits = 0;
-	connection->explained = 0;
-	connection->lock_seconds = 0;
-	kluster_forget_later(connection);
-}
 
 static void
 set_text(char **target, const char *text)
@@ -372,7 +285,7 @@ kluster_make_ready(KlusterConnection *connection)
 KlusterConnection *
 kluster_reach(KlusterPurpose purpose, uint32 shard)
 {
-	KlusterConnection *connection = cached(purpose, shard);
+	KlusterConnection *connection = kluster_cached_connection(purpose, shard);
 
 	if (!connection->begun)
 		kluster_make_ready(connection);
@@ -394,127 +307,10 @@ kluster_ddl_connection(uint32 shard)
 KlusterConnection *
 kluster_any_connection(const char *host, uint16 port)
 {
-	KlusterConnection *connection = cached(KLUSTER_ANY, 0);
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_ANY, 0);
 	const KlusterTopology *topology = kluster_topology();
 
 	lead_to(connection, "the server", host, port, topology->user, topology->password);
 	kluster_reopen(connection);
 	return connection;
-}
-
-uint64
-kluster_connection_number(KlusterConnection *connection)
-{
-	return connection->number;
-}
-
-MYSQL *
-kluster_mysql(KlusterConnection *connection)
-{
-	return connection->mysql;
-}
-
-/* Sets up wait_set for `events` on the socket. */
-static void
-prepare_wait_set(KlusterConnection *connection, int events)
-{
-	pgsocket socket = mysql_get_socket(connection->mysql);
-
-	if (connection->wait_set != NULL && connection->wait_socket != socket)
-	{
-		FreeWaitEventSet(connection->wait_set);
-		connection->wait_set = NULL;
-	}
-	if (connection->wait_set == NULL)
-	{
-#if PG_VERSION_NUM >= 170000
-		connection->wait_set = CreateWaitEventSet(NULL, 3);
-#else
-		connection->wait_set = CreateWaitEventSet(TopMemoryContext, 3);
-#endif
-		AddWaitEventToSet(connection->wait_set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
-		AddWaitEventToSet(connection->wait_set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
-		AddWaitEventToSet(connection->wait_set, events, socket, NULL, NULL);
-		connection->wait_socket = socket;
-	}
-	else if (connection->wait_events != events)
-		ModifyWaitEvent(connection->wait_set, 2, events, NULL);
-	connection->wait_events = events;
-}
-
-bool
-kluster_has_moved(KlusterConnection *connection)
-{
-	const KlusterTopology *topology;
-	const KlusterShard *shard;
-	const char *host;
-	uint16 port;
-
-	if (connection->key.purpose == KLUSTER_ANY || connection->version == kluster_topology_version())
-		return false;
-	topology = kluster_topology_if_set();
-	if (topology == NULL)
-		return false;
-	shard = connection->key.purpose == KLUSTER_METADATA ? NULL
-														: kluster_find_shard(topology, connection->key.shard);
-	if (connection->key.purpose == KLUSTER_METADATA)
-	{
-		host = topology->metadata_host;
-		port = topology->metadata_port;
-	}
-	else
-	{
-		host = shard == NULL || shard->primary == NULL ? NULL : shard->primary->host;
-		port = host == NULL ? 0 : shard->primary->port;
-	}
-	return host != NULL && (strcmp(host, connection->host) != 0 || port != connection->port);
-}
-
-void
-kluster_give_up(KlusterConnection *connection)
-{
-	kluster_drop(connection);
-	connection->given_up = true;
-}
-
-int
-kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
-{
-	int events = 0;
-
-	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
-		events |= WL_SOCKET_READABLE;
-	if (wishes & MYSQL_WAIT_WRITE)
-		events |= WL_SOCKET_WRITEABLE;
-	for (bool has_waited = false;; has_waited = true)
-	{
-		WaitEvent happened;
-		bool moved;
-		long timeout = KLUSTER_LOOK_MILLISECONDS;
-
-		CHECK_FOR_INTERRUPTS();
-		/* Waits with a deadline belong to cleanups, which must not fail. */
-		if (has_waited && until == 0)
-			kluster_check_deadlock(connection);
-		if (until != 0)
-			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
-		/* Data that has already arrived is still used. */
-		moved = kluster_has_moved(connection);
-		if (moved)
-			timeout = 0;
-		prepare_wait_set(connection, events);
-		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, PG_WAIT_EXTENSION) == 0)
-		{
-			if (timeout > 0)
-				continue;
-			connection->given_up = moved;
-			return MYSQL_WAIT_TIMEOUT;
-		}
-		if (happened.events & WL_LATCH_SET)
-			ResetLatch(MyLatch);
-		if (happened.events & (WL_SOCKET_READABLE | WL_SOCKET_WRITEABLE))
-			return ((happened.events & WL_SOCKET_READABLE) ? wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT)
-														   : 0) |
-				   ((happened.events & WL_SOCKET_WRITEABLE) ? MYSQL_WAIT_WRITE : 0);
-	}
 }

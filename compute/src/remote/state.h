@@ -1,0 +1,132 @@
+/*
+ * state.h: what this backend knows about each of its connections. Users of connections include connection.h instead.
+ */
+#ifndef KLUSTER_STATE_H
+#define KLUSTER_STATE_H
+
+#include "datatype/timestamp.h"
+#include "lib/stringinfo.h"
+#include "storage/latch.h"
+
+#include "base/compat.h"
+#include "remote/connection.h"
+
+typedef enum KlusterPurpose
+{
+	KLUSTER_DATA,	  /* a shard, under the transaction of this backend */
+	KLUSTER_DDL,	  /* a shard, each statement on its own */
+	KLUSTER_METADATA, /* the metadata server */
+	KLUSTER_ANY		  /* some server that is not in the topology (yet) */
+} KlusterPurpose;
+
+/* In ms; how often a wait checks whether the server was replaced. */
+#define KLUSTER_LOOK_MILLISECONDS 500
+
+/* Maximum length of a transaction's name: "<comp id>-<timestamp>-<local id>". */
+#define KLUSTER_XID_ROOM 40
+
+/* State of a branch at the end of its transaction. */
+typedef enum KlusterPrepared
+{
+	KLUSTER_NOT_PREPARED,
+	KLUSTER_ENDING,	   /* a one-phase commit was sent */
+	KLUSTER_PREPARING, /* XA PREPARE was sent */
+	KLUSTER_PREPARED
+} KlusterPrepared;
+
+/* A statement that the server may have prepared (kept.h). */
+typedef struct KlusterKept KlusterKept;
+
+struct KlusterConnection
+{
+	/* Key of the cache; must be the first member. */
+	struct
+	{
+		KlusterPurpose purpose;
+		uint32 shard; /* for the metadata server: 0, or the number of a further connection */
+	} key;
+
+	/* The target for messages: "shard shard_1 (id 1) at 10.0.0.1:57000". */
+	char *label;
+	char *host;
+	uint16 port;
+	char *user;
+	char *password;
+
+	MYSQL *mysql;			/* NULL: not connected */
+	WaitEventSet *wait_set; /* the latch and the socket; NULL: none yet */
+	pgsocket wait_socket;	/* the socket in wait_set */
+	int wait_events;		/* what wait_set waits for at the socket */
+	uint64 number;			/* of the connections that this backend has made; 0: none yet */
+	uint64 version;			/* of the topology when it was last compared */
+	int lock_seconds;		/* the lock_timeout that the session on the server has; 0: none */
+	bool given_up;			/* dropped because the server was replaced, and did not answer */
+
+	/*
+	 * The operation in progress. The client library suspends it between waits. `waits`: the MYSQL_WAIT_* that
+	 * it needs; 0 if nothing is suspended.
+	 */
+	int waits;
+	bool sending;		   /* suspended before the statement was sent completely */
+	bool in_next;		   /* suspended between two answers of one reply */
+	int query_failed;	   /* what sending the statement said, when it ended at once */
+	bool in_reply;		   /* a statement was sent whose results were not all read */
+	int reply_level;	   /* nesting level of the subtransaction that waits for them */
+	MYSQL_RES *rows;	   /* rows that are still on their way */
+	KlusterResult *stream; /* the result that reads them; NULL: none */
+	char *later;		   /* the statement whose answer nobody has waited for yet; NULL: none */
+	KlusterBlame blame;	   /* of the statement; without `raise`: it changes no table */
+
+	KlusterKept *kept;	  /* the statements that kept.c knows; NULL: none yet */
+	KlusterKept *running; /* the prepared statement whose operation is in progress; NULL: none */
+	int (*proceed)(int *outcome, MYSQL_STMT *statement, int happened); /* continues its operation */
+
+	/*
+	 * The error after which the server was asked for the reason; 0: none. The client library knows only the error
+	 * of the last statement, which was this question.
+	 */
+	unsigned int explained;
+
+	/* The remote transaction (branch.c). */
+	bool active; /* begun, or about to be with the next statement */
+	bool begun;
+	bool written;
+	bool has_snapshot; /* it only reads, from a snapshot of snapshot.c */
+	bool
+		in_new_tables; /* it has written only to tables that this transaction has created, and locked nothing */
+	bool doomed;	   /* the server lost it: the whole transaction must roll back */
+	ErrorData *failure; /* of a statement of an outer level, raised in a subtransaction; NULL: none */
+	int failure_level;	/* which has to be rolled back because of it */
+	KlusterPrepared prepared;
+	StringInfoData
+		inserts;	   /* what was inserted, and the savepoints between (journal.c); data is NULL: nothing */
+	bool only_inserts; /* nothing else was done */
+	bool repeatable;   /* nothing else was done before the statement at hand */
+	int level;		   /* nesting level of the subtransaction that made it active */
+	int depth;		   /* 1 + savepoints set */
+	char xid[KLUSTER_XID_ROOM];
+};
+
+/* The only connection of this backend for this purpose and shard. It may be closed. */
+extern KlusterConnection *kluster_cached_connection(KlusterPurpose purpose, uint32 shard);
+
+/* Calls `visit` with every connection of this backend. */
+extern void
+kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argument), void *argument);
+
+/*
+ * Closes the connection at once; never fails. The server rolls back everything that is not committed or
+ * prepared.
+ */
+extern void kluster_drop(KlusterConnection *connection);
+
+/* Releases the rows that are on their way, without reading them. */
+extern void kluster_free_rows(KlusterConnection *connection);
+
+/* Discards the result of the statement of kluster_execute_later(). */
+extern void kluster_forget_later(KlusterConnection *connection);
+
+/* Discards an error that was kept for an outer level. */
+extern void kluster_forget_failure(KlusterConnection *connection);
+
+#endif
