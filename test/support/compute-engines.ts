@@ -142,7 +142,10 @@ export async function startComputeEngines(
 ): Promise<ComputeEngines> {
   const cleanups: Cleanup[] = [];
   const stop = async (): Promise<void> => {
-    for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
+    const failures: unknown[] = [];
+    for (const cleanup of cleanups.splice(0).toReversed())
+      await cleanup().catch((error: unknown) => failures.push(error));
+    if (failures.length > 0) throw failures[0];
   };
   try {
     const servers = await start(directory, { port, parameters }, cleanups);

@@ -1,4 +1,5 @@
-import { mkdir, symlink } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { startAgent, type Agent } from '../../src/agent/agent.ts';
@@ -12,6 +13,7 @@ import { installationSecret } from '../../src/trust/manager/secrets.ts';
 import { startManager, type Manager } from '../../src/manager/start.ts';
 import { catalogAccount } from './catalog/catalog-account.ts';
 import { endEngines } from './end-engines.ts';
+import { requireNoFailedAssertion } from './failed-assertions.ts';
 import { expectHealthy } from './healthy.ts';
 import { configureLoopback } from './loopback.ts';
 import { templateCache } from './template-cache.ts';
@@ -233,8 +235,8 @@ export class TestInstallation {
   }
 
   /**
-   * Fails if the doctor finds differences. Ends all processes; the files are deleted with the scratch
-   * directory.
+   * Fails if the doctor finds differences, or if an assertion of the extension has failed. Ends all
+   * processes; the files are deleted with the scratch directory.
    */
   async close(): Promise<void> {
     try {
@@ -243,6 +245,16 @@ export class TestInstallation {
     } finally {
       await this.#end();
     }
+    for (const log of await this.computeLogs()) await requireNoFailedAssertion(log);
+  }
+
+  /** Where the logs of the compute nodes can be. */
+  async computeLogs(): Promise<readonly string[]> {
+    const logs: string[] = [];
+    for (const { dataDirectory } of this.machines.filter((machine) => existsSync(machine.dataDirectory))) {
+      for (const name of await readdir(dataDirectory)) logs.push(join(dataDirectory, name, 'postgres.log'));
+    }
+    return logs;
   }
 
   async #end(): Promise<void> {

@@ -12,6 +12,7 @@ import {
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { asUser, cleanEnvironment, runProgram } from '../../src/system/run-program.ts';
+import { requireNoFailedAssertion } from './failed-assertions.ts';
 
 /** A real PostgreSQL. */
 export interface PostgresServer {
@@ -154,6 +155,9 @@ async function serve(address: SqlAddress, program: Program): Promise<PostgresSer
       await end(child, 'SIGKILL');
       child = await startAgain(program, address);
     },
-    stop,
+    stop: async () => {
+      await stop();
+      await requireNoFailedAssertion(program.log);
+    },
   };
 }

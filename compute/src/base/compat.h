@@ -32,6 +32,8 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
+
 #if PG_VERSION_NUM < 150000 || PG_VERSION_NUM >= 190000
 #error "The extension kluster is made for PostgreSQL 15 to 18."
 #endif
@@ -70,7 +72,7 @@ extern size_t strlcpy(char *destination, const char *source, size_t size);
 static inline bool
 object_ownercheck(Oid catalog, Oid object, Oid role)
 {
-	Assert(catalog == RelationRelationId || catalog == NamespaceRelationId);
+	KLUSTER_ASSERT(catalog == RelationRelationId || catalog == NamespaceRelationId);
 	return catalog == NamespaceRelationId ? pg_namespace_ownercheck(object, role)
 										  : pg_class_ownercheck(object, role);
 }

@@ -8,6 +8,7 @@
 
 #include "miscadmin.h"
 
+#include "base/assertion.h"
 #include "base/fault.h"
 
 #define PAUSE_MICROSECONDS 4000000L
@@ -21,6 +22,7 @@ kluster_fault(const char *place)
 
 	if (kluster_fault_point == NULL || strncmp(kluster_fault_point, place, length) != 0)
 		return;
+	KLUSTER_ASSERT(strcmp(kluster_fault_point + length, ":assertion") != 0);
 	if (kluster_fault_point[length] == '\0')
 		kill(MyProcPid, SIGKILL);
 	else if (strcmp(kluster_fault_point + length, ":pause") == 0)

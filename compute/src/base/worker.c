@@ -7,6 +7,7 @@
 #include "postmaster/bgworker.h"
 #include "utils/guc.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "base/worker.h"
 
@@ -17,7 +18,7 @@ register_worker(const KlusterErrand *errand, int notified)
 	BackgroundWorker worker;
 	BackgroundWorkerHandle *handle;
 
-	Assert(errand->length <= BGW_EXTRALEN);
+	KLUSTER_ASSERT(errand->length <= BGW_EXTRALEN);
 	memset(&worker, 0, sizeof(worker));
 	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
 	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;

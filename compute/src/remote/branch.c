@@ -24,6 +24,7 @@
 #include "access/xact.h"
 #include "storage/proc.h"
 
+#include "base/assertion.h"
 #include "remote/branch.h"
 #include "remote/journal.h"
 #include "remote/level.h"
@@ -40,9 +41,17 @@ kluster_current_transaction(void)
 	return &current;
 }
 
+static void
+assert_ended(KlusterConnection *connection, void *argument)
+{
+	kluster_assert_state(connection);
+	KLUSTER_ASSERT(!connection->active && connection->prepared == KLUSTER_NOT_PREPARED);
+}
+
 void
 kluster_end_global_transaction(void)
 {
+	kluster_each_connection(assert_ended, NULL);
 	current.name[0] = '\0';
 }
 
@@ -136,6 +145,7 @@ kluster_undo_branch(KlusterConnection *connection)
 {
 	char sql[128];
 
+	KLUSTER_ASSERT(connection->begun && connection->prepared != KLUSTER_MAY_COMMIT);
 	kluster_settle(connection, kluster_cleanup_end());
 	if (connection->mysql == NULL)
 		return;

@@ -73,7 +73,7 @@ insert_decision(KlusterConnection *connection, const KlusterGlobalTransaction *t
 	kluster_append_literal(&sql, shards, strlen(shards));
 	appendStringInfoChar(&sql, ')');
 	kluster_settle(connection, until);
-	if (!kluster_try_execute(connection, sql.data, until))
+	if (connection->mysql == NULL || !kluster_try_execute(connection, sql.data, until))
 		code = kluster_error_code(connection);
 	pfree(sql.data);
 	return code;

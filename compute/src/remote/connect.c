@@ -11,6 +11,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/assertion.h"
 #include "base/settings.h"
 #include "remote/connect.h"
 #include "remote/failure.h"
@@ -163,6 +164,7 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 	MYSQL *connected = NULL;
 	int wishes;
 
+	KLUSTER_ASSERT(connection->mysql == NULL);
 	connection->mysql = mysql_init(NULL);
 	if (connection->mysql == NULL)
 		return false;
@@ -261,6 +263,8 @@ kluster_make_ready(KlusterConnection *connection)
 {
 	TimestampTz until;
 
+	/* On a new connection, the next statement would run outside of the transaction. */
+	KLUSTER_ASSERT(!connection->begun);
 	if (connection->mysql != NULL)
 	{
 		follow_topology(connection);

@@ -5,6 +5,7 @@
 
 #include "access/xact.h"
 
+#include "base/assertion.h"
 #include "remote/level.h"
 
 static int writing_level = 0;
@@ -14,7 +15,7 @@ kluster_write_at_level(int level)
 {
 	int before = writing_level;
 
-	Assert(level >= 0 && level <= GetCurrentTransactionNestLevel());
+	KLUSTER_ASSERT(level >= 0 && level <= GetCurrentTransactionNestLevel());
 	writing_level = level;
 	return before;
 }

@@ -12,6 +12,7 @@
 #include "utils/resowner.h"
 #include "utils/tuplestore.h"
 
+#include "base/assertion.h"
 #include "remote/branch.h"
 #include "remote/deadlock.h"
 #include "remote/failure.h"
@@ -79,6 +80,7 @@ kluster_start_result(KlusterConnection *connection, const char *sql, int level)
 	MemoryContext context;
 	KlusterResult *result;
 
+	KLUSTER_ASSERT(!connection->in_reply);
 	context = AllocSetContextCreate(CurrentMemoryContext, "kluster result", ALLOCSET_SMALL_SIZES);
 	result = MemoryContextAllocZero(context, sizeof(KlusterResult));
 	result->connection = connection;

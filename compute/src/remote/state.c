@@ -9,6 +9,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "base/assertion.h"
 #include "remote/kept.h"
 #include "remote/state.h"
 
@@ -65,6 +66,21 @@ kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argum
 	hash_seq_init(&scan, cache);
 	while ((connection = hash_seq_search(&scan)) != NULL)
 		visit(connection, argument);
+}
+
+void
+kluster_assert_state(const KlusterConnection *connection)
+{
+	if (connection->mysql == NULL)
+		KLUSTER_ASSERT(!connection->in_reply && connection->rows == NULL && connection->running == NULL);
+	if (connection->active)
+		KLUSTER_ASSERT(connection->key.purpose == KLUSTER_DATA && connection->level >= 1);
+	else
+		KLUSTER_ASSERT(!connection->begun && !connection->written && !connection->has_snapshot);
+	if (connection->begun)
+		KLUSTER_ASSERT(connection->depth >= 1 && connection->xid[0] != '\0');
+	else
+		KLUSTER_ASSERT(connection->depth == 0);
 }
 
 void

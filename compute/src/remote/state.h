@@ -31,7 +31,8 @@ typedef enum KlusterPrepared
 	KLUSTER_NOT_PREPARED,
 	KLUSTER_ENDING,	   /* a one-phase commit was sent */
 	KLUSTER_PREPARING, /* XA PREPARE was sent */
-	KLUSTER_PREPARED
+	KLUSTER_PREPARED,
+	KLUSTER_MAY_COMMIT /* a decision to commit is recorded, or may be: the branch must not be rolled back */
 } KlusterPrepared;
 
 /* A statement that the server may have prepared (kept.h). */
@@ -119,6 +120,9 @@ kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argum
  * prepared.
  */
 extern void kluster_drop(KlusterConnection *connection);
+
+/* Asserts that the members agree with each other. It holds between statements, and also after errors. */
+extern void kluster_assert_state(const KlusterConnection *connection);
 
 /* Releases the rows that are on their way, without reading them. */
 extern void kluster_free_rows(KlusterConnection *connection);

@@ -6,6 +6,7 @@
 #include "access/xact.h"
 #include "utils/memutils.h"
 
+#include "base/assertion.h"
 #include "remote/branch.h"
 #include "remote/connect.h"
 #include "remote/failure.h"
@@ -77,6 +78,7 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
 {
 	MemoryContext caller;
 
+	KLUSTER_ASSERT(connection->active && connection->written);
 	if (!connection->begun)
 	{
 		kluster_execute(connection, sql, NULL);
@@ -85,6 +87,7 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
 		return;
 	}
 	make_free(connection);
+	KLUSTER_ASSERT(connection->later == NULL);
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 	connection->later = with_preamble(connection, sql);
 	MemoryContextSwitchTo(caller);

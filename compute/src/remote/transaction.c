@@ -5,6 +5,7 @@
 
 #include "access/xact.h"
 
+#include "base/assertion.h"
 #include "remote/branch.h"
 #include "remote/connect.h"
 #include "remote/journal.h"
@@ -141,6 +142,8 @@ roll_back_to(KlusterConnection *connection, void *argument)
 	if (!connection->begun && connection->level >= level)
 		kluster_forget_transaction(connection);
 	connection->level = Min(connection->level, level - 1);
+	kluster_assert_state(connection);
+	KLUSTER_ASSERT(connection->depth < level);
 }
 
 static void
@@ -152,6 +155,7 @@ leave(KlusterConnection *connection, void *argument)
 	connection->level = Min(connection->level, outer);
 	connection->reply_level = Min(connection->reply_level, outer);
 	connection->failure_level = Min(connection->failure_level, outer);
+	kluster_assert_state(connection);
 }
 
 void

@@ -44,6 +44,7 @@
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
+#include "base/assertion.h"
 #include "base/fault.h"
 #include "base/settings.h"
 #include "remote/branch.h"
@@ -75,6 +76,7 @@ collect(KlusterConnection *connection, void *argument)
 	if (connection->failure != NULL)
 		ReThrowError(connection->failure);
 	kluster_await(connection);
+	KLUSTER_ASSERT(!connection->begun || strcmp(connection->xid, kluster_current_transaction()->name) == 0);
 	if (!connection->begun)
 		kluster_forget_transaction(connection);
 	else if (connection->written)
@@ -101,6 +103,7 @@ release_reader(KlusterConnection *connection)
 {
 	char *sql = psprintf("XA COMMIT '%s' ONE PHASE", connection->xid);
 
+	KLUSTER_ASSERT(!connection->written && connection->prepared == KLUSTER_ENDING);
 	if (!kluster_try_execute(connection, sql, kluster_cleanup_end()))
 		kluster_drop(connection);
 	kluster_forget_transaction(connection);
@@ -225,6 +228,7 @@ commit_all(List *writers)
 	{
 		KlusterConnection *connection = lfirst(cell);
 
+		KLUSTER_ASSERT(connection->prepared == KLUSTER_MAY_COMMIT && !INTERRUPTS_CAN_BE_PROCESSED());
 		kluster_send(connection, psprintf("XA COMMIT '%s'", connection->xid), until);
 		if (cell == list_head(writers))
 			kluster_fault("during_commit");
@@ -257,17 +261,49 @@ shard_list(List *writers)
 	return out.data;
 }
 
-/* Leaves prepared branches to the manager; this backend no longer uses them. */
+static void
+change_state(List *writers, KlusterPrepared from, KlusterPrepared to)
+{
+	ListCell *cell;
+
+	foreach(cell, writers)
+	{
+		KlusterConnection *connection = lfirst(cell);
+
+		KLUSTER_ASSERT(connection->prepared == from);
+		connection->prepared = to;
+	}
+}
+
+/* If the session ends meanwhile, the state keeps roll_back() away from the branches. */
+static KlusterDecision
+decide(List *writers, const char *shards, const KlusterLogTransaction *ddl)
+{
+	volatile KlusterDecision decision = KLUSTER_DECIDED_ABORT;
+
+	change_state(writers, KLUSTER_PREPARED, KLUSTER_MAY_COMMIT);
+	PG_TRY();
+	{
+		decision = kluster_decide_commit(kluster_current_transaction(), shards, ddl);
+	}
+	PG_FINALLY();
+	{
+		/* Also after an error, which is raised only before a decision is sent. */
+		if (decision == KLUSTER_DECIDED_ABORT)
+			change_state(writers, KLUSTER_MAY_COMMIT, KLUSTER_PREPARED);
+	}
+	PG_END_TRY();
+	return decision;
+}
+
+/* Lets the manager end the branches. They stay in the transaction, so it cannot go on if the error is caught. */
 static void
 leave_in_doubt(List *writers)
 {
 	ListCell *cell;
 
 	foreach(cell, writers)
-	{
 		kluster_drop(lfirst(cell));
-		kluster_forget_transaction(lfirst(cell));
-	}
 }
 
 static void
@@ -280,7 +316,7 @@ commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 	kluster_open_commit_log();
 	prepare_all(writers);
 	HOLD_INTERRUPTS();
-	decision = kluster_decide_commit(current, shards, ddl);
+	decision = decide(writers, shards, ddl);
 	if (decision == KLUSTER_DECIDED_COMMIT)
 	{
 		kluster_fault("after_decision");
@@ -375,7 +411,7 @@ roll_back(KlusterConnection *connection, void *argument)
 {
 	if (connection->prepared == KLUSTER_PREPARING || connection->prepared == KLUSTER_PREPARED)
 		undo_prepare(connection);
-	else if (connection->prepared == KLUSTER_ENDING)
+	else if (connection->prepared == KLUSTER_ENDING || connection->prepared == KLUSTER_MAY_COMMIT)
 		kluster_drop(connection);
 	else if (connection->begun)
 		kluster_undo_branch(connection);

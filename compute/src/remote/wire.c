@@ -5,6 +5,7 @@
 
 #include <poll.h>
 
+#include "base/assertion.h"
 #include "remote/level.h"
 #include "remote/wait.h"
 #include "remote/wire.h"
@@ -94,6 +95,9 @@ void
 kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
 {
 	KlusterOutcome outcome = {0, NULL};
+
+	KLUSTER_ASSERT(connection->mysql != NULL && connection->waits == 0 && connection->running == NULL);
+	kluster_assert_state(connection);
 
 	/*
 	 * The client library would treat the remaining rows of a failed statement as rows of this one, and crash.

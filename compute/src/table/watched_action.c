@@ -15,6 +15,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/watched_action.h"
@@ -173,7 +174,7 @@ reach_of(Oid relid, CmdType command)
 	Reach found = {.change = change};
 	Reach *kept;
 
-	Assert(command == CMD_DELETE || command == CMD_UPDATE);
+	KLUSTER_ASSERT(command == CMD_DELETE || command == CMD_UPDATE);
 	if (cache == NULL || cached_at != invalidations)
 		begin_cache();
 	kept = hash_search(cache, &change, HASH_FIND, NULL);

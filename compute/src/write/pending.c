@@ -13,6 +13,7 @@
 #include "lib/ilist.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "remote/level.h"
 #include "write/deferral.h"
 #include "write/modify_state.h"
@@ -62,7 +63,7 @@ add_writer(EState *estate, bool may_batch)
 {
 	Writer *writer = MemoryContextAlloc(estate->es_query_cxt, sizeof(Writer));
 
-	Assert(find(estate) == NULL);
+	KLUSTER_ASSERT(find(estate) == NULL);
 	*writer = (Writer){.estate = estate,
 					   .level = GetCurrentTransactionNestLevel(),
 					   .may_batch = may_batch,

@@ -3,6 +3,7 @@ import type { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { DistributedBank } from '../../support/distributed-bank.ts';
+import { failedAssertions } from '../../support/failed-assertions.ts';
 import { leftProcesses } from '../../support/leftovers.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -127,6 +128,14 @@ describe('a commit over two shards', { timeout: testMs }, () => {
     expect([...before, ...after].filter((place) => made.has(place))).toEqual(after);
   });
 
+  it('goes through when a failed assertion ends the session after the decision', async () => {
+    const session = await commitAt('after_decision:assertion', 15, 'assertion');
+    await expect(session.query('COMMIT')).rejects.toMatchObject({ severity: 'FATAL', code: 'XX000' });
+    expect(await bank.expectConsistent(accounts)).toContain('assertion');
+    const logged = await Promise.all((await installation.computeLogs()).map(failedAssertions));
+    expect(logged.flat()).toEqual([expect.stringContaining('base/fault.c')]);
+  });
+
   it('goes through when a shard dies after all are prepared', async () => {
     const [, second] = await bank.shards();
     const session = await commitAt('after_prepare:pause', 10, 'shard died');
@@ -158,6 +167,9 @@ describe('a commit over two shards', { timeout: testMs }, () => {
     }
     await committing;
     expect(await bank.expectConsistent(accounts)).toContain('still read-only');
+    // The failed attempts must leave the session as it was.
+    await session.query('SET statement_timeout = 50');
+    await expect(session.query('SELECT pg_sleep(10)')).rejects.toMatchObject({ code: '57014' });
     await session.end();
   });
 
