@@ -81,7 +81,8 @@ const houses: readonly House[] = [
     c: {
       orderedFolders: ['remote', 'base'],
       reserved: [
-{ pattern: /\bAssert\(/, files: [], advice: 'it never runs; use KLUSTER_ASSERT of base/assertion.h' },
+        { pattern: /\bFlushErrorState\b/, files: ['base/caught.h'], advice: 'use kluster_dismiss_error()' },
+        { pattern: /\bAssert\(/, files: [], advice: 'it never runs; use KLUSTER_ASSERT of base/assertion.h' },
         {
           pattern: /\bPG_VERSION_NUM\b/,
           files: ['base/compat.h'],

@@ -17,6 +17,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "remote/commit_log.h"
 #include "base/quote.h"
 #include "remote/failure.h"
@@ -106,6 +107,7 @@ static KlusterDecision
 try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards, bool again,
 				TimestampTz until)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile KlusterDecision decision = KLUSTER_UNDECIDED;
 
@@ -129,7 +131,7 @@ try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards,
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	return decision;

@@ -12,6 +12,7 @@
 #include "utils/timestamp.h"
 
 #include "base/assertion.h"
+#include "base/caught.h"
 #include "base/settings.h"
 #include "remote/connect.h"
 #include "remote/failure.h"
@@ -239,6 +240,7 @@ kluster_reopen(KlusterConnection *connection)
 static ErrorData *
 try_reopen(KlusterConnection *connection)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	ErrorData *volatile failure = NULL;
 
@@ -252,7 +254,7 @@ try_reopen(KlusterConnection *connection)
 		failure = CopyErrorData();
 		if (ERRCODE_TO_CATEGORY(failure->sqlerrcode) != ERRCODE_CONNECTION_EXCEPTION)
 			PG_RE_THROW();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	return failure;

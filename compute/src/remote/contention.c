@@ -7,6 +7,7 @@
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "remote/contention.h"
 #include "base/ddl_settings.h"
 #include "base/settings.h"
@@ -37,6 +38,7 @@ patience(int sqlstate, TimestampTz begun)
 static bool
 attempt_once(void (*attempt)(void *argument), void *argument, TimestampTz begun)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool done = true;
 
@@ -49,7 +51,7 @@ attempt_once(void (*attempt)(void *argument), void *argument, TimestampTz begun)
 		if (GetCurrentTimestamp() >= patience(geterrcode(), begun))
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		done = false;
 	}
 	PG_END_TRY();

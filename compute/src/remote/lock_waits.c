@@ -10,6 +10,7 @@
 #include "utils/hsearch.h"
 #include "utils/timeout.h"
 
+#include "base/caught.h"
 #include "remote/lock_waits.h"
 #include "remote/state.h"
 #include "remote/wait_graph.h"
@@ -72,12 +73,10 @@ read_pairs(uint32 shard, const char *sql, MemoryContext lasting)
 
 /* The search is repeated several times a second, so the same error is logged only once. */
 static void
-log_failure(uint32 shard)
+log_failure(uint32 shard, const ErrorData *failure)
 {
 	static char last[256] = "";
-	ErrorData *failure = CopyErrorData();
 
-	FlushErrorState();
 	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
 		ereport(LOG, (errmsg("deadlocks with shard %u cannot be found: %s", shard, failure->message)));
 	strlcpy(last, failure->message, sizeof(last));
@@ -88,6 +87,7 @@ static List *
 ask(uint32 shard, const char *sql)
 {
 	MemoryContext caller = CurrentMemoryContext;
+	uint32 held = InterruptHoldoffCount;
 	List *volatile pairs = NIL;
 
 	StartTransactionCommand();
@@ -99,9 +99,13 @@ ask(uint32 shard, const char *sql)
 	}
 	PG_CATCH();
 	{
+		ErrorData *failure;
+
 		disable_timeout(STATEMENT_TIMEOUT, false);
 		MemoryContextSwitchTo(caller);
-		log_failure(shard);
+		failure = CopyErrorData();
+		kluster_dismiss_error(held);
+		log_failure(shard, failure);
 	}
 	PG_END_TRY();
 	QueryCancelPending = false;

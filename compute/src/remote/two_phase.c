@@ -45,6 +45,7 @@
 #include "utils/timestamp.h"
 
 #include "base/assertion.h"
+#include "base/caught.h"
 #include "base/fault.h"
 #include "base/settings.h"
 #include "remote/branch.h"
@@ -181,6 +182,7 @@ ending_if_writable(const KlusterConnection *connection, const char *verb)
 static bool
 commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool done = false;
 
@@ -192,7 +194,7 @@ commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	return done;
@@ -381,6 +383,7 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 static void
 undo_prepare(KlusterConnection *connection)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 
 	if (connection->mysql != NULL && connection->in_reply &&
@@ -401,7 +404,7 @@ undo_prepare(KlusterConnection *connection)
 	{
 		/* The manager will end the branch. */
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 }

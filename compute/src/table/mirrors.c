@@ -8,6 +8,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "remote/failure.h"
@@ -72,6 +73,7 @@ read_recorded(KlusterConnection *first)
 static List *
 recorded_mirrors(KlusterConnection *first)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	List *volatile recorded = NIL;
 
@@ -86,7 +88,7 @@ recorded_mirrors(KlusterConnection *first)
 		if (code != ER_NO_SUCH_TABLE && code != ER_BAD_DB_ERROR)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	return recorded;

@@ -14,6 +14,7 @@
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "base/caught.h"
 #include "base/compat.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
@@ -247,6 +248,7 @@ look_at_log(void)
 static bool
 look_safely(MemoryContext context)
 {
+	uint32 held = InterruptHoldoffCount;
 	volatile bool good = false;
 
 	PG_TRY();
@@ -257,7 +259,7 @@ look_safely(MemoryContext context)
 	{
 		MemoryContextSwitchTo(context);
 		EmitErrorReport();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		AbortCurrentTransaction();
 	}
 	PG_END_TRY();

@@ -11,6 +11,7 @@
 #include "utils/guc.h"
 #include "utils/varlena.h"
 
+#include "base/caught.h"
 #include "remote/connection.h"
 #include "remote/contention.h"
 #include "base/ddl_settings.h"
@@ -277,6 +278,7 @@ kluster_store_lock_older(void)
 void
 kluster_store_unlock(void)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 
 	PG_TRY();
@@ -287,7 +289,7 @@ kluster_store_unlock(void)
 	{
 		/* The connection is broken, so the server releases the lock itself. */
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 }

@@ -8,6 +8,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "remote/connection.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_undo.h"
@@ -75,6 +76,7 @@ execute_bounded(uint32 shard, const char *sql, bool undoes)
 static bool
 attempt(const KlusterIntent *intent, const char *sql, bool guarded)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool done = true;
 
@@ -90,7 +92,7 @@ attempt(const KlusterIntent *intent, const char *sql, bool guarded)
 
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		if (error->detail != NULL)
 			(void) sscanf(error->detail, "MySQL error %u", &code);
 		done = code == COLUMN_IS_GONE || code == TABLE_IS_GONE || code == DATABASE_IS_GONE;
@@ -128,6 +130,7 @@ kill_once(const KlusterIntent *intent)
 bool
 kluster_end_statement(const KlusterIntent *intent)
 {
+	uint32 held = InterruptHoldoffCount;
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_ddl_lock_timeout * 1000L);
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool ended = intent->mark == NULL;
@@ -147,7 +150,7 @@ kluster_end_statement(const KlusterIntent *intent)
 		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_CONNECTION_EXCEPTION)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	if (!ended)

@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "remote/commit_log.h"
 #include "remote/connection.h"
 #include "remote/contention.h"
@@ -601,6 +602,7 @@ forget_work(void)
 static void
 end_work(bool committed)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile uint64 appended = work.appended;
 
@@ -629,7 +631,7 @@ end_work(bool committed)
 
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		ereport(WARNING, (errmsg("the rest of this DDL on the shards is done with the next DDL statement: %s",
 								 error->message)));
 		kluster_right_give_back();

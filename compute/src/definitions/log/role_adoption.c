@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 #include "utils/resowner.h"
 
+#include "base/caught.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
@@ -105,6 +106,7 @@ without_revoked(List *creations, const GrantRoleStmt *statement, const KlusterLo
 static Node *
 read_statement(const KlusterLoggedEntry *entry)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext context = CurrentMemoryContext;
 	Node *volatile statement = NULL;
 
@@ -115,7 +117,7 @@ read_statement(const KlusterLoggedEntry *entry)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
 	return statement;
@@ -167,6 +169,7 @@ adopt(const Creation *creation)
 static void
 try_to_adopt(const Creation *creation)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 
@@ -182,7 +185,7 @@ try_to_adopt(const Creation *creation)
 
 		MemoryContextSwitchTo(context);
 		failure = CopyErrorData();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		RollbackAndReleaseCurrentSubTransaction();
 		ereport(LOG, (errmsg("role \"%s\" has no ADMIN option for role \"%s\", which it has created: %s",
 							 creation->creator, creation->role, failure->message),

@@ -11,6 +11,7 @@
 #include "catalog/pg_class.h"
 #include "utils/lsyscache.h"
 
+#include "base/caught.h"
 #include "definitions/statements/ddl_publication.h"
 #include "table/table_shape.h"
 
@@ -68,6 +69,7 @@ kluster_is_publication(Node *statement)
 void
 kluster_define_publication(Node *statement, void (*execute)(const void *argument), const void *argument)
 {
+	uint32 held = InterruptHoldoffCount;
 	Published published = published_by(statement);
 	MemoryContext caller = CurrentMemoryContext;
 
@@ -81,7 +83,7 @@ kluster_define_publication(Node *statement, void (*execute)(const void *argument
 		if (!published.sharded || geterrcode() != ERRCODE_INVALID_PARAMETER_VALUE)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		report(ERROR);
 	}
 	PG_END_TRY();

@@ -11,6 +11,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/caught.h"
 #include "base/compat.h"
 #include "remote/connection.h"
 #include "definitions/tables/ddl_autocommit.h"
@@ -323,6 +324,7 @@ check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 
 static void
 do_alter(const KlusterWork *alter, Oid relid)
 {
+	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 
 	PG_TRY();
@@ -335,7 +337,7 @@ do_alter(const KlusterWork *alter, Oid relid)
 
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		kluster_raise_unfit_rows(relid, error->sqlerrcode, error->message);
 		ReThrowError(error);
 	}
