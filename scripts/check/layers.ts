@@ -95,6 +95,8 @@ const houses: readonly House[] = [
         },
       ],
     },
+    // Headers count, too.
+    filesPerFolder: 49,
     files: /\.[ch]$/,
     reference: /^#include "([^"]+\/[^"]+)"/gm,
     target: (_file, reference) => reference,

@@ -14,7 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "remote/level.h"
+#include "remote/connections/level.h"
 #include "constraints/deferred_key.h"
 
 /* What SET CONSTRAINTS has said; a later one replaces an earlier one. */

@@ -12,7 +12,7 @@
 #include "utils/timeout.h"
 
 #include "read/async.h"
-#include "remote/state.h"
+#include "remote/connections/state.h"
 #include "read/scan.h"
 #include "table/mirrors.h"
 

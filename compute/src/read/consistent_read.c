@@ -11,7 +11,7 @@
 
 #include "base/settings.h"
 #include "read/consistent_read.h"
-#include "remote/snapshot.h"
+#include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
 
 /* The query that has the snapshots; NULL: none. */

@@ -10,7 +10,7 @@
 #include "utils/lsyscache.h"
 
 #include "read/query_text.h"
-#include "remote/prepared.h"
+#include "remote/connections/prepared.h"
 
 void
 kluster_text_init(KlusterText *text)

@@ -18,7 +18,7 @@
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
-#include "remote/prepared.h"
+#include "remote/connections/prepared.h"
 #include "table/mirrors.h"
 
 static dlist_head open_scans = DLIST_STATIC_INIT(open_scans);

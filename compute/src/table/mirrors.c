@@ -11,7 +11,7 @@
 #include "base/caught.h"
 #include "table/mirrors.h"
 #include "table/options.h"
-#include "remote/failure.h"
+#include "remote/connections/failure.h"
 #include "base/settings.h"
 #include "topology/topology.h"
 

@@ -14,7 +14,7 @@
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
-#include "remote/level.h"
+#include "remote/connections/level.h"
 #include "write/deferral.h"
 #include "write/modify_state.h"
 #include "write/pending.h"

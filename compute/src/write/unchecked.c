@@ -10,7 +10,7 @@
 #include "utils/rel.h"
 
 #include "base/quote.h"
-#include "remote/failure.h"
+#include "remote/connections/failure.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/options.h"

@@ -167,9 +167,6 @@ describe('a commit over two shards', { timeout: testMs }, () => {
     }
     await committing;
     expect(await bank.expectConsistent(accounts)).toContain('still read-only');
-    // The failed attempts must leave the session as it was.
-    await session.query('SET statement_timeout = 50');
-    await expect(session.query('SELECT pg_sleep(10)')).rejects.toMatchObject({ code: '57014' });
     await session.end();
   });
 

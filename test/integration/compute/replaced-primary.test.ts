@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { HostPort } from '../../../src/core/model.ts';
@@ -193,4 +194,35 @@ it('a statement can be cancelled while the shard accepts no further encrypted co
   // The shard is asked to stop the statement through another connection.
   proxy.onlyGreet();
   await expect(waiting.query('DELETE FROM two WHERE id = 500')).rejects.toMatchObject({ code: '57014' });
+});
+
+it('a session obeys statement_timeout after a commit that had to wait for a new primary', async () => {
+  const { proxy } = await shardThatFreezes();
+  const session = await node.session();
+  await session.query('BEGIN; INSERT INTO one VALUES (900); INSERT INTO two VALUES (900)');
+  const { hostaddr, port, user, password } = node.metadata.options('mysql');
+  // The lock holds the decision back, so that the shard is lost between its XA PREPARE and its XA COMMIT.
+  const { committing } = await withMysql(
+    { hostaddr, port, user, password },
+    AbortSignal.timeout(30_000),
+    async (mysql) => {
+      await mysql.query('FLUSH TABLES WITH READ LOCK');
+      const started = session.query('COMMIT');
+      const deciding =
+        "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT INTO %commit_log%'";
+      await expect.poll(() => mysql.query(deciding), { timeout: 10_000 }).toHaveLength(1);
+      await proxy.stop();
+      return { committing: started };
+    },
+  );
+  const rowsIn = async (table: 'one' | 'two') =>
+    (await admin.query(`SELECT FROM ${table} WHERE id = 900`)).rowCount;
+  await expect.poll(() => rowsIn('one'), { timeout: 10_000 }).toBe(1);
+  // The backend tries five times per second.
+  await sleep(300);
+  await moveShard(node.shards[1] ?? expect.fail('no such shard'));
+  await committing;
+  expect(await rowsIn('two')).toBe(1);
+  await session.query('SET statement_timeout = 50');
+  await expect(session.query('SELECT pg_sleep(5)')).rejects.toMatchObject({ code: '57014' });
 });

@@ -13,7 +13,7 @@
 
 #include "base/caught.h"
 #include "remote/connection.h"
-#include "remote/contention.h"
+#include "remote/statements/contention.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_store.h"
 #include "base/quote.h"

@@ -13,8 +13,8 @@
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_undo.h"
 #include "base/quote.h"
-#include "remote/wait.h"
-#include "remote/wire.h"
+#include "remote/connections/wait.h"
+#include "remote/connections/wire.h"
 
 /* MySQL errors: the object to drop does not exist. */
 #define COLUMN_IS_GONE 1091

@@ -14,9 +14,9 @@
 #include "utils/timestamp.h"
 
 #include "base/caught.h"
-#include "remote/commit_log.h"
+#include "remote/transactions/commit_log.h"
 #include "remote/connection.h"
-#include "remote/contention.h"
+#include "remote/statements/contention.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_right.h"
@@ -27,7 +27,7 @@
 #include "definitions/log/ddl_work.h"
 #include "base/fault.h"
 #include "base/quote.h"
-#include "remote/wire.h"
+#include "remote/connections/wire.h"
 #include "table/shape_text.h"
 #include "topology/topology.h"
 

@@ -42,7 +42,7 @@
 
 #include "datatype/timestamp.h"
 
-#include "remote/commit_log.h"
+#include "remote/transactions/commit_log.h"
 #include "table/table_shape.h"
 
 /*

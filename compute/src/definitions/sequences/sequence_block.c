@@ -18,7 +18,7 @@
 #include "utils/hsearch.h"
 
 #include "remote/connection.h"
-#include "remote/contention.h"
+#include "remote/statements/contention.h"
 #include "definitions/log/ddl_store.h"
 #include "base/quote.h"
 #include "definitions/sequences/sequence_block.h"

@@ -8,7 +8,7 @@
 #include "base/ddl_settings.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/log/ddl_work.h"
-#include "remote/transaction.h"
+#include "remote/transactions/transaction.h"
 #include "constraints/deferred_key.h"
 #include "write/modify.h"
 

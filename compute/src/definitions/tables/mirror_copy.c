@@ -18,7 +18,7 @@
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "base/quote.h"
-#include "remote/state.h"
+#include "remote/connections/state.h"
 #include "table/shape_text.h"
 #include "table/table_shape.h"
 

@@ -2,7 +2,7 @@ const highest = '18446744073709551615';
 
 /**
  * What the statements of Kluster rely on, whatever the defaults of the server are. Any account may set these. Limits are
- * only raised. Compute nodes have their own list in `compute/src/remote/connect.c`.
+ * only raised. Compute nodes have their own list in `compute/src/remote/connections/connect.c`.
  */
 const settings: Readonly<Record<string, string>> = {
   autocommit: '1',

@@ -1,0 +1,27 @@
+/*
+ * connect.h: opens connections to the servers of the current topology.
+ */
+#ifndef KLUSTER_CONNECT_H
+#define KLUSTER_CONNECT_H
+
+#include "remote/connections/state.h"
+
+/* Returns an open connection for this purpose to the server in the current topology. */
+extern KlusterConnection *kluster_reach(KlusterPurpose purpose, uint32 shard);
+
+/*
+ * Makes sure that the connection works and leads to the server in the current topology. During a failover it
+ * waits for kluster.failover_timeout, then raises an error.
+ */
+extern void kluster_make_ready(KlusterConnection *connection);
+
+/*
+ * Connects to the server of the connection, without the settings of a session. Returns false if it does not succeed before
+ * `until`.
+ */
+extern bool kluster_connect(KlusterConnection *connection, TimestampTz until);
+
+/* Closes the connection and opens it again to the server in the current topology; one attempt. */
+extern void kluster_reopen(KlusterConnection *connection);
+
+#endif

@@ -1,0 +1,156 @@
+/*
+ * state.c: keeps and closes the connections of this backend.
+ */
+#include "postgres.h"
+
+#include <sys/socket.h>
+
+#include "storage/ipc.h"
+#include "utils/hsearch.h"
+#include "utils/memutils.h"
+
+#include "base/assertion.h"
+#include "remote/connections/kept.h"
+#include "remote/connections/state.h"
+
+static HTAB *cache = NULL;
+
+static void
+drop_all(int code, Datum argument)
+{
+	HASH_SEQ_STATUS scan;
+	KlusterConnection *connection;
+
+	hash_seq_init(&scan, cache);
+	while ((connection = hash_seq_search(&scan)) != NULL)
+		kluster_drop(connection);
+}
+
+KlusterConnection *
+kluster_cached_connection(KlusterPurpose purpose, uint32 shard)
+{
+	KlusterConnection lookup;
+	KlusterConnection *connection;
+	bool found;
+
+	if (cache == NULL)
+	{
+		HASHCTL control = {.keysize = sizeof(lookup.key),
+						   .entrysize = sizeof(KlusterConnection),
+						   .hcxt = TopMemoryContext};
+
+		cache = hash_create("kluster connections", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		before_shmem_exit(drop_all, (Datum) 0);
+	}
+	memset(&lookup.key, 0, sizeof(lookup.key));
+	lookup.key.purpose = purpose;
+	lookup.key.shard = shard;
+	connection = hash_search(cache, &lookup.key, HASH_ENTER, &found);
+	if (!found)
+	{
+		memset((char *) connection + sizeof(connection->key), 0,
+			   sizeof(*connection) - sizeof(connection->key));
+		connection->wait_socket = PGINVALID_SOCKET;
+	}
+	return connection;
+}
+
+void
+kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argument), void *argument)
+{
+	HASH_SEQ_STATUS scan;
+	KlusterConnection *connection;
+
+	if (cache == NULL)
+		return;
+	hash_seq_init(&scan, cache);
+	while ((connection = hash_seq_search(&scan)) != NULL)
+		visit(connection, argument);
+}
+
+void
+kluster_assert_state(const KlusterConnection *connection)
+{
+	if (connection->mysql == NULL)
+		KLUSTER_ASSERT(!connection->in_reply && connection->rows == NULL && connection->running == NULL);
+	if (connection->active)
+		KLUSTER_ASSERT(connection->key.purpose == KLUSTER_DATA && connection->level >= 1);
+	else
+		KLUSTER_ASSERT(!connection->begun && !connection->written && !connection->has_snapshot);
+	if (connection->begun)
+		KLUSTER_ASSERT(connection->depth >= 1 && connection->xid[0] != '\0');
+	else
+		KLUSTER_ASSERT(connection->depth == 0);
+}
+
+void
+kluster_free_rows(KlusterConnection *connection)
+{
+	if (connection->rows != NULL)
+	{
+		/* mysql_free_result would read all remaining rows if the result still had its connection. */
+		connection->rows->handle = NULL;
+		mysql_free_result(connection->rows);
+	}
+	connection->rows = NULL;
+}
+
+void
+kluster_drop(KlusterConnection *connection)
+{
+	if (connection->wait_set != NULL)
+		FreeWaitEventSet(connection->wait_set);
+	connection->wait_set = NULL;
+	connection->wait_socket = PGINVALID_SOCKET;
+	kluster_free_rows(connection);
+	connection->stream = NULL;
+	if (connection->mysql != NULL)
+	{
+		/* mysql_close() sends a message, and would wait if a lost server has not received the statement yet. */
+		if (connection->in_reply)
+			(void) shutdown(mysql_get_socket(connection->mysql), SHUT_RDWR);
+		mysql_close(connection->mysql);
+	}
+	connection->mysql = NULL;
+	connection->running = NULL;
+	kluster_forget_kept(connection->kept);
+	connection->in_reply = false;
+	connection->waits = 0;
+	connection->explained = 0;
+	connection->lock_seconds = 0;
+	kluster_forget_later(connection);
+}
+
+uint64
+kluster_connection_number(KlusterConnection *connection)
+{
+	return connection->number;
+}
+
+MYSQL *
+kluster_mysql(KlusterConnection *connection)
+{
+	return connection->mysql;
+}
+
+void
+kluster_forget_later(KlusterConnection *connection)
+{
+	if (connection->later != NULL)
+		pfree(connection->later);
+	connection->later = NULL;
+}
+
+void
+kluster_blame(KlusterConnection *connection, const KlusterBlame *blame)
+{
+	connection->blame = blame == NULL ? (KlusterBlame){NULL, InvalidOid, NULL} : *blame;
+}
+
+void
+kluster_forget_failure(KlusterConnection *connection)
+{
+	if (connection->failure != NULL)
+		FreeErrorData(connection->failure);
+	connection->failure = NULL;
+}

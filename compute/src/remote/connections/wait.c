@@ -1,0 +1,122 @@
+/*
+ * wait.c: waits for the socket of a connection, until a cancel, a deadline, a deadlock or a failover.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "utils/timestamp.h"
+
+#include "remote/connections/deadlock.h"
+#include "remote/connections/wait.h"
+#include "topology/topology.h"
+
+/* In ms; maximum time for one step of a cleanup after an error. */
+#define CLEANUP_MILLISECONDS 5000
+
+TimestampTz
+kluster_cleanup_end(void)
+{
+	return TimestampTzPlusMilliseconds(GetCurrentTimestamp(), CLEANUP_MILLISECONDS);
+}
+
+/* Sets up wait_set for `events` on the socket. */
+static void
+prepare_wait_set(KlusterConnection *connection, int events)
+{
+	pgsocket socket = mysql_get_socket(connection->mysql);
+
+	if (connection->wait_set != NULL && connection->wait_socket != socket)
+	{
+		FreeWaitEventSet(connection->wait_set);
+		connection->wait_set = NULL;
+	}
+	if (connection->wait_set == NULL)
+	{
+		connection->wait_set = kluster_lasting_wait_set(3);
+		AddWaitEventToSet(connection->wait_set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
+		AddWaitEventToSet(connection->wait_set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
+		AddWaitEventToSet(connection->wait_set, events, socket, NULL, NULL);
+		connection->wait_socket = socket;
+	}
+	else if (connection->wait_events != events)
+		ModifyWaitEvent(connection->wait_set, 2, events, NULL);
+	connection->wait_events = events;
+}
+
+bool
+kluster_has_moved(KlusterConnection *connection)
+{
+	const KlusterTopology *topology;
+	const KlusterShard *shard;
+	const char *host;
+	uint16 port;
+
+	if (connection->key.purpose == KLUSTER_ANY || connection->version == kluster_topology_version())
+		return false;
+	topology = kluster_topology_if_set();
+	if (topology == NULL)
+		return false;
+	shard = connection->key.purpose == KLUSTER_METADATA ? NULL
+														: kluster_find_shard(topology, connection->key.shard);
+	if (connection->key.purpose == KLUSTER_METADATA)
+	{
+		host = topology->metadata_host;
+		port = topology->metadata_port;
+	}
+	else
+	{
+		host = shard == NULL || shard->primary == NULL ? NULL : shard->primary->host;
+		port = host == NULL ? 0 : shard->primary->port;
+	}
+	return host != NULL && (strcmp(host, connection->host) != 0 || port != connection->port);
+}
+
+void
+kluster_give_up(KlusterConnection *connection)
+{
+	kluster_drop(connection);
+	connection->given_up = true;
+}
+
+int
+kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
+{
+	int events = 0;
+
+	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
+		events |= WL_SOCKET_READABLE;
+	if (wishes & MYSQL_WAIT_WRITE)
+		events |= WL_SOCKET_WRITEABLE;
+	for (bool has_waited = false;; has_waited = true)
+	{
+		WaitEvent happened;
+		bool moved;
+		long timeout = KLUSTER_LOOK_MILLISECONDS;
+
+		CHECK_FOR_INTERRUPTS();
+		/* Waits with a deadline belong to cleanups, which must not fail. */
+		if (has_waited && until == 0)
+			kluster_check_deadlock(connection);
+		if (until != 0)
+			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
+		/* Data that has already arrived is still used. */
+		moved = kluster_has_moved(connection);
+		if (moved)
+			timeout = 0;
+		prepare_wait_set(connection, events);
+		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, PG_WAIT_EXTENSION) == 0)
+		{
+			if (timeout > 0)
+				continue;
+			connection->given_up = moved;
+			return MYSQL_WAIT_TIMEOUT;
+		}
+		if (happened.events & WL_LATCH_SET)
+			ResetLatch(MyLatch);
+		if (happened.events & (WL_SOCKET_READABLE | WL_SOCKET_WRITEABLE))
+			return ((happened.events & WL_SOCKET_READABLE) ? wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT)
+														   : 0) |
+				   ((happened.events & WL_SOCKET_WRITEABLE) ? MYSQL_WAIT_WRITE : 0);
+	}
+}

@@ -1,0 +1,177 @@
+/*
+ * branch.c: the remote transaction on one shard: its begin, its savepoints and its rollback. two_phase.c commits it.
+ *
+ * Every remote transaction is an XA branch, because MySQL cannot convert an ordinary transaction to a branch
+ * later. A single branch is committed in one phase, which costs as much as an ordinary COMMIT. The branch
+ * begins with the first statement that needs it, and is sent in the same packet.
+ *
+ * Isolation levels:
+ * - READ COMMITTED: the same in MySQL. Reads need no remote transaction until this transaction writes to the
+ *   shard.
+ * - REPEATABLE READ with READ ONLY: one snapshot per shard, taken by its first statement there.
+ * - Other transactions with REPEATABLE READ, and SERIALIZABLE: SERIALIZABLE in MySQL, which locks all rows
+ *   that are read until the end. MySQL's REPEATABLE READ would let two transactions overwrite each other's
+ *   changes, which PostgreSQL does not allow. Branches keep all locks until the decision, so transactions are
+ *   serializable across all shards.
+ *
+ * With kluster.consistent_reads, snapshot.c begins the remote transactions of readers.
+ *
+ * Savepoint s<n> is set before the first statement at nesting level n. It is never released, because setting
+ * it again replaces it.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "storage/proc.h"
+
+#include "base/assertion.h"
+#include "remote/connections/level.h"
+#include "remote/connections/settle.h"
+#include "remote/connections/wait.h"
+#include "remote/connections/wire.h"
+#include "remote/statements/branch.h"
+#include "remote/statements/journal.h"
+
+/* The current transaction of this backend's branches; an empty name if there is none. */
+static KlusterGlobalTransaction current = {.name = ""};
+
+const KlusterGlobalTransaction *
+kluster_current_transaction(void)
+{
+	return &current;
+}
+
+static void
+assert_ended(KlusterConnection *connection, void *argument)
+{
+	kluster_assert_state(connection);
+	KLUSTER_ASSERT(!connection->active && connection->prepared == KLUSTER_NOT_PREPARED);
+}
+
+void
+kluster_end_global_transaction(void)
+{
+	kluster_each_connection(assert_ended, NULL);
+	current.name[0] = '\0';
+}
+
+static void
+name_branch(KlusterConnection *connection)
+{
+	if (current.name[0] == '\0')
+		kluster_name_transaction(&current);
+	strlcpy(connection->xid, current.name, sizeof(connection->xid));
+}
+
+/* The isolation level to set; NULL for the session's default, READ COMMITTED (connect.c). */
+static const char *
+remote_isolation(const KlusterConnection *connection)
+{
+	if (connection->has_snapshot)
+		return "REPEATABLE READ";
+	if (XactIsoLevel <= XACT_READ_COMMITTED)
+		return NULL;
+	if (XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
+		return "REPEATABLE READ";
+	return "SERIALIZABLE";
+}
+
+void
+kluster_activate(KlusterConnection *connection)
+{
+	if (connection->active)
+		return;
+	connection->active = true;
+	connection->in_new_tables = true;
+	connection->level = kluster_writing_level();
+}
+
+/* MySQL counts whole seconds. Without lock_timeout, the setting of the storage node holds. */
+static void
+append_lock_timeout(KlusterConnection *connection, StringInfo out)
+{
+	int seconds = LockTimeout / 1000 + (LockTimeout % 1000 != 0);
+
+	if (seconds == connection->lock_seconds)
+		return;
+	appendStringInfo(out, "SET SESSION innodb_lock_wait_timeout = %s; ",
+					 seconds == 0 ? "DEFAULT" : psprintf("%d", seconds));
+	connection->lock_seconds = seconds;
+}
+
+static void
+append_preamble(KlusterConnection *connection, int level, StringInfo out)
+{
+	char savepoint[32];
+
+	if (!connection->active)
+		return;
+	append_lock_timeout(connection, out);
+	if (!connection->begun)
+	{
+		const char *isolation = remote_isolation(connection);
+
+		name_branch(connection);
+		if (isolation != NULL)
+			appendStringInfo(out, "SET TRANSACTION ISOLATION LEVEL %s; ", isolation);
+		appendStringInfo(out, "XA START '%s'; ", connection->xid);
+		/* Otherwise a rollback to the savepoint would end the snapshot. */
+		if (level > 1 && XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
+			appendStringInfoString(out, "SELECT 1 INTO @first_read FROM " KLUSTER_FIRST_READ "; ");
+		connection->begun = true;
+		connection->depth = 1;
+	}
+	for (; connection->depth < level; connection->depth++)
+	{
+		snprintf(savepoint, sizeof(savepoint), "SAVEPOINT s%d", connection->depth + 1);
+		appendStringInfo(out, "%s; ", savepoint);
+		kluster_journal_savepoint(connection, savepoint);
+	}
+}
+
+char *
+kluster_with_preamble(KlusterConnection *connection, const char *sql, int level)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	append_preamble(connection, level, &text);
+	appendStringInfoString(&text, sql);
+	return text.data;
+}
+
+void
+kluster_undo_branch(KlusterConnection *connection)
+{
+	char sql[128];
+
+	KLUSTER_ASSERT(connection->begun && connection->prepared != KLUSTER_MAY_COMMIT);
+	kluster_settle(connection, kluster_cleanup_end());
+	if (connection->mysql == NULL)
+		return;
+	snprintf(sql, sizeof(sql), "XA END '%s'; XA ROLLBACK '%s'", connection->xid, connection->xid);
+	if (kluster_try_execute(connection, sql, kluster_cleanup_end()))
+		return;
+	/*
+	 * After a deadlock XA END fails, and XA ROLLBACK is needed. After other errors, closing the connection
+	 * ends the branch.
+	 */
+	snprintf(sql, sizeof(sql), "XA ROLLBACK '%s'", connection->xid);
+	if (connection->mysql == NULL || !kluster_try_execute(connection, sql, kluster_cleanup_end()))
+		kluster_drop(connection);
+}
+
+void
+kluster_forget_transaction(KlusterConnection *connection)
+{
+	connection->active = false;
+	connection->begun = false;
+	connection->written = false;
+	connection->has_snapshot = false;
+	connection->doomed = false;
+	kluster_forget_failure(connection);
+	kluster_journal_close(connection);
+	connection->prepared = KLUSTER_NOT_PREPARED;
+	connection->level = 0;
+	connection->depth = 0;
+}

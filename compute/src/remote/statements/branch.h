@@ -1,0 +1,34 @@
+/*
+ * branch.h: the remote transaction on one shard, from its begin until it is rolled back or ready for the commit.
+ */
+#ifndef KLUSTER_BRANCH_H
+#define KLUSTER_BRANCH_H
+
+#include "remote/connections/state.h"
+#include "remote/statements/global_transaction.h"
+
+/* InnoDB takes a snapshot at the first read of any table. Each shard has this one. */
+#define KLUSTER_FIRST_READ "kunlun_sysdb.cluster_info LIMIT 1"
+
+/* Lets the next statement begin a remote transaction, unless there is one. */
+extern void kluster_activate(KlusterConnection *connection);
+
+/*
+ * Returns the statement with the commands that must precede it: a changed lock_timeout, the begin of the remote
+ * transaction, and savepoints up to `level`, the nesting level of the statement. Marks these commands as sent.
+ */
+extern char *kluster_with_preamble(KlusterConnection *connection, const char *sql, int level);
+
+/* Rolls back a branch that is not prepared. Never fails. */
+extern void kluster_undo_branch(KlusterConnection *connection);
+
+/* Resets the state when the remote transaction has ended in any way. */
+extern void kluster_forget_transaction(KlusterConnection *connection);
+
+/* The transaction after which the branches of this backend are named. */
+extern const KlusterGlobalTransaction *kluster_current_transaction(void);
+
+/* Call it when all branches have ended. The next one begins a transaction with another name. */
+extern void kluster_end_global_transaction(void);
+
+#endif

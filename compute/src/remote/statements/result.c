@@ -1,0 +1,380 @@
+/*
+ * result.c: reads the rows of a query from its connection, or from a local store if the connection was needed meanwhile.
+ */
+#include "postgres.h"
+
+#include "access/tupdesc.h"
+#include "catalog/pg_type.h"
+#include "executor/tuptable.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/memutils.h"
+#include "utils/resowner.h"
+#include "utils/tuplestore.h"
+
+#include "base/assertion.h"
+#include "remote/connections/deadlock.h"
+#include "remote/connections/failure.h"
+#include "remote/connections/wait.h"
+#include "remote/connections/wire.h"
+#include "remote/statements/branch.h"
+#include "remote/statements/repetition.h"
+#include "remote/statements/result.h"
+
+struct KlusterResult
+{
+	KlusterConnection *connection;
+	MemoryContext context; /* of this result alone */
+	MemoryContextCallback forget;
+	ResourceOwner owner;
+	char *sql;		   /* the statement */
+	char *text;		   /* with what was sent before it */
+	bool first;		   /* nothing is lost when it is sent again */
+	TimestampTz since; /* time of the first repetition; 0: none */
+	int columns;
+	bool started;	/* the server answered: columns are known */
+	bool delivered; /* some rows */
+	bool ended;
+	bool busy; /* its rows are being read: an error meanwhile means that the others are lost */
+	int level; /* nesting level of the subtransaction that reads them */
+
+	/* Rows that are stored locally. */
+	Tuplestorestate *store;
+	TupleTableSlot *slot;
+	char **values;
+	unsigned long *lengths;
+};
+
+/* Called when the memory of a result is released: its rows will not be read. */
+static void
+forget_result(void *argument)
+{
+	KlusterResult *result = argument;
+
+	if (result->connection->stream == result)
+		result->connection->stream = NULL;
+	if (result->slot != NULL)
+		ExecDropSingleTupleTableSlot(result->slot);
+	result->slot = NULL;
+}
+
+static void
+send_query(KlusterResult *result)
+{
+	KlusterConnection *connection = result->connection;
+	MemoryContext caller = MemoryContextSwitchTo(result->context);
+	bool was_busy = result->busy;
+
+	result->text = kluster_with_preamble(connection, result->sql, result->level);
+	MemoryContextSwitchTo(caller);
+	connection->stream = result;
+	result->busy = true;
+	kluster_send(connection, result->text, 0);
+	result->busy = was_busy;
+	connection->reply_level = result->level;
+}
+
+KlusterResult *
+kluster_start_result(KlusterConnection *connection, const char *sql, int level)
+{
+	MemoryContext context;
+	KlusterResult *result;
+
+	KLUSTER_ASSERT(!connection->in_reply);
+	context = AllocSetContextCreate(CurrentMemoryContext, "kluster result", ALLOCSET_SMALL_SIZES);
+	result = MemoryContextAllocZero(context, sizeof(KlusterResult));
+	result->connection = connection;
+	result->context = context;
+	result->owner = CurrentResourceOwner;
+	result->forget.func = forget_result;
+	result->forget.arg = result;
+	MemoryContextRegisterResetCallback(context, &result->forget);
+	result->first = connection->key.purpose == KLUSTER_DATA && !connection->begun;
+	result->sql = MemoryContextStrdup(context, sql);
+	result->level = level;
+	send_query(result);
+	/*
+	 * A rollback to an earlier savepoint is possible only when no rows are being received, so they are stored
+	 * locally.
+	 */
+	if (connection->depth > level)
+		kluster_store_aside(result);
+	return result;
+}
+
+/* Reads the columns when the answer has arrived. Returns false if the statement had to be sent again. */
+static bool
+begin_rows(KlusterResult *result, KlusterOutcome *outcome)
+{
+	KlusterConnection *connection = result->connection;
+
+	if (!kluster_advance_to_rows(connection, outcome, 0))
+	{
+		if (!kluster_prepare_repetition(connection, result->first, &result->since))
+			kluster_fail(connection, result->sql);
+		send_query(result);
+		return false;
+	}
+	result->started = true;
+	result->columns = connection->rows == NULL ? 0 : (int) mysql_num_fields(connection->rows);
+	if (connection->rows != NULL)
+		return true;
+	result->ended = true;
+	connection->stream = NULL;
+	return true;
+}
+
+/* Ends the result after its last row. */
+static void
+end_rows(KlusterResult *result)
+{
+	KlusterConnection *connection = result->connection;
+
+	result->ended = true;
+	kluster_release_rows(connection);
+	if (!kluster_skip_reply(connection, 0))
+		kluster_fail(connection, result->sql);
+}
+
+static bool
+start_reading(KlusterResult *result, bool wait)
+{
+	while (!result->started)
+	{
+		KlusterOutcome outcome = {result->connection->query_failed, NULL};
+
+		if (result->connection->mysql == NULL ||
+			!(wait ? kluster_finish_step(result->connection, KLUSTER_STEP_QUERY, &outcome, 0)
+				   : kluster_poll_step(result->connection, KLUSTER_STEP_QUERY, &outcome)))
+		{
+			if (result->connection->mysql != NULL)
+				return false;
+			outcome.failed = 1;
+		}
+		begin_rows(result, &outcome);
+	}
+	return true;
+}
+
+static KlusterFetch
+fetch_stored(KlusterResult *result, char ***values, unsigned long **lengths)
+{
+	/*
+	 * A row that is read from disk must exist until the next one is read, which may be longer than the
+	 * caller's memory context.
+	 */
+	MemoryContext caller = MemoryContextSwitchTo(result->context);
+	bool found = tuplestore_gettupleslot(result->store, true, false, result->slot);
+
+	MemoryContextSwitchTo(caller);
+	if (!found)
+		return KLUSTER_END;
+	slot_getallattrs(result->slot);
+	for (int i = 0; i < result->columns; i++)
+	{
+		bytea *value = result->slot->tts_isnull[i] ? NULL : DatumGetByteaPP(result->slot->tts_values[i]);
+
+		result->values[i] = value == NULL ? NULL : VARDATA_ANY(value);
+		result->lengths[i] = value == NULL ? 0 : VARSIZE_ANY_EXHDR(value) - 1;
+	}
+	*values = result->values;
+	*lengths = result->lengths;
+	return KLUSTER_ROW;
+}
+
+/* MySQL reports a deadlock only when the first row is read, after the columns. */
+static bool
+repeats_before_rows(KlusterResult *result)
+{
+	KlusterConnection *connection = result->connection;
+
+	if (result->delivered || !kluster_may_repeat_inserts(connection))
+		return false;
+	kluster_release_rows(connection);
+	connection->in_reply = false;
+	return kluster_repeat_inserts(connection, &result->since);
+}
+
+static KlusterFetch
+fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
+{
+	KlusterConnection *connection = result->connection;
+	KlusterOutcome outcome = {0, NULL};
+
+	if (result->store != NULL)
+		return fetch_stored(result, values, lengths);
+	if (result->ended)
+		return KLUSTER_END;
+	if ((result->started || connection->mysql != NULL) && connection->stream != result)
+		kluster_lost(connection);
+	if (!start_reading(result, wait))
+		return KLUSTER_LATER;
+	if (result->ended)
+		return KLUSTER_END;
+	if (connection->waits == 0)
+		kluster_start_step(connection, KLUSTER_STEP_FETCH, &outcome);
+	if (!(wait ? kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0)
+			   : kluster_poll_step(connection, KLUSTER_STEP_FETCH, &outcome)))
+	{
+		if (connection->mysql == NULL)
+			kluster_lost(connection);
+		return KLUSTER_LATER;
+	}
+	if (outcome.row == NULL)
+	{
+		if (mysql_errno(connection->mysql) != 0)
+		{
+			if (!repeats_before_rows(result))
+				kluster_fail(connection, result->sql);
+			result->started = false;
+			send_query(result);
+			return fetch(result, wait, values, lengths);
+		}
+		end_rows(result);
+		return KLUSTER_END;
+	}
+	result->delivered = true;
+	*values = outcome.row;
+	*lengths = mysql_fetch_lengths(connection->rows);
+	return KLUSTER_ROW;
+}
+
+int
+kluster_columns(KlusterResult *result)
+{
+	result->busy = true;
+	start_reading(result, true);
+	result->busy = false;
+	return result->columns;
+}
+
+bool
+kluster_fetch(KlusterResult *result, char ***values, unsigned long **lengths)
+{
+	KlusterFetch fetched;
+
+	result->busy = true;
+	fetched = fetch(result, true, values, lengths);
+	result->busy = false;
+	return fetched == KLUSTER_ROW;
+}
+
+KlusterFetch
+kluster_try_fetch(KlusterResult *result, char ***values, unsigned long **lengths)
+{
+	KlusterFetch fetched;
+
+	result->busy = true;
+	fetched = fetch(result, false, values, lengths);
+	result->busy = false;
+	return fetched;
+}
+
+pgsocket
+kluster_result_socket(KlusterResult *result)
+{
+	if (result->store != NULL || result->ended || result->connection->mysql == NULL)
+		return PGINVALID_SOCKET;
+	return mysql_get_socket(result->connection->mysql);
+}
+
+bool
+kluster_result_waits(KlusterResult *result)
+{
+	return kluster_result_socket(result) != PGINVALID_SOCKET && result->connection->waits != 0;
+}
+
+void
+kluster_check_source(KlusterResult *result)
+{
+	if (kluster_result_socket(result) == PGINVALID_SOCKET)
+		return;
+	if (kluster_has_moved(result->connection))
+		kluster_give_up(result->connection);
+	else
+		kluster_check_deadlock(result->connection);
+}
+
+void
+kluster_close(KlusterResult *result)
+{
+	/* Its file on disk belongs to the transaction, whose end would report it as missing. */
+	if (result->store != NULL)
+		tuplestore_end(result->store);
+	/* The next statement on the connection discards the remaining rows. */
+	MemoryContextDelete(result->context);
+}
+
+/* Creates the local store: columns of bytes, each with a zero byte at its end. */
+static Tuplestorestate *
+make_store(KlusterResult *result)
+{
+	TupleDesc columns = CreateTemplateTupleDesc(result->columns);
+	ResourceOwner caller = CurrentResourceOwner;
+	Tuplestorestate *store;
+
+	for (int i = 0; i < result->columns; i++)
+		TupleDescInitEntry(columns, (AttrNumber) (i + 1), NULL, BYTEAOID, -1, 0);
+	result->slot = MakeSingleTupleTableSlot(columns, &TTSOpsMinimalTuple);
+	result->values = palloc0(sizeof(char *) * (result->columns + 1));
+	result->lengths = palloc0(sizeof(unsigned long) * (result->columns + 1));
+	CurrentResourceOwner = result->owner;
+	store = tuplestore_begin_heap(false, false, work_mem);
+	CurrentResourceOwner = caller;
+	return store;
+}
+
+static void
+store_row(KlusterResult *result, Tuplestorestate *store, MemoryContext scratch, char **row,
+		  unsigned long *lengths)
+{
+	MemoryContext caller = MemoryContextSwitchTo(scratch);
+	Datum *values = palloc(sizeof(Datum) * (result->columns + 1));
+	bool *nulls = palloc(sizeof(bool) * (result->columns + 1));
+
+	for (int i = 0; i < result->columns; i++)
+	{
+		nulls[i] = row[i] == NULL;
+		values[i] =
+			nulls[i] ? (Datum) 0 : PointerGetDatum(cstring_to_text_with_len(row[i], (int) lengths[i] + 1));
+	}
+	MemoryContextSwitchTo(result->context);
+	tuplestore_putvalues(store, result->slot->tts_tupleDescriptor, values, nulls);
+	MemoryContextSwitchTo(caller);
+	MemoryContextReset(scratch);
+}
+
+void
+kluster_store_aside(KlusterResult *result)
+{
+	MemoryContext caller = MemoryContextSwitchTo(result->context);
+	MemoryContext scratch = AllocSetContextCreate(result->context, "kluster row", ALLOCSET_DEFAULT_SIZES);
+	Tuplestorestate *store;
+	char **row;
+	unsigned long *lengths;
+
+	result->busy = true;
+	start_reading(result, true);
+	store = make_store(result);
+	while (fetch(result, true, &row, &lengths) == KLUSTER_ROW)
+		store_row(result, store, scratch, row, lengths);
+	result->store = store;
+	result->busy = false;
+	MemoryContextDelete(scratch);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_keep_rows(KlusterConnection *connection)
+{
+	if (connection->in_reply && connection->later == NULL && connection->stream != NULL)
+		kluster_store_aside(connection->stream);
+}
+
+bool
+kluster_outlives(KlusterConnection *connection, int level)
+{
+	if (!connection->in_reply || connection->reply_level >= level)
+		return false;
+	return connection->later != NULL || (connection->stream != NULL && !connection->stream->busy);
+}

@@ -1,0 +1,24 @@
+/*
+ * result.h: the rows of a query. connection.h has the functions that read them.
+ */
+#ifndef KLUSTER_RESULT_H
+#define KLUSTER_RESULT_H
+
+#include "remote/connections/state.h"
+
+/* Like kluster_query_start(), for a connection that is free. */
+extern KlusterResult *kluster_start_result(KlusterConnection *connection, const char *sql, int level);
+
+/* Stores the remaining rows locally, so that the connection can be used. */
+extern void kluster_store_aside(KlusterResult *result);
+
+/* Stores the rows that a cursor or scan still expects locally, because the remote transaction ends. */
+extern void kluster_keep_rows(KlusterConnection *connection);
+
+/*
+ * Does the running statement belong to subtransactions outside of this level, in their current state? Then
+ * the end of a subtransaction of this level does not affect it.
+ */
+extern bool kluster_outlives(KlusterConnection *connection, int level);
+
+#endif

@@ -1,0 +1,168 @@
+/*
+ * statement.c: executes statements on a connection that may still be busy with an earlier one.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "utils/memutils.h"
+
+#include "base/assertion.h"
+#include "remote/connections/connect.h"
+#include "remote/connections/failure.h"
+#include "remote/connections/level.h"
+#include "remote/connections/settle.h"
+#include "remote/connections/wire.h"
+#include "remote/statements/branch.h"
+#include "remote/statements/journal.h"
+#include "remote/statements/repetition.h"
+#include "remote/statements/result.h"
+#include "remote/statements/statement.h"
+
+static char *
+with_preamble(KlusterConnection *connection, const char *sql)
+{
+	return kluster_with_preamble(connection, sql, kluster_writing_level());
+}
+
+static void
+make_free(KlusterConnection *connection)
+{
+	if (!connection->in_reply)
+		return;
+	if (connection->later != NULL)
+		kluster_await(connection);
+	else if (connection->stream != NULL)
+		kluster_store_aside(connection->stream);
+	else
+		kluster_settle_reply(connection, 0);
+	/* Without a remote transaction, a new connection can be used instead. */
+	if (connection->mysql == NULL && !connection->begun)
+		kluster_make_ready(connection);
+	if (connection->mysql == NULL)
+		kluster_lost(connection);
+}
+
+bool
+kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, uint64 *affected)
+{
+	bool first = !connection->begun;
+	TimestampTz since = 0;
+	char *text;
+
+	make_free(connection);
+	text = with_preamble(connection, sql);
+	while (!kluster_try_execute(connection, text, 0))
+	{
+		if (kluster_violates_foreign_key(connection))
+			return false;
+		if (!kluster_prepare_repetition(connection, first, &since))
+			kluster_fail(connection, sql);
+		pfree(text);
+		text = with_preamble(connection, sql);
+	}
+	if (affected != NULL)
+		*affected = (uint64) mysql_affected_rows(connection->mysql);
+	pfree(text);
+	return true;
+}
+
+void
+kluster_execute(KlusterConnection *connection, const char *sql, uint64 *affected)
+{
+	if (!kluster_execute_unless_linked(connection, sql, affected))
+		kluster_fail(connection, sql);
+}
+
+void
+kluster_execute_later(KlusterConnection *connection, const char *sql)
+{
+	MemoryContext caller;
+
+	KLUSTER_ASSERT(connection->active && connection->written);
+	if (!connection->begun)
+	{
+		kluster_execute(connection, sql, NULL);
+		kluster_journal_insert(connection, sql);
+		kluster_blame(connection, NULL);
+		return;
+	}
+	make_free(connection);
+	KLUSTER_ASSERT(connection->later == NULL);
+	caller = MemoryContextSwitchTo(TopMemoryContext);
+	connection->later = with_preamble(connection, sql);
+	MemoryContextSwitchTo(caller);
+	kluster_journal_insert(connection, sql);
+	kluster_send(connection, connection->later, 0);
+}
+
+/*
+ * Keeps an error for the subtransaction to which the statement belongs, because an inner one could catch it.
+ */
+static void
+keep_failure(KlusterConnection *connection)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
+
+	kluster_forget_failure(connection);
+	connection->failure = CopyErrorData();
+	connection->failure_level = connection->reply_level;
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_await(KlusterConnection *connection)
+{
+	TimestampTz since = 0;
+	char *sql;
+
+	if (connection->later == NULL)
+		return;
+	/* The statement itself is part of the journal, so it was repeated too. */
+	if (kluster_receive(connection, 0) || kluster_repeat_inserts(connection, &since))
+	{
+		kluster_forget_later(connection);
+		kluster_blame(connection, NULL);
+		return;
+	}
+	sql = connection->later == NULL ? NULL : pstrdup(connection->later);
+	kluster_forget_later(connection);
+	PG_TRY();
+	{
+		kluster_fail(connection, sql);
+	}
+	PG_CATCH();
+	{
+		if (connection->reply_level < GetCurrentTransactionNestLevel())
+			keep_failure(connection);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+KlusterResult *
+kluster_query_start(KlusterConnection *connection, const char *sql, int level)
+{
+	make_free(connection);
+	return kluster_start_result(connection, sql, level);
+}
+
+KlusterResult *
+kluster_query(KlusterConnection *connection, const char *sql)
+{
+	KlusterResult *result = kluster_query_start(connection, sql, kluster_writing_level());
+
+	(void) kluster_columns(result);
+	return result;
+}
+
+bool
+kluster_has_row(KlusterConnection *connection, const char *sql)
+{
+	KlusterResult *result = kluster_query(connection, sql);
+	char **values;
+	unsigned long *lengths;
+	bool found = kluster_fetch(result, &values, &lengths);
+
+	kluster_close(result);
+	return found;
+}

@@ -1,0 +1,118 @@
+/*
+ * commit_gate.c: the gate is a lock on the end of the commit log.
+ *
+ * The log's primary key begins with an increasing number, so each decision is inserted behind the last row. A locking
+ * read of that gap makes these inserts wait. Writers do nothing for the gate, and pay nothing while nobody closes it.
+ *
+ * An insert that got its number earlier can still pass. Its transaction was prepared before, so the caller finds it on
+ * the shards and asks for its decision. That read is a locking one too: it waits for the insert, or keeps it out.
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "base/quote.h"
+#include "base/settings.h"
+#include "remote/connections/connect.h"
+#include "remote/connections/wait.h"
+#include "remote/connections/wire.h"
+#include "remote/statements/global_transaction.h"
+#include "remote/transactions/commit_gate.h"
+#include "remote/transactions/commit_log.h"
+#include "topology/topology.h"
+
+/* The gate has its own connection, because the usual one may be in a transaction with DDL. */
+#define GATE_CONNECTION 1
+
+/* The metadata server opens the gate of a backend that has been silent for this time. */
+#define SILENT_SECONDS 2
+
+/* In ms; shorter than a failover of the metadata server, whose new primary would not know the gate. */
+#define LONGEST_MILLISECONDS 1000
+
+/* Readers take turns. Their locks do not conflict, so together they could keep the gate closed for ever. */
+static char *
+turn_name(void)
+{
+	return psprintf("'kluster_gate_%u'", kluster_topology()->cluster_id);
+}
+
+void
+kluster_close_gate(KlusterGate *gate)
+{
+	StringInfoData sql;
+
+	gate->connection = kluster_reach(KLUSTER_METADATA, GATE_CONNECTION);
+	initStringInfo(&sql);
+	appendStringInfo(&sql,
+					 "SET SESSION wait_timeout = %d; DO GET_LOCK(%s, %d);"
+					 " SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION; SELECT 1 FROM ",
+					 SILENT_SECONDS, turn_name(), Max(kluster_failover_timeout, SILENT_SECONDS));
+	kluster_append_commit_log(&sql);
+	appendStringInfo(&sql, " FORCE INDEX (PRIMARY) WHERE id >= " INT64_FORMAT " FOR SHARE", PG_INT64_MAX);
+	kluster_execute(gate->connection, sql.data, NULL);
+	gate->closed_at = GetCurrentTimestamp();
+}
+
+static char *
+decisions_query(List *transactions)
+{
+	StringInfoData sql;
+	ListCell *cell;
+
+	initStringInfo(&sql);
+	foreach(cell, transactions)
+	{
+		const KlusterGlobalTransaction *transaction = lfirst(cell);
+
+		/* One query for each, because MySQL could read and lock the whole log for a list of keys. */
+		appendStringInfo(&sql, "%s(SELECT %d, next_txn_cmd FROM ", sql.len == 0 ? "" : " UNION ALL ",
+						 foreach_current_index(cell));
+		kluster_append_commit_log(&sql);
+		appendStringInfo(&sql, " WHERE comp_node_id = %u AND txn_id = " UINT64_FORMAT " FOR SHARE)",
+						 transaction->comp_id, kluster_transaction_number(transaction));
+	}
+	return sql.data;
+}
+
+List *
+kluster_committed_of(KlusterGate *gate, List *transactions)
+{
+	List *committed = NIL;
+	KlusterResult *result;
+	char **values;
+	unsigned long *lengths;
+
+	if (transactions == NIL)
+		return NIL;
+	result = kluster_query(gate->connection, decisions_query(transactions));
+	while (kluster_fetch(result, &values, &lengths))
+		if (strcmp(values[1], "commit") == 0)
+			committed = lappend(committed, list_nth(transactions, atoi(values[0])));
+	kluster_close(result);
+	return committed;
+}
+
+bool
+kluster_open_gate(KlusterGate *gate)
+{
+	KlusterConnection *connection = gate->connection;
+	bool in_time = !TimestampDifferenceExceeds(gate->closed_at, GetCurrentTimestamp(), LONGEST_MILLISECONDS);
+	char *sql = psprintf("COMMIT; DO RELEASE_LOCK(%s); SET SESSION wait_timeout = DEFAULT", turn_name());
+
+	if (!kluster_try_execute(connection, sql, 0))
+	{
+		kluster_abandon_gate(gate);
+		return false;
+	}
+	gate->connection = NULL;
+	return in_time && !kluster_has_moved(connection);
+}
+
+void
+kluster_abandon_gate(KlusterGate *gate)
+{
+	if (gate->connection != NULL)
+		kluster_drop(gate->connection);
+	gate->connection = NULL;
+}

@@ -1,0 +1,181 @@
+/*
+ * commit_log.c: records and reads commit decisions.
+ *
+ * The unique key (comp_node_id, txn_id) allows one decision per transaction: 'commit' by the compute node or
+ * 'abort' by the manager, whichever is inserted first. If the answer to the insert is lost, or the metadata
+ * server was replaced, the insert is repeated and the row is read. Only one of the two inserts can succeed,
+ * so the result is certain.
+ *
+ * With schema changes, the insert is a part of their MySQL transaction, which cannot be continued after a
+ * lost connection. In this case the second insert is 'abort'.
+ */
+#include "postgres.h"
+
+#include <mysqld_error.h>
+
+#include "miscadmin.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "base/caught.h"
+#include "base/quote.h"
+#include "base/settings.h"
+#include "remote/connections/failure.h"
+#include "remote/connections/settle.h"
+#include "remote/connections/wire.h"
+#include "remote/statements/global_transaction.h"
+#include "remote/transactions/commit_log.h"
+#include "topology/topology.h"
+
+/* In µs, between attempts to reach the metadata server. */
+#define PAUSE_MICROSECONDS 200000L
+
+/* In ms; minimum time, regardless of kluster.failover_timeout. */
+#define SHORTEST_MILLISECONDS 5000L
+
+void
+kluster_open_commit_log(void)
+{
+	KlusterConnection *connection = kluster_metadata_connection();
+
+	/* An unread result would block the connection for the decision. */
+	if (connection->in_reply)
+	{
+		kluster_settle(connection, 0);
+		kluster_metadata_connection();
+	}
+}
+
+void
+kluster_append_commit_log(StringInfo out)
+{
+	const KlusterTopology *topology = kluster_topology();
+
+	kluster_append_identifier(out, topology->metadata_database);
+	appendStringInfoChar(out, '.');
+	kluster_append_identifier(out, psprintf("commit_log_%s", topology->cluster_name));
+}
+
+/* Inserts a decision. Returns MySQL's error code; 0 on success; CR_* if the outcome is unknown. */
+static unsigned int
+insert_decision(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
+				const char *command, const char *shards, TimestampTz until)
+{
+	StringInfoData sql;
+	unsigned int code = 0;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "INSERT INTO ");
+	kluster_append_commit_log(&sql);
+	appendStringInfo(&sql,
+					 " (comp_node_id, txn_id, next_txn_cmd, written_shards) VALUES (%u, " UINT64_FORMAT
+					 ", '%s', ",
+					 transaction->comp_id, kluster_transaction_number(transaction), command);
+	kluster_append_literal(&sql, shards, strlen(shards));
+	appendStringInfoChar(&sql, ')');
+	kluster_settle(connection, until);
+	if (connection->mysql == NULL || !kluster_try_execute(connection, sql.data, until))
+		code = kluster_error_code(connection);
+	pfree(sql.data);
+	return code;
+}
+
+/* Reads the decision about a transaction. */
+static KlusterDecision
+read_decision(KlusterConnection *connection, const KlusterGlobalTransaction *transaction)
+{
+	StringInfoData sql;
+	KlusterResult *result;
+	KlusterDecision decision = KLUSTER_UNDECIDED;
+	char **values;
+	unsigned long *lengths;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT next_txn_cmd FROM ");
+	kluster_append_commit_log(&sql);
+	appendStringInfo(&sql, " WHERE comp_node_id = %u AND txn_id = " UINT64_FORMAT, transaction->comp_id,
+					 kluster_transaction_number(transaction));
+	result = kluster_query(connection, sql.data);
+	if (kluster_fetch(result, &values, &lengths) && values[0] != NULL)
+		decision = strcmp(values[0], "commit") == 0 ? KLUSTER_DECIDED_COMMIT : KLUSTER_DECIDED_ABORT;
+	kluster_close(result);
+	return decision;
+}
+
+/* One attempt to find the decision after the answer to an insert was lost. `again`: it may still be a commit. */
+static KlusterDecision
+try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards, bool again,
+				TimestampTz until)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile KlusterDecision decision = KLUSTER_UNDECIDED;
+
+	PG_TRY();
+	{
+		KlusterConnection *connection = kluster_metadata_connection();
+
+		switch (insert_decision(connection, transaction, again ? "commit" : "abort", again ? shards : "[]",
+								until))
+		{
+			case 0:
+				decision = again ? KLUSTER_DECIDED_COMMIT : KLUSTER_DECIDED_ABORT;
+				break;
+			case ER_DUP_ENTRY:
+				decision = read_decision(connection, transaction);
+				break;
+			default:
+				kluster_drop(connection);
+		}
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+	return decision;
+}
+
+/*
+ * Inserts the decision, and repeats it after a deadlock or a lock timeout, which leave nothing behind. With
+ * schema changes, the insert is a part of their transaction and is not repeated.
+ */
+static unsigned int
+insist_on_commit(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
+				 const char *shards, bool with_ddl, TimestampTz until)
+{
+	for (;;)
+	{
+		unsigned int code = insert_decision(connection, transaction, "commit", shards, until);
+
+		if ((code != ER_LOCK_DEADLOCK && code != ER_LOCK_WAIT_TIMEOUT) || with_ddl ||
+			GetCurrentTimestamp() >= until)
+			return code;
+	}
+}
+
+KlusterDecision
+kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *shards,
+					  const KlusterLogTransaction *ddl)
+{
+	long milliseconds = Max(kluster_failover_timeout * 1000L, SHORTEST_MILLISECONDS);
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
+	KlusterConnection *connection = kluster_metadata_connection();
+	KlusterDecision decision = KLUSTER_UNDECIDED;
+
+	unsigned int code = insist_on_commit(connection, transaction, shards, ddl != NULL, until);
+
+	/* With schema changes, the decision is committed by their MySQL transaction. */
+	if (code == 0 && (ddl == NULL || ddl->commit(until)))
+		return KLUSTER_DECIDED_COMMIT;
+	if (code != ER_DUP_ENTRY || ddl != NULL)
+		kluster_drop(connection);
+	for (;;)
+	{
+		decision = try_to_find_out(transaction, shards, ddl == NULL, until);
+		if (decision != KLUSTER_UNDECIDED || GetCurrentTimestamp() >= until)
+			return decision;
+		pg_usleep(PAUSE_MICROSECONDS);
+	}
+}

@@ -1,0 +1,105 @@
+/*
+ * wait_graph.c: finds cycles of waiting transactions that no single shard can see.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/hsearch.h"
+
+#include "remote/connections/state.h"
+#include "remote/statements/global_transaction.h"
+#include "remote/transactions/wait_graph.h"
+
+typedef struct Transaction
+{
+	char name[KLUSTER_XID_ROOM];			/* key */
+	uint32 shard;							/* where it was seen first */
+	bool is_spanning;						/* it waits or holds locks on another shard too */
+	List *holders;							/* the transactions that it waits for */
+	const struct Transaction *reached_from; /* the start of the last search that came here */
+} Transaction;
+
+struct KlusterWaitGraph
+{
+	HTAB *by_name;
+	List *transactions;
+};
+
+KlusterWaitGraph *
+kluster_new_wait_graph(void)
+{
+	KlusterWaitGraph *graph = palloc0(sizeof(KlusterWaitGraph));
+	HASHCTL control = {.keysize = KLUSTER_XID_ROOM,
+					   .entrysize = sizeof(Transaction),
+					   .hcxt = CurrentMemoryContext};
+
+	graph->by_name = hash_create("kluster waits", 64, &control, HASH_ELEM | HASH_STRINGS | HASH_CONTEXT);
+	return graph;
+}
+
+static Transaction *
+seen_on(KlusterWaitGraph *graph, uint32 shard, const char *name)
+{
+	bool found;
+	Transaction *transaction = hash_search(graph->by_name, name, HASH_ENTER, &found);
+
+	if (!found)
+	{
+		transaction->shard = shard;
+		transaction->is_spanning = false;
+		transaction->holders = NIL;
+		transaction->reached_from = NULL;
+		graph->transactions = lappend(graph->transactions, transaction);
+	}
+	transaction->is_spanning |= transaction->shard != shard;
+	return transaction;
+}
+
+void
+kluster_add_wait(KlusterWaitGraph *graph, uint32 shard, const char *waiter, const char *holder)
+{
+	Transaction *waiting = seen_on(graph, shard, waiter);
+
+	waiting->holders = lappend(waiting->holders, seen_on(graph, shard, holder));
+}
+
+/* Is there a cycle through `start` without a younger transaction that could end instead? */
+static bool
+is_youngest_of_cycle(const Transaction *start)
+{
+	List *open = list_copy(start->holders);
+
+	while (open != NIL)
+	{
+		Transaction *next = llast(open);
+
+		CHECK_FOR_INTERRUPTS();
+		open = list_delete_last(open);
+		if (next == start)
+		{
+			list_free(open);
+			return true;
+		}
+		if (next->reached_from != start &&
+			!(next->is_spanning && kluster_is_younger(next->name, start->name)))
+			open = list_concat(open, next->holders);
+		next->reached_from = start;
+	}
+	return false;
+}
+
+List *
+kluster_deadlock_victims(KlusterWaitGraph *graph)
+{
+	List *victims = NIL;
+	ListCell *cell;
+
+	foreach(cell, graph->transactions)
+	{
+		Transaction *transaction = lfirst(cell);
+
+		if (transaction->is_spanning && is_youngest_of_cycle(transaction))
+			victims = lappend(victims, makeString(transaction->name));
+	}
+	return victims;
+}
