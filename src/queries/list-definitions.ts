@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { definitionLogTable } from '../catalog/logs/cluster-logs.ts';
+import { definitionLogTable, initialDefinition } from '../catalog/logs/cluster-logs.ts';
 import { restoreTimeText } from '../backups/core/restore-time.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId } from '../core/ids.ts';
@@ -78,8 +78,8 @@ export const listDefinitions = defineImmediateJob<Services>()({
       return sql.rows(
         `SELECT id, UNIX_TIMESTAMP(when_logged) AS at, db_name, schema_name, search_path, objname, objtype, optype, role_name, sql_src
            FROM ${quoteIdentifier(definitionLogTable(cluster.name))}
-          WHERE id < ? AND optype <> 'remap_shardid' ORDER BY id DESC LIMIT ?`,
-        [before, limit],
+          WHERE id < ? AND optype <> 'remap_shardid' AND sql_src <> ? ORDER BY id DESC LIMIT ?`,
+        [before, initialDefinition, limit],
         definitionOf,
       );
     }, signal);

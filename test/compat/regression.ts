@@ -17,6 +17,7 @@ const settings = [
   "lc_monetary = 'C'",
   "lc_numeric = 'C'",
   "lc_time = 'C'",
+  "default_text_search_config = 'pg_catalog.english'",
   "bytea_output = 'hex'",
   "timezone_abbreviations = 'Default'",
 ];

@@ -50,6 +50,9 @@ export async function computeNodeSettings(
   };
 }
 
+/** As on compute nodes that an agent has configured. The servers of tests keep the file that initdb has written. */
+export const simpleTextSearch = ['default_text_search_config=pg_catalog.simple'] as const;
+
 async function addAccount(server: MetadataServer): Promise<void> {
   const { port, user, password } = server.options('mysql');
   await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), async (session) => {

@@ -23,8 +23,13 @@ afterAll(async () => {
 });
 
 /** For all tests of one file; `id` is its number in the cluster. It is stopped after the last test. */
-export async function startSecondComputeNode(first: ComputeNode, id: number, port: number) {
-  const server = await startPostgresServer('127.0.0.1', port, await computeNodeSettings());
+export async function startSecondComputeNode(
+  first: ComputeNode,
+  id: number,
+  port: number,
+  parameters: readonly string[] = [],
+) {
+  const server = await startPostgresServer('127.0.0.1', port, await computeNodeSettings(parameters));
   ofThisFile.push(() => server.stop());
   const { hostaddr, password } = server.address;
   const open = async (database: string, user: string, secret: string): Promise<Client> => {

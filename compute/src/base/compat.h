@@ -28,6 +28,9 @@
 #include "parser/parse_relation.h"
 #include "storage/latch.h"
 #include "storage/lock.h"
+#include "storage/proc.h"
+#include "storage/procarray.h"
+#include "storage/sinvaladt.h"
 #include "utils/acl.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -368,6 +371,17 @@ kluster_unsupported_demand(const Constraint *constraint)
 		return "NOT ENFORCED is not supported in a column, write CHECK (...) NOT ENFORCED as a constraint of the table";
 #endif
 	return NULL;
+}
+
+/* The process with the schema pg_temp_<number>; NULL if there is none. */
+static inline PGPROC *
+kluster_owner_of_temporary_schema(int number)
+{
+#if PG_VERSION_NUM >= 170000
+	return ProcNumberGetProc(number);
+#else
+	return BackendIdGetProc(number);
+#endif
 }
 
 /* Does this transaction hold a lock of exactly this mode on a table of the current database? */

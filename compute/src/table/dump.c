@@ -24,7 +24,9 @@
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
 #include "parser/parsetree.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
@@ -32,6 +34,7 @@
 
 #include "base/sibling_column.h"
 #include "table/dump.h"
+#include "table/partition_shard.h"
 #include "table/table_shape.h"
 
 #define PROGRAM "pg_dump"
@@ -177,6 +180,46 @@ hide_extension(Query *query)
 	}
 }
 
+typedef struct Hiding
+{
+	const Query *query;
+	bool keeps_shards;
+} Hiding;
+
+static Node *
+without_parameters(Node *node, void *argument)
+{
+	const Hiding *hiding = argument;
+	Var *column = node != NULL && IsA(node, Var) ? (Var *) node : NULL;
+	ListCell *cell;
+
+	if (column == NULL || column->varattno != Anum_pg_class_reloptions ||
+		rt_fetch(column->varno, hiding->query->rtable)->relid != RelationRelationId)
+		return expression_tree_mutator(node, without_parameters, argument);
+	foreach(cell, kluster_partition_shards())
+	{
+		const char *shard = strVal(lfirst(cell));
+		Const *parameter =
+			makeConst(TEXTOID, -1, C_COLLATION_OID, -1,
+					  CStringGetTextDatum(psprintf(KLUSTER_SHARD_PARAMETER "%s", shard)), false, false);
+
+		if (!hiding->keeps_shards || (strcmp(shard, "all") != 0 && kluster_shard_with_id(shard) == NULL))
+			node = (Node *) makeFuncExpr(F_ARRAY_REMOVE, TEXTARRAYOID, list_make2(node, parameter),
+										 C_COLLATION_OID, C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+	}
+	return node;
+}
+
+/* Plain PostgreSQL would refuse the shard for new partitions, and a cluster would refuse one that was deleted. */
+static void
+hide_partition_shards(Query *query)
+{
+	Hiding hiding = {query, kluster_dumps_foreign_tables()};
+
+	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
+		query->targetList = (List *) without_parameters((Node *) query->targetList, &hiding);
+}
+
 /* Does the query read one sharded table, and none that inherits from it? Reading it runs no code of others as this role. */
 static bool
 reads_sharded_table(const Query *query)
@@ -191,9 +234,12 @@ kluster_begin_dump_plan(Query *query, const char *text)
 {
 	int level;
 
-	if (text == NULL || !kluster_is_dump() || is_backup())
+	if (text == NULL || !kluster_is_dump())
 		return 0;
-	check_options(text);
+	if (!is_backup())
+		check_options(text);
+	if (strstr(text, "reloptions") != NULL)
+		hide_partition_shards(query);
 	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
 		return 0;
 	hide_extension(query);

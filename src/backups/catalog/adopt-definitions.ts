@@ -4,7 +4,7 @@ import type { ClusterId } from '../../core/ids.ts';
 import { quoteIdentifier } from '../../engines/mysql/session/quote.ts';
 import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { definitionLogTable } from '../../catalog/logs/cluster-logs.ts';
+import { definitionLogTable, initialDefinition } from '../../catalog/logs/cluster-logs.ts';
 import { metadataPurpose } from '../../catalog/compute-access.ts';
 import { clusterScope, type Credential } from '../../trust/catalog/credentials.ts';
 import { definitionsLock, lockDefinitions } from '../../catalog/logs/definitions-lock.ts';
@@ -96,7 +96,8 @@ async function alreadyAdopted(
 ): Promise<number | null> {
   const found = await session.rows(
     `SELECT id, txn_id, initiator, objtype, objname FROM ${quoteIdentifier(definitionLogTable(cluster.name))}
-      ORDER BY id LIMIT ${String(log.length + 1)}`,
+      WHERE sql_src <> ? ORDER BY id LIMIT ${String(log.length + 1)}`,
+    [initialDefinition],
   );
   if (found.length === 0) return null;
   const same = log.every((entry, index) => {

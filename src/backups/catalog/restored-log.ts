@@ -32,7 +32,9 @@ export function restoredLog(
     `ALTER ROLE ${quoteIdentifier(application.user)} PASSWORD ${quoteText(verifier)}`,
   ];
   const byManager = (source: string): LoggedDefinition => definedBy(superuser, source);
-  return [...roles.map(byManager), ...log, ...ending.map(byManager)].map((entry) => ({
+  // The restored log has the setting if its cluster had it.
+  const beginning = ['ALTER DATABASE postgres RESET default_text_search_config', ...roles];
+  return [...beginning.map(byManager), ...log, ...ending.map(byManager)].map((entry) => ({
     ...entry,
     sql_src: withShardNumbers(entry.sql_src, shards),
   }));

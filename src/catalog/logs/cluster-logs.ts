@@ -7,6 +7,14 @@ import type { Sql } from '../database/sql.ts';
 export const commitLogTable = (clusterName: string): string => `commit_log_${clusterName}`;
 export const definitionLogTable = (clusterName: string): string => `ddl_ops_log_${clusterName}`;
 
+/**
+ * The first entry in the log of a new cluster. Clusters of earlier versions lack it, and keep the configuration `simple`
+ * with which they have stored words (`compute/src/definitions/statements/ddl_database.h`). No other entry has this
+ * text, because those of compute nodes and of restores begin with a comment.
+ */
+export const initialDefinition =
+  "ALTER DATABASE postgres SET default_text_search_config = 'pg_catalog.english'";
+
 const partitionName = (id: ComputeNodeId): string => `p${String(id)}`;
 
 /**
@@ -30,11 +38,23 @@ export class ClusterLogs {
     }, signal);
   }
 
+  /** For a cluster that has no compute node yet. `superuser`: a role that each of them will have. */
+  async begin(sql: Sql, clusterName: string, superuser: string): Promise<void> {
+    const log = quoteIdentifier(definitionLogTable(clusterName));
+    await sql.execute(
+      `INSERT INTO ${log} (objname, db_name, schema_name, user_name, role_name, search_path, optype, objtype, sql_src,
+                           sql_storage_node, target_shard_id, initiator, txn_id)
+       SELECT '', 'postgres', '', ?, ?, 'pg_catalog', 'alter', 'db', ?, '', 0, 0, 0 FROM DUAL
+        WHERE NOT EXISTS (SELECT 1 FROM ${log})`,
+      [superuser, superuser, initialDefinition],
+    );
+  }
+
   /** Whether the cluster has definitions besides the default ones. */
   async hasDefinitions(sql: Sql, clusterName: string): Promise<boolean> {
     const found = await sql.rows(
-      `SELECT id FROM ${quoteIdentifier(definitionLogTable(clusterName))} LIMIT 1`,
-      [],
+      `SELECT id FROM ${quoteIdentifier(definitionLogTable(clusterName))} WHERE sql_src <> ? LIMIT 1`,
+      [initialDefinition],
       (row) => numberOf(row, 'id'),
     );
     return found.length > 0;

@@ -28,11 +28,7 @@ const options = [
 
 /** As SQLAlchemy's README.unittests.rst asks for. */
 async function makeDatabase(server: SqlAddress): Promise<void> {
-  await runStatements(server, 'postgres', [
-    'DROP DATABASE IF EXISTS test',
-    'CREATE DATABASE test',
-    'ALTER DATABASE test SET default_text_search_config = english',
-  ]);
+  await runStatements(server, 'postgres', ['DROP DATABASE IF EXISTS test', 'CREATE DATABASE test']);
   await runStatements(server, 'test', [
     ...['test_schema', 'test_schema_2'].map((name) => `CREATE SCHEMA ${name}`),
     ...['hstore', 'citext', 'btree_gist'].map((name) => `CREATE EXTENSION ${name}`),

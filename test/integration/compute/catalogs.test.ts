@@ -120,6 +120,9 @@ test('a dump is the same as that of PostgreSQL, and both servers restore it with
   for (const server of servers)
     await run('psql', ['-v', 'ON_ERROR_STOP=1', '-c', dumpedSchema], 'dumped', server);
   await run('psql', ['-c', 'GRANT EXECUTE ON FUNCTION kluster.shards() TO PUBLIC'], 'dumped');
+  const spread = 'CREATE TABLE spread (id int) PARTITION BY HASH (id)';
+  await run('psql', ['-c', `${spread} WITH (shard = 2)`], 'dumped');
+  await run('psql', ['-c', spread], 'dumped', pair.plainAddress);
   for (const options of [['--inserts'], ['--table=heir'], ['--include-foreign-data=other'], []])
     expect(lines(await run('pg_dump', options, 'dumped'))).toEqual(
       lines(await run('pg_dump', options, 'dumped', pair.plainAddress)),
@@ -138,7 +141,7 @@ test('a dump is the same as that of PostgreSQL, and both servers restore it with
 test('a dump with foreign data makes the same tables on the same shards in another database', async () => {
   await pair.run(`INSERT INTO item (code, price) VALUES ('a', 1), ('b', 2); INSERT INTO part VALUES (1, 1, '2026-01-31');
     INSERT INTO note VALUES (1, 1, 'a', NULL), (2, 2, 'b', 1)`);
-  await compute.query(`CREATE TABLE zone (id int PRIMARY KEY) PARTITION BY LIST (id);
+  await compute.query(`CREATE TABLE zone (id int PRIMARY KEY) PARTITION BY LIST (id) WITH (shard = 2);
     CREATE TABLE zone_1 PARTITION OF zone FOR VALUES IN (1) WITH (shard = 1); CREATE TABLE zone_2 PARTITION OF zone DEFAULT WITH (shard = 2);
     CREATE TABLE area (zone int REFERENCES zone); INSERT INTO zone VALUES (1), (2); INSERT INTO area VALUES (1), (2)`);
   const options = ['--exclude-schema=kluster', '--include-foreign-data=kluster'];
@@ -149,6 +152,7 @@ test('a dump with foreign data makes the same tables on the same shards in anoth
   await compute.query('CREATE DATABASE copy');
   await run('psql', ['-X', '-q', '-v', 'ON_ERROR_STOP=1', '-f', file], 'copy');
   expect(lines(await dump('copy'))).toEqual(lines(first));
+  expect(first).toContain("PARTITION BY LIST (id)\nWITH (shard='2');");
   await expect(run('psql', ['-c', 'DELETE FROM zone_2'], 'copy')).rejects.toThrow('violates foreign key');
   await compute.query('DROP DATABASE copy');
   await compute.query('DROP TABLE area, zone');

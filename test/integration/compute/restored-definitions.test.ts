@@ -17,6 +17,7 @@ import { defineApplicationRole } from '../../../src/engines/postgres/application
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { awaitDefinitions } from '../../../src/engines/postgres/definitions.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { simpleTextSearch } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
@@ -64,6 +65,9 @@ async function define(one: Client): Promise<void> {
     'CREATE TABLE log (day date, what text) PARTITION BY RANGE (day)',
     "CREATE TABLE log_1 PARTITION OF log FOR VALUES FROM ('2020-01-01') TO ('2021-01-01') WITH (shard = 1)",
     "CREATE TABLE log_2 PARTITION OF log FOR VALUES FROM ('2021-01-01') TO ('2022-01-01') WITH (shard = 2)",
+    'CREATE TABLE spread (id int) PARTITION BY LIST (id) WITH (shard = 1)',
+    'CREATE TABLE spread_1 PARTITION OF spread FOR VALUES IN (1); INSERT INTO spread VALUES (1)',
+    'CREATE TABLE later (id int) PARTITION BY LIST (id); ALTER TABLE later SET (shard = 2)',
     'CREATE VIEW good AS SELECT id FROM here WHERE m = $$good$$',
     `CREATE FUNCTION fill() RETURNS trigger LANGUAGE plpgsql SET kluster.default_shard = 2
        AS $$ BEGIN NEW.v := coalesce(NEW.v, 'filled'); RETURN NEW; END $$`,
@@ -109,6 +113,7 @@ async function everything(open: (database: string) => Promise<Client>): Promise<
     'anywhere',
     'mirrored',
     'log',
+    'spread',
     'good',
     'copied',
     'raw',
@@ -118,6 +123,8 @@ async function everything(open: (database: string) => Promise<Client>): Promise<
   ])
     rows.push([name, (await session.query(`SELECT * FROM ${name} ORDER BY 1`)).rows]);
   rows.push((await (await open('second')).query('SELECT * FROM t')).rows);
+  for (const database of ['postgres', 'second'])
+    rows.push(await first(await open(database), 'SHOW default_text_search_config'));
   return rows;
 }
 
@@ -125,7 +132,7 @@ const arrived = (address: SqlAddress, upTo: number): Promise<void> =>
   withPostgres(address, signal, (session) => awaitDefinitions(session, 'comp', upTo, signal));
 
 beforeAll(async () => {
-  src = await startComputeNode(15_621);
+  src = await startComputeNode(15_621, simpleTextSearch);
   await withPostgres(src.address, signal, (session) =>
     defineApplicationRole(session, { user: 'abc', password: 'Src-1' }),
   );
@@ -144,6 +151,8 @@ beforeAll(async () => {
   dstId = await catalog.clusters.insert({ name: dstName, nickName: 'dst', haMode: 'no_rep' });
   const metadata = newMetadataAccount(dstId);
   await catalog.computeAccess.allow(dstName, metadata);
+  // Unlike `src`, which is like a cluster of an earlier version, it begins with English text search.
+  await database.write((sql) => catalog.clusterLogs.begin(sql, dstName, 'postgres'), signal);
   await catalog.credentials.putMissing(clusterScope(dstId), {
     [metadataPurpose]: metadata,
     compute_superuser: { user: 'postgres', password: '' },
@@ -161,7 +170,10 @@ beforeAll(async () => {
       shards: topology.shards.map((shard) => ({ ...shard, id: shard.id + 1, name: `dst_${shard.name}` })),
     },
   };
-  nodes = [await startSecondComputeNode(dst, 11, 15_622), await startSecondComputeNode(dst, 12, 15_623)];
+  nodes = [
+    await startSecondComputeNode(dst, 11, 15_622, simpleTextSearch),
+    await startSecondComputeNode(dst, 12, 15_623, simpleTextSearch),
+  ];
   for (const { address } of nodes)
     await withPostgres(address, signal, (session) =>
       defineApplicationRole(session, { user: 'abc', password: 'Dst-1' }),
@@ -185,6 +197,7 @@ test('another cluster has them, and its clients see them only when all are there
   const [one, two] = nodes;
   if (one === undefined || two === undefined) throw new Error('two compute nodes are needed');
   const client = await one.session({ user: 'abc', password: 'Dst-1' });
+  expect(await first(client, 'SHOW default_text_search_config')).toBe('pg_catalog.english');
   const ended = new Promise((resolve) => client.once('end', resolve));
   const cluster = { id: dstId, name: dstName, shards: shardNumbers };
   for (const [index, { hostaddr, port }] of src.shards.entries()) {
@@ -229,7 +242,7 @@ test('the interrupted statement is undone, and new objects use the shard numbers
 });
 
 test('a compute node that is added later gets the same state, also after an interruption', async () => {
-  const three = await startSecondComputeNode(dst, 13, 15_624);
+  const three = await startSecondComputeNode(dst, 13, 15_624, simpleTextSearch);
   const superuser = await three.session();
   for (let killed = 0; killed < 3 && (await first(superuser, followed)) !== true; await sleep(5)) {
     const { rowCount } = await superuser.query(
@@ -247,6 +260,9 @@ test('a compute node that is added later gets the same state, also after an inte
   }
   const second = await three.session({ database: 'second' });
   expect(await first(second, 'SHOW kluster.default_shard')).toBe('3');
+  const named =
+    "SELECT array(SELECT reloptions[1] FROM pg_class WHERE relname IN ('later', 'spread') ORDER BY relname)";
+  expect(await first(superuser, named)).toEqual(['shard=3', 'shard=2']);
 });
 
 test('a cluster with definitions of its own is refused', async () => {

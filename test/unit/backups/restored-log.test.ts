@@ -36,6 +36,7 @@ test("the application's role keeps the password of this cluster, all others thei
   );
   expect(log.map(({ sql_src: source }) => source.replace(/SCRAM-SHA-256[^']*/u, 'new'))).toEqual(
     [
+      'ALTER DATABASE postgres RESET default_text_search_config',
       `CREATE ROLE "abc" LOGIN CREATEDB CREATEROLE PASSWORD E'of the other cluster'`,
       'GRANT ALL ON DATABASE postgres TO "abc"',
       'GRANT ALL ON SCHEMA public TO "abc"',

@@ -52,6 +52,10 @@ OPTIONS (
     managed 'true',
     shard '1'
 );
+CREATE TABLE public.parts (
+)
+PARTITION BY LIST (id)
+WITH (shard='2');
 `;
   expect(ordinaryTables(dumped)).toBe(`CREATE TABLE public."a b" (
     id integer NOT NULL,
@@ -64,6 +68,9 @@ COMMENT ON TABLE public."a b" IS 'CREATE FOREIGN TABLE';
 CREATE TABLE public.heir (
 )
 INHERITS (public."a b");
+CREATE TABLE public.parts (
+)
+PARTITION BY LIST (id);
 `);
 });
 

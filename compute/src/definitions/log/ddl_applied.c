@@ -18,9 +18,10 @@
 #include "utils/snapmgr.h"
 
 #include "definitions/log/ddl_applied.h"
-#include "definitions/log/ddl_entry.h"
+#include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
+#include "definitions/log/ddl_session.h"
 #include "base/elevation.h"
 
 /*
@@ -127,42 +128,6 @@ set_for_entry(const char *name, const char *value)
 	(void) set_config_option(name, value, PGC_SUSET, PGC_S_SESSION, GUC_ACTION_LOCAL, true, ERROR, false);
 }
 
-/*
- * Applies the settings in the comment at the start of the text: a line of `name=value` pairs, with each value
- * quoted as an SQL literal.
- */
-static const char *
-apply_settings(const char *source)
-{
-	const char *start = source + strlen("/*kluster ");
-	const char *end;
-	char *list;
-	char *pair;
-	char *rest;
-
-	if (strncmp(source, "/*kluster ", strlen("/*kluster ")) != 0 || (end = strstr(start, "*/ ")) == NULL)
-		return source;
-	list = pnstrdup(start, end - start);
-	for (pair = strtok_r(list, ";", &rest); pair != NULL; pair = strtok_r(NULL, ";", &rest))
-	{
-		char *value = strchr(pair, '=');
-
-		if (value == NULL)
-			continue;
-		*value++ = '\0';
-		if (strcmp(pair, KLUSTER_RESTORED_SHARDS) == 0)
-		{
-			kluster_set_restored_shards(value);
-			continue;
-		}
-		/* Settings are applied as a superuser, so no others may be allowed here. */
-		if (!kluster_is_meaningful_setting(pair))
-			elog(ERROR, "an entry of the DDL log sets \"%s\"", pair);
-		set_for_entry(pair, value);
-	}
-	return end + strlen("*/ ");
-}
-
 static void
 execute_source(const char *source)
 {
@@ -188,6 +153,7 @@ execute_source(const char *source)
 			if (kluster_needs_no_replay(statement->utilityStmt))
 				continue;
 			PushActiveSnapshot(GetTransactionSnapshot());
+			kluster_clear_way(statement->utilityStmt);
 			ProcessUtility(statement, source, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver,
 						   NULL);
 			if (ActiveSnapshotSet())
@@ -222,6 +188,7 @@ apply_now(const KlusterLoggedEntry *entry)
 	int context;
 	Oid session = role_of(entry->user);
 	Oid role = role_of(entry->role);
+	const char *source = kluster_apply_settings(entry->source);
 
 	set_for_entry("search_path", entry->search_path);
 	/* The first compute node has made these checks, unless its session had turned them off, as every dump does. */
@@ -230,8 +197,7 @@ apply_now(const KlusterLoggedEntry *entry)
 	SetSessionAuthorization(session, superuser_arg(session));
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(role, context | SECURITY_RESTRICTED_OPERATION);
-	kluster_set_restored_shards(NULL);
-	execute_source(apply_settings(entry->source));
+	execute_source(source);
 	SetUserIdAndSecContext(user, context);
 	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
 }

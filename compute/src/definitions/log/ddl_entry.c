@@ -6,140 +6,26 @@
 #include <ctype.h>
 
 #include "catalog/namespace.h"
-#include "catalog/pg_class.h"
 #include "commands/defrem.h"
-#include "lib/stringinfo.h"
 #include "libpq/crypt.h"
 #include "nodes/makefuncs.h"
 #include "nodes/parsenodes.h"
 #include "tcop/cmdtag.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
-#include "utils/guc.h"
-#include "utils/lsyscache.h"
 
 #include "base/compat.h"
 #include "definitions/log/ddl_entry.h"
-
-/*
- * Settings that decide what a definition does. The usual value is left out of an entry, so that compute nodes of a
- * version that does not know the setting can apply it.
- */
-static const struct
-{
-	const char *name;
-	const char *usual; /* NULL: none */
-} meaningful_settings[] = {
-	{"TimeZone", NULL},
-	{"DateStyle", "ISO, MDY"},
-	{"IntervalStyle", "postgres"},
-	{"standard_conforming_strings", "on"},
-	{"array_nulls", "on"},
-	{"backslash_quote", "safe_encoding"},
-	{"transform_null_equals", "off"},
-	{"xmloption", "content"},
-	{"timezone_abbreviations", "Default"},
-};
-
-static bool
-is_temporary_relation(const RangeVar *name)
-{
-	Oid relid;
-
-	if (name == NULL)
-		return false;
-	if (name->relpersistence == RELPERSISTENCE_TEMP)
-		return true;
-	relid = RangeVarGetRelid(name, NoLock, true);
-	return OidIsValid(relid) && get_rel_persistence(relid) == RELPERSISTENCE_TEMP;
-}
-
-/* Does this name create a temporary object? */
-static bool
-becomes_temporary(const RangeVar *name)
-{
-	if (name->relpersistence == RELPERSISTENCE_TEMP)
-		return true;
-	if (name->schemaname != NULL)
-		return strcmp(name->schemaname, "pg_temp") == 0 ||
-			   strncmp(name->schemaname, "pg_temp_", strlen("pg_temp_")) == 0;
-	return isTempNamespace(RangeVarGetCreationNamespace(name));
-}
-
-static bool
-is_drop_of_temporary(const DropStmt *drop)
-{
-	int temporary = 0;
-	ListCell *cell;
-
-	switch (drop->removeType)
-	{
-		case OBJECT_TABLE:
-		case OBJECT_VIEW:
-		case OBJECT_INDEX:
-		case OBJECT_SEQUENCE:
-			break;
-		default:
-			return false;
-	}
-	foreach(cell, drop->objects)
-		if (is_temporary_relation(makeRangeVarFromNameList(lfirst(cell))))
-			temporary++;
-	if (temporary > 0 && temporary < list_length(drop->objects))
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("cannot drop temporary objects and others in one statement")));
-	return temporary > 0;
-}
-
-bool
-kluster_is_temporary(Node *statement)
-{
-	switch (nodeTag(statement))
-	{
-		case T_CreateStmt:
-			return becomes_temporary(castNode(CreateStmt, statement)->relation);
-		case T_CreateTableAsStmt:
-			return becomes_temporary(castNode(CreateTableAsStmt, statement)->into->rel);
-		case T_CreateSeqStmt:
-			return becomes_temporary(castNode(CreateSeqStmt, statement)->sequence);
-		case T_ViewStmt:
-			return becomes_temporary(castNode(ViewStmt, statement)->view);
-		case T_DropStmt:
-			return is_drop_of_temporary(castNode(DropStmt, statement));
-		case T_AlterTableStmt:
-			return is_temporary_relation(castNode(AlterTableStmt, statement)->relation);
-		case T_IndexStmt:
-			return is_temporary_relation(castNode(IndexStmt, statement)->relation);
-		case T_RenameStmt:
-			return is_temporary_relation(castNode(RenameStmt, statement)->relation);
-		case T_AlterObjectSchemaStmt:
-			return is_temporary_relation(castNode(AlterObjectSchemaStmt, statement)->relation);
-		case T_AlterSeqStmt:
-			return is_temporary_relation(castNode(AlterSeqStmt, statement)->sequence);
-		case T_CreateTrigStmt:
-			return is_temporary_relation(castNode(CreateTrigStmt, statement)->relation);
-		case T_RuleStmt:
-			return is_temporary_relation(castNode(RuleStmt, statement)->relation);
-		case T_CommentStmt:
-		{
-			CommentStmt *comment = castNode(CommentStmt, statement);
-
-			if (comment->objtype == OBJECT_TABLE || comment->objtype == OBJECT_VIEW ||
-				comment->objtype == OBJECT_SEQUENCE)
-				return is_temporary_relation(makeRangeVarFromNameList(castNode(List, comment->object)));
-			return false;
-		}
-		default:
-			return false;
-	}
-}
+#include "definitions/log/ddl_session.h"
+#include "definitions/log/ddl_temporary.h"
 
 /* Kinds of objects that exist separately on each server. */
 static bool
 is_of_server(ObjectType type)
 {
 	return type == OBJECT_TABLESPACE || type == OBJECT_PUBLICATION || type == OBJECT_SUBSCRIPTION ||
-		   type == OBJECT_PUBLICATION_NAMESPACE || type == OBJECT_PUBLICATION_REL;
+		   type == OBJECT_PUBLICATION_NAMESPACE || type == OBJECT_PUBLICATION_REL ||
+		   type == OBJECT_LARGEOBJECT;
 }
 
 /* Does the statement concern an object that exists separately on each server? */
@@ -288,48 +174,6 @@ name_operation(const char *tag, KlusterLogEntry *entry)
 			entry->object_type = object_types[i].type;
 }
 
-bool
-kluster_is_meaningful_setting(const char *name)
-{
-	for (size_t i = 0; i < lengthof(meaningful_settings); i++)
-		if (strcmp(meaningful_settings[i].name, name) == 0)
-			return true;
-	return false;
-}
-
-/*
- * Time zone names in angle brackets may contain any characters. They must not end the list of settings or add
- * to it.
- */
-static void
-check_setting(const char *name, const char *value)
-{
-	if (strchr(value, ';') != NULL || strstr(value, "*/") != NULL)
-		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("cannot run DDL while %s is \"%s\"", name, value)));
-}
-
-static char *
-settings_text(void)
-{
-	StringInfoData out;
-
-	initStringInfo(&out);
-	for (size_t i = 0; i < lengthof(meaningful_settings); i++)
-	{
-		const char *name = meaningful_settings[i].name;
-		const char *usual = meaningful_settings[i].usual;
-		const char *value = GetConfigOption(name, false, false);
-
-		check_setting(name, value);
-		/* The value at the start of the session is not enough: it can come from the role or the client. */
-		if (usual == NULL || strcmp(value, usual) != 0 ||
-			strcmp(value, GetConfigOptionResetString(name)) != 0)
-			appendStringInfo(&out, "%s%s=%s", out.len > 0 ? ";" : "", name, value);
-	}
-	return out.data;
-}
-
 static DefElem *
 password_of(Node *statement, const char **role)
 {
@@ -426,6 +270,6 @@ kluster_read_entry(PlannedStmt *planned, const char *source)
 	}
 	name_operation(GetCommandTagName(CreateCommandTag(planned->utilityStmt)), &entry);
 	entry.source = without_password(planned->utilityStmt, source, text, (int) (start - source));
-	entry.settings = settings_text();
+	entry.settings = kluster_session_settings();
 	return entry;
 }

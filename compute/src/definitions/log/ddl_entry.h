@@ -16,16 +16,10 @@
  */
 extern bool kluster_is_logged(Node *statement);
 
-/* Does it concern only temporary objects? */
-extern bool kluster_is_temporary(Node *statement);
-
 /*
  * Creates the log entry of a statement before its execution. Replaces passwords by their verifiers, also in
  * the statement itself.
  */
 extern KlusterLogEntry kluster_read_entry(PlannedStmt *planned, const char *source);
-
-/* Can an entry contain this setting? Only settings that change the meaning of the statement are allowed. */
-extern bool kluster_is_meaningful_setting(const char *name);
 
 #endif

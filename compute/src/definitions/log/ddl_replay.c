@@ -31,6 +31,7 @@
 
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
+#include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
 #include "base/ddl_settings.h"
@@ -73,6 +74,7 @@ give_up(const KlusterLoggedEntry *entry, MemoryContext context)
 	MemoryContextSwitchTo(context);
 	failure = CopyErrorData();
 	kluster_ddl_note_failure(entry->id, entry->database, entry->source, failure->message);
+	kluster_end_sessions_in_way(failure);
 	PG_RE_THROW();
 }
 

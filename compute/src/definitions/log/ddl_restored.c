@@ -9,6 +9,7 @@
 #include "nodes/parsenodes.h"
 
 #include "definitions/log/ddl_restored.h"
+#include "definitions/log/ddl_text.h"
 
 /*
  * A number without a shard. It is used for tables whose shard was deleted before the backup; a later entry of
@@ -85,8 +86,7 @@ renumber_setting(VariableSetStmt *setting)
 {
 	ListCell *cell;
 
-	if (setting == NULL || setting->name == NULL ||
-		pg_strcasecmp(setting->name, "kluster.default_shard") != 0)
+	if (setting->name == NULL || pg_strcasecmp(setting->name, "kluster.default_shard") != 0)
 		return;
 	foreach(cell, setting->args)
 	{
@@ -102,16 +102,6 @@ renumber_setting(VariableSetStmt *setting)
 	}
 }
 
-static void
-renumber_function_settings(List *options)
-{
-	ListCell *cell;
-
-	foreach(cell, options)
-		if (strcmp(lfirst_node(DefElem, cell)->defname, "set") == 0)
-			renumber_setting(castNode(VariableSetStmt, lfirst_node(DefElem, cell)->arg));
-}
-
 void
 kluster_renumber_shards(Node *statement)
 {
@@ -119,6 +109,8 @@ kluster_renumber_shards(Node *statement)
 
 	if (restored == NULL)
 		return;
+	foreach(cell, kluster_set_clauses(statement))
+		renumber_setting(lfirst(cell));
 	switch (nodeTag(statement))
 	{
 		case T_CreateStmt:
@@ -134,20 +126,9 @@ kluster_renumber_shards(Node *statement)
 		case T_AlterTableStmt:
 			/* A move of a table to another shard. */
 			foreach(cell, castNode(AlterTableStmt, statement)->cmds)
-				if (lfirst_node(AlterTableCmd, cell)->subtype == AT_GenericOptions)
+				if (lfirst_node(AlterTableCmd, cell)->subtype == AT_GenericOptions ||
+					lfirst_node(AlterTableCmd, cell)->subtype == AT_SetRelOptions)
 					renumber_options(castNode(List, lfirst_node(AlterTableCmd, cell)->def));
-			break;
-		case T_AlterDatabaseSetStmt:
-			renumber_setting(castNode(AlterDatabaseSetStmt, statement)->setstmt);
-			break;
-		case T_AlterRoleSetStmt:
-			renumber_setting(castNode(AlterRoleSetStmt, statement)->setstmt);
-			break;
-		case T_CreateFunctionStmt:
-			renumber_function_settings(castNode(CreateFunctionStmt, statement)->options);
-			break;
-		case T_AlterFunctionStmt:
-			renumber_function_settings(castNode(AlterFunctionStmt, statement)->actions);
 			break;
 		default:
 			break;

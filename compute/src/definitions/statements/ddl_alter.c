@@ -53,6 +53,7 @@
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/foreign_key.h"
+#include "table/partition_shard.h"
 #include "table/table_shape.h"
 
 /* A key or index to define after PostgreSQL's part of the statement. */
@@ -565,7 +566,10 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 			return false;
 		case AT_SetRelOptions:
 		case AT_ResetRelOptions:
-			kluster_refuse_move(alteration->relid, castNode(List, command->def));
+			kluster_alter_shard(alteration->relid, command);
+			if (command->def == NULL || (command->subtype == AT_ResetRelOptions &&
+										 kluster_partition_shard(alteration->relid) != NULL))
+				return false;
 			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE;
 		case AT_ClusterOn:
 		case AT_DropCluster:

@@ -32,6 +32,7 @@
 #include "definitions/tables/ddl_rows.h"
 #include "base/ddl_settings.h"
 #include "definitions/tables/ddl_track.h"
+#include "table/partition_shard.h"
 #include "table/table_shape.h"
 
 static void
@@ -146,18 +147,40 @@ logged_shard(const CreateStmt *statement)
 	return shard;
 }
 
-/* The shard for the table: from the statement, from the log, or chosen here. */
+/*
+ * The shard that the partitioned table names; NULL: none. A new partition must not fail because this shard was deleted, so
+ * the log decides where it is. But the log has only the shard of the first table of a CREATE SCHEMA.
+ */
 static char *
-choose_shard(CreateStmt *statement, uint32 beside)
+shard_of_parent(Oid parent, bool is_first)
 {
-	char *shard = take_shard(statement);
+	char *shard = kluster_shard_for_partitions(parent);
+	const KlusterShard *found;
+
+	if (shard == NULL || strcmp(shard, "all") == 0)
+		return shard;
+	if (kluster_replaying())
+		return is_first ? NULL : shard;
+	if (!is_first)
+		kluster_check_shard(shard);
+	found = kluster_shard_with_id(shard);
+	if (found != NULL && !found->mirrors_only)
+		return shard;
+	ereport(NOTICE,
+			(errmsg("the partition goes to another shard, because the one for table \"%s\" accepts no tables",
+					get_rel_name(parent)),
+			 errhint("Name another shard with ALTER TABLE ... SET (shard = ...).")));
+	return NULL;
+}
+
+/* The shard for a table that names none: from its partitioned table, from the log, or chosen here. */
+static char *
+choose_shard(const CreateStmt *statement, Oid parent, uint32 beside)
+{
+	char *shard = OidIsValid(parent) ? shard_of_parent(parent, beside == 0) : NULL;
 
 	if (shard != NULL)
-	{
-		if (!kluster_replaying())
-			kluster_check_shard(shard);
 		return shard;
-	}
 	if (kluster_replaying())
 		return psprintf("%u", logged_shard(statement));
 	return psprintf("%u", beside != 0 ? beside : choose_by_itself(statement));
@@ -204,8 +227,9 @@ typedef struct Creation
 {
 	RangeVar *name;
 	Oid relid;
-	Oid parent;	 /* of a partition */
-	char *shard; /* NULL: partitioned */
+	Oid parent;			   /* of a partition */
+	char *shard;		   /* NULL: partitioned */
+	char *partition_shard; /* that a partitioned table names; NULL: none */
 	KlusterExecute execute;
 } Creation;
 
@@ -229,6 +253,8 @@ create_relation(Creation *creation, CreateStmt *statement)
 	creation->relid = RangeVarGetRelid(statement->relation, NoLock, false);
 	if (creation->shard != NULL)
 		kluster_keep_default_identity(creation->relid);
+	if (creation->partition_shard != NULL)
+		kluster_set_partition_shard(creation->relid, creation->partition_shard);
 	kluster_track_creation(creation->relid);
 	if (!OidIsValid(creation->parent))
 		return;
@@ -303,15 +329,19 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 {
 	Creation creation = {.execute = execute};
 	List *parts;
+	char *named;
 
 	check_statement(statement);
 	if (statement->partbound != NULL)
 		creation.parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations),
 										   ShareUpdateExclusiveLock, false);
-	if (statement->partspec == NULL)
-		creation.shard = choose_shard(statement, beside);
-	else if (take_shard(statement) != NULL)
-		refuse(statement, "a partitioned table has no shard, its partitions have");
+	named = take_shard(statement);
+	if (named != NULL && !kluster_replaying())
+		kluster_check_shard(named);
+	if (statement->partspec != NULL)
+		creation.partition_shard = named;
+	else
+		creation.shard = named != NULL ? named : choose_shard(statement, creation.parent, beside);
 	parts = transformCreateStmt(statement, source);
 	while (parts != NIL)
 	{

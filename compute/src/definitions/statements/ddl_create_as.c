@@ -19,10 +19,10 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "base/compat.h"
+#include "definitions/log/ddl_text.h"
 #include "definitions/statements/ddl_create.h"
 #include "definitions/tables/ddl_track.h"
 
@@ -89,13 +89,8 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 												RelationGetRelationName(relation)));
 	for (int i = 0; i < descriptor->natts; i++)
 	{
-		Form_pg_attribute attribute = TupleDescAttr(descriptor, i);
-
-		appendStringInfo(&out, "%s%s %s", i == 0 ? "" : ", ", quote_identifier(NameStr(attribute->attname)),
-						 format_type_extended(attribute->atttypid, attribute->atttypmod,
-											  FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY));
-		if (attribute->attcollation != get_typcollation(attribute->atttypid))
-			appendStringInfo(&out, " COLLATE %s", generate_collation_name(attribute->attcollation));
+		appendStringInfoString(&out, i == 0 ? "" : ", ");
+		kluster_append_column(&out, TupleDescAttr(descriptor, i));
 	}
 	table_close(relation, NoLock);
 	appendStringInfo(&out, ") WITH (shard = %s)", mirrored ? "all" : psprintf("%u", shard));

@@ -1,5 +1,5 @@
 /*
- * ddl_database.c: the template and the locale of a new database.
+ * ddl_database.c: the template, the locale and the language of a new database.
  */
 #include "postgres.h"
 
@@ -8,15 +8,21 @@
 #include "access/xact.h"
 #include "catalog/indexing.h"
 #include "catalog/pg_database.h"
+#include "catalog/pg_db_role_setting.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
+#include "executor/spi.h"
+#include "parser/parser.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/elevation.h"
 #include "definitions/statements/ddl_database.h"
 
 #define TEMPLATE "template1"
+#define TEXT_SEARCH "default_text_search_config"
+#define ENGLISH "pg_catalog.english"
 
 static HeapTuple
 database_row(const char *name)
@@ -107,4 +113,46 @@ kluster_set_locale(const char *database, const KlusterLocale *locale)
 	row = heap_modify_tuple(database_row(database), RelationGetDescr(catalog), values, nulls, replaces);
 	CatalogTupleUpdate(catalog, &row->t_self, row);
 	table_close(catalog, NoLock);
+}
+
+/* Has an operator chosen another language for the whole server? */
+static bool
+has_other_language(void)
+{
+	KlusterElevation elevation = kluster_elevate();
+	bool found;
+
+	SPI_connect();
+	if (SPI_execute("SELECT FROM pg_file_settings WHERE applied AND name = '" TEXT_SEARCH "'"
+					" AND setting NOT IN ('english', '" ENGLISH "')",
+					false, 1) != SPI_OK_SELECT)
+		elog(ERROR, "cannot read the configuration files");
+	found = SPI_processed > 0;
+	SPI_finish();
+	kluster_end_elevation(&elevation);
+	return found;
+}
+
+bool
+kluster_set_text_search(const AlterDatabaseSetStmt *statement)
+{
+	if (statement->setstmt->name == NULL || strcmp(statement->setstmt->name, TEXT_SEARCH) != 0)
+		return false;
+	AlterSetting(get_database_oid(statement->dbname, false), InvalidOid, statement->setstmt);
+	return true;
+}
+
+char *
+kluster_search_in_english(const char *database, const char *creation)
+{
+	char *change =
+		psprintf("ALTER DATABASE %s SET " TEXT_SEARCH " = '" ENGLISH "'", quote_identifier(database));
+
+	if (has_other_language())
+		return pstrdup(creation);
+	CommandCounterIncrement();
+	(void) kluster_set_text_search(
+		castNode(AlterDatabaseSetStmt, linitial_node(RawStmt, raw_parser(change, RAW_PARSE_DEFAULT))->stmt));
+	/* The first statement may end with a comment. */
+	return psprintf("%s\n; %s", creation, change);
 }

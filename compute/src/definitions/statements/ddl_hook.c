@@ -27,6 +27,10 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/elevation.h"
+#include "definitions/log/ddl_temporary.h"
+#include "definitions/log/ddl_text.h"
+#include "definitions/statements/ddl_matview.h"
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_create.h"
@@ -85,6 +89,9 @@ static uint32 created_at = 0;
 
 /* The table or index that the outermost statement has defined without PostgreSQL; InvalidOid: none. */
 static Oid defined = InvalidOid;
+
+/* Can the outermost statement compute values for the rows of a sharded table? */
+static bool computes_rows = false;
 
 /* The statement whose parts execute_part() executes. */
 static const Call *current = NULL;
@@ -313,6 +320,8 @@ drop_objects(const Call *call, DropStmt *statement)
 			PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "DROP INDEX CONCURRENTLY");
 		statement->concurrent = false;
 	}
+	/* An entry is applied in one transaction. */
+	statement->concurrent = statement->concurrent && !kluster_replaying();
 	pass_on(call);
 }
 
@@ -422,31 +431,42 @@ create_rule(const Call *call, const RuleStmt *statement)
 }
 
 static void
-create_database(const Call *call, CreatedbStmt *statement)
+create_database(const Call *call, CreatedbStmt *statement, KlusterLogEntry *entry)
 {
 	KlusterLocale locale = kluster_adapt_database(statement);
 
 	pass_on(call);
 	kluster_set_locale(statement->dbname, &locale);
+	if (entry->source != NULL)
+		entry->source = kluster_search_in_english(statement->dbname, entry->source);
+}
+
+/*
+ * Ends the sessions on this compute node, also those of other roles: the database was dropped in the cluster already, so they
+ * cannot keep it.
+ */
+static void
+follow_dropped_database(const Call *call, DropdbStmt *statement)
+{
+	KlusterElevation elevation = kluster_elevate();
+
+	statement->missing_ok = true;
+	statement->options = list_make1(makeDefElem("force", NULL, -1));
+	pass_on(call);
+	kluster_end_elevation(&elevation);
 }
 
 static void
 drop_database(const Call *call, DropdbStmt *statement)
 {
-	if (kluster_replaying())
+	if (was_permitted(call))
 	{
-		/*
-		 * Ends the sessions on this compute node: the database was dropped in the cluster already, so they
-		 * cannot keep it.
-		 */
-		statement->missing_ok = true;
-		statement->options = list_make1(makeDefElem("force", NULL, -1));
+		follow_dropped_database(call, statement);
+		return;
 	}
-	else
-		kluster_refuse_if_moving_from(statement->dbname);
+	kluster_refuse_if_moving_from(statement->dbname);
 	pass_on(call);
-	if (!kluster_replaying())
-		kluster_drop_database_at_shards(statement->dbname);
+	kluster_drop_database_at_shards(statement->dbname);
 }
 
 /* InvalidOid if IF NOT EXISTS has found the table `before`. */
@@ -521,12 +541,25 @@ create_table_as(const Call *call, CreateTableAsStmt *statement, KlusterLogEntry 
 		complete(call, CMDTAG_SELECT, rows);
 }
 
+/* Executes another statement instead of the current one, with its event triggers. */
+static void
+execute_instead(Node *statement)
+{
+	Call call = *current;
+
+	call.planned = copyObject(call.planned);
+	call.planned->utilityStmt = statement;
+	pass_on(&call);
+}
+
 /* Executes a statement that must be applied to the whole cluster. */
 static void
 define(const Call *call, KlusterLogEntry *entry)
 {
 	Node *statement = call->planned->utilityStmt;
 
+	if (was_permitted(call) && kluster_apply_to_materialized_view(statement, execute_instead))
+		return;
 	switch (nodeTag(statement))
 	{
 		case T_CreateStmt:
@@ -591,7 +624,11 @@ define(const Call *call, KlusterLogEntry *entry)
 			kluster_sequence_altered(castNode(AlterSeqStmt, statement));
 			break;
 		case T_CreatedbStmt:
-			create_database(call, castNode(CreatedbStmt, statement));
+			create_database(call, castNode(CreatedbStmt, statement), entry);
+			break;
+		case T_AlterDatabaseSetStmt:
+			if (!was_permitted(call) || !kluster_set_text_search(castNode(AlterDatabaseSetStmt, statement)))
+				pass_on(call);
 			break;
 		case T_DropdbStmt:
 			drop_database(call, castNode(DropdbStmt, statement));
@@ -612,6 +649,30 @@ check_rights(const Call *call)
 	kluster_check_remote_rights(call->planned->utilityStmt);
 }
 
+/* Other compute nodes do not compute the rows of a table, so they would not run the functions that do it. */
+static void
+check_nesting(const Call *call)
+{
+	if (depth > 0 && call->context == PROCESS_UTILITY_QUERY && computes_rows)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("a function cannot run DDL while CREATE TABLE AS or ALTER TABLE calls it"),
+						errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
+}
+
+static void
+log_entry(KlusterLogEntry *entry, const PlannedStmt *written, const char *source)
+{
+	char *settled;
+
+	CommandCounterIncrement();
+	kluster_check_temporary_dependents();
+	settled = kluster_settled_text(written, source);
+	if (settled != NULL)
+		entry->source = settled;
+	entry->shard = created_at;
+	kluster_work_log(entry);
+}
+
 /* Executes the statement; the outermost one takes the definitions lock before and is logged afterwards. */
 static void
 define_and_log(const Call *call)
@@ -620,11 +681,21 @@ define_and_log(const Call *call)
 	bool log = outermost && !kluster_replaying();
 	KlusterLogEntry entry = {0};
 	const Call *outer = current;
+	const PlannedStmt *volatile written = NULL;
 
+	check_nesting(call);
 	if (outermost)
+	{
+		Node *statement = call->planned->utilityStmt;
+
 		created_at = 0;
+		computes_rows = log && (IsA(statement, CreateTableAsStmt) || IsA(statement, AlterTableStmt)) &&
+						kluster_fires_own_events(statement);
+	}
 	if (log)
 	{
+		kluster_check_temporary_sources(call->planned->utilityStmt);
+		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
 		kluster_work_begin();
 		/*
@@ -655,9 +726,8 @@ define_and_log(const Call *call)
 	depth--;
 	current = outer;
 	kluster_track_end(false);
-	entry.shard = created_at;
 	if (log && entry.source != NULL)
-		kluster_work_log(&entry);
+		log_entry(&entry, written, call->source);
 }
 
 static void
@@ -753,6 +823,23 @@ handle_rows(Call *call)
 	return true;
 }
 
+/* EXPLAIN ANALYZE creates the table without this hook, so only this compute node would have it. */
+static void
+check_explain(const ExplainStmt *statement)
+{
+	Node *explained = castNode(Query, statement->query)->utilityStmt;
+	bool executes = false;
+	ListCell *cell;
+
+	foreach(cell, statement->options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "analyze") == 0)
+			executes = defGetBoolean(lfirst(cell));
+	if (executes && explained != NULL && IsA(explained, CreateTableAsStmt) && concerns_cluster(explained))
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("EXPLAIN ANALYZE cannot create a permanent table or a materialized view"),
+						errhint("Explain the query alone, or create a temporary table.")));
+}
+
 void
 kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only,
 						ProcessUtilityContext context, ParamListInfo parameters,
@@ -769,6 +856,8 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		return;
 	}
 	check_rights(&call);
+	if (IsA(planned->utilityStmt, ExplainStmt))
+		check_explain(castNode(ExplainStmt, planned->utilityStmt));
 	if (handle_rows(&call))
 		return;
 	if (!concerns_cluster(planned->utilityStmt))

@@ -12,6 +12,7 @@
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/acl.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
@@ -19,11 +20,13 @@
 
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_place.h"
 #include "definitions/log/ddl_store.h"
 #include "table/foreign_key.h"
 #include "table/options.h"
+#include "table/partition_shard.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
 
@@ -127,14 +130,40 @@ refuse(Oid relid, const DefElem *parameter)
 					errhint("On a machine of the cluster, run:%s", commands_for(relid, shards, to))));
 }
 
-void
-kluster_refuse_move(Oid relid, const List *parameters)
+/* Is this a partitioned table, with no partition that would have to move for the parameter? */
+static bool
+needs_no_move(Oid relid, const DefElem *parameter)
 {
-	const ListCell *cell;
+	char *to;
+
+	if (get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE || parameter->arg == NULL)
+		return false;
+	to = defGetString((DefElem *) parameter);
+	kluster_check_shard(to);
+	return list_delete_int(shards_of(relid),
+						   strcmp(to, "all") == 0 ? KLUSTER_ALL_SHARDS : (int) strtoul(to, NULL, 10)) == NIL;
+}
+
+void
+kluster_alter_shard(Oid relid, AlterTableCmd *command)
+{
+	List *parameters = castNode(List, command->def);
+	bool resets = command->subtype == AT_ResetRelOptions;
+	ListCell *cell;
 
 	foreach(cell, parameters)
-		if (strcmp(lfirst_node(DefElem, cell)->defname, "shard") == 0)
-			refuse(relid, lfirst_node(DefElem, cell));
+	{
+		DefElem *parameter = lfirst_node(DefElem, cell);
+
+		if (strcmp(parameter->defname, "shard") != 0)
+			continue;
+		if (resets ? get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE
+				   : !kluster_replaying() && !needs_no_move(relid, parameter))
+			refuse(relid, parameter);
+		kluster_set_partition_shard(relid, resets ? NULL : defGetString(parameter));
+		parameters = foreach_delete_current(parameters, cell);
+	}
+	command->def = (Node *) parameters;
 }
 
 /* Waits for the end of a requested move, and tells the job that does it. */
@@ -206,6 +235,8 @@ kluster_move_table(const AlterTableStmt *statement, bool outermost)
 		return false;
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
+	if (needs_no_move(relid, parameter))
+		return false;
 	shards = shards_to_leave(relid, parameter, &to);
 	PreventInTransactionBlock(outermost, "ALTER TABLE ... SET (shard = ...)");
 	foreach(cell, shards)
@@ -215,5 +246,6 @@ kluster_move_table(const AlterTableStmt *statement, bool outermost)
 		kluster_store_request_move(token, (uint32) lfirst_int(cell), to, full_name(relid));
 		await_move(token, get_rel_name(relid));
 	}
-	return true;
+	AcceptInvalidationMessages();
+	return kluster_shard_for_partitions(relid) == NULL || get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE;
 }

@@ -15,14 +15,15 @@
 
 /*
  * Moves a table if the statement does only this, and returns true afterwards. `outermost`: not in a function. Returns false
- * for other statements, and if no manager accepts requests.
+ * for other statements, and if no manager accepts requests. It also returns false if the shard for new partitions has still
+ * to be changed, which is ordinary DDL.
  */
 extern bool kluster_move_table(const AlterTableStmt *statement, bool outermost);
 
 /*
- * Raises an error if `parameters` (DefElem) of SET or RESET contain the shard of the table. If possible, it tells the
- * command with which an administrator can move the table.
+ * Executes the parameter `shard` of SET or RESET, and removes it from the command. This only changes the shard for new partitions.
+ * If a table would have to move, the error tells the command with which an administrator can do it.
  */
-extern void kluster_refuse_move(Oid relid, const List *parameters);
+extern void kluster_alter_shard(Oid relid, AlterTableCmd *command);
 
 #endif

@@ -6,11 +6,13 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/partition.h"
 #include "catalog/pg_foreign_table.h"
 #include "utils/lsyscache.h"
 
 #include "definitions/tables/ddl_place.h"
 #include "remote/connection.h"
+#include "table/partition_shard.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
 
@@ -141,17 +143,24 @@ kluster_place_partition(void)
 	return emptiest(shards, count);
 }
 
+char *
+kluster_shard_for_partitions(Oid parent)
+{
+	char *shard = kluster_partition_shard(parent);
+
+	if (shard != NULL || !get_rel_relispartition(parent))
+		return shard;
+	return kluster_shard_for_partitions(get_partition_parent(parent, true));
+}
+
 void
 kluster_check_shard(const char *shard)
 {
-	char *end;
-	unsigned long id = strtoul(shard, &end, 10);
-	const KlusterShard *found = NULL;
+	const KlusterShard *found;
 
 	if (strcmp(shard, "all") == 0)
 		return;
-	if (*end == '\0' && id > 0 && id <= PG_UINT32_MAX)
-		found = kluster_find_shard(kluster_topology(), (uint32) id);
+	found = kluster_shard_with_id(shard);
 	if (found == NULL)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("shard: this cluster has no shard \"%s\"", shard),

@@ -4,7 +4,7 @@
  * The tables of an application refer to each other, are joined, and change in the same transactions. All of
  * this needs one shard, or is faster there. So a new table joins those that exist: on the shard with the most
  * tables of its schema, or else of its database. The first table of a database, and every partition, go to
- * the shard with the least data.
+ * the shard with the least data, unless the partitioned table names one.
  */
 #ifndef KLUSTER_DDL_PLACE_H
 #define KLUSTER_DDL_PLACE_H
@@ -16,6 +16,9 @@ extern uint32 kluster_place_table(Oid namespace);
 
 /* The shard for a new partition. */
 extern uint32 kluster_place_partition(void);
+
+/* The shard that a partitioned table names for its partitions, or else the nearest table above it; NULL: none. */
+extern char *kluster_shard_for_partitions(Oid parent);
 
 /* Raises an error unless WITH (shard = ...) can have this value: the id of a shard that accepts tables, or all. */
 extern void kluster_check_shard(const char *shard);

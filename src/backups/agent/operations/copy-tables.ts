@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox';
 import type { CopiedTables } from '../../core/operations.ts';
+import { partitionShard } from '../../core/ordinary-tables.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { unseal } from '../../../trust/core/seal.ts';
 import { pipePrograms } from '../../../system/pipe-programs.ts';
@@ -120,6 +121,10 @@ const shardOption = /^( {4}shard ')(\d+)(',?)$/;
 /** Replaces the shard numbers by those of the target cluster. */
 function renumbered(definitions: string, shards: Readonly<Record<string, string>>): string {
   return definitions
+    .replace(partitionShard, (_all, key: string, shard: string) => {
+      const here = shard === 'all' ? shard : shards[shard];
+      return here === undefined ? `${key};` : `${key}\nWITH (shard='${here}');`;
+    })
     .split('\n')
     .map((line) =>
       line.replace(shardOption, (all, before: string, number: string, after: string) => {

@@ -1,0 +1,110 @@
+/*
+ * ddl_obstacle.c: removes obstacles to entries of the log (see ddl_obstacle.h).
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "access/transam.h"
+#include "commands/dbcommands.h"
+#include "executor/spi.h"
+#include "storage/procarray.h"
+#include "utils/guc.h"
+
+#include "base/compat.h"
+#include "base/elevation.h"
+#include "definitions/log/ddl_obstacle.h"
+#include "definitions/log/ddl_text.h"
+
+#define TEMPORARY_SCHEMA " pg_temp_"
+
+/* In ms; time for a session to end and to drop its temporary objects. */
+#define ENDING_MILLISECONDS 5000
+
+/* The caller ends with SPI_finish(). */
+static void
+query(const char *sql)
+{
+	SPI_connect();
+	if (SPI_execute(sql, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "cannot prepare for an entry of the DDL log");
+}
+
+/*
+ * Only superusers may set a parameter that no loaded library has defined. The session of the entry may have loaded one, by a
+ * call of any of its functions.
+ */
+static void
+load_libraries(void)
+{
+	query(psprintf("SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= %u",
+				   FirstUnpinnedObjectId));
+	for (uint64 i = 0; i < SPI_processed; i++)
+		load_file(SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1), false);
+	SPI_finish();
+}
+
+static bool
+sets_unknown_parameter(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_set_clauses(statement))
+	{
+		const char *name = lfirst_node(VariableSetStmt, cell)->name;
+
+		if (name != NULL && strchr(name, '.') != NULL &&
+			(GetConfigOption(name, true, false) == NULL ||
+			 (GetConfigOptionFlags(name, true) & GUC_CUSTOM_PLACEHOLDER) != 0))
+			return true;
+	}
+	return false;
+}
+
+/* The role owned nothing where the entry was made, so it can own only temporary objects here. */
+static void
+end_sessions_of_owner(Oid role)
+{
+	query(psprintf("SELECT pg_terminate_backend(pid, %d) FROM pg_stat_activity s WHERE usesysid = %u"
+				   " AND backend_type = 'client backend' AND EXISTS (SELECT FROM pg_shdepend"
+				   " WHERE refobjid = s.usesysid AND dbid = s.datid AND deptype = 'o')",
+				   ENDING_MILLISECONDS, role));
+	SPI_finish();
+}
+
+void
+kluster_clear_way(Node *statement)
+{
+	bool needs_libraries = !superuser() && sets_unknown_parameter(statement);
+	KlusterElevation elevation = kluster_elevate();
+	ListCell *cell;
+
+	if (needs_libraries)
+		load_libraries();
+	if (IsA(statement, CreatedbStmt))
+		TerminateOtherDBBackends(get_database_oid("template1", false));
+	if (IsA(statement, DropRoleStmt))
+		foreach(cell, castNode(DropRoleStmt, statement)->roles)
+			end_sessions_of_owner(get_rolespec_oid(lfirst(cell), true));
+	kluster_end_elevation(&elevation);
+}
+
+/* Only the detail of the error tells which objects depend on the one that is dropped or changed. */
+void
+kluster_end_sessions_in_way(const ErrorData *failure)
+{
+	if (failure->detail == NULL || (failure->sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
+									failure->sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED))
+		return;
+	for (const char *name = failure->detail; (name = strstr(name, TEMPORARY_SCHEMA)) != NULL; name++)
+	{
+		const PGPROC *owner = kluster_owner_of_temporary_schema(atoi(name + strlen(TEMPORARY_SCHEMA)));
+		int pid = owner == NULL ? 0 : owner->pid;
+
+		if (pid == 0 || owner->databaseId != MyDatabaseId || !OidIsValid(owner->tempNamespaceId))
+			continue;
+		ereport(LOG,
+				(errmsg("ending session %d, because its temporary objects prevent DDL of the cluster", pid)));
+		(void) kill(pid, SIGTERM);
+	}
+}

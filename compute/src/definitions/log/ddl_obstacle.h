@@ -1,0 +1,20 @@
+/*
+ * ddl_obstacle.h: removes what would keep this compute node from applying an entry of the log.
+ *
+ * The entry is committed, so it cannot be refused any more, and all later ones wait for it. Therefore sessions that are in its
+ * way are ended, as on a standby server of PostgreSQL.
+ */
+#ifndef KLUSTER_DDL_OBSTACLE_H
+#define KLUSTER_DDL_OBSTACLE_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+/* Before a statement of an entry. */
+extern void kluster_clear_way(Node *statement);
+
+/* After an entry has failed: ends the sessions whose temporary objects are the reason. Needs no transaction. */
+extern void kluster_end_sessions_in_way(const ErrorData *failure);
+
+#endif

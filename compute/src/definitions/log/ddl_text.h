@@ -1,0 +1,29 @@
+/*
+ * ddl_text.h: replaces the parts of a statement that would mean something else in another session, or on another day.
+ *
+ * These are the bounds of a partition, which can be expressions such as current_date + 1; SET ... FROM CURRENT; and LIKE
+ * with a temporary table.
+ */
+#ifndef KLUSTER_DDL_TEXT_H
+#define KLUSTER_DDL_TEXT_H
+
+#include "postgres.h"
+
+#include "catalog/pg_attribute.h"
+#include "lib/stringinfo.h"
+#include "nodes/parsenodes.h"
+#include "nodes/plannodes.h"
+
+/* The SET clauses (VariableSetStmt) in the definition of a function, a role or a database, in their order. */
+extern List *kluster_set_clauses(Node *statement);
+
+/* The name, the type and the collation of a column, for CREATE TABLE. */
+extern void kluster_append_column(StringInfo out, Form_pg_attribute column);
+
+/*
+ * The text for the log, after the statement was executed; NULL if nothing is to be replaced. `planned`: a copy from before the
+ * execution.
+ */
+extern char *kluster_settled_text(const PlannedStmt *planned, const char *source);
+
+#endif
