@@ -297,6 +297,13 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
     await refused([to('full_one')], 'must be empty');
     await refused([to('parent_one')], 'heir must not inherit from public.parent_one');
     await refused([to('numbered')], 'column a of the second must not own a sequence');
+    const setRowImage = async (value: string): Promise<void> => {
+      for (const { primary } of (await probe.cluster(clusters[0] ?? 0)).shards)
+        await probe.onStorage(primary, (session) => session.query(`SET GLOBAL binlog_row_image = ${value}`));
+    };
+    await setRowImage('MINIMAL');
+    await refused([to('strict_one')], 'binlog_row_image must be FULL, but is MINIMAL');
+    await setRowImage('FULL');
     // The rows violate a constraint, which only the copy shows. Afterwards everything is as before.
     const job = await installation.run('repartition_tables', repartition(0, [to('strict_one')]));
     expect(job.error?.message).toContain('strict_one_a_check');

@@ -16,8 +16,12 @@ const logSettings: ReadonlyMap<string, string> = new Map([
 /** @returns the rules that the server violates */
 export async function logObstacles(session: SqlSession): Promise<readonly string[]> {
   const rows = await session.query("SHOW GLOBAL VARIABLES LIKE 'binlog%'");
-  return rows.flatMap((row) => {
-    const [name, value] = [textOf(row, 'Variable_name'), textOf(row, 'Value')];
+  return violatedLogRules(new Map(rows.map((row) => [textOf(row, 'Variable_name'), textOf(row, 'Value')])));
+}
+
+/** @param variables of a server, by name */
+export function violatedLogRules(variables: ReadonlyMap<string, string>): readonly string[] {
+  return [...variables].flatMap(([name, value]) => {
     const wanted = logSettings.get(name) ?? value;
     return wanted === value ? [] : `${name} must be ${wanted}, but is ${value}`;
   });
