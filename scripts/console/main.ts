@@ -54,6 +54,8 @@ async function main(): Promise<void> {
   console.error('kluster: building the web console');
   const next = `${output}.new`;
   const modules: string[] = [];
+  // With another value in the user's environment, Vite would bundle React's large version for developers.
+  process.env['NODE_ENV'] = 'production';
   await build({
     root: join(root, 'console'),
     logLevel: 'warn',
