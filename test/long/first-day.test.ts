@@ -4,7 +4,7 @@ import type { StatusJson } from '../../src/core/api/rest-types.ts';
 import { findPostgres } from '../../src/engines/installation/installation.ts';
 import { cloneInto, installMs, runIn } from '../support/clone.ts';
 import { startPostgresServer } from '../support/postgres-server.ts';
-import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
+import { ownDirectory } from '../support/scratch.ts';
 import { timeAfterCommits } from '../support/time-after-commits.ts';
 
 /** A user brings an application's database into a fresh clone, and uses only the command line. */
@@ -65,7 +65,7 @@ test(
     await plain('psql', ...psqlOptions, '-c', application);
     await plain('pg_dump', '--no-owner', `--file=${dump}`);
 
-    const directory = await scratchDirectory();
+    const directory = await ownDirectory();
     const [clone, home] = [await cloneInto(directory), join(directory, 'home')];
     const kluster = (...words: readonly string[]): Promise<string> =>
       runIn(clone, 'bin/kluster', '--home', home, ...words);
