@@ -10,6 +10,7 @@
 #include "utils/lsyscache.h"
 #include "utils/resowner.h"
 
+#include "base/caught.h"
 #include "definitions/statements/ddl_matview.h"
 
 /* Can the next attempt succeed with the same rows? Then the entry fails, and is repeated. */
@@ -34,6 +35,7 @@ succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
+	uint32 held = InterruptHoldoffCount;
 	volatile bool done = false;
 
 	BeginInternalSubTransaction(NULL);
@@ -50,7 +52,7 @@ succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
 
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
-		FlushErrorState();
+		kluster_dismiss_error(held);
 		RollbackAndReleaseCurrentSubTransaction();
 		CurrentResourceOwner = owner;
 		if (is_transient(error->sqlerrcode))
