@@ -3,7 +3,7 @@ import { isAbsolute, normalize } from 'node:path';
 import Type, { type Static, type TSchema } from 'typebox';
 import Value from 'typebox/value';
 import type { InstanceSpec } from '../core/agent-protocol.ts';
-import { violationsError, type Violation } from '../core/errors/kluster-error.ts';
+import { violationsError, throwIfAny, type Violation } from '../core/errors/kluster-error.ts';
 import { isJsonObject } from '../core/json.ts';
 import type { HostPort } from '../core/model.ts';
 import { shownValue } from '../core/parameters/parse.ts';
@@ -79,10 +79,6 @@ function schemaBreaks(schema: TSchema, body: unknown): readonly Violation[] {
     const shown = secretFields.has(field) ? '(sealed)' : shownValue(value);
     return { field, value: value === undefined ? undefined : shown, rule: message, code: invalid };
   });
-}
-
-function throwIfAny([first, ...others]: readonly Violation[]): void {
-  if (first !== undefined) throw violationsError([first, ...others]);
 }
 
 /** @throws KlusterError invalid_parameters with field, value and rule */

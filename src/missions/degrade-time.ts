@@ -1,7 +1,7 @@
 import type Type from 'typebox';
 import type { Violation } from '../core/errors/kluster-error.ts';
 import { integer } from '../core/parameters/fields.ts';
-import { shownValue } from '../core/parameters/parse.ts';
+import { parasViolation } from '../core/parameters/violation.ts';
 
 const least = 5;
 const most = 500;
@@ -27,10 +27,6 @@ export function degradeTimeViolation(paras: {
 }): Violation | undefined {
   const { conf_degrade_state: state, conf_degrade_time: seconds } = paras;
   if (state === 'OFF' || seconds === undefined || seconds >= least) return undefined;
-  return {
-    field: 'paras.conf_degrade_time',
-    value: shownValue(seconds),
-    rule: `must be from ${String(least)} to ${String(most)} unless conf_degrade_state is OFF`,
-    code: 70_005,
-  };
+  const rule = `must be from ${String(least)} to ${String(most)} unless conf_degrade_state is OFF`;
+  return parasViolation('conf_degrade_time', seconds, rule, 70_005);
 }

@@ -5,7 +5,6 @@ import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
 import { clusterId, computeNodeId } from '../core/ids.ts';
 import type { JsonObject } from '../core/json.ts';
 import { identifier } from '../core/parameters/fields.ts';
-import { shownValue } from '../core/parameters/parse.ts';
 import { endBranchesOf } from '../ha/watch/branches.ts';
 import { defineMission, type JobView } from '../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Group, type Step } from '../jobs/plan.ts';
@@ -17,6 +16,7 @@ import { computePart } from './clusters/part-attachments.ts';
 import { compsToUpdate, namedComp, updateComputeNodes } from './clusters/update-compute-nodes.ts';
 import type { WholeCluster } from './clusters/whole-cluster.ts';
 import { instancePlace, instancePlaceOf, removalStep } from './nodes/removal.ts';
+import { parasViolation } from '../core/parameters/violation.ts';
 
 /** `paras` of delete_comp, with the error code that clients know for each rule. */
 const deleteCompParas = Type.Object({
@@ -75,12 +75,7 @@ function compViolations(
   { cluster, comps }: WholeCluster,
   { comp_id: id }: DeleteCompParas,
 ): readonly Violation[] {
-  const violation = (rule: string, code: number): Violation => ({
-    field: 'paras.comp_id',
-    value: shownValue(id),
-    rule,
-    code,
-  });
+  const violation = (rule: string, code: number): Violation => parasViolation('comp_id', id, rule, code);
   if (!comps.some((comp) => comp.id === id)) {
     const known = comps.map((comp) => `${String(comp.id)} (${comp.name})`).join(', ');
     return [violation(`must be a compute node of cluster ${String(cluster.id)}, which has ${known}`, 70_133)];

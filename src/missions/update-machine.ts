@@ -3,7 +3,6 @@ import { machineTypes, type MachineProperties } from '../catalog/nodes/machines.
 import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
 import type { Machine, MachineType, PortRange } from '../core/model.ts';
 import { choice } from '../core/parameters/fields.ts';
-import { shownValue } from '../core/parameters/parse.ts';
 import { defineMission } from '../jobs/mission.ts';
 import { serial, type Step } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
@@ -20,6 +19,7 @@ import { directoryViolations, requireUsableDirectories } from './machine/directo
 import { portRangeViolations, requestedRange } from './machine/port-range.ts';
 import { measuredNumber, pathList } from './machine/rules.ts';
 import { measureSpace } from './machine/survey.ts';
+import { parasViolation } from '../core/parameters/violation.ts';
 
 /** All parameters except the host are optional, because clients send different ones. */
 const updateMachineParas = Type.Object({
@@ -148,7 +148,7 @@ async function rangeViolations(
   if (paras.port_range === undefined || machine === undefined) return [];
   if (second !== undefined) {
     const rule = 'needs machine_type, because the host is both storage and computer machine';
-    return [{ field: 'paras.port_range', value: shownValue(paras.port_range), rule, code: 70_050 }];
+    return [parasViolation('port_range', paras.port_range, rule, 70_050)];
   }
   const range = requestedRange(paras.port_range, machine.machineType);
   return [
@@ -169,14 +169,8 @@ async function portsLeftOut(
     .filter(({ firstPort, stride }) => firstPort < range.first || firstPort + stride - 1 > range.last);
   if (outside.length === 0) return [];
   const used = outside.map(({ firstPort, owner }) => `${String(firstPort)} (${owner})`).join(', ');
-  return [
-    {
-      field: 'paras.port_range',
-      value: shownValue(`${String(range.first)}-${String(range.last)}`),
-      rule: `must contain the ports in use: ${used}`,
-      code: 70_005,
-    },
-  ];
+  const rule = `must contain the ports in use: ${used}`;
+  return [parasViolation('port_range', `${String(range.first)}-${String(range.last)}`, rule, 70_005)];
 }
 
 /** The new properties: the request overrides the old values. Empty lists and zeros are ignored. */

@@ -55,6 +55,11 @@ export function violationsError(violations: readonly [Violation, ...Violation[]]
   });
 }
 
+/** @throws KlusterError invalid_parameters, unless the list is empty */
+export function throwIfAny([first, ...others]: readonly Violation[]): void {
+  if (first !== undefined) throw violationsError([first, ...others]);
+}
+
 /** The text of an error with its causes. A cause that the message already contains is not repeated. */
 export function errorText(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown);

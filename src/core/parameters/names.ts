@@ -4,8 +4,9 @@ import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import { sameAddress, type HostPort } from '../model.ts';
 import { parseHostPort } from './address.ts';
 import { metadataKeyword } from './fields.ts';
-import { normaliseParas, shownValue } from './parse.ts';
+import { normaliseParas } from './parse.ts';
 import { idKindOf, type IdKind } from './references.ts';
+import { parasViolation } from './violation.ts';
 
 export interface Named {
   readonly id: number;
@@ -140,13 +141,7 @@ export function withIds(
         ? { rule: 'can be a name only if cluster_id names one existing cluster' }
         : idCalled(all, name.text, name.kind);
     if (typeof found === 'number') paras[name.parameter] = String(found);
-    else
-      violations.push({
-        field: `paras.${name.parameter}`,
-        value: shownValue(name.text),
-        rule: found.rule,
-        code: fieldOf(name).code,
-      });
+    else violations.push(parasViolation(name.parameter, name.text, found.rule, fieldOf(name).code));
   }
   return { paras, violations };
 }

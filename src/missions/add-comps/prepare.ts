@@ -1,7 +1,6 @@
 import { instanceName } from '../../core/ids.ts';
-import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
+import { throwIfAny, type Violation } from '../../core/errors/kluster-error.ts';
 import type { NodeDemand } from '../../core/placement.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { placeNodes, type NodesToPlace } from '../placing/place-nodes.ts';
@@ -11,6 +10,7 @@ import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import type { AddCompsParas } from './parameters.ts';
 import type { AddCompsPrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 export function addCompsRules(paras: AddCompsParas): ShapeRules {
   return {
@@ -28,14 +28,8 @@ function connectionsForComps(
   const clients = settings.max_connections ?? 0;
   const all = comps.length + more;
   if (storageConnections(clients, all) <= mostConnections) return [];
-  return [
-    {
-      field: 'paras.comps',
-      value: shownValue(more),
-      rule: `must be less: the shards cannot accept ${String(clients)} connections from each of ${String(all)} compute nodes`,
-      code: 70_110,
-    },
-  ];
+  const rule = `must be less: the shards cannot accept ${String(clients)} connections from each of ${String(all)} compute nodes`;
+  return [parasViolation('comps', more, rule, 70_110)];
 }
 
 function demandOf({ settings, comps }: WholeCluster, { comps: more }: AddCompsParas): NodeDemand {
@@ -52,8 +46,7 @@ export async function prepareAddComps(context: Context, paras: AddCompsParas): P
   const whole = await requireWholeCluster(context.services, addCompsRules(paras), context.signal);
   const { cluster, settings, shards, comps } = whole;
   const asked = { settings, field: 'paras.comps', addresses: paras.computer_iplists };
-  const [first, ...rest] = await missingPrograms(context.services, asked);
-  if (first !== undefined) throw violationsError([first, ...rest]);
+  throwIfAny(await missingPrograms(context.services, asked));
   const placed = await placeNodes(context, nodesToPlace(whole, paras));
   const fresh = placed.comps.map((place, index) => ({
     // Contains the job's id, so that it differs from deleted nodes that may still be on the machine.

@@ -1,9 +1,7 @@
-import type { Violation } from '../../core/errors/kluster-error.ts';
-import { violationsError } from '../../core/errors/kluster-error.ts';
+import { throwIfAny, type Violation } from '../../core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId } from '../../core/ids.ts';
 import { isLoopback } from '../../core/url-host.ts';
 import type { Machine } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import type { Admission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
@@ -12,6 +10,7 @@ import { requireRoom } from '../placing/place-nodes.ts';
 import { metadataSizing } from './metadata-sizing.ts';
 import type { AddNodesParas } from './parameters.ts';
 import type { AddNodesPrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 const mostNodes = 9;
 
@@ -41,7 +40,7 @@ function violationsOf(
 ): readonly Violation[] {
   const violations: Violation[] = [];
   const add = (field: string, value: unknown, rule: string, code: number): void => {
-    violations.push({ field: `paras.${field}`, value: shownValue(value), rule, code });
+    violations.push(parasViolation(field, value, rule, code));
   };
   if (shard !== undefined && shard !== metadataShardId)
     add('shard_id', shard, 'must be -1 or absent: the metadata cluster has one shard', 70_161);
@@ -85,8 +84,7 @@ export async function prepareMetadataNodes(
 ): Promise<AddNodesPrepared> {
   const { services, signal, jobId } = context;
   const found = await find(services, signal);
-  const [first, ...rest] = violationsOf(found, paras);
-  if (first !== undefined) throw violationsError([first, ...rest]);
+  throwIfAny(violationsOf(found, paras));
   const name = 'metadata';
   const [nodes = []] = await placeMoreNodes(context, {
     shards: [{ name, hosts: found.hosts }],

@@ -1,8 +1,7 @@
 import { instanceName } from '../../core/ids.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
-import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
+import type { Violation } from '../../core/errors/kluster-error.ts';
 import type { Shard } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { groupName } from '../../engines/mysql/replication/group.ts';
 import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
@@ -14,6 +13,7 @@ import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import type { AddNodesParas } from './parameters.ts';
 import type { AddNodesPrepared, GrowingShard } from './prepared.ts';
+import { parasViolation, parasError } from '../../core/parameters/violation.ts';
 
 /** Limit of group replication (manual, "Group Replication Limitations"). */
 const largestGroup = 9;
@@ -48,12 +48,12 @@ async function violationsOf(
   const { cluster_id: id, shard_id: shardId, nodes } = paras;
   if (cluster.haMode === 'no_rep') {
     const rule = 'must be a cluster with replication: shards of a no_rep cluster have one node';
-    return [{ field: 'paras.cluster_id', value: shownValue(id), rule, code: 70_514 }];
+    return [parasViolation('cluster_id', id, rule, 70_514)];
   }
   const chosen = chosenShards(whole, paras);
   if (chosen.length === 0) {
     const rule = `must be the id of a shard of cluster ${String(id)}`;
-    return [{ field: 'paras.shard_id', value: shownValue(shardId), rule, code: 70_161 }];
+    return [parasViolation('shard_id', shardId, rule, 70_161)];
   }
   const most = cluster.haMode === 'mgr' ? largestGroup : largestShard;
   const existing = await catalog.storageNodes.list(sql, { clusterId: cluster.id });
@@ -61,7 +61,7 @@ async function violationsOf(
     const present = existing.filter((node) => node.shardId === shard.id).length;
     if (present + nodes <= most) return [];
     const rule = `must leave ${shard.name}, which has ${String(present)} nodes, with at most ${String(most)} (${cluster.haMode})`;
-    return [{ field: 'paras.nodes', value: shownValue(nodes), rule, code: 70_156 }];
+    return [parasViolation('nodes', nodes, rule, 70_156)];
   });
 }
 
@@ -79,7 +79,7 @@ async function requireFinishedShards(
   const unfinished = chosenShards(whole, paras).find((shard) => full.every(({ id }) => id !== shard.id));
   if (unfinished === undefined) return;
   const rule = `must name another shard than ${unfinished.name}, which can get nodes only after its split has ended`;
-  throw violationsError([{ field: 'paras.shard_id', value: shownValue(paras.shard_id), rule, code: 70_161 }]);
+  throw parasError('shard_id', paras.shard_id, rule, 70_161);
 }
 
 /** Chooses the machine of each new node. */

@@ -1,7 +1,6 @@
 import { instanceName } from '../../core/ids.ts';
 import { randomUUID } from 'node:crypto';
 import type { Violation } from '../../core/errors/kluster-error.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import type { Context } from '../clusters/orders.ts';
@@ -12,6 +11,7 @@ import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import { wantedMysqlProxy } from '../clusters/proxy-settings.ts';
 import type { AddShardsParas } from './parameters.ts';
 import type { AddShardsPrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** The request, and the size of the data that each new node gets at once, in MiB; default 0. */
 export type NewShards = AddShardsParas & { readonly dataMb?: number };
@@ -49,23 +49,15 @@ function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards): Node
 function nodesForLevel({ settings }: WholeCluster, { nodes }: AddShardsParas): Violation | undefined {
   const level = settings.fullsync_level ?? 0;
   if (nodes > level) return undefined;
-  return {
-    field: 'paras.nodes',
-    value: shownValue(nodes),
-    rule: `must be at least ${String(level + 1)}: a commit of this cluster waits for ${String(level)} replicas`,
-    code: 70_176,
-  };
+  const rule = `must be at least ${String(level + 1)}: a commit of this cluster waits for ${String(level)} replicas`;
+  return parasViolation('nodes', nodes, rule, 70_176);
 }
 
 function withoutProxies({ settings, cluster }: WholeCluster): Violation | undefined {
   const proxy = wantedMysqlProxy(settings);
   if (proxy === undefined) return undefined;
-  return {
-    field: 'paras.cluster_id',
-    value: shownValue(cluster.id),
-    rule: `must be a cluster without ${proxy.parameter}, because its proxies lead to a single shard`,
-    code: 70_120,
-  };
+  const rule = `must be a cluster without ${proxy.parameter}, because its proxies lead to a single shard`;
+  return parasViolation('cluster_id', cluster.id, rule, 70_120);
 }
 
 /** Chooses the names of the new shards and the machine of each node. */

@@ -1,5 +1,5 @@
 import type { Sql } from '../../catalog/database/sql.ts';
-import { KlusterError, violationsError, type Violation } from '../../core/errors/kluster-error.ts';
+import { KlusterError, throwIfAny, type Violation } from '../../core/errors/kluster-error.ts';
 import type { Admission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import { requireRoom, type NodesToPlace } from '../placing/place-nodes.ts';
@@ -46,8 +46,7 @@ export async function requireWholeCluster(
   signal: AbortSignal,
 ): Promise<WholeCluster> {
   const { whole, violations } = await checked(services, rules, signal);
-  const [first, ...rest] = violations;
-  if (first !== undefined) throw violationsError([first, ...rest]);
+  throwIfAny(violations);
   if (whole === undefined) throw new KlusterError('cluster_not_found', 'the cluster is gone');
   return whole;
 }

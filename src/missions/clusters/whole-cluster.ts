@@ -3,9 +3,9 @@ import type { Sql } from '../../catalog/database/sql.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
 import type { Cluster, ComputeNode, Shard } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { completenessRule } from './in-the-making.ts';
 import { clusterSettings, type ClusterSettings } from './cluster-settings.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** A complete cluster, with the data that jobs need to change its topology. */
 export interface WholeCluster {
@@ -25,12 +25,7 @@ export async function findWholeCluster(
   id: number,
   codes: { readonly unknown: number; readonly withoutMemo: number },
 ): Promise<WholeCluster | Violation> {
-  const violation = (rule: string, code: number): Violation => ({
-    field: 'paras.cluster_id',
-    value: shownValue(id),
-    rule,
-    code,
-  });
+  const violation = (rule: string, code: number): Violation => parasViolation('cluster_id', id, rule, code);
   const cluster = await catalog.clusters.find(sql, clusterId(id));
   if (cluster === undefined) return violation('must be the id of a cluster', codes.unknown);
   const rule = await completenessRule(sql, cluster.name);

@@ -1,10 +1,10 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { degradeTimeViolation } from '../degrade-time.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import { wantedMysqlProxy } from '../clusters/proxy-settings.ts';
 import type { CreateClusterParas } from './parameters.ts';
 import { internalConnections, mostConnections } from '../placing/sizing.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** Rules between several parameters of create_cluster. */
 export function crossFieldViolations(paras: CreateClusterParas): readonly Violation[] {
@@ -21,23 +21,15 @@ function fullsyncForNodes(paras: CreateClusterParas): Violation | undefined {
   const { ha_mode: mode, nodes, fullsync_level: level } = paras;
   if (mode === 'no_rep' || level === undefined) return undefined;
   if (level >= 1 && level < nodes) return undefined;
-  return {
-    field: 'paras.fullsync_level',
-    value: shownValue(level),
-    rule: `must be from 1 to nodes - 1 (${String(nodes - 1)})`,
-    code: 70_175,
-  };
+  const rule = `must be from 1 to nodes - 1 (${String(nodes - 1)})`;
+  return parasViolation('fullsync_level', level, rule, 70_175);
 }
 
 function connectionsPerShard({ max_connections: clients, comps }: CreateClusterParas): Violation | undefined {
   const most = Math.floor((mostConnections - internalConnections) / comps);
   if (clients === undefined || clients <= most) return undefined;
-  return {
-    field: 'paras.max_connections',
-    value: shownValue(clients),
-    rule: `must be at most ${String(most)} with ${String(comps)} compute nodes, because each shard gets connections from all of them`,
-    code: 70_079,
-  };
+  const rule = `must be at most ${String(most)} with ${String(comps)} compute nodes, because each shard gets connections from all of them`;
+  return parasViolation('max_connections', clients, rule, 70_079);
 }
 
 /** The longest name of a MySQL account. */
@@ -50,20 +42,12 @@ function proxyRules(paras: CreateClusterParas): readonly Violation[] {
   const { shards, computer_user: user = '' } = paras;
   const violations: Violation[] = [];
   if (shards > 1) {
-    violations.push({
-      field: 'paras.shards',
-      value: shownValue(shards),
-      rule: `must be 1 with ${proxy.parameter} 1, because a proxy leads to a single shard`,
-      code: 70_073,
-    });
+    const rule = `must be 1 with ${proxy.parameter} 1, because a proxy leads to a single shard`;
+    violations.push(parasViolation('shards', shards, rule, 70_073));
   }
   if (user.length > longestMysqlUser) {
-    violations.push({
-      field: 'paras.computer_user',
-      value: shownValue(user),
-      rule: `must have at most ${String(longestMysqlUser)} characters with ${proxy.parameter} 1, because it is also a MySQL account`,
-      code: 70_005,
-    });
+    const rule = `must have at most ${String(longestMysqlUser)} characters with ${proxy.parameter} 1, because it is also a MySQL account`;
+    violations.push(parasViolation('computer_user', user, rule, 70_005));
   }
   return violations;
 }

@@ -13,6 +13,7 @@ import { hostList, jobPart } from '../attachment-parts.ts';
 import { completenessRule } from '../clusters/in-the-making.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import { deleteClusterPlan, deleteClusterPrepared, type DeleteClusterPrepared } from './plan.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** `paras` of delete_cluster; either parameter identifies the cluster. */
 const deleteClusterParas = Type.Object({
@@ -85,14 +86,7 @@ async function findCluster(
   const { cluster_id: id, cluster_name: name } = paras;
   if (id !== undefined) {
     const cluster = await catalog.clusters.find(sql, clusterId(id));
-    return (
-      cluster ?? {
-        field: 'paras.cluster_id',
-        value: shownValue(id),
-        rule: 'must be the id of a cluster',
-        code: 70_098,
-      }
-    );
+    return cluster ?? parasViolation('cluster_id', id, 'must be the id of a cluster', 70_098);
   }
   if (name === undefined) {
     return {
@@ -102,12 +96,7 @@ async function findCluster(
       code: 70_096,
     };
   }
-  const violation = (rule: string): Violation => ({
-    field: 'paras.cluster_name',
-    value: shownValue(name),
-    rule,
-    code: 70_097,
-  });
+  const violation = (rule: string): Violation => parasViolation('cluster_name', name, rule, 70_097);
   const [found, another] = await catalog.clusters.findCalled(sql, name);
   if (found === undefined) return violation('must be the name of a cluster');
   return another === undefined ? found : violation('several clusters have this nick name: give cluster_id');

@@ -2,23 +2,19 @@ import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { violationsError, type Violation } from '../../core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId } from '../../core/ids.ts';
 import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import type { Admission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import type { DeleteNodeParas } from './parameters.ts';
 import type { DeleteNodePrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** The replica to delete, or the violated rule. */
 function chosenNode(record: ShardRecord | undefined, paras: DeleteNodeParas): StorageNode | Violation {
   const at = colonAddress(paras);
-  const violation = (rule: string, code: number, field = 'hostaddr', value: unknown = at): Violation => ({
-    field: `paras.${field}`,
-    value: shownValue(value),
-    rule,
-    code,
-  });
+  const violation = (rule: string, code: number, field = 'hostaddr', value: unknown = at): Violation =>
+    parasViolation(field, value, rule, code);
   if (paras.shard_id !== undefined && paras.shard_id !== metadataShardId)
     return violation('must be -1 or absent', 70_169, 'shard_id', paras.shard_id);
   if (record === undefined)

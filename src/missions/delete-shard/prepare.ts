@@ -1,6 +1,5 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { shardId } from '../../core/ids.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
@@ -9,6 +8,7 @@ import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import { requireEmpty } from './empty-shard.ts';
 import type { DeleteShardParas } from './parameters.ts';
 import type { DeleteShardPrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 export function deleteShardRules(paras: DeleteShardParas): ShapeRules {
   return {
@@ -22,12 +22,7 @@ function shardViolations(
   { cluster, shards }: WholeCluster,
   { shard_id: id }: DeleteShardParas,
 ): readonly Violation[] {
-  const violation = (rule: string, code: number): Violation => ({
-    field: 'paras.shard_id',
-    value: shownValue(id),
-    rule,
-    code,
-  });
+  const violation = (rule: string, code: number): Violation => parasViolation('shard_id', id, rule, code);
   if (!shards.some((shard) => shard.id === id)) {
     const known = shards.map((shard) => `${String(shard.id)} (${shard.name})`).join(', ');
     return [violation(`must be a shard of cluster ${String(cluster.id)}, which has ${known}`, 70_140)];

@@ -2,9 +2,7 @@ import Type from 'typebox';
 import { Check } from 'typebox/value';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
-import { violationsError } from '../../core/errors/kluster-error.ts';
 import { identifier, text } from '../../core/parameters/fields.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { isInUse, underscoreAddress, type Cluster, type Shard } from '../../core/model.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -12,6 +10,7 @@ import { settledDiagnosis } from '../nodes/settled-diagnosis.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { requireCluster, requireShard } from '../shard-parameters.ts';
 import { drillPlan, drillPrepared, drillResult, stepPaths } from './plan.ts';
+import { parasError } from '../../core/parameters/violation.ts';
 
 /** In ms, for the checks before a job is accepted. */
 const admitMs = 20_000;
@@ -75,9 +74,6 @@ export const failoverDrill = defineMission<Services>()({
   },
 });
 
-const refuse = (field: string, value: unknown, rule: string, code: number): Error =>
-  violationsError([{ field: `paras.${field}`, value: shownValue(value), rule, code }]);
-
 /** @throws KlusterError invalid_parameters if a failover would not succeed, or would surprise somebody */
 async function requireDrillable(services: Services, paras: DrillParas, signal: AbortSignal): Promise<Shard> {
   const { catalog } = services;
@@ -85,7 +81,7 @@ async function requireDrillable(services: Services, paras: DrillParas, signal: A
   const diagnosis = await settledDiagnosis(services, shard.id, signal);
   if (diagnosis?.state !== 'healthy') {
     const reason = diagnosis?.reason ?? 'it was not checked yet';
-    throw refuse('shard_id', paras.shard_id, `must be a healthy shard: ${reason}`, 70_027);
+    throw parasError('shard_id', paras.shard_id, `must be a healthy shard: ${reason}`, 70_027);
   }
   return shard;
 }
@@ -99,9 +95,9 @@ async function requireRecorded(
   const cluster = await requireCluster(catalog, sql, id);
   const shard = await requireShard(catalog, sql, { cluster, id: shardId });
   if (confirm !== cluster.name && confirm !== cluster.nickName)
-    throw refuse('confirm', confirm, `must be the name of the cluster: ${cluster.nickName}`, 70_503);
+    throw parasError('confirm', confirm, `must be the name of the cluster: ${cluster.nickName}`, 70_503);
   if (cluster.haMode === 'no_rep')
-    throw refuse(
+    throw parasError(
       'cluster_id',
       id,
       `must be a cluster with replicas: ${cluster.name} has ha_mode no_rep`,
@@ -110,14 +106,17 @@ async function requireRecorded(
   const suspended = (await catalog.noSwitches.list(sql, id)).some(
     (one) => one.shardId === null || one.shardId === shard.id,
   );
-  if (suspended) throw refuse('shard_id', shardId, 'must be a shard whose failover is not suspended', 70_027);
-  if (shard.acknowledgements < shard.fullsyncLevel)
-    throw refuse('shard_id', shardId, 'must not be degraded: its commits wait for too few replicas', 70_027);
+  if (suspended)
+    throw parasError('shard_id', shardId, 'must be a shard whose failover is not suspended', 70_027);
+  if (shard.acknowledgements < shard.fullsyncLevel) {
+    const rule = 'must not be degraded: its commits wait for too few replicas';
+    throw parasError('shard_id', shardId, rule, 70_027);
+  }
   const nodes = (await catalog.storageNodes.list(sql, { shardId: shard.id })).filter(isInUse).length;
   const enough = nodesForDrill(cluster, shard);
   if (nodes < enough) {
     const rule = `must be a shard with at least ${String(enough)} nodes: with ${String(nodes)}, writes would wait until the killed one is back, and perhaps until all data are copied to it`;
-    throw refuse('shard_id', shardId, rule, 70_027);
+    throw parasError('shard_id', shardId, rule, 70_027);
   }
   return shard;
 }

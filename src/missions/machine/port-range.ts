@@ -1,7 +1,7 @@
 import { parsePortRange, portRangeText } from '../../catalog/nodes/machines.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import type { Machine, MachineType, PortRange } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** Default port ranges by machine type. */
 export const defaultPortRanges: Readonly<Record<MachineType, PortRange>> = {
@@ -18,7 +18,7 @@ export function requestedRange(text: string | undefined, type: MachineType): Por
 }
 
 function violation(range: PortRange, rule: string): Violation {
-  return { field: 'paras.port_range', value: shownValue(portRangeText(range)), rule, code: 70_005 };
+  return parasViolation('port_range', portRangeText(range), rule, 70_005);
 }
 
 /**

@@ -6,7 +6,7 @@ import { readShardContext } from '../../ha/act/shard-context.ts';
 import { observeNode } from '../../ha/observe/observe-node.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ManualSwitchParas, ManualSwitchPrepared } from './parameters.ts';
-import { violation } from '../shard-parameters.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 interface SwitchRequest {
   readonly cluster: Cluster;
@@ -25,17 +25,19 @@ export async function readRequest(
   return catalog.database.read(async (sql) => {
     const cluster = await catalog.clusters.find(sql, clusterId(paras.cluster_id));
     if (cluster === undefined) {
-      return [violation('cluster_id', paras.cluster_id, 'must be the id of a cluster', 70_503)];
+      return [parasViolation('cluster_id', paras.cluster_id, 'must be the id of a cluster', 70_503)];
     }
     if (cluster.haMode === 'no_rep') {
       const rule = `must be a cluster with replicas: ${cluster.name} has ha_mode no_rep`;
-      return [violation('cluster_id', paras.cluster_id, rule, 70_514)];
+      return [parasViolation('cluster_id', paras.cluster_id, rule, 70_514)];
     }
     if (paras.shard_id === undefined)
-      return [violation('shard_id', undefined, 'this parameter is required', 70_024)];
+      return [parasViolation('shard_id', undefined, 'this parameter is required', 70_024)];
     const shard = await catalog.shards.find(sql, shardId(paras.shard_id));
     if (shard?.clusterId !== cluster.id) {
-      return [violation('shard_id', paras.shard_id, `must be the id of a shard of ${cluster.name}`, 70_027)];
+      return [
+        parasViolation('shard_id', paras.shard_id, `must be the id of a shard of ${cluster.name}`, 70_027),
+      ];
     }
     const nodes = await catalog.storageNodes.list(sql, { shardId: shard.id });
     return namedNodes(paras, { cluster, shard, nodes });
@@ -50,10 +52,10 @@ async function metadataRequest(
   const record = await shardRecords.find(metadataShardId, signal);
   if (record === undefined || record.nodes.length < 2) {
     const rule = 'must be a cluster with replicas: the metadata server has none (add_nodes gives it some)';
-    return [violation('cluster_id', paras.cluster_id, rule, 70_514)];
+    return [parasViolation('cluster_id', paras.cluster_id, rule, 70_514)];
   }
   if (paras.shard_id !== undefined && paras.shard_id !== metadataShardId)
-    return [violation('shard_id', paras.shard_id, 'must be -1 or absent', 70_027)];
+    return [parasViolation('shard_id', paras.shard_id, 'must be -1 or absent', 70_027)];
   return namedNodes(paras, record);
 }
 
@@ -70,21 +72,21 @@ function namedNodes(
   const all = nodes.map((node) => underscoreAddress(node)).join(', ');
   const master = find(masterText);
   if (master === undefined) {
-    return [violation('master_hostaddr', masterText, `must be a node of ${shard.name}: ${all}`, 70_030)];
+    return [parasViolation('master_hostaddr', masterText, `must be a node of ${shard.name}: ${all}`, 70_030)];
   }
   if (master.memberState !== 'source') {
     const source = nodes.find(({ memberState }) => memberState === 'source');
     const rule = `must be the primary of ${shard.name}: ${source === undefined ? 'it has none' : underscoreAddress(source)}`;
-    return [violation('master_hostaddr', masterText, rule, 70_033)];
+    return [parasViolation('master_hostaddr', masterText, rule, 70_033)];
   }
   if (assignText === undefined) return { cluster, shard, master, assigned: null };
   const assigned = find(assignText);
   if (assigned === undefined) {
-    return [violation('assign_hostaddr', assignText, `must be a node of ${shard.name}: ${all}`, 70_032)];
+    return [parasViolation('assign_hostaddr', assignText, `must be a node of ${shard.name}: ${all}`, 70_032)];
   }
   if (assigned.memberState !== 'replica') {
     const rule = `must be a replica of ${shard.name}; this node is already the primary`;
-    return [violation('assign_hostaddr', assignText, rule, 70_034)];
+    return [parasViolation('assign_hostaddr', assignText, rule, 70_034)];
   }
   return { cluster, shard, master, assigned };
 }

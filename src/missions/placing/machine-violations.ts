@@ -1,7 +1,7 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import type { MachineType } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import type { Services } from '../../jobs/services.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** The requested machines for nodes of one kind. */
 export interface AddressList {
@@ -28,7 +28,7 @@ export async function machineViolations(
         machine === undefined
           ? `must be a registered ${machineType} machine`
           : `must be running, but set_machine has set it to ${machine.state}`;
-      return [{ field: `paras.${field}[${String(index)}]`, value: shownValue(address), rule, code }];
+      return [parasViolation(`${field}[${String(index)}]`, address, rule, code)];
     }),
   );
 }

@@ -1,6 +1,6 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import type { HaMode } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** Minimum number of nodes of a shard that can still commit after the loss of one node. */
 export const comfortableNodes = 3;
@@ -11,12 +11,7 @@ export function nodesForMode(
   nodes: number,
   { code, fewest }: { readonly code: number; readonly fewest: number },
 ): Violation | undefined {
-  const violation = (rule: string): Violation => ({
-    field: 'paras.nodes',
-    value: shownValue(nodes),
-    rule,
-    code,
-  });
+  const violation = (rule: string): Violation => parasViolation('nodes', nodes, rule, code);
   if (mode === 'no_rep') {
     return nodes === 1 ? undefined : violation('must be 1 when ha_mode is no_rep');
   }

@@ -20,6 +20,7 @@ import {
 } from './parameters.ts';
 import { rebuildNodePlan } from './plan.ts';
 import { rebuildNodePrepared, type RebuildingNode, type RebuildNodePrepared } from './prepared.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 export const rebuildNode = defineMission<Services>()({
   jobType: 'rebuild_node',
@@ -55,18 +56,11 @@ async function findViolations(
   if (paras.cluster_id === metadataClusterId) return metadataViolations(catalog, paras);
   const shard = await catalog.shards.find(sql, wantedShard(paras));
   if ((await catalog.clusters.find(sql, clusterId(paras.cluster_id))) === undefined) {
-    return [
-      {
-        field: 'paras.cluster_id',
-        value: shownValue(paras.cluster_id),
-        rule: 'must be the id of a cluster',
-        code: 70_025,
-      },
-    ];
+    return [parasViolation('cluster_id', paras.cluster_id, 'must be the id of a cluster', 70_025)];
   }
   if (shard === undefined || shard.clusterId !== paras.cluster_id) {
     const rule = `must be the id of a shard of cluster ${String(paras.cluster_id)}`;
-    return [{ field: 'paras.shard_id', value: shownValue(paras.shard_id), rule, code: 70_024 }];
+    return [parasViolation('shard_id', paras.shard_id, rule, 70_024)];
   }
   const nodes = await catalog.storageNodes.list(sql, { shardId: shard.id });
   return rebuiltViolations(paras, { shard, nodes });
@@ -96,7 +90,7 @@ async function metadataViolations(
   const record = await shardRecords.find(wantedShard(paras), new AbortController().signal);
   if (record?.cluster.id === metadataClusterId) return rebuiltViolations(paras, record);
   const rule = 'must be -1 or absent, of a metadata cluster with replicas (add_nodes gives it some)';
-  return [{ field: 'paras.shard_id', value: shownValue(paras.shard_id), rule, code: 70_024 }];
+  return [parasViolation('shard_id', paras.shard_id, rule, 70_024)];
 }
 
 function nodeViolations(

@@ -2,7 +2,6 @@ import type { ClusterId } from '../../core/ids.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { HostPort, Shard } from '../../core/model.ts';
-import { shownValue } from '../../core/parameters/parse.ts';
 import { engineOfMachine, serverSettings, type ClusterEngine } from '../../engines/server-settings.ts';
 import { chooseTarget } from '../manual-switch/request.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
@@ -10,6 +9,7 @@ import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
+import { parasViolation } from '../../core/parameters/violation.ts';
 
 type PreparedGroup = SetClusterVariablePrepared['groups'][number];
 
@@ -24,12 +24,7 @@ export function setClusterVariableRules(paras: SetClusterVariableParas): ShapeRu
 function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas): readonly Violation[] {
   const { shard_id: id, machine_type: type, variable } = paras;
   const found: Violation[] = [];
-  const shardRule = (rule: string): Violation => ({
-    field: 'paras.shard_id',
-    value: shownValue(id),
-    rule,
-    code: 70_102,
-  });
+  const shardRule = (rule: string): Violation => parasViolation('shard_id', id, rule, 70_102);
   if (id !== undefined && type === 'computer') found.push(shardRule('must not be given for compute nodes'));
   else if (id !== undefined && !shards.some((shard) => shard.id === id)) {
     found.push(shardRule(`must be the id of a shard of cluster ${String(paras.cluster_id)}`));
@@ -37,7 +32,7 @@ function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas):
   const refusal = serverSettings[engineOfMachine[type]].whyRefused(variable.toLowerCase(), paras.value);
   if (refusal !== undefined) {
     const rule = `cannot be set: ${refusal}`;
-    found.push({ field: 'paras.variable', value: shownValue(variable), rule, code: 70_109 });
+    found.push(parasViolation('variable', variable, rule, 70_109));
   }
   return found;
 }

@@ -5,17 +5,17 @@ import { runOperation, type OperationHost } from '../../../client/agent-operatio
 import { BackupImage } from '../../core/description.ts';
 import { TriedImage } from '../../core/operations.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
-import { errorText, KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, type InstanceId } from '../../../core/ids.ts';
 import type { StorageNode } from '../../../core/model.ts';
 import { identifier } from '../../../core/parameters/fields.ts';
-import { shownValue } from '../../../core/parameters/parse.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { serial, type RetryPolicy, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { outputOf } from '../../../missions/attachment-parts.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { sealedPlace } from './place.ts';
+import { parasError } from '../../../core/parameters/violation.ts';
 
 const prepared = Type.Object({
   clusterId: Type.Integer(),
@@ -115,7 +115,7 @@ async function newestBackup({ catalog }: Services, id: number): Promise<Backup> 
   const [newest] = await catalog.database.read((sql) => catalog.backups.list(sql, id));
   if (newest !== undefined) return newest;
   const rule = 'must be a cluster that has a backup';
-  throw violationsError([{ field: 'paras.cluster_id', value: shownValue(id), rule, code: 70_503 }]);
+  throw parasError('cluster_id', id, rule, 70_503);
 }
 
 const stepKey = ({ shardId }: BackupImage): string =>

@@ -1,13 +1,12 @@
 import Type from 'typebox';
 import { isDailyWindow } from '../../core/daily-window.ts';
-import { violationsError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
 import { identifier, text } from '../../../core/parameters/fields.ts';
-import { shownValue } from '../../../core/parameters/parse.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { serial, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
+import { parasError } from '../../../core/parameters/violation.ts';
 
 /** Sets the time of the daily backup. Requires a first backup of the cluster. */
 export const updateColdbackPeriod = defineMission<Services>()({
@@ -36,9 +35,7 @@ export const updateColdbackPeriod = defineMission<Services>()({
   async admit({ catalog }, { cluster_id: id, time_period_str: period }) {
     if (!isDailyWindow(period)) {
       const rule = 'must be two different times of day such as 01:00:00-02:00:00';
-      throw violationsError([
-        { field: 'paras.time_period_str', value: shownValue(period), rule, code: 70_516 },
-      ]);
+      throw parasError('time_period_str', period, rule, 70_516);
     }
     await catalog.database.read((sql) => requireCluster(catalog, sql, id));
     return { admitted: true, locks: [] };

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { isDailyWindow } from '../../core/daily-window.ts';
 import { parseTables, tableScopes, tablesText, type TableScope } from '../../core/table-name.ts';
-import { violationsError, type Violation } from '../../../core/errors/kluster-error.ts';
+import { throwIfAny, type Violation } from '../../../core/errors/kluster-error.ts';
 import { choice, identifier, text } from '../../../core/parameters/fields.ts';
 import { shownValue } from '../../../core/parameters/parse.ts';
 
@@ -80,7 +80,6 @@ export function backupEntries(paras: LogicalBackupParas): readonly BackupEntry[]
       report(`${place}db_table`, tables, 'must not be given twice');
     return { tables: named === undefined ? tables : tablesText(named), scope, window: daily };
   });
-  const [first, ...others] = violations;
-  if (first !== undefined) throw violationsError([first, ...others]);
+  throwIfAny(violations);
   return entries;
 }

@@ -2,17 +2,13 @@ import type { Backup } from '../../catalog/backups.ts';
 import { backupForTime } from '../../core/backup-for-time.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
 import { violationsError, type Violation } from '../../../core/errors/kluster-error.ts';
-import { shownValue } from '../../../core/parameters/parse.ts';
+import { parasViolation } from '../../../core/parameters/violation.ts';
 
 /** Code of the published API for restores with wrong parameters. */
 export const restoreCode = 70_516;
 
-export const restoreViolation = (field: string, value: unknown, rule: string): Violation => ({
-  field: `paras.${field}`,
-  value: shownValue(value),
-  rule,
-  code: restoreCode,
-});
+export const restoreViolation = (field: string, value: unknown, rule: string): Violation =>
+  parasViolation(field, value, rule, restoreCode);
 
 /**
  * The backup with which the restore of a time begins.
