@@ -11,7 +11,7 @@ import { ClusterLogs } from './logs/cluster-logs.ts';
 import { Clusters } from './nodes/clusters.ts';
 import { CommitLog } from './logs/commit-log.ts';
 import { ComputeAccess } from './compute-access.ts';
-import { ComputeNodes } from './nodes/compute-nodes.ts';
+import { ComputeNodes, type ComputeNodeFilter } from './nodes/compute-nodes.ts';
 import { clusterScope, Credentials } from '../trust/catalog/credentials.ts';
 import { cutovers } from '../moves/catalog/cutovers.ts';
 import { pausedMoves } from '../moves/catalog/paused-moves.ts';
@@ -35,13 +35,14 @@ import { Proxies } from './nodes/proxies.ts';
 import { shardKinds } from './shard-kinds/registry.ts';
 import { ShardRecords } from './shard-records.ts';
 import { Shards } from './nodes/shards.ts';
-import { StorageNodes } from './nodes/storage-nodes.ts';
+import { StorageNodes, type StorageNodeFilter } from './nodes/storage-nodes.ts';
 import { TableBackups } from '../backups/catalog/table-backups.ts';
 import { Topologies } from './topology.ts';
 import { TopologyLog, TopologySnapshots } from './history/topology-snapshots.ts';
 import { waysBack } from '../moves/catalog/ways-back.ts';
 import { Tokens } from '../trust/catalog/tokens.ts';
 import type { TlsOf } from '../engines/sql.ts';
+import type { ComputeNode, StorageNode } from '../core/model.ts';
 
 /**
  * Typed access to the metadata database, with one member per kind of object. Methods whose first parameter is
@@ -117,6 +118,14 @@ export class Catalog {
     this.credentials = new Credentials(database, key, tlsOf);
     this.topologies = new Topologies(this.credentials, this.metadataNodes, database.name);
     this.shardRecords = new ShardRecords(shardKinds.map((open) => open(this)));
+  }
+
+  readStorageNodes(filter: StorageNodeFilter, signal?: AbortSignal): Promise<readonly StorageNode[]> {
+    return this.database.read((sql) => this.storageNodes.list(sql, filter), signal);
+  }
+
+  readComputeNodes(filter: ComputeNodeFilter, signal?: AbortSignal): Promise<readonly ComputeNode[]> {
+    return this.database.read((sql) => this.computeNodes.list(sql, filter), signal);
   }
 
   /** The accounts for the servers of a cluster. */

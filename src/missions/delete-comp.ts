@@ -17,6 +17,7 @@ import { compsToUpdate, namedComp, updateComputeNodes } from './clusters/update-
 import type { WholeCluster } from './clusters/whole-cluster.ts';
 import { instancePlace, instancePlaceOf, removalStep } from './nodes/removal.ts';
 import { parasViolation } from '../core/parameters/violation.ts';
+import { catalogStep } from './catalog-step.ts';
 
 /** `paras` of delete_comp, with the error code that clients know for each rule. */
 const deleteCompParas = Type.Object({
@@ -126,20 +127,15 @@ function deleteCompPlan(prepared: DeleteCompPrepared): Group<Services> {
 }
 
 function withdraw({ clusterId: cluster, comp }: DeleteCompPrepared): Step<Services> {
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'withdraw',
     title: `mark ${comp.name} as deleted`,
     deadlineMs: 60_000,
-    async run({ services, signal }) {
-      const { database, computeNodes } = services.catalog;
-      await database.write(async (sql) => {
-        await computeNodes.setStatus(sql, computeNodeId(comp.id), 'deleted');
-        await topologyChanged(sql, clusterId(cluster));
-      }, signal);
-      return null;
+    async write({ computeNodes }, sql) {
+      await computeNodes.setStatus(sql, computeNodeId(comp.id), 'deleted');
+      await topologyChanged(sql, clusterId(cluster));
     },
-  };
+  });
 }
 
 /** Must run before the partition with the node's decisions is deleted. */

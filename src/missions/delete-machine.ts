@@ -9,6 +9,7 @@ import type { Services } from '../jobs/services.ts';
 import { machineLock, machinesOf } from './machine/catalog.ts';
 import { hostaddr, machineTypeDescription } from './machine/parameters.ts';
 import { promisedNodes } from './placing/promised-nodes.ts';
+import { catalogStep } from './catalog-step.ts';
 
 const deleteMachineParas = Type.Object({
   hostaddr: hostaddr({ invalid: 70_067 }),
@@ -123,19 +124,14 @@ async function forgetRemovals({ pendingRemovals, ports }: Catalog, sql: Sql, add
 
 function removeStep(paras: DeleteMachineParas): Step<Services> {
   const key = { hostaddr: paras.hostaddr, machineType: paras.machine_type };
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'remove',
     title: `remove ${key.machineType} machine ${key.hostaddr} from the catalog`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
-      const { database, machines } = services.catalog;
-      await database.write(async (sql) => {
-        // The row is missing if an earlier attempt of this step has deleted it.
-        const machine = await machines.find(sql, key);
-        if (machine !== undefined) await machines.remove(sql, key);
-      }, signal);
-      return null;
+    async write({ machines }, sql) {
+      // The row is missing if an earlier attempt of this step has deleted it.
+      const machine = await machines.find(sql, key);
+      if (machine !== undefined) await machines.remove(sql, key);
     },
-  };
+  });
 }

@@ -8,6 +8,7 @@ import { serial, type Step } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
 import { machineLock, machinesOf } from './machine/catalog.ts';
 import { hostaddr, machineTypeDescription } from './machine/parameters.ts';
+import { catalogStep } from './catalog-step.ts';
 
 const setMachineParas = Type.Object({
   hostaddr: hostaddr({ invalid: 70_052 }),
@@ -74,27 +75,19 @@ async function chosenMachines(services: Services, paras: SetMachineParas): Promi
 
 function setStep(paras: SetMachineParas, before: SetMachinePrepared['before']): Step<Services> {
   const { hostaddr: address, node_stats: state } = paras;
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'set',
     title: `record ${address} as ${state}`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
-      const { database, machines } = services.catalog;
-      await database.write(async (sql) => {
-        for (const { machineType: type } of before) {
-          await machines.setState(sql, { hostaddr: address, machineType: type }, state);
-        }
-      }, signal);
-      return null;
+    async write({ machines }, sql) {
+      for (const { machineType: type } of before) {
+        await machines.setState(sql, { hostaddr: address, machineType: type }, state);
+      }
     },
-    async undo({ services, signal }) {
-      const { database, machines } = services.catalog;
-      await database.write(async (sql) => {
-        for (const { machineType: type, state: former } of before) {
-          await machines.setState(sql, { hostaddr: address, machineType: type }, former);
-        }
-      }, signal);
+    async undo({ machines }, sql) {
+      for (const { machineType: type, state: former } of before) {
+        await machines.setState(sql, { hostaddr: address, machineType: type }, former);
+      }
     },
-  };
+  });
 }

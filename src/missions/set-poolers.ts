@@ -17,6 +17,7 @@ import { computePlace } from './placing/places.ts';
 import { nodeSizing } from './placing/sizing.ts';
 import { missingPrograms } from './proxies/missing-programs.ts';
 import { recordProxies, startProxies } from './proxies/start-proxies.ts';
+import { catalogStep } from './catalog-step.ts';
 
 const unknownCluster = 70_503;
 
@@ -170,19 +171,14 @@ function remove(prepared: SetPoolersPrepared): Group<Services> {
 }
 
 function forget(prepared: SetPoolersPrepared): Step<Services> {
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'forget',
     title: 'remove the poolers from the catalog',
     deadlineMs: 60_000,
-    async run({ services, signal }) {
-      const { database, clusters, proxies } = services.catalog;
+    async write({ clusters, proxies }, sql) {
       const cluster = clusterId(prepared.clusterId);
-      await database.write(async (sql) => {
-        await proxies.remove(sql, cluster, pooler);
-        await clusters.changeMemo(sql, cluster, { [pooler.parameter]: '0' });
-      }, signal);
-      return null;
+      await proxies.remove(sql, cluster, pooler);
+      await clusters.changeMemo(sql, cluster, { [pooler.parameter]: '0' });
     },
-  };
+  });
 }

@@ -111,10 +111,7 @@ export class ArchiveWatch {
   /** Null if the shard has no node that could store its logs. */
   async #archiveShard(shard: ShardId, watched: Watched, signal: AbortSignal): Promise<OperationView | null> {
     const { catalog, agents } = this.#services;
-    const nodes = await catalog.database.read(
-      (sql) => catalog.storageNodes.list(sql, { shardId: shard }),
-      signal,
-    );
+    const nodes = await catalog.readStorageNodes({ shardId: shard }, signal);
     const chosen = archiverOf(nodes, watched.archiver);
     if (chosen === undefined) return null;
     const at = { host: agents.of(chosen), instanceId: chosen.instanceId };

@@ -53,7 +53,7 @@ async function prepareComputeNodes(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
-  for (const node of await catalog.database.read((sql) => catalog.computeNodes.list(sql), signal)) {
+  for (const node of await catalog.readComputeNodes({}, signal)) {
     try {
       const access = await catalog.nodeAccess(node.clusterId, signal);
       await access.postgres(node, signal, defineXpanelRole);

@@ -1,8 +1,8 @@
 import { clusterId, computeNodeId, instanceId } from '../../core/ids.ts';
-import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
+import { parallel, pointOfNoReturn, serial, type Group } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { checkComputeNode } from '../../ha/act/check-compute-node.ts';
-import { connectComputeNode } from '../clusters/connect-compute-node.ts';
+import { connectStep } from '../clusters/connect-compute-node.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { startComputeNode } from '../clusters/start-compute-node.ts';
@@ -33,7 +33,7 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
     parallel(
       'connect',
       'connect the compute nodes to the shards',
-      orders.map((order, index) => connect(order, idOf(index))),
+      orders.map((order, index) => connectStep(order, idOf(index))),
     ),
     raiseConnectionLimits(prepared),
     ...startProxies(prepared.settings, orders),
@@ -59,20 +59,4 @@ function computeOrders({ settings, ...prepared }: AddCompsPrepared): readonly Co
     clusterOf: () => clusterId(prepared.clusterId),
     instanceOf: () => instanceId(comp.instanceId),
   }));
-}
-
-function connect(
-  { index, place }: ComputeOrder,
-  idOf: Parameters<typeof updateComputeNode>[2],
-): Step<Services> {
-  return {
-    kind: 'step',
-    key: `comp_${String(index)}`,
-    title: `connect compute node ${String(index)} on ${place.hostaddr} to the shards`,
-    deadlineMs: 120_000,
-    async run(context) {
-      await connectComputeNode(context.services, idOf(context), context.signal);
-      return null;
-    },
-  };
 }

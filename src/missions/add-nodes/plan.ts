@@ -17,6 +17,7 @@ import { metadataSizing } from './metadata-sizing.ts';
 import { stepPaths, type AddNodesPrepared, type Growing, type GrowingShard } from './prepared.ts';
 import { recordNodes } from './record-nodes.ts';
 import { takeOverMetadata } from './take-over-metadata.ts';
+import { catalogStep } from '../catalog-step.ts';
 
 /** Maximum lag in seconds of a replica that is copied; if all lag more, the primary is copied. */
 const replicaDelay = 15;
@@ -159,30 +160,25 @@ function serve(one: Growing, index: number): Step<Services> {
 }
 
 function complete(prepared: AddNodesPrepared, growing: readonly Growing[]): Step<Services> {
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'complete',
     title: 'record the ports and the number of nodes',
     deadlineMs: 60_000,
-    async run(context) {
-      const { database, ports, clusters, storageNodes } = context.services.catalog;
+    async write({ ports, clusters, storageNodes }, sql) {
       const cluster = clusterId(prepared.clusterId);
-      await database.write(async (sql) => {
-        for (const one of growing) {
-          for (const index of one.shard.nodes.keys()) {
-            await ports.markUsed(sql, one.order.instanceOf(cluster, index + 1));
-          }
+      for (const one of growing) {
+        for (const index of one.shard.nodes.keys()) {
+          await ports.markUsed(sql, one.order.instanceOf(cluster, index + 1));
         }
-        if (isMetadata(prepared)) return;
-        const nodes = await storageNodes.list(sql, { clusterId: cluster });
-        // Consoles show one number for the whole cluster: the largest number of nodes in a shard.
-        const counts = nodes.map((node) => nodes.filter((other) => other.shardId === node.shardId).length);
-        const most = Math.max(...counts);
-        await clusters.changeMemo(sql, cluster, { nodes: String(most) });
-      }, context.signal);
-      return null;
+      }
+      if (isMetadata(prepared)) return;
+      const nodes = await storageNodes.list(sql, { clusterId: cluster });
+      // Consoles show one number for the whole cluster: the largest number of nodes in a shard.
+      const counts = nodes.map((node) => nodes.filter((other) => other.shardId === node.shardId).length);
+      const most = Math.max(...counts);
+      await clusters.changeMemo(sql, cluster, { nodes: String(most) });
     },
-  };
+  });
 }
 
 const patienceMs = 30_000;

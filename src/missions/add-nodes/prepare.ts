@@ -90,10 +90,7 @@ export async function prepareAddNodes(context: Context, paras: AddNodesParas): P
   await requireFinishedShards(context, whole, paras);
   const { cluster, settings, comps, shards } = whole;
   const sizing = nodeSizing({ ...settings, comps: comps.length });
-  const existing = await catalog.database.read(
-    (sql) => catalog.storageNodes.list(sql, { clusterId: cluster.id }),
-    signal,
-  );
+  const existing = await catalog.readStorageNodes({ clusterId: cluster.id }, signal);
   const chosen = chosenShards(whole, paras);
   const placed = await placeMoreNodes(context, {
     shards: chosen.map(({ id, name }) => ({

@@ -10,16 +10,31 @@ import type { SqlSession } from '../../engines/sql.ts';
 import { pushTopology } from '../../ha/act/push-topology.ts';
 import type { Services } from '../../jobs/services.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
+import type { Step } from '../../jobs/plan.ts';
+import type { ComputeOrder, Context } from './orders.ts';
+
+/** @param idOf finds the id that an earlier step has recorded */
+export function connectStep(
+  { index, place }: ComputeOrder,
+  idOf: (context: Context) => ComputeNodeId,
+): Step<Services> {
+  return {
+    kind: 'step',
+    key: `comp_${String(index)}`,
+    title: `connect compute node ${String(index)} on ${place.hostaddr} to the shards`,
+    deadlineMs: 120_000,
+    async run(context) {
+      await connectComputeNode(context.services, idOf(context), context.signal);
+      return null;
+    },
+  };
+}
 
 /**
  * Creates the application's role on a new compute node, sends it the topology, and checks that it can read
  * from every shard. Can be repeated.
  */
-export async function connectComputeNode(
-  services: Services,
-  id: ComputeNodeId,
-  signal: AbortSignal,
-): Promise<void> {
+async function connectComputeNode(services: Services, id: ComputeNodeId, signal: AbortSignal): Promise<void> {
   const { catalog } = services;
   const { topology, at, access } = await catalog.database.read(
     (sql) => catalog.topologies.wanted(sql, id),

@@ -5,11 +5,13 @@ import { startComputeNode } from '../clusters/start-compute-node.ts';
 import { startProxies } from '../proxies/start-proxies.ts';
 import { clusterOrder } from './context.ts';
 import type { CreateClusterParas } from './parameters.ts';
-import type { CreateClusterPrepared } from './prepared.ts';
+import { recordedCluster, stepPaths, type CreateClusterPrepared } from './prepared.ts';
 import { activate } from './steps/activate.ts';
-import { connect } from './steps/connect-compute-node.ts';
 import { recordNodes } from './steps/record-nodes.ts';
 import { register } from './steps/register.ts';
+import { computeNodeId, type ComputeNodeId } from '../../core/ids.ts';
+import { connectStep } from '../clusters/connect-compute-node.ts';
+import type { Context } from '../clusters/orders.ts';
 
 /**
  * 1. Register the cluster.
@@ -35,9 +37,15 @@ export function createClusterPlan(
     parallel(
       'connect',
       'connect the compute nodes to the shards',
-      prepared.comps.map((place, index) => connect(place, index + 1)),
+      order.comps.map((comp) => connectStep(comp, (context) => recordedId(context, comp.index))),
     ),
     ...startProxies(paras, order.comps),
     activate(order),
   ]);
+}
+
+function recordedId(context: Context, index: number): ComputeNodeId {
+  const id = context.outputOf(stepPaths.record, recordedCluster).computeNodeIds[index - 1];
+  if (id === undefined) throw new RangeError(`no compute node ${String(index)} was recorded`);
+  return computeNodeId(id);
 }

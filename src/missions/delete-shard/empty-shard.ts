@@ -37,10 +37,7 @@ export async function requireEmpty(
   const { services, signal } = context;
   const { catalog } = services;
   const access = await catalog.nodeAccess(clusterId(shard.clusterId), signal);
-  const nodes = await catalog.database.read(
-    (sql) => catalog.storageNodes.list(sql, { shardId: shardId(shard.shardId) }),
-    signal,
-  );
+  const nodes = await catalog.readStorageNodes({ shardId: shardId(shard.shardId) }, signal);
   const primary = nodes.find(({ memberState }) => memberState === 'source');
   if (primary === undefined) {
     throw new KlusterError('metadata', `${shard.shardName} has no primary, so its tables are unknown`);

@@ -9,6 +9,7 @@ import { requireEmpty } from './empty-shard.ts';
 import { endWaysBack } from './old-tables.ts';
 import type { DeleteShardPrepared } from './prepared.ts';
 import { dropMirrors, keepMirrorsOnly } from './steps/mirrors.ts';
+import { catalogStep } from '../catalog-step.ts';
 
 /**
  * 1. Use the shard for mirrored tables only, then for nothing.
@@ -83,22 +84,17 @@ function close(prepared: DeleteShardPrepared): Step<Services> {
 }
 
 function forget(prepared: DeleteShardPrepared): Step<Services> {
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'forget',
     title: `remove ${prepared.shardName} from the catalog`,
     deadlineMs: 60_000,
-    async run({ services, signal }) {
-      const { database, shards, storageNodes, topologyLog, clusters } = services.catalog;
+    async write({ shards, storageNodes, topologyLog, clusters }, sql) {
       const cluster = clusterId(prepared.clusterId);
-      await database.write(async (sql) => {
-        for (const { nodeId } of prepared.nodes) await storageNodes.remove(sql, storageNodeId(nodeId));
-        await shards.remove(sql, shardId(prepared.shardId));
-        await topologyLog.record(sql, cluster);
-        const left = await shards.list(sql, cluster);
-        await clusters.changeMemo(sql, cluster, { shards: String(left.length) });
-      }, signal);
-      return null;
+      for (const { nodeId } of prepared.nodes) await storageNodes.remove(sql, storageNodeId(nodeId));
+      await shards.remove(sql, shardId(prepared.shardId));
+      await topologyLog.record(sql, cluster);
+      const left = await shards.list(sql, cluster);
+      await clusters.changeMemo(sql, cluster, { shards: String(left.length) });
     },
-  };
+  });
 }

@@ -42,7 +42,7 @@ export async function prepareDeleteShard(
   const dropsOld = paras.drop_old_tables ?? false;
   await requireEmpty(context, { clusterId: cluster.id, shardId: id, shardName, dropsOld });
   const { catalog } = services;
-  const nodes = await catalog.database.read((sql) => catalog.storageNodes.list(sql, { shardId: id }), signal);
+  const nodes = await catalog.readStorageNodes({ shardId: id }, signal);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, cluster.id), signal);
   return {
     clusterId: cluster.id,

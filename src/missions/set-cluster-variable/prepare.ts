@@ -93,10 +93,7 @@ async function shardGroup(
   const { services, signal } = context;
   const { catalog } = services;
   const { shard, restart } = of;
-  const nodes = await catalog.database.read(
-    (sql) => catalog.storageNodes.list(sql, { shardId: shard.id }),
-    signal,
-  );
+  const nodes = await catalog.readStorageNodes({ shardId: shard.id }, signal);
   const absent = nodes.find(({ status }) => status !== 'active');
   if (absent !== undefined) {
     throw new KlusterError(
@@ -125,10 +122,7 @@ async function anyPrimary(
   { shard_id: shard }: SetClusterVariableParas,
 ): Promise<HostPort> {
   const { catalog } = services;
-  const nodes = await catalog.database.read(
-    (sql) => catalog.storageNodes.list(sql, { clusterId: cluster.id }),
-    signal,
-  );
+  const nodes = await catalog.readStorageNodes({ clusterId: cluster.id }, signal);
   const primary = nodes.find(
     ({ memberState, shardId }) => memberState === 'source' && (shard === undefined || shardId === shard),
   );

@@ -6,6 +6,7 @@ import type { Services } from '../../../jobs/services.ts';
 import { vaultAddress } from '../../vault/address.ts';
 import { backupStorageParas, type BackupStorageParas } from './parameters.ts';
 import { probeStep } from './probe.ts';
+import { catalogStep } from '../../../missions/catalog-step.ts';
 
 export const storageLock = (name: string): string => `backup storage:${name}`;
 
@@ -50,22 +51,14 @@ export const createBackupStorage = defineMission<Services>()({
  */
 function recordStep(paras: BackupStorageParas): Step<Services> {
   const { name, stype: type } = paras;
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'record',
     title: `record ${name}`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
-      const { database, backupStorages } = services.catalog;
-      await database.write(async (sql) => {
-        if (await backupStorages.exists(sql, name)) return;
-        await backupStorages.insert(sql, { name, type, address: vaultAddress(paras) });
-      }, signal);
-      return null;
+    async write({ backupStorages }, sql) {
+      if (await backupStorages.exists(sql, name)) return;
+      await backupStorages.insert(sql, { name, type, address: vaultAddress(paras) });
     },
-    async undo({ services, signal }) {
-      const { database, backupStorages } = services.catalog;
-      await database.write((sql) => backupStorages.remove(sql, name), signal);
-    },
-  };
+    undo: ({ backupStorages }, sql) => backupStorages.remove(sql, name),
+  });
 }

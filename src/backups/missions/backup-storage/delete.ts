@@ -6,6 +6,7 @@ import type { Services } from '../../../jobs/services.ts';
 import { storageLock } from './create.ts';
 import { storageName } from './parameters.ts';
 import { requireStorage } from './update.ts';
+import { catalogStep } from '../../../missions/catalog-step.ts';
 
 /** Removes a backup storage from the catalog. The stored backups are not deleted. */
 export const deleteBackupStorage = defineMission<Services>()({
@@ -42,15 +43,10 @@ async function requireUnused(services: Services, name: string): Promise<void> {
 }
 
 function removeStep(name: string): Step<Services> {
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'remove',
     title: `remove ${name} from the catalog`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
-      const { database, backupStorages } = services.catalog;
-      await database.write((sql) => backupStorages.remove(sql, name), signal);
-      return null;
-    },
-  };
+    write: ({ backupStorages }, sql) => backupStorages.remove(sql, name),
+  });
 }

@@ -23,9 +23,6 @@ export async function archiveHosts(
     const storers = await metadataStorers(services, signal);
     return [...new Set([metadata.operations, ...storers.map(({ host }) => host)])];
   }
-  const nodes = await catalog.database.read(
-    (sql) => catalog.storageNodes.list(sql, { shardId: shard }),
-    signal,
-  );
+  const nodes = await catalog.readStorageNodes({ shardId: shard }, signal);
   return nodes.map((node) => agents.of(node));
 }

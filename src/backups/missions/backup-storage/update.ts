@@ -11,6 +11,7 @@ import { vaultAddress } from '../../vault/address.ts';
 import { storageLock } from './create.ts';
 import { backupStorageParas, type BackupStorageParas } from './parameters.ts';
 import { probeStep } from './probe.ts';
+import { catalogStep } from '../../../missions/catalog-step.ts';
 
 /** @throws KlusterError backup_storage_not_found */
 export async function requireStorage({ catalog }: Services, name: string): Promise<void> {
@@ -82,18 +83,15 @@ function compareStep(paras: BackupStorageParas): Step<Services> {
 
 function recordStep(paras: BackupStorageParas): Step<Services> {
   const { name, stype: type } = paras;
-  return {
-    kind: 'step',
+  return catalogStep({
     key: 'record',
     title: `record the new address of ${name}`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
-      const { database, backupStorages } = services.catalog;
+    async write({ backupStorages }, sql) {
       const storage = { name, type, address: vaultAddress(paras) };
-      await database.write((sql) => backupStorages.update(sql, storage), signal);
-      return null;
+      await backupStorages.update(sql, storage);
     },
-  };
+  });
 }
 
 /** From now on binary logs are stored at the new address. */

@@ -151,7 +151,7 @@ function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
       const { metadata, catalog, agents } = context.services;
       const key = `verify-${String(context.jobId)}-${stepKey(image)}`;
       if (image.shardId === 0) return metadata.operations.removeOperation(key);
-      const nodes = await catalog.database.read((sql) => catalog.storageNodes.list(sql), context.signal);
+      const nodes = await catalog.readStorageNodes({}, context.signal);
       for (const node of new Map(nodes.map((one) => [one.hostaddr, one])).values())
         await agents.of(node).removeOperation(key, { signal: context.signal });
     },
@@ -177,7 +177,7 @@ async function machineFor(
   const { catalog, agents, metadata } = services;
   if (shard === 0)
     return { host: metadata.operations, instanceId: await metadata.workshop(), isOfShard: false };
-  const nodes = await catalog.database.read((sql) => catalog.storageNodes.list(sql), signal);
+  const nodes = await catalog.readStorageNodes({}, signal);
   const serving = nodes.filter(({ status }) => status === 'active');
   const replicas = serving.filter(({ memberState }) => memberState === 'replica');
   // Shards of imported backups have ids of another installation.

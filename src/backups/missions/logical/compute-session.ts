@@ -12,10 +12,7 @@ export async function servingComputeNode(
   cluster: ClusterId,
 ): Promise<ComputeNode> {
   const { catalog } = services;
-  const comps = await catalog.database.read(
-    (sql) => catalog.computeNodes.list(sql, { clusterId: cluster }),
-    signal,
-  );
+  const comps = await catalog.readComputeNodes({ clusterId: cluster }, signal);
   const found = comps.find(({ status }) => status === 'active');
   if (found !== undefined) return found;
   throw new KlusterError('program_failed', `cluster ${String(cluster)} has no active compute node`);

@@ -57,10 +57,7 @@ export function storeTablesStep(
     async undo(context) {
       const { services, signal } = context;
       const { catalog, agents } = services;
-      const comps = await catalog.database.read(
-        (sql) => catalog.computeNodes.list(sql, { clusterId: clusterId(prepared.clusterId) }),
-        signal,
-      );
+      const comps = await catalog.readComputeNodes({ clusterId: clusterId(prepared.clusterId) }, signal);
       for (const comp of comps) await agents.of(comp).removeOperation(keyOf(context), { signal });
     },
   };
@@ -126,8 +123,7 @@ async function primaries(
   { services, signal }: Context,
   cluster: ClusterId,
 ): Promise<{ id: number; hostaddr: string; port: number }[]> {
-  const { database, storageNodes } = services.catalog;
-  const nodes = await database.read((sql) => storageNodes.list(sql, { clusterId: cluster }), signal);
+  const nodes = await services.catalog.readStorageNodes({ clusterId: cluster }, signal);
   return nodes.flatMap(({ memberState, shardId, hostaddr, port }) =>
     memberState === 'source' ? [{ id: shardId, hostaddr, port }] : [],
   );

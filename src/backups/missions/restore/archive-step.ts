@@ -169,8 +169,7 @@ async function executedSoon(context: Context, archive: Archive, until: number): 
 async function mayGetMore({ services, signal }: Context, archive: Archive, until: number): Promise<boolean> {
   const { shard } = archive;
   if (shard === null) return false;
-  const { database, storageNodes } = services.catalog;
-  const nodes = await database.read((sql) => storageNodes.list(sql, { shardId: shard }), signal);
+  const nodes = await services.catalog.readStorageNodes({ shardId: shard }, signal);
   const online = nodes.filter(({ hostaddr }) => services.liveness.isOnline(hostaddr));
   if (online.length === 0) return false;
   const stored = await readArchived(

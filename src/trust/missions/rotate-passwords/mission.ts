@@ -50,8 +50,7 @@ async function prepareRotatePasswords(
   paras: RotatePasswordsParas,
 ): Promise<RotatePasswordsPrepared> {
   const { cluster, shards, comps } = await requireWholeCluster(services, rotatePasswordsRules(paras), signal);
-  const { database, storageNodes } = services.catalog;
-  const nodes = await database.read((sql) => storageNodes.list(sql, { clusterId: cluster.id }), signal);
+  const nodes = await services.catalog.readStorageNodes({ clusterId: cluster.id }, signal);
   const absent = [...nodes, ...comps].find(({ status }) => status !== 'active');
   if (absent !== undefined)
     throw new KlusterError(
