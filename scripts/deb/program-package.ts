@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import Type from 'typebox';
 import Value from 'typebox/value';
 import { completionScript, type Shell } from '../../src/cli/completion.ts';
-import { documentedProgram } from '../../src/cli/documented-program.ts';
+import { documentedProgram } from '../docs/documented-program.ts';
 import { findOriginalPostgres } from '../../src/engines/installation/installation.ts';
 import { packagedRoot } from '../../src/system/package-root.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';

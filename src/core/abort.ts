@@ -37,6 +37,17 @@ export function linkedSignal(...parents: readonly AbortSignal[]): LinkedSignal {
   };
 }
 
+/** Resolves when one of the signals is aborted. */
+export function anyAborted(...signals: readonly AbortSignal[]): Promise<undefined> {
+  const linked = linkedSignal(...signals);
+  return new Promise((resolve) => {
+    whenAborted(linked.signal, () => {
+      linked.release();
+      resolve(undefined);
+    });
+  });
+}
+
 /** Whether the error comes from a missed deadline of `withDeadline`. */
 export function isDeadlineError(error: unknown): boolean {
   return error instanceof DOMException && error.name === 'TimeoutError';

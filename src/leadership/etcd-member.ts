@@ -14,6 +14,7 @@ import { findByArgument, type ProcessIdentity } from '../system/process-identity
 import { cleanEnvironment } from '../system/run-program.ts';
 import type { CertificateFiles } from '../trust/leadership/certificates.ts';
 import { EtcdClient, unlessUnreachable } from './etcd-client.ts';
+import { anyAborted } from '../core/abort.ts';
 
 export interface EtcdMemberOptions {
   /** Readable only by its owner, because everybody who can open the socket in it can decide who leads. */
@@ -193,7 +194,7 @@ export class EtcdMember {
 
   async #supervise(): Promise<void> {
     const { signal } = this.#closing;
-    const closed = aborted(signal);
+    const closed = anyAborted(signal);
     let failures = 0;
     while (!signal.aborted && this.#process !== undefined) {
       const startedAt = performance.now();
@@ -253,11 +254,4 @@ export async function removeEtcd({
 function ownUser(): EngineUser {
   const { username, uid, gid } = userInfo();
   return { name: username, uid, gid };
-}
-
-function aborted(signal: AbortSignal): Promise<undefined> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve(undefined);
-    else signal.addEventListener('abort', () => resolve(undefined), { once: true });
-  });
 }

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { LeaderLock } from '../catalog/database/leader-lock.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { pause, whenAborted } from '../core/timing.ts';
@@ -6,6 +5,7 @@ import type { Group } from '../leadership/group.ts';
 import type { LeaderLease } from '../leadership/leader-lease.ts';
 import type { OpenedMetadata } from './metadata/metadata-access.ts';
 import { Term, type TermOptions } from './term.ts';
+import { anyAborted } from '../core/abort.ts';
 
 /** In ms; lets the manager that was named as the next leader stand for election first. */
 const courtesyMs = 3000;
@@ -109,7 +109,7 @@ export class LeaderElector {
       const { group } = this.#options.peers;
       if (group !== undefined && this.#shared.signal.aborted) await this.#leadAmongOthers(group, signal);
       else if (this.#term !== undefined && !this.#term.lost.aborted)
-        await aborted(this.#term.lost, signal, this.#shared.signal);
+        await anyAborted(this.#term.lost, signal, this.#shared.signal);
       else await this.#stand(signal);
     }
   }
@@ -145,7 +145,7 @@ export class LeaderElector {
       if (this.isLeader()) {
         if (this.#isAnnounced) await this.#attempt('announcing the leader', () => this.term.announce());
         await this.#attempt('moving the leader of etcd', () => peers.moveEtcdAway());
-        await aborted(this.term.lost);
+        await anyAborted(this.term.lost);
       }
     } finally {
       clearTimeout(tooLate);
@@ -174,7 +174,7 @@ export class LeaderElector {
     await pause(courtesyMs, signal);
     const opened = await this.#options.openMetadata();
     this.#lock = new LeaderLock(opened.database);
-    await Promise.race([this.#lock.taken, aborted(signal, this.#shared.signal)]);
+    await Promise.race([this.#lock.taken, anyAborted(signal, this.#shared.signal)]);
     if (signal.aborted || this.#shared.signal.aborted) return;
     await this.#attempt('the start of the term', async () => {
       this.#term = await Term.begin({ ...this.#options, ...opened });
@@ -188,14 +188,4 @@ export class LeaderElector {
       this.#options.logger.warn({ reason: errorText(error) }, `${what} failed`);
     });
   }
-}
-
-/** Resolves when one of the signals is aborted. */
-async function aborted(...signals: readonly AbortSignal[]): Promise<void> {
-  if (signals.some((signal) => signal.aborted)) return;
-  const heard = new AbortController();
-  await Promise.race(
-    signals.map((signal) => once(signal, 'abort', { signal: heard.signal }).catch(() => undefined)),
-  );
-  heard.abort();
 }

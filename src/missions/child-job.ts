@@ -1,10 +1,10 @@
 import { findIdempotentJob } from '../catalog/jobs.ts';
-import { errorCatalogue, type ErrorName } from '../core/errors/catalogue.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import type { JobView } from '../jobs/mission.ts';
 import type { Step, StepContext } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
+import { isErrorName } from '../client/agent.ts';
 
 type Context = StepContext<Services>;
 
@@ -59,9 +59,6 @@ export async function runJob(context: Context, jobType: string, paras: JsonObjec
   const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
   throw new KlusterError(isErrorName(job.error?.kind) ? job.error.kind : 'agent_refused', message);
 }
-
-const isErrorName = (kind: string | undefined): kind is ErrorName =>
-  kind !== undefined && Object.hasOwn(errorCatalogue, kind);
 
 function ignoreEnded(error: unknown): void {
   if (!(error instanceof KlusterError && error.kind === 'job_not_cancellable')) throw error;

@@ -1,11 +1,10 @@
-import { connect } from 'node:net';
 import Type from 'typebox';
-import type { HostPort } from '../core/model.ts';
 import { defineImmediateJob } from '../jobs/immediate.ts';
 import type { Services } from '../jobs/services.ts';
 import { agentReports } from './agent-reports.ts';
 import { clusterTrees } from './cluster-tree.ts';
 import { metadataNow } from './metadata-now.ts';
+import { takesConnection } from '../system/reach.ts';
 
 /** Values are text, and `storage_offine` and `computer_offine` are misspelt, because clients expect this. */
 export const getClusterSummary = defineImmediateJob<Services>()({
@@ -57,6 +56,8 @@ export const getMachineSummary = defineImmediateJob<Services>()({
   },
 });
 
+const connectDeadlineMs = 1000;
+
 export const getMetaSummary = defineImmediateJob<Services>()({
   jobType: 'get_meta_summary',
   aliases: [],
@@ -70,7 +71,7 @@ export const getMetaSummary = defineImmediateJob<Services>()({
       hostaddr: node.hostaddr,
       port: String(node.port),
       master: node.memberState === 'source' ? 'true' : 'false',
-      status: (await isListening(node, signal)) ? 'online' : 'offline',
+      status: (await takesConnection(node, { timeout: connectDeadlineMs, signal })) ? 'online' : 'offline',
     }));
     return { list_meta: await Promise.all(rows) };
   },
@@ -87,19 +88,3 @@ export const getMetaMode = defineImmediateJob<Services>()({
     return { mode: (await metadataNow(services, signal)).mode };
   },
 });
-
-const connectDeadlineMs = 1000;
-
-/** Whether a server accepts connections at an address. */
-function isListening({ hostaddr, port }: HostPort, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: hostaddr, port, timeout: connectDeadlineMs, signal });
-    const finish = (listening: boolean): void => {
-      socket.destroy();
-      resolve(listening);
-    };
-    socket.once('connect', () => finish(true));
-    socket.once('timeout', () => finish(false));
-    socket.once('error', () => finish(false));
-  });
-}

@@ -100,10 +100,7 @@ export async function installExtension(): Promise<string> {
 
 /** Builds and installs the extension in any case. */
 export async function installExtensionInto(original: PostgresInstallation): Promise<string> {
-  await requireBuildTools(original);
-  const build = await mkdtemp(join(tmpdir(), 'kluster-extension-'));
-  try {
-    await copySources(build);
+  return withSources(original, async (build) => {
     await make(build, original);
     const installed = (await mayChange(original))
       ? await install(build, original)
@@ -111,24 +108,17 @@ export async function installExtensionInto(original: PostgresInstallation): Prom
     const digest = await sourceDigest(original.version);
     await writeFile(await extensionBuildFile(installed), `${digest}\n`);
     return describe(installed, digest);
-  } finally {
-    await rm(build, { recursive: true, force: true });
-  }
+  });
 }
 
 /** Builds the extension for a package of the system, whose files are put together below `root`. */
 export async function stageExtension(postgres: PostgresInstallation, root: string): Promise<void> {
-  await requireBuildTools(postgres);
-  const build = await mkdtemp(join(tmpdir(), 'kluster-extension-'));
-  try {
-    await copySources(build);
+  return withSources(postgres, async (build) => {
     // Otherwise the name of this directory is in the library, and no two builds are the same.
     await make(build, postgres, `COPT=-ffile-prefix-map=${build}=.`, `DESTDIR=${root}`, 'install');
     const digest = await packagedDigest(postgres);
     await writeFile(join(root, await extensionBuildFile(postgres)), `${digest}\n`);
-  } finally {
-    await rm(build, { recursive: true, force: true });
-  }
+  });
 }
 
 /** If the user has set an engines directory, nothing outside of it is changed. */
@@ -207,10 +197,21 @@ function configProgram(postgres: PostgresInstallation): string {
   return postgres.command('pg_config', []).file;
 }
 
-async function copySources(build: string): Promise<void> {
-  for (const name of await sourceNames()) {
-    await mkdir(dirname(join(build, name)), { recursive: true });
-    await cp(join(sourceDirectory, name), join(build, name));
+/** Runs `work` in a temporary copy of the sources, with the tools that a build for this PostgreSQL needs. */
+async function withSources<T>(
+  postgres: PostgresInstallation,
+  work: (build: string) => Promise<T>,
+): Promise<T> {
+  await requireBuildTools(postgres);
+  const build = await mkdtemp(join(tmpdir(), 'kluster-extension-'));
+  try {
+    for (const name of await sourceNames()) {
+      await mkdir(dirname(join(build, name)), { recursive: true });
+      await cp(join(sourceDirectory, name), join(build, name));
+    }
+    return await work(build);
+  } finally {
+    await rm(build, { recursive: true, force: true });
   }
 }
 
@@ -280,13 +281,8 @@ export async function buildForTests(
   prefix: string,
   ...more: string[]
 ): Promise<PostgresInstallation> {
-  await requireBuildTools(host);
-  const build = await mkdtemp(join(tmpdir(), 'kluster-extension-'));
-  try {
-    await copySources(build);
+  return withSources(host, async (build) => {
     await make(build, host, ...more);
-    return await installInCopy(build, host, prefix, ...more);
-  } finally {
-    await rm(build, { recursive: true, force: true });
-  }
+    return installInCopy(build, host, prefix, ...more);
+  });
 }

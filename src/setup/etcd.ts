@@ -1,23 +1,18 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { KlusterError } from '../core/errors/kluster-error.ts';
 import { findEtcd, type EtcdInstallation } from '../engines/installation/etcd-installation.ts';
 import { isDirectory, printedVersion } from '../system/programs.ts';
 import { findVersion } from '../engines/installation/engine-installation.ts';
 import { PrivateApt } from './private-apt.ts';
 import { flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';
+import { ifInstalled } from '../engines/installation/installation.ts';
 
 /** The stable releases of Debian have an older version or none. */
 const suite = 'sid';
 const neededBytes = 100 * 1024 * 1024;
 
-export async function presentEtcd(): Promise<EtcdInstallation | undefined> {
-  return findEtcd().catch((error: unknown) => {
-    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
-    throw error;
-  });
-}
+export const presentEtcd = (): Promise<EtcdInstallation | undefined> => ifInstalled(findEtcd());
 
 /** Unpacks etcd below `engines`, unless a usable one exists. It only needs the host's C library. */
 export async function installEtcd(engines: string): Promise<EtcdInstallation> {

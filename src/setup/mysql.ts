@@ -1,7 +1,6 @@
 import { access, readdir, readlink, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { KlusterError } from '../core/errors/kluster-error.ts';
-import { findMysql, type MysqlInstallation } from '../engines/installation/installation.ts';
+import { findMysql, ifInstalled, type MysqlInstallation } from '../engines/installation/installation.ts';
 import { engineMarkFile, type PrivatePrefix } from '../engines/installation/private-prefix.ts';
 import { findVersion } from '../engines/installation/engine-installation.ts';
 import { PrivateApt } from './private-apt.ts';
@@ -18,12 +17,7 @@ const neededPlugins = ['group_replication.so', 'mysql_clone.so', 'semisync_sourc
 const neededBytes = 800 * 1024 * 1024;
 
 /** The MySQL that agents use, or undefined if there is none. */
-export async function presentMysql(): Promise<MysqlInstallation | undefined> {
-  return findMysql().catch((error: unknown) => {
-    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
-    throw error;
-  });
-}
+export const presentMysql = (): Promise<MysqlInstallation | undefined> => ifInstalled(findMysql());
 
 /** Installs MySQL into a private prefix below `engines`, unless a usable one exists. */
 export async function installMysql(engines: string): Promise<MysqlInstallation> {

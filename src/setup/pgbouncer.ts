@@ -1,12 +1,12 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { EngineInstallation } from '../engines/installation/engine-installation.ts';
 import { findPgbouncer, ownLibraries, ownLoader } from '../engines/pgbouncer/installation.ts';
 import { isDirectory } from '../system/programs.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';
+import { ifInstalled } from '../engines/installation/installation.ts';
 
 /** Debian 12 has a version that is too old. */
 const suite = 'sid';
@@ -14,12 +14,7 @@ const suite = 'sid';
 const notNeeded = ['debconf', 'postgresql-common'];
 const neededBytes = 100 * 1024 * 1024;
 
-export async function presentPgbouncer(): Promise<EngineInstallation | undefined> {
-  return findPgbouncer().catch((error: unknown) => {
-    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
-    throw error;
-  });
-}
+export const presentPgbouncer = (): Promise<EngineInstallation | undefined> => ifInstalled(findPgbouncer());
 
 /**
  * Unpacks PgBouncer and its libraries below `engines`, unless a usable one exists. Debian's package is not installed,

@@ -1,7 +1,10 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { KlusterError } from '../core/errors/kluster-error.ts';
-import { findPostgres, type PostgresInstallation } from '../engines/installation/installation.ts';
+import {
+  findPostgres,
+  ifInstalled,
+  type PostgresInstallation,
+} from '../engines/installation/installation.ts';
 import { majorOf, newestPostgres, oldestPostgres } from '../engines/installation/postgres-installation.ts';
 import { aptInstall, hostPackagesLock, newestOffered, updateLists } from './host-packages.ts';
 import { SetupError } from './report.ts';
@@ -14,12 +17,7 @@ import { whileLocked } from './setup-lock.ts';
 const noClusterFile = '/etc/postgresql-common/createcluster.d/zz-kluster-setup.conf';
 
 /** The PostgreSQL that agents use, or undefined if there is none. */
-export async function presentPostgres(): Promise<PostgresInstallation | undefined> {
-  return findPostgres().catch((error: unknown) => {
-    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
-    throw error;
-  });
-}
+export const presentPostgres = (): Promise<PostgresInstallation | undefined> => ifInstalled(findPostgres());
 
 /**
  * The same, or undefined if this system offers a newer major version, which setup then installs in addition.

@@ -7,27 +7,20 @@ import type { HostPort } from '../core/model.ts';
  */
 const reachMs = 1500;
 
-function takesConnection(target: HostPort, from: string): Promise<boolean> {
+/** Whether a server accepts a connection within `timeout` ms. */
+export function takesConnection(
+  { hostaddr, port }: HostPort,
+  options: { readonly timeout: number; readonly localAddress?: string; readonly signal?: AbortSignal },
+): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({
-      host: target.hostaddr,
-      port: target.port,
-      timeout: reachMs,
-      ...(isIP(from) === 0 ? {} : { localAddress: from }),
-    });
+    const socket = connect({ host: hostaddr, port, ...options });
     const settle = (answer: boolean): void => {
       socket.destroy();
       resolve(answer);
     };
-    socket.once('connect', () => {
-      settle(true);
-    });
-    socket.once('timeout', () => {
-      settle(false);
-    });
-    socket.once('error', () => {
-      settle(false);
-    });
+    socket.once('connect', () => settle(true));
+    socket.once('timeout', () => settle(false));
+    socket.once('error', () => settle(false));
   });
 }
 
@@ -39,6 +32,7 @@ export async function reached<Target extends HostPort>(
   targets: readonly Target[],
   from = '',
 ): Promise<readonly Target[]> {
-  const answers = await Promise.all(targets.map((target) => takesConnection(target, from)));
+  const options = { timeout: reachMs, ...(isIP(from) === 0 ? {} : { localAddress: from }) };
+  const answers = await Promise.all(targets.map((target) => takesConnection(target, options)));
   return targets.filter((_target, index) => answers[index] === true);
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Logger } from 'pino';
 import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
@@ -17,16 +18,6 @@ export interface ExporterServerOptions {
 /** The port may be in use for some time, because it can be in the range of outgoing connections. */
 const retry = { firstDelayMs: 250, maximumDelayMs: 15_000 };
 const requestTimeoutMs = 10_000;
-
-function listening(server: Server, { hostaddr, port }: HostPort): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host: hostaddr, port }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
-}
 
 /** The HTTP server for the metrics of one instance. It opens as soon as its port is free. */
 export class ExporterServer {
@@ -67,7 +58,7 @@ export class ExporterServer {
         void this.#answer(request, response);
       });
       try {
-        await listening(server, at);
+        await once(server.listen({ host: at.hostaddr, port: at.port }), 'listening');
         this.#server = server;
         if (signal.aborted) await this.close();
         return;

@@ -3,7 +3,7 @@ import type { ExporterView } from '../../core/agent-protocol.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
-import { pause } from '../../core/timing.ts';
+import { within } from '../../core/timing.ts';
 import { capabilityOf } from '../instances/engines.ts';
 import type { Instance } from '../instances/instance.ts';
 import type { Instances } from '../instances/instances.ts';
@@ -110,11 +110,4 @@ export class Exporters {
     });
     return { server, metrics };
   }
-}
-
-/** Waits for work, but not longer than this time. */
-async function within(milliseconds: number, work: Promise<void>): Promise<void> {
-  const done = new AbortController();
-  await Promise.race([work, pause(milliseconds, done.signal)]);
-  done.abort();
 }

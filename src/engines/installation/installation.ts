@@ -116,3 +116,11 @@ export async function findEachPostgres(
   }
   return [...found.values()].toSorted((a, b) => majorOf(b) - majorOf(a));
 }
+
+/** The installation that a search finds; undefined if there is no usable one. */
+export function ifInstalled<Installation>(search: Promise<Installation>): Promise<Installation | undefined> {
+  return search.catch((error: unknown) => {
+    if (error instanceof KlusterError && error.kind === 'engine_missing') return undefined;
+    throw error;
+  });
+}

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { documentedProgram } from '../../../src/cli/documented-program.ts';
+import { documentedProgram } from '../../../scripts/docs/documented-program.ts';
 
 const program = documentedProgram();
 

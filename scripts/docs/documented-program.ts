@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import type { CliContext } from './context.ts';
-import { jobCommands } from './job-commands.ts';
-import { createProgram } from './program.ts';
-import { processTerminal } from './terminal.ts';
+import type { CliContext } from '../../src/cli/context.ts';
+import { jobCommands } from '../../src/cli/job-commands.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { processTerminal } from '../../src/cli/terminal.ts';
 
 const unused = (): never => {
   throw new Error('this program only describes its commands');
