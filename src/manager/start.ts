@@ -15,6 +15,7 @@ import { WatchMetrics } from '../ha/watch/watch-metrics.ts';
 import { checkAccess } from '../http/access.ts';
 import type { EventDirectory } from '../http/event-directory.ts';
 import type { ServerOptions } from '../http/options.ts';
+import { logRedaction } from '../http/request-log.ts';
 import { createServer } from '../http/server.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
 import type { Services } from '../jobs/services.ts';
@@ -70,7 +71,7 @@ const defaultConfig: HomeConfig = {
  * @throws KlusterError configuration, already_running, port_busy, metadata
  */
 export async function startManager(options: ManagerOptions): Promise<Manager> {
-  const logger = options.logger ?? pino({ name: 'manager' });
+  const logger = options.logger ?? pino({ name: 'manager', redact: logRedaction });
   const home = homeAt(options.home);
   await ensureHome(home);
   const config = (await readHomeConfig(home)) ?? defaultConfig;
