@@ -20,11 +20,6 @@ export class EpochGuard {
     return new EpochGuard(path, Number(text));
   }
 
-  /** The epoch of the current leader. */
-  get highest(): number {
-    return this.#highest;
-  }
-
   /** @throws KlusterError stale_epoch */
   async admit(epoch: number): Promise<void> {
     if (epoch > this.#highest) {

@@ -74,17 +74,6 @@ export async function writtenShards(
  * the first one.
  */
 export class CommitLog {
-  /** The decision; undefined if there is none yet. */
-  find(sql: Sql, clusterName: string, transaction: GlobalTransaction): Promise<Decision | undefined> {
-    return firstRow(
-      sql,
-      `SELECT next_txn_cmd FROM ${quoteIdentifier(commitLogTable(clusterName))}
-        WHERE comp_node_id = ? AND txn_id = ?`,
-      [transaction.compId, transaction.number],
-      (row) => oneOf(row, 'next_txn_cmd', decisions),
-    );
-  }
-
   /**
    * Decisions to commit after the given one, in order. Decisions to abort are never deleted: there are few,
    * and a suspended compute node may ask for them much later.

@@ -86,10 +86,6 @@ export class Shards {
     return Math.max(0, ...names.map((name) => Number(/^shard_(\d+)$/.exec(name)?.[1] ?? 0)));
   }
 
-  async setFullsyncLevel(sql: Sql, id: ShardId, level: number): Promise<void> {
-    requireFound(await sql.execute('UPDATE shards SET sync_num = ? WHERE id = ?', [level, id]), id);
-  }
-
   async setDegradeSetting(sql: Sql, id: ShardId, setting: DegradeSetting): Promise<void> {
     const { enabled, afterSeconds } = setting;
     const change = await sql.execute(

@@ -21,11 +21,7 @@ import type { Credential } from '../../trust/catalog/credentials.ts';
  * Updates node_map_master for a shard: with ha_mode rbr one row per replica with its primary (`ip_port`).
  * Without a given UUID, rows with the same primary keep theirs.
  */
-async function mapReplicas(
-  sql: Sql,
-  shard: ShardId,
-  primaryUuid: string | null = null,
-): Promise<void> {
+async function mapReplicas(sql: Sql, shard: ShardId, primaryUuid: string | null = null): Promise<void> {
   await sql.execute(
     `INSERT INTO node_map_master (cluster_id, node_host, master_host, master_uuid)
      SELECT replica.db_cluster_id, CONCAT(replica.hostaddr, '_', replica.port),
@@ -206,19 +202,6 @@ export class StorageNodes {
   /** Limits the CPU cores of a node; 0: no limit. */
   async setCpuCores(sql: Sql, id: StorageNodeId, cores: number): Promise<void> {
     await sql.execute('UPDATE shard_nodes SET cpu_cores = ? WHERE id = ?', [Math.ceil(cores), id]);
-  }
-
-  /** `delaySeconds`: lag of the replica. `synchronous`: whether its acknowledgements count. */
-  async setReplicaState(
-    sql: Sql,
-    id: StorageNodeId,
-    state: { readonly delaySeconds: number; readonly synchronous: boolean },
-  ): Promise<void> {
-    await sql.execute('UPDATE shard_nodes SET replica_delay = ?, sync_state = ? WHERE id = ?', [
-      state.delaySeconds,
-      state.synchronous ? 'fsync' : 'async',
-      id,
-    ]);
   }
 
   /**

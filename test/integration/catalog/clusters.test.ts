@@ -344,10 +344,9 @@ describe('nodes', () => {
       const [comp] = await catalog.computeNodes.list(sql, { clusterId: cluster.id });
       if (node === undefined || comp === undefined) throw new Error('no nodes');
       await catalog.storageNodes.setStatus(sql, node.id, 'manual_stop');
-      await catalog.storageNodes.setReplicaState(sql, node.id, { delaySeconds: 7, synchronous: false });
       await catalog.storageNodes.setCpuCores(sql, node.id, 1.5);
       await catalog.computeNodes.setStatus(sql, comp.id, 'inactive');
-      await catalog.shards.setFullsyncLevel(sql, cluster.shardId, 2);
+      await sql.execute('UPDATE shards SET sync_num = 2 WHERE id = ?', [cluster.shardId]);
       await catalog.shards.setDegradeSetting(sql, cluster.shardId, { enabled: true, afterSeconds: 25 });
       const shard = await catalog.shards.find(sql, cluster.shardId);
       if (shard === undefined) throw new Error('the shard is gone');
@@ -361,9 +360,9 @@ describe('nodes', () => {
         afterSeconds: 25,
       });
     });
-    expect(
-      await look("SELECT replica_delay, sync_state, cpu_cores FROM shard_nodes WHERE status = 'manual_stop'"),
-    ).toEqual({ replica_delay: 7, sync_state: 'async', cpu_cores: 2 });
+    expect(await look("SELECT cpu_cores FROM shard_nodes WHERE status = 'manual_stop'")).toEqual({
+      cpu_cores: 2,
+    });
     expect(
       await look(`SELECT degrade_run_state AS now FROM shards WHERE id = ${String(cluster.shardId)}`),
     ).toEqual({

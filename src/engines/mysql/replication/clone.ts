@@ -15,8 +15,6 @@ export interface CloneOrder {
 /** The last clone into a server (MySQL manual, "The clone_status Table"). */
 export interface CloneStatus {
   readonly state: 'Not Started' | 'In Progress' | 'Completed' | 'Failed';
-  /** Start time; identifies the clone. */
-  readonly beganAt: string;
   /** Id of the session that runs it. */
   readonly session: number;
   readonly error: string;
@@ -27,14 +25,13 @@ const states = ['Not Started', 'In Progress', 'Completed', 'Failed'] as const;
 /** Null if there was no clone into this server yet. */
 export async function readCloneStatus(session: SqlSession): Promise<CloneStatus | null> {
   const [row] = await session.rows(
-    'SELECT STATE AS state, BEGIN_TIME AS began_at, PID AS session, ERROR_MESSAGE AS error FROM performance_schema.clone_status',
+    'SELECT STATE AS state, PID AS session, ERROR_MESSAGE AS error FROM performance_schema.clone_status',
   );
   if (row === undefined) return null;
   const state = states.find((known) => known === textOf(row, 'state'));
   if (state === undefined) throw new TypeError(`unknown clone state ${textOf(row, 'state')}`);
   return {
     state,
-    beganAt: textOrNull(row, 'began_at') ?? '',
     session: numberOf(row, 'session'),
     error: textOrNull(row, 'error') ?? '',
   };
