@@ -1,6 +1,7 @@
+import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { linkedSignal, withDeadline } from '../../../src/core/abort.ts';
+import { anyAborted, linkedSignal, withDeadline } from '../../../src/core/abort.ts';
 
 const never = new Promise<never>(() => undefined);
 
@@ -54,3 +55,15 @@ describe('deadlines', () => {
     expect(linkedSignal(first.signal, second.signal).signal.aborted).toBe(true);
   });
 });
+
+it.each(['before', 'during'])(
+  'ends the wait for signals when one is aborted %s it, and leaves no listener',
+  async (when) => {
+    const [first, other] = [new AbortController(), new AbortController()];
+    if (when === 'before') first.abort();
+    const waiting = anyAborted(first.signal, other.signal);
+    first.abort();
+    await waiting;
+    expect(getEventListeners(other.signal, 'abort')).toEqual([]);
+  },
+);

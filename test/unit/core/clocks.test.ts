@@ -11,7 +11,7 @@ const byTheTimeOfDay = new Set([
   'trust/agent/authentication.ts',
   'agent/monitoring/machine-metrics.ts',
   'backups/agent/operations/archive-logs.ts',
-  'moves/agent/operations/follow-tables.ts',
+  'moves/core/pipeline/follow.ts',
   'agent/operations/operations.ts',
   'agent/series/recorder.ts',
   'agent/series/ring-file.ts',
