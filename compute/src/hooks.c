@@ -26,7 +26,9 @@
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/tables/ddl_track.h"
 #include "hooks.h"
+#include "read/calls.h"
 #include "read/cursor.h"
+#include "read/own_changes.h"
 #include "read/row_security.h"
 #include "read/scan.h"
 #include "read/system_column.h"
@@ -106,7 +108,7 @@ needs_hook(Oid function)
 static void
 start_executor(QueryDesc *query, int flags)
 {
-	uint64 calls_before;
+	KlusterCalls calls;
 
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 	{
@@ -117,12 +119,13 @@ start_executor(QueryDesc *query, int flags)
 	kluster_send_before_query(query);
 
 	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
-	calls_before = kluster_volatile_calls();
+	calls = kluster_calls_since((KlusterCalls){0});
 	next_start(query, flags);
+	calls = kluster_calls_since(calls);
 
 	/* These need the nodes of the executor. */
-	kluster_start_writer(query, calls_before);
-	kluster_start_cursor(query);
+	kluster_start_writer(query, calls);
+	kluster_start_cursor(query, calls);
 }
 
 static void
@@ -250,12 +253,14 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	{
 		/* Each step only gives what it has recorded to the parent, so their order does not matter. */
 		kluster_commit_scan_level(level);
+		kluster_end_changes_level(level, true);
 		kluster_commit_deferred_level(level);
 		kluster_work_end_subtransaction(mine, parent, true);
 		kluster_commit_remote_level(level);
 	}
 	else if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
+		kluster_end_changes_level(level, false);
 		kluster_abort_deferred_level(level);
 
 		/* Only marks the DDL as cancelled. It is undone before the next DDL, or at the end of the transaction. */

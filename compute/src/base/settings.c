@@ -8,6 +8,7 @@
 #include "base/fault.h"
 #include "base/settings.h"
 
+bool kluster_allow_own_changes = false;
 int kluster_batch_size = 1000;
 bool kluster_consistent_reads = false;
 int kluster_connect_timeout = 5;
@@ -17,6 +18,10 @@ char *kluster_authority_file = "";
 void
 kluster_define_settings(void)
 {
+	DefineCustomBoolVariable(
+		"kluster.allow_own_changes",
+		"A statement that cannot be kept from seeing its own changes sees them, instead of failing.", NULL,
+		&kluster_allow_own_changes, false, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("kluster.authority_file",
 							   "Certificate of the authority that verifies storage nodes.", NULL,
 							   &kluster_authority_file, "", PGC_SIGHUP, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

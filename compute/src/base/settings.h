@@ -7,6 +7,9 @@
 /* Maximum number of rows in one INSERT. */
 extern int kluster_batch_size;
 
+/* own_changes.h */
+extern bool kluster_allow_own_changes;
+
 /* Do queries see each transaction on all of its shards or on none? */
 extern bool kluster_consistent_reads;
 

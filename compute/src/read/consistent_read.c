@@ -11,6 +11,7 @@
 
 #include "base/settings.h"
 #include "read/consistent_read.h"
+#include "read/own_changes.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
 
@@ -89,6 +90,10 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 	EState *estate = scan->node->ss.ps.state;
 	uint32 shard = kluster_reading_shard(scan->shard);
 
+	/* Scans that lock need the newest rows, and their statements skip those that they have changed. */
+	if (access == KLUSTER_READ && scan->candidates == NULL &&
+		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
+		return kluster_ddl_connection(shard);
 	if (kluster_consistent_reads && !scan->has_query_begun && !IsolationUsesXactSnapshot() &&
 		!shares_snapshots(estate))
 		begin_query(estate);

@@ -3,7 +3,7 @@
  *
  * PostgreSQL reads with the snapshot of that moment. A shard takes its snapshot when the statement begins, so
  * the statement is sent at once and not with the first FETCH. Rows that a cursor looks up later are not part
- * of this snapshot. So the cursor is read to its end before its own transaction changes anything.
+ * of this snapshot. So the cursor is read to its end before its own transaction changes such a table.
  *
  * PostgreSQL can go back in its own tables, also with a cursor that was not declared with SCROLL. Rows of a shard must be
  * kept for this, which is done only if they are few.
@@ -16,15 +16,20 @@
 #include "miscadmin.h"
 #include "tcop/pquery.h"
 #include "utils/portal.h"
+#include "utils/snapmgr.h"
 
 #include "read/cursor.h"
+#include "read/read_ahead.h"
 #include "read/scan.h"
+#include "table/watched_action.h"
 
 typedef struct Cursor
 {
 	dlist_node link;
 	Portal portal;
 	QueryDesc *query;
+	bool calls_stable; /* functions, which can read any table */
+	bool is_finished;
 	MemoryContextCallback forget;
 } Cursor;
 
@@ -44,30 +49,37 @@ forget(void *argument)
 }
 
 static void
-note(QueryDesc *query)
+note(QueryDesc *query, KlusterCalls calls)
 {
 	Cursor *cursor = MemoryContextAllocZero(query->estate->es_query_cxt, sizeof(Cursor));
 
 	cursor->portal = ActivePortal;
 	cursor->query = query;
+	cursor->calls_stable = calls.stables > 0;
 	dlist_push_tail(&cursors, &cursor->link);
 	cursor->forget.func = forget;
 	cursor->forget.arg = cursor;
 	MemoryContextRegisterResetCallback(query->estate->es_query_cxt, &cursor->forget);
 }
 
+/*
+ * Only a portal's own store lets it go back. PostgreSQL fills that at the commit for cursors WITH HOLD and for the loops
+ * of PL/pgSQL, and expects it to be empty until then.
+ */
 static bool
-would_see_changes(const Cursor *cursor)
+can_finish(const Cursor *cursor)
 {
 	Portal portal = cursor->portal;
 
-	return portal->status == PORTAL_READY && portal->queryDesc == cursor->query &&
-		   portal->holdStore == NULL && !portal->atEnd && !portal->portalPinned &&
-		   (portal->cursorOptions & CURSOR_OPT_HOLD) == 0 && kluster_repeats_scans(cursor->query->estate);
+	return !cursor->is_finished && portal->status == PORTAL_READY && portal->queryDesc == cursor->query &&
+		   !portal->atEnd &&
+		   ((portal->cursorOptions & CURSOR_OPT_SCROLL) == 0 ||
+			(!portal->portalPinned && (portal->cursorOptions & CURSOR_OPT_HOLD) == 0));
 }
 
-static Portal
-next_to_finish(void)
+/* A cursor that locks must lock only the rows that are fetched. */
+static Cursor *
+next_to_finish(const List *changed)
 {
 	dlist_iter at;
 
@@ -75,30 +87,74 @@ next_to_finish(void)
 	{
 		Cursor *cursor = dlist_container(Cursor, link, at.cur);
 
-		if (would_see_changes(cursor))
-			return cursor->portal;
+		if (can_finish(cursor) && !kluster_locks_rows(cursor->query->estate) &&
+			(cursor->calls_stable || kluster_repeats_scans(cursor->query->estate, changed)))
+			return cursor;
 	}
 	return NULL;
 }
 
-void
-kluster_finish_cursors(void)
+/* In the surroundings that a FETCH would have. */
+static void
+read_rest(Portal portal)
 {
-	Portal portal;
+	Portal caller = ActivePortal;
+	ResourceOwner owner = CurrentResourceOwner;
+	MemoryContext context = PortalContext;
 
-	while ((portal = next_to_finish()) != NULL)
+	MarkPortalActive(portal);
+	PG_TRY();
 	{
-		PortalCreateHoldStore(portal);
-		PersistHoldablePortal(portal);
+		ActivePortal = portal;
+		CurrentResourceOwner = portal->resowner;
+		PortalContext = portal->portalContext;
+		PushActiveSnapshot(portal->queryDesc->snapshot);
+		portal->queryDesc->estate->es_direction = ForwardScanDirection;
+		kluster_read_ahead(portal->queryDesc->planstate);
+		PopActiveSnapshot();
+		portal->status = PORTAL_READY;
+	}
+	PG_FINALLY();
+	{
+		if (portal->status != PORTAL_READY)
+			MarkPortalFailed(portal);
+		ActivePortal = caller;
+		CurrentResourceOwner = owner;
+		PortalContext = context;
+	}
+	PG_END_TRY();
+}
+
+void
+kluster_finish_cursors(Oid relid, CmdType operation)
+{
+	List *changed;
+	Cursor *cursor;
+
+	if (dlist_is_empty(&cursors))
+		return;
+	changed = lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid);
+	while ((cursor = next_to_finish(changed)) != NULL)
+	{
+		Portal portal = cursor->portal;
+
+		cursor->is_finished = true;
+		if ((portal->cursorOptions & CURSOR_OPT_SCROLL) == 0)
+			read_rest(portal);
+		else
+		{
+			PortalCreateHoldStore(portal);
+			PersistHoldablePortal(portal);
+		}
 	}
 }
 
 void
-kluster_start_cursor(QueryDesc *query)
+kluster_start_cursor(QueryDesc *query, KlusterCalls calls)
 {
 	if (query->operation == CMD_SELECT && opens_cursor())
 	{
-		note(query);
+		note(query, calls);
 		kluster_open_cursor(query->estate);
 	}
 }

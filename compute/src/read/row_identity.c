@@ -9,12 +9,14 @@
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/appendinfo.h"
 #include "parser/parsetree.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/quote.h"
+#include "read/calls.h"
 #include "read/row_identity.h"
 #include "table/watched_action.h"
 
@@ -56,6 +58,33 @@ kluster_has_transition_tables(PlannerInfo *root)
 	return has;
 }
 
+static bool
+calls_volatile(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (check_functions_in_node(node, kluster_is_volatile_code, NULL))
+		return true;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, calls_volatile, NULL, 0);
+	return expression_tree_walker(node, calls_volatile, NULL);
+}
+
+bool
+kluster_runs_code_first(PlannerInfo *root)
+{
+	Relation named = table_open(planner_rt_fetch(root->parse->resultRelation, root)->relid, NoLock);
+	const TriggerDesc *triggers = named->trigdesc;
+	bool has_trigger =
+		triggers != NULL && (root->parse->commandType == CMD_DELETE ? triggers->trig_delete_before_statement
+																	: triggers->trig_update_before_statement);
+
+	table_close(named, NoLock);
+	while (root->parent_root != NULL)
+		root = root->parent_root;
+	return has_trigger || calls_volatile((Node *) root->parse, NULL);
+}
+
 void
 kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, Relation relation)
 {
@@ -79,7 +108,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
 		(root->parse->commandType == CMD_DELETE &&
 		 (root->parse->returningList != NIL || kluster_has_transition_tables(root) ||
-		  kluster_needs_deleted_rows(id))))
+		  kluster_needs_deleted_rows(id) || kluster_runs_code_first(root))))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
 }

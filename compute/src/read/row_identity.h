@@ -52,4 +52,7 @@ extern void kluster_set_row_number(ItemPointer row, uint64 number);
 /* Does the table that an UPDATE or DELETE names have triggers with transition tables, which need all changed rows? */
 extern bool kluster_has_transition_tables(PlannerInfo *root);
 
+/* Can a trigger or a function change rows before the UPDATE or DELETE has changed all its own? */
+extern bool kluster_runs_code_first(PlannerInfo *root);
+
 #endif

@@ -10,6 +10,7 @@
 #include "executor/executor.h"
 #include "mb/pg_wchar.h"
 #include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
@@ -145,6 +146,17 @@ depends_on_rows(ForeignScanState *node)
 	return !bms_is_subset(node->ss.ps.plan->allParam, steady);
 }
 
+static List *
+tables_of(const ForeignScan *plan, EState *estate)
+{
+	List *relids = NIL;
+
+	for (int table = -1; (table = bms_next_member(plan->fs_relids, table)) >= 0;)
+		if (exec_rt_fetch(table, estate)->rtekind == RTE_RELATION)
+			relids = lappend_oid(relids, exec_rt_fetch(table, estate)->relid);
+	return relids;
+}
+
 void
 kluster_begin_scan(ForeignScanState *node, int flags)
 {
@@ -159,6 +171,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	scan->query =
 		kluster_query_begin(list_nth(plan->fdw_private, KLUSTER_SCAN_TEXT), plan->fdw_exprs, &node->ss.ps);
 	scan->shard = (uint32) intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_SHARD));
+	scan->relids = tables_of(plan, node->ss.ps.state);
 	scan->access = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOCKS)) ? KLUSTER_WRITE : KLUSTER_READ;
 	if (list_nth(plan->fdw_private, KLUSTER_SCAN_LOOKUP) != NULL)
 		scan->lookup = strVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOOKUP));
@@ -271,12 +284,12 @@ can_start(KlusterScan *scan)
 }
 
 bool
-kluster_start_scans(EState *estate)
+kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 {
 	bool repeat = false;
 	dlist_iter at;
 
-	kluster_finish_cursors();
+	kluster_finish_cursors(relid, operation);
 	dlist_foreach(at, &open_scans)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
@@ -303,22 +316,53 @@ kluster_start_plain_scans(EState *estate)
 }
 
 bool
-kluster_repeats_scans(EState *estate)
+kluster_locks_rows(EState *estate)
 {
-	bool repeats = false;
-	dlist_iter at;
+	ListCell *cell;
 
-	dlist_foreach(at, &open_scans)
+	foreach(cell, kluster_scans_of(estate))
+		if (((KlusterScan *) lfirst(cell))->access == KLUSTER_WRITE ||
+			((KlusterScan *) lfirst(cell))->candidates != NULL)
+			return true;
+	return false;
+}
+
+bool
+kluster_repeats_scans(EState *estate, const List *relids)
+{
+	ListCell *cell;
+	ListCell *table;
+
+	foreach(cell, kluster_scans_of(estate))
 	{
-		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
+		const KlusterScan *scan = lfirst(cell);
 
-		if (scan->node->ss.ps.state != estate)
-			continue;
-		if (scan->access == KLUSTER_WRITE || scan->candidates != NULL)
-			return false;
-		repeats = repeats || scan->repeats;
+		foreach(table, scan->repeats ? scan->relids : NIL)
+			if (list_member_oid(relids, lfirst_oid(table)))
+				return true;
 	}
-	return repeats;
+	return false;
+}
+
+static bool
+has_repeated_scan(PlanState *node, void *scans)
+{
+	ListCell *cell;
+
+	foreach(cell, (List *) scans)
+		if (&((KlusterScan *) lfirst(cell))->node->ss.ps == node && ((KlusterScan *) lfirst(cell))->repeats)
+			return true;
+	/* A WITH query that changes rows reads for itself. */
+	if (IsA(node, ModifyTableState))
+		return false;
+	return (IsA(node, CteScanState) && has_repeated_scan(((CteScanState *) node)->cteplanstate, scans)) ||
+		   planstate_tree_walker(node, has_repeated_scan, scans);
+}
+
+bool
+kluster_has_repeated_scan(PlanState *node)
+{
+	return has_repeated_scan(node, kluster_scans_of(node->state));
 }
 
 /*

@@ -21,6 +21,7 @@ typedef struct KlusterScan
 	KlusterQuery *query;
 	const char *lookup; /* the same statement for prepared.h; NULL: it must be sent as text */
 	uint32 shard;
+	List *relids; /* of the tables that it reads */
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;
@@ -52,13 +53,13 @@ extern void kluster_end_scan(ForeignScanState *node);
 extern void kluster_explain_scan(ForeignScanState *node, ExplainState *explain);
 
 /*
- * Call it before a statement changes rows. Starts all scans that have not started, including those of cursors
- * and of outer statements, so that they do not see the changes. (If another statement uses the same
+ * Call it before a statement changes rows of a table. Starts all scans that have not started, including those of
+ * cursors and of outer statements, so that they do not see the changes. (If another statement uses the same
  * connection, the remaining rows of the earlier one are stored locally.) Returns true if scans of the
  * statement run again or depend on values of other rows: then its changes must be deferred to its end
  * (deferral.h).
  */
-extern bool kluster_start_scans(EState *estate);
+extern bool kluster_start_scans(EState *estate, Oid relid, CmdType operation);
 
 /* Starts the scans of a statement that have not started, and that need no value of another part of the statement. */
 extern void kluster_start_plain_scans(EState *estate);
@@ -68,8 +69,14 @@ extern void kluster_start_plain_scans(EState *estate);
  */
 extern void kluster_open_cursor(EState *estate);
 
-/* Does the statement read rows again during its execution, without locks? */
-extern bool kluster_repeats_scans(EState *estate);
+/* Does the statement lock rows while it reads them? */
+extern bool kluster_locks_rows(EState *estate);
+
+/* Does it read one of these tables again during its execution? */
+extern bool kluster_repeats_scans(EState *estate, const List *relids);
+
+/* Does this part of a plan have a scan that can run again? */
+extern bool kluster_has_repeated_scan(PlanState *node);
 
 /* When a subtransaction is committed, its scans belong to the outer one. */
 extern void kluster_commit_scan_level(int level);

@@ -55,8 +55,8 @@ extern KlusterConnection *kluster_connection_for_new_table(uint32 shard, Kluster
 extern KlusterConnection *kluster_metadata_connection(void);
 
 /*
- * A connection to the primary of a shard outside of all transactions (autocommit), for DDL, which MySQL
- * commits implicitly. It is cached too. Locks of this backend's own transaction on the shard can block it.
+ * A connection to the primary of a shard outside of all transactions (autocommit): for DDL, which MySQL commits
+ * implicitly, and for reads that must miss the changes of this transaction. It is cached too. Locks of this backend's own transaction on the shard can block it.
  */
 extern KlusterConnection *kluster_ddl_connection(uint32 shard);
 

@@ -195,6 +195,12 @@ kluster_is_watched(Oid relid, CmdType command)
 	return kluster_in_watched_action || reach_of(relid, command)->is_watched;
 }
 
+const List *
+kluster_acted_on(Oid relid, CmdType command)
+{
+	return command == CMD_INSERT ? NIL : reach_of(relid, command)->tables;
+}
+
 void
 kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command)
 {

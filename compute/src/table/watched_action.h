@@ -25,6 +25,9 @@ extern bool kluster_is_watched(Oid relid, CmdType command);
 extern List *kluster_all_keys_to(Oid relid);
 extern List *kluster_all_keys_from(Oid relid);
 
+/* The tables that the shard's actions can change with this one. Valid until the next call of a function here. */
+extern const List *kluster_acted_on(Oid relid, CmdType command);
+
 /* Ends the plan when the answer of kluster_is_watched() may have changed. */
 extern void kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command);
 

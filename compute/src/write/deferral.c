@@ -20,6 +20,7 @@ typedef enum Field
 {
 	FIELD_SHARD,
 	FIELD_RELATION,
+	FIELD_OPERATION,
 	FIELD_ONE_ROW,
 	FIELD_SQL,
 	FIELDS
@@ -67,6 +68,7 @@ begin(EState *estate)
 
 	TupleDescInitEntry(fields, FIELD_SHARD + 1, "shard", INT8OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_RELATION + 1, "relation", OIDOID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_OPERATION + 1, "operation", INT4OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_ONE_ROW + 1, "one_row", BOOLOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
 	deferral->estate = estate;
@@ -98,6 +100,7 @@ kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
 	}
 	values[FIELD_SHARD] = Int64GetDatum((int64) change->shard);
 	values[FIELD_RELATION] = ObjectIdGetDatum(change->relation);
+	values[FIELD_OPERATION] = Int32GetDatum(change->operation);
 	values[FIELD_ONE_ROW] = BoolGetDatum(one_row);
 	values[FIELD_SQL] = PointerGetDatum(sql);
 	tuplestore_putvalues(deferral->changes, deferral->slot->tts_tupleDescriptor, values, nulls);
@@ -114,7 +117,7 @@ kluster_require_one_row(Oid relation, uint64 affected)
 }
 
 static void
-send_kept(TupleTableSlot *slot)
+send_kept(TupleTableSlot *slot, CommandId command)
 {
 	char *sql;
 	KlusterChange change;
@@ -125,6 +128,8 @@ send_kept(TupleTableSlot *slot)
 	change = (KlusterChange){
 		.shard = (uint32) DatumGetInt64(slot->tts_values[FIELD_SHARD]),
 		.relation = DatumGetObjectId(slot->tts_values[FIELD_RELATION]),
+		.operation = (CmdType) DatumGetInt32(slot->tts_values[FIELD_OPERATION]),
+		.command = command,
 		.sql = sql,
 	};
 	affected = kluster_change(&change);
@@ -147,7 +152,7 @@ kluster_send_deferred(EState *estate)
 	while (tuplestore_gettupleslot(changes, true, false, deferral->slot))
 	{
 		CHECK_FOR_INTERRUPTS();
-		send_kept(deferral->slot);
+		send_kept(deferral->slot, estate->es_output_cid);
 	}
 	ExecClearTuple(deferral->slot);
 	tuplestore_end(changes);

@@ -3,8 +3,8 @@
  *
  * In PostgreSQL a statement does not see its own changes. Scans that have started before the first change do
  * not see them either. But a scan that runs again for each row (a correlated subquery, or the inner side of a
- * nested loop) would see the changes of earlier rows. If a statement has such scans, its changes are
- * collected, on disk if necessary, and sent in the same order after all rows were read.
+ * nested loop) would see the changes of earlier rows, and so would a STABLE function. If a statement has one of these,
+ * its changes are collected, on disk if necessary, and sent in the same order after all rows were read.
  */
 #ifndef KLUSTER_DEFERRAL_H
 #define KLUSTER_DEFERRAL_H

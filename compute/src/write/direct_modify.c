@@ -24,6 +24,7 @@
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "base/quote.h"
+#include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
@@ -31,6 +32,7 @@
 #include "table/watched_action.h"
 #include "table/deferrable_key.h"
 #include "write/modify_state.h"
+#include "write/pending.h"
 #include "write/targets.h"
 
 /* The items of fdw_private. */
@@ -259,7 +261,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 
 	if (scan == NULL || plan->returningLists != NIL ||
 		(plan->operation != CMD_UPDATE && plan->operation != CMD_DELETE) ||
-		kluster_has_transition_tables(root) || kluster_shares_table(root))
+		kluster_has_transition_tables(root) || kluster_shares_table(root) || kluster_runs_code_first(root))
 		return false;
 	relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	if (plan->operation == CMD_UPDATE)
@@ -314,11 +316,16 @@ kluster_iterate_direct(ForeignScanState *node)
 	KlusterChange change = {
 		.shard = direct->shard,
 		.relation = RelationGetRelid(node->resultRelInfo->ri_RelationDesc),
+		.operation = ((ForeignScan *) node->ss.ps.plan)->operation,
+		.command = node->ss.ps.state->es_output_cid,
 		.sql = sql,
 	};
 	uint64 affected;
-	bool defers = kluster_start_scans(node->ss.ps.state) && !direct->counts;
+	bool defers = kluster_must_defer(node->ss.ps.state, change.relation, change.operation) && !direct->counts;
 
+	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */
+	if (kluster_is_changed_after(change.relation, change.command))
+		kluster_refuse_own_changes(change.relation);
 	kluster_send_collected(node->ss.ps.state);
 	if (defers)
 	{

@@ -354,6 +354,8 @@ kluster_send_rows(KlusterModify *modify)
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
+		.operation = CMD_INSERT,
+		.command = modify->estate->es_output_cid,
 		.sql = modify->statement.data,
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.conflicts = modify->conflicts,
@@ -408,6 +410,8 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
+		.operation = CMD_INSERT,
+		.command = modify->estate->es_output_cid,
 		.locks_duplicate = true,
 		.key_values = modify->key_values,
 	};

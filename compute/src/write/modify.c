@@ -34,6 +34,7 @@
 #include "read/scan.h"
 #include "read/system_column.h"
 #include "base/settings.h"
+#include "write/stored_row.h"
 #include "write/targets.h"
 #include "write/transition.h"
 #include "write/unchecked.h"
@@ -189,8 +190,9 @@ void
 kluster_before_change(KlusterModify *modify)
 {
 	if (!modify->scans_started)
-		modify->defers =
-			kluster_start_scans(modify->estate) && !modify->has_triggers && modify->conflicts == NULL;
+		modify->defers = kluster_must_defer(modify->estate, RelationGetRelid(modify->relation),
+											modify->upsert != NULL ? CMD_UPDATE : modify->owner->operation) &&
+						 modify->conflicts == NULL;
 	modify->scans_started = true;
 	kluster_check_pending(modify->estate);
 	/* Collected rows keep their order among themselves (kluster_send_waiting). */
@@ -233,15 +235,22 @@ append_assignments(KlusterModify *modify, TupleTableSlot *slot)
  * happen only once.
  */
 static bool
-append_condition(KlusterModify *modify, TupleTableSlot *plan_slot)
+append_condition(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot)
 {
 	int start = modify->statement.len;
+	HeapTupleData before;
 
 	appendStringInfoString(&modify->statement, " WHERE ");
 	kluster_append_identity(&modify->statement, modify->identity, plan_slot);
-	if (modify->changed == NULL || modify->identity->whole)
-		return true;
-	return kluster_note(modify->changed, modify->statement.data + start, modify->statement.len - start);
+	if (modify->changed != NULL && !modify->identity->whole &&
+		!kluster_note(modify->changed, modify->statement.data + start, modify->statement.len - start))
+		return false;
+	if (AttributeNumberIsValid(modify->identity->whole_row) && kluster_has_inner_changes(modify))
+	{
+		before = kluster_former_row(modify, target, plan_slot);
+		kluster_require_unchanged(modify, modify->owner->operation, modify->statement.data + start, &before);
+	}
+	return true;
 }
 
 /* Does the compute node enforce all foreign keys for this change? `after`: NULL for a DELETE. */
@@ -265,6 +274,8 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
+		.operation = row == NULL ? CMD_DELETE : CMD_UPDATE,
+		.command = modify->estate->es_output_cid,
 		.sql = unchecked ? without_checks : modify->statement.data,
 	};
 	uint64 affected = 1;
@@ -288,13 +299,13 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
  * changed it.
  */
 static bool
-delete_row(KlusterModify *modify, TupleTableSlot *plan_slot, bool unchecked)
+delete_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, bool unchecked)
 {
 	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
 	bool is_new;
 
 	start_change(modify, "DELETE FROM ");
-	is_new = append_condition(modify, plan_slot);
+	is_new = append_condition(modify, target, plan_slot);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
 	return is_new && send_change(modify, NULL, unchecked) > 0;
@@ -332,7 +343,7 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 		if (triggers->trig_delete_before_row && !kluster_fire_before_delete(modify->estate, target, &before))
 			return NULL;
 	}
-	if (!delete_row(modify, plan_slot, false))
+	if (!delete_row(modify, target, plan_slot, false))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
 	kluster_log_move(modify->references, &before, slot,
@@ -368,7 +379,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	start_change(modify, "UPDATE ");
 	append_assignments(modify, slot);
 	kluster_add_written_keys(modify->written_keys, slot);
-	is_new = append_condition(modify, plan_slot);
+	is_new = append_condition(modify, target, plan_slot);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
 	unchecked = takes_over_checks(modify, target, plan_slot, slot);
@@ -400,7 +411,7 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	KlusterModify *modify = target->ri_FdwState;
 	bool unchecked = takes_over_checks(modify, target, plan_slot, NULL);
 
-	if (!delete_row(modify, plan_slot, unchecked))
+	if (!delete_row(modify, target, plan_slot, unchecked))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, NULL);
 	log_references(modify, target, plan_slot, NULL, unchecked);

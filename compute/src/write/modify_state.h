@@ -44,6 +44,7 @@ typedef struct KlusterModify
 	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
 	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
 	KlusterIdentity *identity;
+	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
 	EState *estate;
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */
 	ModifyTableState *owner; /* the same, but never NULL */
@@ -52,7 +53,7 @@ typedef struct KlusterModify
 	bool returns_xmax;
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
-	bool has_triggers;		  /* they may look at the table, so changes cannot wait */
+	bool has_triggers;		  /* they may look at the table, so rows are not collected */
 	bool has_update_triggers; /* AFTER UPDATE ... FOR EACH ROW */
 	Oid moved_to;			  /* the partition into which the last row has moved; InvalidOid: it has stayed */
 	HTAB *changed; /* rows changed by this statement, when a join or a WITH query can deliver them again */

@@ -3,18 +3,18 @@
  */
 #include "postgres.h"
 
-#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_language.h"
-#include "catalog/pg_proc.h"
-#include "access/htup_details.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
-#include "utils/syscache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "base/assertion.h"
+#include "read/read_ahead.h"
+#include "read/scan.h"
 #include "remote/connections/level.h"
+#include "table/watched_action.h"
 #include "write/deferral.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -27,15 +27,13 @@ typedef struct Writer
 	int level;		 /* of its subtransaction */
 	bool is_sending; /* sending can run queries itself */
 	bool may_batch;
+	bool calls_stable;	/* functions, which must not see its changes */
 	ErrorData *failure; /* of changes that were sent for an inner statement */
 	MemoryContextCallback forget;
 } Writer;
 
 /* Outer statements come first. */
 static dlist_head writers = DLIST_STATIC_INIT(writers);
-
-/* Counts the calls of volatile functions in SQL or a procedural language that were prepared for execution. */
-static uint64 volatile_calls = 0;
 
 static Writer *
 find(const EState *estate)
@@ -58,7 +56,7 @@ forget(void *argument)
 	dlist_delete(&((Writer *) argument)->link);
 }
 
-static void
+static Writer *
 add_writer(EState *estate, bool may_batch)
 {
 	Writer *writer = MemoryContextAlloc(estate->es_query_cxt, sizeof(Writer));
@@ -70,6 +68,7 @@ add_writer(EState *estate, bool may_batch)
 					   .forget = {forget, writer}};
 	dlist_push_tail(&writers, &writer->link);
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &writer->forget);
+	return writer;
 }
 
 void
@@ -105,12 +104,56 @@ send_for_inner(Writer *writer)
 	writer->is_sending = false;
 }
 
+static bool
+names_table(const PlannedStmt *statement, Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->rtable)
+		if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_RELATION &&
+			lfirst_node(RangeTblEntry, cell)->relid == relid)
+			return true;
+	return false;
+}
+
+static bool
+reads_changed_table(const PlannedStmt *inner, const List *targets, CmdType operation)
+{
+	const ListCell *cell;
+	const ListCell *acted_on;
+
+	foreach(cell, targets)
+	{
+		Oid relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+
+		if (names_table(inner, relid))
+			return true;
+		foreach(acted_on, kluster_acted_on(relid, operation))
+			if (names_table(inner, lfirst_oid(acted_on)))
+				return true;
+	}
+	return false;
+}
+
+/* `inner`: NULL for COPY. */
+static bool
+could_notice(const PlannedStmt *inner, const Writer *writer)
+{
+	const EState *outer = writer->estate;
+
+	return inner == NULL || inner->commandType != CMD_SELECT || inner->hasModifyingCTE ||
+		   outer->es_plannedstmt == NULL || outer->es_plannedstmt->hasModifyingCTE ||
+		   reads_changed_table(inner, outer->es_opened_result_relations,
+							   outer->es_plannedstmt->commandType) ||
+		   reads_changed_table(inner, outer->es_tuple_routing_result_relations, CMD_INSERT);
+}
+
 /*
  * `command`: the inner statement sees the changes of earlier commands; a STABLE function has the command of its caller.
  * In a subtransaction it gets the changes nevertheless, because they cannot be sent once the shard has its savepoint.
  */
 static void
-send_outer_changes(CommandId command)
+send_outer_changes(CommandId command, const PlannedStmt *inner)
 {
 	dlist_iter at;
 
@@ -119,7 +162,8 @@ send_outer_changes(CommandId command)
 		Writer *writer = dlist_container(Writer, link, at.cur);
 
 		if (!writer->is_sending &&
-			(command > writer->estate->es_output_cid || writer->level < GetCurrentTransactionNestLevel()))
+			((command > writer->estate->es_output_cid && could_notice(inner, writer)) ||
+			 writer->level < GetCurrentTransactionNestLevel()))
 			send_for_inner(writer);
 	}
 }
@@ -129,8 +173,10 @@ kluster_begin_copy(EState *estate)
 {
 	if (find(estate) != NULL)
 		return;
-	send_outer_changes(InvalidCommandId);
-	add_writer(estate, true);
+	send_outer_changes(InvalidCommandId, NULL);
+	/* COPY leaves it unset. */
+	estate->es_output_cid = GetActiveSnapshot()->curcid;
+	(void) add_writer(estate, true);
 }
 
 bool
@@ -179,47 +225,54 @@ void
 kluster_send_before_query(const QueryDesc *query)
 {
 	if (!dlist_is_empty(&writers) && uses_shards(query->plannedstmt))
-		send_outer_changes(query->snapshot->curcid);
+		send_outer_changes(query->snapshot->curcid, query->plannedstmt);
 }
 
-uint64
-kluster_volatile_calls(void)
+/* Could something need the changes of the node before the statement ends? */
+static bool
+may_send_early(const ModifyTableState *node)
 {
-	return volatile_calls;
+	if (((ModifyTable *) node->ps.plan)->onConflictAction != ONCONFLICT_NONE ||
+		node->ps.state->es_plannedstmt->hasModifyingCTE || node->rootResultRelInfo->ri_TrigDesc != NULL)
+		return true;
+	for (int i = 0; i < node->mt_nrels; i++)
+		if (node->resultRelInfo[i].ri_TrigDesc != NULL)
+			return true;
+	return false;
+}
+
+static void
+read_first(PlanState *node, KlusterCalls calls)
+{
+	if (IsA(node, ModifyTableState) && may_send_early((ModifyTableState *) node) &&
+		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
+		kluster_read_ahead_at_start(outerPlanState(node));
 }
 
 void
-kluster_start_writer(QueryDesc *query, uint64 calls_before)
+kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 {
 	bool has_parts = query->plannedstmt->hasModifyingCTE;
+	Writer *writer;
+	ListCell *cell;
 
 	if (query->operation == CMD_SELECT && !has_parts)
 		return;
-	add_writer(query->estate, !has_parts && volatile_calls == calls_before);
-	if (!kluster_may_batch(query->estate))
+	writer = add_writer(query->estate, !has_parts && calls.volatiles == 0);
+	writer->calls_stable = calls.stables > 0;
+	if (!writer->may_batch)
 		end_batches(query->estate);
+	if (calls.volatiles > 0 || !uses_shards(query->plannedstmt))
+		return;
+	read_first(query->planstate, calls);
+	foreach(cell, query->estate->es_auxmodifytables)
+		read_first(lfirst(cell), calls);
 }
 
-/* Functions in C, such as those for sequences and UUIDs, are taken to read no tables. */
-static bool
-may_see_changes(Oid function)
+bool
+kluster_must_defer(EState *estate, Oid relid, CmdType operation)
 {
-	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	Form_pg_proc form;
-	bool may;
+	const Writer *writer = find(estate);
 
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	form = (Form_pg_proc) GETSTRUCT(tuple);
-	may = form->provolatile == PROVOLATILE_VOLATILE && form->prolang != ClanguageId &&
-		  form->prolang != INTERNALlanguageId;
-	ReleaseSysCache(tuple);
-	return may;
-}
-
-void
-kluster_count_call(Oid function)
-{
-	if (function >= FirstNormalObjectId && may_see_changes(function))
-		volatile_calls++;
+	return kluster_start_scans(estate, relid, operation) || (writer != NULL && writer->calls_stable);
 }

@@ -5,8 +5,11 @@
  * PostgreSQL sends them first, in their order:
  *
  * - another change of their statement that does not wait behind them (kluster_before_change);
- * - a statement of a trigger or a volatile function, when it starts;
+ * - a statement of a trigger or a volatile function, when it starts, unless it only reads other tables;
  * - the end of their statement (modify_end.c).
+ *
+ * A statement whose changes may be needed early reads all its rows first (read_ahead.h), unless a volatile function
+ * must see each change in turn.
  */
 #ifndef KLUSTER_PENDING_H
 #define KLUSTER_PENDING_H
@@ -14,6 +17,8 @@
 #include "postgres.h"
 
 #include "executor/execdesc.h"
+
+#include "read/calls.h"
 
 /* Sends the collected rows of a statement, and then its deferred changes. */
 extern void kluster_send_pending(EState *estate);
@@ -30,11 +35,10 @@ extern void kluster_check_pending(EState *estate);
 /* Before the executor starts a query: sends the changes of outer statements that it must see. */
 extern void kluster_send_before_query(const QueryDesc *query);
 
-/* Counts a function that is prepared for execution, if it could see pending changes; returns the count. */
-extern void kluster_count_call(Oid function);
-extern uint64 kluster_volatile_calls(void);
+/* After the executor has started a query: records it if it changes rows. */
+extern void kluster_start_writer(QueryDesc *query, KlusterCalls calls);
 
-/* After the executor has started a query: records it if it changes rows. `calls_before`: the count before the start. */
-extern void kluster_start_writer(QueryDesc *query, uint64 calls_before);
+/* Call it before the first change of a table, for kluster_start_scans(). Must the changes be deferred (deferral.h)? */
+extern bool kluster_must_defer(EState *estate, Oid relid, CmdType operation);
 
 #endif

@@ -11,6 +11,7 @@
 #include "parser/scansup.h"
 #include "utils/rel.h"
 
+#include "read/own_changes.h"
 #include "remote/connection.h"
 #include "remote/statements/journal.h"
 #include "table/mirrors.h"
@@ -252,6 +253,8 @@ kluster_change(const KlusterChange *change)
 
 	if (change->shard == KLUSTER_ALL_SHARDS)
 		change_others(change, shard, affected);
+	if (affected > 0)
+		kluster_note_change(change->relation, change->operation, change->command);
 	return affected;
 }
 
@@ -262,6 +265,7 @@ kluster_change_later(const KlusterChange *change)
 	List *others;
 	ListCell *cell;
 
+	kluster_note_change(change->relation, change->operation, change->command);
 	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
 	{
 		/* It may have to be repeated in another way or leave a note, so its answer is needed now. */

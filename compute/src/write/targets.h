@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
+#include "nodes/nodes.h"
 #include "nodes/pg_list.h"
 
 #include "remote/connection.h"
@@ -29,6 +30,8 @@ typedef struct KlusterChange
 {
 	uint32 shard; /* KLUSTER_ALL_SHARDS: all shards with the mirrored table (mirrors.h) */
 	Oid relation; /* the table, for errors */
+	CmdType operation;
+	CommandId command; /* of its statement (own_changes.h) */
 	const char *sql;
 	TupleTableSlot *row; /* the only stored row, for errors; NULL: several or none */
 

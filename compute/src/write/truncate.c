@@ -8,6 +8,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -26,7 +27,10 @@ static uint64
 empty(Oid relid, bool is_linked)
 {
 	KlusterTable *table = kluster_table(relid);
-	KlusterChange change = {.relation = relid, .shard = table->shard};
+	KlusterChange change = {.relation = relid,
+							.shard = table->shard,
+							.operation = CMD_DELETE,
+							.command = GetCurrentCommandId(true)};
 	StringInfoData sql;
 	uint64 deleted;
 

@@ -21,14 +21,13 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
-#include "remote/connection.h"
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/row_digest.h"
-#include "table/mirrors.h"
 #include "write/arbiter.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
+#include "write/stored_row.h"
 #include "write/transition.h"
 #include "write/unchecked.h"
 #include "write/upsert.h"
@@ -55,56 +54,17 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 	return upsert;
 }
 
-static void
-store_existing(KlusterModify *modify, TupleTableSlot *existing, char **fields, unsigned long *lengths)
-{
-	TupleDesc description = RelationGetDescr(modify->relation);
-	Datum *values = palloc0(sizeof(Datum) * description->natts);
-	bool *nulls = palloc(sizeof(bool) * description->natts);
-
-	memset(nulls, true, sizeof(bool) * description->natts);
-	for (int i = 0; i < modify->count; i++)
-	{
-		int column = modify->attributes[i] - 1;
-
-		nulls[column] = fields[i] == NULL;
-		if (fields[i] != NULL)
-			values[column] = kluster_read_value(modify->codecs[i], fields[i], lengths[i]);
-	}
-	ExecForceStoreHeapTuple(heap_form_tuple(description, values, nulls), existing, false);
-	existing->tts_tableOid = RelationGetRelid(modify->relation);
-}
-
 /* Locks and reads the row with the key. */
 static bool
 find_existing(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *existing)
 {
-	StringInfoData sql;
-	KlusterResult *result;
-	char **fields;
-	unsigned long *lengths;
-	bool found;
+	HeapTuple row = kluster_lock_stored_row(modify, upsert->arbiter->key.data);
 
-	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT ");
-	for (int i = 0; i < modify->count; i++)
-	{
-		if (i > 0)
-			appendStringInfoChar(&sql, ',');
-		kluster_append_identifier(&sql, modify->names[i]);
-	}
-	appendStringInfo(&sql, " FROM %s", upsert->arbiter->table);
-	appendBinaryStringInfo(&sql, upsert->arbiter->key.data, upsert->arbiter->key.len);
-	appendStringInfoString(&sql, " FOR UPDATE");
-	result = kluster_query(kluster_connection(kluster_reading_shard(modify->table->shard), KLUSTER_WRITE),
-						   sql.data);
-	found = kluster_fetch(result, &fields, &lengths);
-	if (found)
-		store_existing(modify, existing, fields, lengths);
-	while (found && kluster_fetch(result, &fields, &lengths))
-		;
-	kluster_close(result);
-	return found;
+	if (row == NULL)
+		return false;
+	ExecForceStoreHeapTuple(row, existing, false);
+	existing->tts_tableOid = RelationGetRelid(modify->relation);
+	return true;
 }
 
 static bool
@@ -169,7 +129,10 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 {
 	OnConflictSetState *set = target->ri_onConflict;
 	ExprContext *context = set->oc_ProjInfo->pi_exprContext;
-	KlusterChange change = {.shard = modify->table->shard, .relation = RelationGetRelid(modify->relation)};
+	KlusterChange change = {.shard = modify->table->shard,
+							.relation = RelationGetRelid(modify->relation),
+							.operation = CMD_UPDATE,
+							.command = modify->estate->es_output_cid};
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
@@ -196,6 +159,8 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	if (target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
 		!kluster_fire_before_update(modify->estate, target, before, after))
 		return NULL;
+	if (kluster_has_inner_changes(modify))
+		kluster_require_unchanged(modify, CMD_UPDATE, key->data, before);
 	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
 	check_new_row(modify, target, after);
 	change.row = after;

@@ -15,10 +15,12 @@ import { expressionIndexAreas } from '../../support/sql/expression-index-areas.t
 import { foreignKeyAreas } from '../../support/sql/foreign-key-statements.ts';
 import { inheritanceAreas } from '../../support/sql/inheritance-areas.ts';
 import { newColumnAreas } from '../../support/sql/new-column-areas.ts';
+import { ownChangeAreas } from '../../support/sql/own-change-areas.ts';
 import { partitionQueryAreas } from '../../support/sql/partition-query-areas.ts';
 import { partitionedKeyAreas } from '../../support/sql/partitioned-key-areas.ts';
 import { pendingChangeAreas } from '../../support/sql/pending-change-areas.ts';
 import { queryAreas } from '../../support/sql/query-areas.ts';
+import { refusals, rereading } from '../../support/sql/refusals.ts';
 import { rowChangeAreas } from '../../support/sql/row-change-areas.ts';
 import { rowSecurityAreas } from '../../support/sql/row-security-areas.ts';
 import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
@@ -55,6 +57,7 @@ const areas = {
   ...derivedTableAreas,
   ...rowChangeAreas,
   ...pendingChangeAreas,
+  ...ownChangeAreas,
   ...cascadeTriggerAreas,
   ...storedTextAreas,
   ...rowSecurityAreas,
@@ -77,28 +80,7 @@ test('unsupported statements are refused with a clear error and change nothing',
     CREATE TABLE refused_parts (id int, k int) PARTITION BY LIST (k);
     CREATE TABLE refused_part PARTITION OF refused_parts FOR VALUES IN (1);
     INSERT INTO refused (n) VALUES (1); INSERT INTO refused_parts VALUES (1, 1)`);
-  const refusals: readonly (readonly [string, string])[] = [
-    ['SELECT * FROM refused_parts TABLESAMPLE SYSTEM (50)', 'TABLESAMPLE is not supported for sharded table'],
-    [
-      'MERGE INTO refused_parts r USING refused s ON r.id = s.id WHEN MATCHED THEN DELETE',
-      'cannot execute MERGE',
-    ],
-    ['DELETE FROM refused WHERE ctid IN (SELECT ctid FROM refused LIMIT 1)', 'system column "ctid"'],
-    ['UPDATE refused SET n = 3 RETURNING xmax = 0', 'system column "xmax"'],
-    ['INSERT INTO refused_parts VALUES (2, 1) RETURNING ctid', 'system column "ctid"'],
-    ['SELECT xmin FROM refused_parts', 'system column "xmin"'],
-    ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
-    ['CREATE PUBLICATION changes FOR TABLE refused', 'tables on shards cannot be published'],
-    [
-      'BEGIN; CREATE TABLE linked (id int REFERENCES refused); ALTER TABLE refused DISABLE TRIGGER ALL',
-      'cannot be disabled',
-    ],
-    [
-      `CREATE CONSTRAINT TRIGGER t AFTER INSERT ON refused_parts DEFERRABLE FOR EACH ROW
-        EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
-      'partition',
-    ],
-  ];
+  await session.query(`BEGIN; SET LOCAL kluster.allow_own_changes = on; ${rereading}; ROLLBACK`);
   for (const [statement, reason] of refusals) {
     await expect(session.query(statement)).rejects.toThrow(reason);
     await session.query('ROLLBACK');

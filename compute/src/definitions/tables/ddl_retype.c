@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "access/relation.h"
 #include "access/sysattr.h"
 #include "catalog/pg_type.h"
@@ -418,6 +419,8 @@ write_rows(const Computation *computation)
 		char *sql = TextDatumGetCString(slot_getattr(slot, 1, &is_null));
 		KlusterChange change = {.shard = computation->table->shard,
 								.relation = computation->retyping->relid,
+								.operation = CMD_UPDATE,
+								.command = GetCurrentCommandId(true),
 								.sql = sql};
 
 		(void) kluster_change(&change);

@@ -1,0 +1,180 @@
+/*
+ * own_changes.c: the first and the last command that has changed a table, for each level of subtransactions.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "utils/hsearch.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+#include "base/settings.h"
+#include "read/own_changes.h"
+#include "remote/transaction.h"
+#include "table/watched_action.h"
+
+/* Empty if `first` is above `last`. */
+typedef struct Span
+{
+	CommandId first;
+	CommandId last;
+} Span;
+
+typedef struct Place
+{
+	Oid relid;
+	int level;
+} Place;
+
+typedef struct Entry
+{
+	Place place; /* first, as the key */
+	Span span;
+} Entry;
+
+static const Span no_commands = {InvalidCommandId, FirstCommandId};
+
+/* In the memory of the transaction; NULL: it has changed nothing. */
+static HTAB *entries = NULL;
+
+/* No entry has a later command, or a deeper level. */
+static CommandId latest = FirstCommandId;
+static int deepest = 0;
+
+static Span
+joined(Span one, Span other)
+{
+	return (Span){Min(one.first, other.first), Max(one.last, other.last)};
+}
+
+static bool
+reaches(Span span, CommandId command)
+{
+	return span.first <= span.last && span.last >= command;
+}
+
+static void
+forget(void *argument)
+{
+	entries = NULL;
+	latest = FirstCommandId;
+	deepest = 0;
+}
+
+static void
+begin(void)
+{
+	HASHCTL control = {.keysize = sizeof(Place), .entrysize = sizeof(Entry), .hcxt = TopTransactionContext};
+	static MemoryContextCallback end = {forget, NULL};
+
+	entries = hash_create("kluster own changes", 8, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+}
+
+static void
+add(Place place, Span span)
+{
+	bool found;
+	Entry *entry = hash_search(entries, &place, HASH_ENTER, &found);
+
+	entry->span = found ? joined(entry->span, span) : span;
+	latest = Max(latest, span.last);
+	deepest = Max(deepest, place.level);
+}
+
+void
+kluster_note_change(Oid relid, CmdType operation, CommandId command)
+{
+	Span span = {command, command};
+	int level = kluster_writing_level();
+	const ListCell *cell;
+
+	Assert(command <= GetCurrentCommandId(false));
+	if (entries == NULL)
+		begin();
+	add((Place){relid, level}, span);
+	foreach(cell, kluster_acted_on(relid, operation))
+		add((Place){lfirst_oid(cell), level}, span);
+}
+
+static Span
+span_of(Oid relid)
+{
+	Span span = no_commands;
+
+	for (Place place = {relid, 1}; place.level <= deepest; place.level++)
+	{
+		const Entry *entry = hash_search(entries, &place, HASH_FIND, NULL);
+
+		if (entry != NULL)
+			span = joined(span, entry->span);
+	}
+	return span;
+}
+
+bool
+kluster_is_changed_after(Oid relid, CommandId command)
+{
+	return latest > command && reaches(span_of(relid), command + 1);
+}
+
+void
+kluster_refuse_own_changes(Oid relid)
+{
+	if (kluster_allow_own_changes)
+		return;
+	ereport(
+		ERROR,
+		(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+		 errmsg("a statement cannot read table \"%s\" again as it was when the statement began",
+				get_rel_name(relid)),
+		 errdetail(
+			 "The shard has changes that the statement, or one of its functions or triggers, made since."),
+		 errhint(
+			 "Read the rows in a statement of their own, or set kluster.allow_own_changes to on to see these changes.")));
+}
+
+bool
+kluster_must_read_outside(const List *relids, CommandId command)
+{
+	Oid too_new = InvalidOid;
+	bool needs_transaction = IsolationUsesXactSnapshot();
+	const ListCell *cell;
+
+	if (entries == NULL || latest < command)
+		return false;
+	foreach(cell, relids)
+	{
+		Span span = span_of(lfirst_oid(cell));
+
+		if (reaches(span, command))
+			too_new = lfirst_oid(cell);
+		needs_transaction = needs_transaction || span.first < command;
+	}
+	if (OidIsValid(too_new) && needs_transaction)
+		kluster_refuse_own_changes(too_new);
+	return OidIsValid(too_new) && !needs_transaction;
+}
+
+void
+kluster_end_changes_level(int level, bool is_commit)
+{
+	HASH_SEQ_STATUS scan;
+	Entry *entry;
+
+	Assert(level > 1);
+	if (deepest < level)
+		return;
+	hash_seq_init(&scan, entries);
+	while ((entry = hash_seq_search(&scan)) != NULL)
+	{
+		Entry ended = *entry;
+
+		if (ended.place.level < level)
+			continue;
+		(void) hash_search(entries, &ended.place, HASH_REMOVE, NULL);
+		if (is_commit)
+			add((Place){ended.place.relid, level - 1}, ended.span);
+	}
+	deepest = level - 1;
+}

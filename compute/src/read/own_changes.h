@@ -1,0 +1,34 @@
+/*
+ * own_changes.h: which commands of this transaction have changed which tables on the shards.
+ *
+ * PostgreSQL shows a query only the changes of earlier commands. A shard shows all that it was sent. Mostly the two
+ * agree, because changes wait (deferral.h) or rows are read first (read_ahead.h). Where a function or trigger has forced
+ * the changes out, this record tells that a scan would see too much.
+ */
+#ifndef KLUSTER_OWN_CHANGES_H
+#define KLUSTER_OWN_CHANGES_H
+
+#include "postgres.h"
+
+#include "nodes/nodes.h"
+#include "nodes/pg_list.h"
+
+/* Records a change that was sent, for its table and for those that the shard's foreign keys change with it. */
+extern void kluster_note_change(Oid relid, CmdType operation, CommandId command);
+
+/* Was the table changed by a command after this one? */
+extern bool kluster_is_changed_after(Oid relid, CommandId command);
+
+/*
+ * Must a query of this command read the tables outside of its transaction, to miss the changes that it must not see?
+ * Raises an error if it would then miss others that it must see.
+ */
+extern bool kluster_must_read_outside(const List *relids, CommandId command);
+
+/* Raises that error, unless kluster.allow_own_changes is on. */
+extern void kluster_refuse_own_changes(Oid relid);
+
+/* The end of the subtransaction with this nesting level. */
+extern void kluster_end_changes_level(int level, bool is_commit);
+
+#endif

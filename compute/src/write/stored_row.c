@@ -1,0 +1,126 @@
+/*
+ * stored_row.c: reads one row of a table that a statement changes, and compares it with an earlier version.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "utils/datum.h"
+#include "utils/rel.h"
+
+#include "base/quote.h"
+#include "read/deparse.h"
+#include "read/own_changes.h"
+#include "remote/connection.h"
+#include "table/mirrors.h"
+#include "write/stored_row.h"
+
+typedef struct KlusterRowReader
+{
+	StringInfoData select; /* up to the condition */
+	KlusterCodec **codecs; /* by attribute; NULL for a dropped one */
+} KlusterRowReader;
+
+static KlusterRowReader *
+begin_reader(const KlusterModify *modify)
+{
+	MemoryContext caller = MemoryContextSwitchTo(modify->estate->es_query_cxt);
+	TupleDesc description = RelationGetDescr(modify->relation);
+	KlusterRowReader *reader = palloc(sizeof(KlusterRowReader));
+
+	reader->codecs = palloc0(sizeof(KlusterCodec *) * (description->natts + 1));
+	initStringInfo(&reader->select);
+	appendStringInfoString(&reader->select, "SELECT ");
+	for (int i = 0; i < description->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(description, i);
+
+		if (column->attisdropped)
+			continue;
+		reader->codecs[i] = kluster_codec(column->atttypid, column->atttypmod);
+		kluster_append_identifier(&reader->select,
+								  kluster_column_name(RelationGetRelid(modify->relation), column->attnum));
+		appendStringInfoChar(&reader->select, ',');
+	}
+	/* A table can be without columns. */
+	appendStringInfoString(&reader->select, "1 FROM ");
+	kluster_append_table(&reader->select, modify->table);
+	MemoryContextSwitchTo(caller);
+	return reader;
+}
+
+static HeapTuple
+form_row(const KlusterModify *modify, char **fields, const unsigned long *lengths)
+{
+	TupleDesc description = RelationGetDescr(modify->relation);
+	Datum *values = palloc0(sizeof(Datum) * (description->natts + 1));
+	bool *nulls = palloc(sizeof(bool) * (description->natts + 1));
+
+	for (int i = 0, field = 0; i < description->natts; i++)
+	{
+		KlusterCodec *codec = modify->reader->codecs[i];
+
+		nulls[i] = codec == NULL || fields[field] == NULL;
+		if (!nulls[i])
+			values[i] = kluster_read_value(codec, fields[field], lengths[field]);
+		field += codec != NULL;
+	}
+	return heap_form_tuple(description, values, nulls);
+}
+
+HeapTuple
+kluster_lock_stored_row(KlusterModify *modify, const char *condition)
+{
+	KlusterResult *result;
+	char **fields;
+	unsigned long *lengths;
+	HeapTuple row = NULL;
+
+	if (modify->reader == NULL)
+		modify->reader = begin_reader(modify);
+	result = kluster_query(kluster_connection(kluster_reading_shard(modify->table->shard), KLUSTER_WRITE),
+						   psprintf("%s%s FOR UPDATE", modify->reader->select.data, condition));
+	while (kluster_fetch(result, &fields, &lengths))
+		if (row == NULL)
+			row = form_row(modify, fields, lengths);
+	kluster_close(result);
+	return row;
+}
+
+bool
+kluster_has_inner_changes(const KlusterModify *modify)
+{
+	return kluster_is_changed_after(RelationGetRelid(modify->relation), modify->estate->es_output_cid);
+}
+
+static bool
+is_same_row(TupleDesc description, HeapTuple one, HeapTuple other)
+{
+	for (int i = 0; i < description->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(description, i);
+		bool is_null;
+		bool other_is_null;
+		Datum value = heap_getattr(one, column->attnum, description, &is_null);
+		Datum other_value = heap_getattr(other, column->attnum, description, &other_is_null);
+
+		if (is_null != other_is_null ||
+			(!is_null && !datum_image_eq(value, other_value, column->attbyval, column->attlen)))
+			return false;
+	}
+	return true;
+}
+
+void
+kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *condition, HeapTuple before)
+{
+	HeapTuple now = kluster_lock_stored_row(modify, condition);
+
+	if (now == NULL || !is_same_row(RelationGetDescr(modify->relation), before, now))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+			 errmsg("tuple to be %s was already modified by an operation triggered by the current command",
+					operation == CMD_DELETE ? "deleted" : "updated"),
+			 errhint(
+				 "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")));
+}

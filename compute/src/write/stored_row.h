@@ -1,0 +1,24 @@
+/*
+ * stored_row.h: reads one row of a table that a statement changes, as the shard has it now.
+ */
+#ifndef KLUSTER_STORED_ROW_H
+#define KLUSTER_STORED_ROW_H
+
+#include "postgres.h"
+
+#include "write/modify_state.h"
+
+/* Locks and reads the row, into the current memory context; NULL if there is none. `condition` begins with " WHERE". */
+extern HeapTuple kluster_lock_stored_row(KlusterModify *modify, const char *condition);
+
+/* Have functions or triggers of the statement changed its table? */
+extern bool kluster_has_inner_changes(const KlusterModify *modify);
+
+/*
+ * Raises PostgreSQL's error if they have changed or deleted the row that the statement has read as `before`. Their
+ * change would be lost otherwise.
+ */
+extern void
+kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *condition, HeapTuple before);
+
+#endif
