@@ -121,9 +121,12 @@ start_executor(QueryDesc *query, int flags)
 	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
 	calls = kluster_calls_since((KlusterCalls){0});
 	next_start(query, flags);
+	kluster_count_late_calls(query->planstate);
 	calls = kluster_calls_since(calls);
 
 	/* These need the nodes of the executor. */
+	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
+		kluster_await_parameters(query->estate);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
 }

@@ -10,6 +10,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
 #include "commands/trigger.h"
+#include "lib/ilist.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
@@ -31,6 +32,17 @@ typedef struct Pending
 	int level;		/* nesting level of the subtransaction that has changed the rows */
 	int checked_in; /* the one that has checked them; 0: none yet */
 } Pending;
+
+/* The checks that wait for the end of a running statement, in its memory. */
+typedef struct StatementChecks
+{
+	dlist_node link;
+	EState *estate;
+	List *checks;
+	MemoryContextCallback forget;
+} StatementChecks;
+
+static dlist_head statements = DLIST_STATIC_INIT(statements);
 
 /* In the memory of the transaction. */
 static List *timings = NIL;
@@ -55,10 +67,22 @@ is_deferred(const KlusterForeignKey *key)
 	return key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
 }
 
-bool
-kluster_can_hold_later(const KlusterForeignKey *key)
+static int
+changing_parts(const PlannedStmt *statement)
 {
-	return key->relid == key->referenced || is_deferred(key);
+	int parts = IsA(statement->planTree, ModifyTable);
+	ListCell *cell;
+
+	foreach(cell, statement->subplans)
+		parts += lfirst(cell) != NULL && IsA(lfirst(cell), ModifyTable);
+	return parts;
+}
+
+bool
+kluster_can_hold_later(const KlusterForeignKey *key, const EState *estate)
+{
+	return key->relid == key->referenced || is_deferred(key) ||
+		   (estate != NULL && estate->es_plannedstmt != NULL && changing_parts(estate->es_plannedstmt) > 1);
 }
 
 void
@@ -71,14 +95,67 @@ kluster_put_off(KlusterKeyCheck *check)
 	pending = lappend(pending, entry);
 }
 
+static void
+forget_statement(void *argument)
+{
+	dlist_delete(&((StatementChecks *) argument)->link);
+}
+
+static StatementChecks *
+find_statement(const EState *estate)
+{
+	dlist_iter at;
+
+	dlist_foreach(at, &statements) if (dlist_container(StatementChecks, link, at.cur)->estate ==
+									   estate) return dlist_container(StatementChecks, link, at.cur);
+	return NULL;
+}
+
+static void
+leave_for_statement(const KlusterKeyValues *values, EState *estate)
+{
+	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
+	StatementChecks *statement = find_statement(estate);
+
+	if (statement == NULL)
+	{
+		statement = palloc(sizeof(StatementChecks));
+		*statement = (StatementChecks){.estate = estate, .forget = {forget_statement, statement}};
+		dlist_push_tail(&statements, &statement->link);
+		MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->forget);
+	}
+	statement->checks = lappend(statement->checks, kluster_make_key_check(values));
+	MemoryContextSwitchTo(caller);
+}
+
 void
-kluster_check_values(const KlusterKeyValues *values)
+kluster_check_statement(EState *estate)
+{
+	StatementChecks *statement = find_statement(estate);
+	List *checks;
+	ListCell *cell;
+
+	if (statement == NULL)
+		return;
+	checks = statement->checks;
+	statement->checks = NIL;
+	foreach(cell, checks)
+		((KlusterKeyCheck *) lfirst(cell))->run(lfirst(cell));
+}
+
+void
+kluster_check_values(const KlusterKeyValues *values, EState *estate)
 {
 	MemoryContext caller;
 	KlusterKeyCheck *check;
 
 	if (values->count == 0)
 		return;
+	if (!is_deferred(values->key) && estate != NULL)
+	{
+		leave_for_statement(values, estate);
+		return;
+	}
 	if (!is_deferred(values->key))
 	{
 		check = kluster_make_key_check(values);

@@ -13,6 +13,7 @@
 
 #include "postgres.h"
 
+#include "nodes/execnodes.h"
 #include "nodes/parsenodes.h"
 
 #include "constraints/key_check.h"
@@ -20,9 +21,10 @@
 
 /*
  * Can rows that violate it now satisfy it when it is checked? Also if it is not deferred but refers to the same
- * table: PostgreSQL checks it at the end of the statement, MySQL after each row.
+ * table, or if several parts of the statement change rows: PostgreSQL checks it at the end of the statement, MySQL
+ * after each row. `estate` may be NULL.
  */
-extern bool kluster_can_hold_later(const KlusterForeignKey *key);
+extern bool kluster_can_hold_later(const KlusterForeignKey *key, const EState *estate);
 
 /* Is a deferrable constraint deferred now? `initially`: unless SET CONSTRAINTS has said otherwise. */
 extern bool kluster_is_deferred_now(Oid constraint, bool initially);
@@ -30,8 +32,11 @@ extern bool kluster_is_deferred_now(Oid constraint, bool initially);
 /* Leaves a check for the commit. It must be in the memory of the transaction, which is current. */
 extern void kluster_put_off(KlusterKeyCheck *check);
 
-/* Checks the values, at once or at the commit, depending on the foreign key. */
-extern void kluster_check_values(const KlusterKeyValues *values);
+/* Checks the values at the commit or at the end of the statement, depending on the foreign key; at once without `estate`. */
+extern void kluster_check_values(const KlusterKeyValues *values, EState *estate);
+
+/* Runs the checks for the end of the statement, after all its changes. */
+extern void kluster_check_statement(EState *estate);
 
 /* The same for the values of a deferrable key after a statement. */
 extern void kluster_check_written_key(const KlusterWrittenKey *written);

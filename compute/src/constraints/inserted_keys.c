@@ -3,13 +3,16 @@
  */
 #include "postgres.h"
 
+#include "libpq/pqformat.h"
+
+#include "base/compat.h"
 #include "table/compute_key.h"
 #include "constraints/deferred_key.h"
 #include "constraints/inserted_keys.h"
 #include "constraints/key_text.h"
 
 List *
-kluster_begin_keys(Oid relid)
+kluster_begin_keys(Oid relid, const EState *estate)
 {
 	List *keys = NIL;
 	List *collected = NIL;
@@ -20,7 +23,7 @@ kluster_begin_keys(Oid relid)
 		if (!kluster_is_compute_key(((const KlusterForeignKey *) lfirst(cell))->constraint))
 			keys = lappend(keys, lfirst(cell));
 	foreach(cell, keys)
-		can_wait = can_wait || kluster_can_hold_later(lfirst(cell));
+		can_wait = can_wait || kluster_can_hold_later(lfirst(cell), estate);
 	if (!can_wait)
 		return NIL;
 	foreach(cell, keys)
@@ -70,4 +73,44 @@ kluster_clear_keys(const List *keys)
 		values->count = 0;
 		resetStringInfo(&values->text);
 	}
+}
+
+bytea *
+kluster_pack_keys(const List *keys)
+{
+	StringInfoData packed;
+	const ListCell *cell;
+
+	pq_begintypsend(&packed);
+	foreach(cell, keys)
+	{
+		const KlusterKeyValues *values = lfirst(cell);
+
+		pq_sendint32(&packed, values->key->constraint);
+		pq_sendint32(&packed, values->count);
+		pq_sendint32(&packed, values->text.len);
+		pq_sendbytes(&packed, values->text.data, values->text.len);
+	}
+	return pq_endtypsend(&packed);
+}
+
+List *
+kluster_unpack_keys(const bytea *packed)
+{
+	StringInfoData bytes = {.data = VARDATA_ANY(packed), .len = VARSIZE_ANY_EXHDR(packed)};
+	List *keys = NIL;
+
+	while (bytes.cursor < bytes.len)
+	{
+		KlusterKeyValues *values = palloc0(sizeof(KlusterKeyValues));
+		int length;
+
+		values->key = kluster_foreign_key(pq_getmsgint(&bytes, 4));
+		values->count = (int) pq_getmsgint(&bytes, 4);
+		length = (int) pq_getmsgint(&bytes, 4);
+		initStringInfo(&values->text);
+		appendBinaryStringInfo(&values->text, pq_getmsgbytes(&bytes, length), length);
+		keys = lappend(keys, values);
+	}
+	return keys;
 }

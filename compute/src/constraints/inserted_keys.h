@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "nodes/pg_list.h"
+#include "nodes/execnodes.h"
 
 /* The place of a value in the text of a statement. */
 typedef struct KlusterSpan
@@ -18,7 +18,7 @@ typedef struct KlusterSpan
 } KlusterSpan;
 
 /* A KlusterKeyValues for each foreign key of the table; NIL if none can hold later. */
-extern List *kluster_begin_keys(Oid relid);
+extern List *kluster_begin_keys(Oid relid, const EState *estate);
 
 /* Adds the values of a row. `spans`: where the text has the value of each column, by attribute number - 1. */
 extern void
@@ -26,5 +26,9 @@ kluster_add_keys(const List *keys, TupleTableSlot *row, const char *text, const 
 
 /* Forgets the values, because the rows are stored. */
 extern void kluster_clear_keys(const List *keys);
+
+/* The values as bytes, for a change that is deferred, and back. */
+extern bytea *kluster_pack_keys(const List *keys);
+extern List *kluster_unpack_keys(const bytea *packed);
 
 #endif

@@ -7,6 +7,7 @@
 #include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/syscache.h"
 
 #include "read/calls.h"
@@ -44,6 +45,34 @@ kluster_count_call(Oid function)
 
 	counted.volatiles += volatility == PROVOLATILE_VOLATILE;
 	counted.stables += volatility == PROVOLATILE_STABLE;
+}
+
+static bool
+count_function(Oid function, void *context)
+{
+	kluster_count_call(function);
+	return false;
+}
+
+static bool
+count_in_expression(Node *node, void *context)
+{
+	return node != NULL && (check_functions_in_node(node, count_function, NULL) ||
+							expression_tree_walker(node, count_in_expression, NULL));
+}
+
+static bool
+count_in_plan(PlanState *node, void *context)
+{
+	if (IsA(node, ValuesScanState))
+		(void) count_in_expression((Node *) ((ValuesScan *) node->plan)->values_lists, NULL);
+	return planstate_tree_walker(node, count_in_plan, NULL);
+}
+
+void
+kluster_count_late_calls(PlanState *plan)
+{
+	(void) count_in_plan(plan, NULL);
 }
 
 KlusterCalls

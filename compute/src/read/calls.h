@@ -8,6 +8,8 @@
 
 #include "postgres.h"
 
+#include "nodes/execnodes.h"
+
 typedef struct KlusterCalls
 {
 	uint64 volatiles; /* they see the changes of their statement, and can change rows */
@@ -19,6 +21,9 @@ extern bool kluster_is_volatile_code(Oid function, void *context);
 
 /* Call it for each function that is prepared for execution. */
 extern void kluster_count_call(Oid function);
+
+/* Counts those in lists of VALUES, which PostgreSQL prepares only when it needs their row. */
+extern void kluster_count_late_calls(PlanState *plan);
 
 /* The calls that were counted after `before`; all of them for zeros. */
 extern KlusterCalls kluster_calls_since(KlusterCalls before);

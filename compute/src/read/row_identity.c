@@ -159,18 +159,37 @@ find_junk(List *targets, const char *name)
 	return found;
 }
 
-KlusterIdentity *
-kluster_identity(Relation relation, const KlusterTable *table, List *subplan_targets)
+static KlusterIdentity *
+new_identity(TupleDesc description)
 {
 	KlusterIdentity *identity = palloc0(sizeof(KlusterIdentity));
-	TupleDesc description = RelationGetDescr(relation);
-	Bitmapset *keys = kluster_key_columns(RelationGetRelid(relation));
 
 	identity->description = description;
 	identity->attributes = palloc(sizeof(AttrNumber) * (description->natts + 1));
 	identity->junk = palloc(sizeof(AttrNumber) * (description->natts + 1));
 	identity->names = palloc(sizeof(char *) * (description->natts + 1));
 	identity->codecs = palloc(sizeof(KlusterCodec *) * (description->natts + 1));
+	return identity;
+}
+
+KlusterIdentity *
+kluster_key_identity(Relation relation)
+{
+	Bitmapset *keys = kluster_key_columns(RelationGetRelid(relation));
+	KlusterIdentity *identity = bms_is_empty(keys) ? NULL : new_identity(RelationGetDescr(relation));
+
+	for (int key = -1; (key = bms_next_member(keys, key)) >= 0;)
+		take_column(identity, relation, (AttrNumber) key);
+	return identity;
+}
+
+KlusterIdentity *
+kluster_identity(Relation relation, const KlusterTable *table, List *subplan_targets)
+{
+	TupleDesc description = RelationGetDescr(relation);
+	KlusterIdentity *identity = new_identity(description);
+	Bitmapset *keys = kluster_key_columns(RelationGetRelid(relation));
+
 	identity->whole_row = ExecFindJunkAttributeInTlist(subplan_targets, whole_row_name);
 	identity->whole = bms_is_empty(keys) && table->row_column == NULL;
 	if (bms_is_empty(keys) && table->row_column != NULL)
@@ -248,6 +267,15 @@ append_whole_row(StringInfo out, KlusterIdentity *identity, TupleTableSlot *deli
 		append_comparison(out, identity, i, value, is_null);
 	}
 	appendStringInfoString(out, identity->count == 0 ? "TRUE LIMIT 1" : " LIMIT 1");
+}
+
+void
+kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleTableSlot *row)
+{
+	slot_getallattrs(row);
+	for (int i = 0; i < identity->count; i++)
+		append_comparison(out, identity, i, row->tts_values[identity->attributes[i] - 1],
+						  row->tts_isnull[identity->attributes[i] - 1]);
 }
 
 void

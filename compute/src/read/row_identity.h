@@ -36,6 +36,12 @@ extern void kluster_type_whole_row(PlannerInfo *root, RelOptInfo *rel, Oid relat
 
 extern KlusterIdentity *kluster_identity(Relation relation, const KlusterTable *table, List *subplan_targets);
 
+/* For rows that a statement stores itself; NULL if the table has no primary key. */
+extern KlusterIdentity *kluster_key_identity(Relation relation);
+
+/* Appends the same condition as the next function, for a row of the table. */
+extern void kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleTableSlot *row);
+
 /* Appends the condition that identifies the row from the subplan. */
 extern void kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered);
 

@@ -301,6 +301,30 @@ kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 	return repeat;
 }
 
+static bool
+has_subquery_value(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Param))
+		return ((Param *) node)->paramkind == PARAM_EXEC;
+	return expression_tree_walker(node, has_subquery_value, NULL);
+}
+
+void
+kluster_await_parameters(EState *estate)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_scans_of(estate))
+	{
+		KlusterScan *scan = lfirst(cell);
+
+		if (has_subquery_value((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs, NULL))
+			scan->depends = scan->repeats = true;
+	}
+}
+
 void
 kluster_start_plain_scans(EState *estate)
 {

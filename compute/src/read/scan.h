@@ -61,6 +61,12 @@ extern void kluster_explain_scan(ForeignScanState *node, ExplainState *explain);
  */
 extern bool kluster_start_scans(EState *estate, Oid relid, CmdType operation);
 
+/*
+ * For a statement whose subqueries can change rows: a scan that needs the value of a subquery starts only when it is read.
+ * kluster_start_scans() would otherwise run the subquery that has called it.
+ */
+extern void kluster_await_parameters(EState *estate);
+
 /* Starts the scans of a statement that have not started, and that need no value of another part of the statement. */
 extern void kluster_start_plain_scans(EState *estate);
 

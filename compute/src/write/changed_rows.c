@@ -4,8 +4,11 @@
 #include "postgres.h"
 
 #include "catalog/pg_inherits.h"
+#include "executor/executor.h"
 #include "lib/ilist.h"
 #include "parser/parsetree.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "read/row_digest.h"
 #include "write/changed_rows.h"
@@ -90,4 +93,41 @@ kluster_changed_rows(EState *estate, Oid relid)
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &rows->forget);
 	MemoryContextSwitchTo(caller);
 	return rows->digests;
+}
+
+void
+kluster_begin_stored_rows(KlusterModify *modify)
+{
+	const PlannedStmt *statement = modify->estate->es_plannedstmt;
+
+	if (modify->changed != NULL || modify->upsert != NULL ||
+		(statement != NULL && statement->hasModifyingCTE))
+		modify->stored_key = kluster_key_identity(modify->relation);
+}
+
+static bool
+look_up(KlusterModify *modify, TupleTableSlot *row, bool (*use)(HTAB *digests, const char *text, int length))
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	StringInfoData condition;
+
+	initStringInfo(&condition);
+	appendStringInfoString(&condition, " WHERE ");
+	kluster_append_key(&condition, modify->stored_key, row);
+	MemoryContextSwitchTo(caller);
+	return use(kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation)), condition.data,
+			   condition.len);
+}
+
+void
+kluster_note_stored(KlusterModify *modify, TupleTableSlot *row)
+{
+	if (modify->stored_key != NULL)
+		(void) look_up(modify, row, kluster_note);
+}
+
+bool
+kluster_was_stored(KlusterModify *modify, TupleTableSlot *row)
+{
+	return modify->stored_key != NULL && look_up(modify, row, kluster_is_noted);
 }

@@ -10,10 +10,19 @@
 #include "nodes/pathnodes.h"
 #include "utils/hsearch.h"
 
+#include "write/modify_state.h"
+
 /* Does another part of the statement insert, update or delete rows of the table that this part changes? */
 extern bool kluster_shares_table(PlannerInfo *root);
 
 /* The rows of the table that any part of the statement has changed, by their WHERE clause (row_digest.h). */
 extern HTAB *kluster_changed_rows(EState *estate, Oid relid);
+
+/* Prepares the next two functions, if other parts of the statement or a join can come upon the rows that it stores. */
+extern void kluster_begin_stored_rows(KlusterModify *modify);
+
+/* Records a new row, or the new version of one, so that no part of the statement changes it again. */
+extern void kluster_note_stored(KlusterModify *modify, TupleTableSlot *row);
+extern bool kluster_was_stored(KlusterModify *modify, TupleTableSlot *row);
 
 #endif

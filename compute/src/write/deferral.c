@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
+#include "constraints/inserted_keys.h"
 #include "write/deferral.h"
 
 /* The stored fields of a change. */
@@ -23,6 +24,7 @@ typedef enum Field
 	FIELD_OPERATION,
 	FIELD_ONE_ROW,
 	FIELD_SQL,
+	FIELD_KEYS,
 	FIELDS
 } Field;
 
@@ -71,6 +73,7 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_OPERATION + 1, "operation", INT4OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_ONE_ROW + 1, "one_row", BOOLOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_KEYS + 1, "keys", BYTEAOID, -1, 0);
 	deferral->estate = estate;
 	deferral->slot = MakeSingleTupleTableSlot(fields, &TTSOpsMinimalTuple);
 	dlist_push_tail(&deferrals, &deferral->link);
@@ -86,6 +89,7 @@ kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
 {
 	Deferral *deferral = find(estate);
 	text *sql = cstring_to_text(change->sql);
+	bytea *keys = kluster_pack_keys(change->key_values);
 	Datum values[FIELDS];
 	bool nulls[FIELDS] = {false};
 
@@ -103,8 +107,10 @@ kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
 	values[FIELD_OPERATION] = Int32GetDatum(change->operation);
 	values[FIELD_ONE_ROW] = BoolGetDatum(one_row);
 	values[FIELD_SQL] = PointerGetDatum(sql);
+	values[FIELD_KEYS] = PointerGetDatum(keys);
 	tuplestore_putvalues(deferral->changes, deferral->slot->tts_tupleDescriptor, values, nulls);
 	pfree(sql);
+	pfree(keys);
 }
 
 void
@@ -117,7 +123,7 @@ kluster_require_one_row(Oid relation, uint64 affected)
 }
 
 static void
-send_kept(TupleTableSlot *slot, CommandId command)
+send_kept(TupleTableSlot *slot, EState *estate)
 {
 	char *sql;
 	KlusterChange change;
@@ -129,13 +135,13 @@ send_kept(TupleTableSlot *slot, CommandId command)
 		.shard = (uint32) DatumGetInt64(slot->tts_values[FIELD_SHARD]),
 		.relation = DatumGetObjectId(slot->tts_values[FIELD_RELATION]),
 		.operation = (CmdType) DatumGetInt32(slot->tts_values[FIELD_OPERATION]),
-		.command = command,
+		.estate = estate,
+		.key_values = kluster_unpack_keys(DatumGetByteaPP(slot->tts_values[FIELD_KEYS])),
 		.sql = sql,
 	};
 	affected = kluster_change(&change);
 	if (DatumGetBool(slot->tts_values[FIELD_ONE_ROW]))
 		kluster_require_one_row(change.relation, affected);
-	pfree(sql);
 }
 
 void
@@ -143,17 +149,24 @@ kluster_send_deferred(EState *estate)
 {
 	Deferral *deferral = find(estate);
 	Tuplestorestate *changes;
+	MemoryContext scratch;
 
 	if (deferral == NULL || deferral->changes == NULL)
 		return;
 	/* Taken first, because sending can run a query, which asks for pending changes again. */
 	changes = deferral->changes;
 	deferral->changes = NULL;
+	scratch = AllocSetContextCreate(estate->es_query_cxt, "kluster deferral", ALLOCSET_DEFAULT_SIZES);
 	while (tuplestore_gettupleslot(changes, true, false, deferral->slot))
 	{
+		MemoryContext caller = MemoryContextSwitchTo(scratch);
+
 		CHECK_FOR_INTERRUPTS();
-		send_kept(deferral->slot, estate->es_output_cid);
+		send_kept(deferral->slot, estate);
+		MemoryContextSwitchTo(caller);
+		MemoryContextReset(scratch);
 	}
 	ExecClearTuple(deferral->slot);
 	tuplestore_end(changes);
+	MemoryContextDelete(scratch);
 }

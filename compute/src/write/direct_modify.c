@@ -317,14 +317,14 @@ kluster_iterate_direct(ForeignScanState *node)
 		.shard = direct->shard,
 		.relation = RelationGetRelid(node->resultRelInfo->ri_RelationDesc),
 		.operation = ((ForeignScan *) node->ss.ps.plan)->operation,
-		.command = node->ss.ps.state->es_output_cid,
+		.estate = node->ss.ps.state,
 		.sql = sql,
 	};
 	uint64 affected;
 	bool defers = kluster_must_defer(node->ss.ps.state, change.relation, change.operation) && !direct->counts;
 
 	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */
-	if (kluster_is_changed_after(change.relation, change.command))
+	if (kluster_is_changed_after(change.relation, change.estate->es_output_cid))
 		kluster_refuse_own_changes(change.relation);
 	kluster_send_collected(node->ss.ps.state);
 	if (defers)

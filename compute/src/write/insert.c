@@ -14,6 +14,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "read/deparse.h"
 #include "read/system_column.h"
@@ -181,6 +182,7 @@ void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
 	prepare_conflicts(modify, plan, target);
+	kluster_begin_stored_rows(modify);
 	modify->returns_xmax = kluster_returns_xmax(plan);
 	/*
 	 * Rows are not collected if there are triggers, which must see the earlier rows, or if conflicts must be
@@ -193,7 +195,7 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	modify->sent =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsVirtual);
 	kluster_keep_modify(modify);
-	modify->key_values = kluster_begin_keys(RelationGetRelid(modify->relation));
+	modify->key_values = kluster_begin_keys(RelationGetRelid(modify->relation), modify->estate);
 	if (modify->key_values != NIL)
 		modify->spans = palloc(sizeof(KlusterSpan) * RelationGetDescr(modify->relation)->natts);
 	start_text(modify, &modify->insert, modify->conflicts != NULL ? "INSERT IGNORE INTO " : "INSERT INTO ");
@@ -355,7 +357,7 @@ kluster_send_rows(KlusterModify *modify)
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
 		.operation = CMD_INSERT,
-		.command = modify->estate->es_output_cid,
+		.estate = modify->estate,
 		.sql = modify->statement.data,
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.conflicts = modify->conflicts,
@@ -411,7 +413,7 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
 		.operation = CMD_INSERT,
-		.command = modify->estate->es_output_cid,
+		.estate = modify->estate,
 		.locks_duplicate = true,
 		.key_values = modify->key_values,
 	};
@@ -483,6 +485,8 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	TupleTableSlot *stored = store_row(estate, target, slot);
 	TupleTableSlot *returned;
 
+	if (stored != NULL)
+		kluster_note_stored(kluster_inserter(target), stored);
 	if (stored == NULL || !kluster_inserter(target)->returns_xmax)
 		return stored;
 	/* As in PostgreSQL, a row that ON CONFLICT has updated keeps the lock of this transaction. */

@@ -162,6 +162,8 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (state->operation != CMD_INSERT &&
 		(!IsA(below, ForeignScan) || modify->estate->es_plannedstmt->hasModifyingCTE))
 		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
+	if (state->operation == CMD_UPDATE)
+		kluster_begin_stored_rows(modify);
 }
 
 void
@@ -275,7 +277,7 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
 		.operation = row == NULL ? CMD_DELETE : CMD_UPDATE,
-		.command = modify->estate->es_output_cid,
+		.estate = modify->estate,
 		.sql = unchecked ? without_checks : modify->statement.data,
 	};
 	uint64 affected = 1;
@@ -386,6 +388,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	/* Without columns to change, the row still counts as updated. */
 	if (modify->count > 0 && (!is_new || send_change(modify, slot, unchecked) == 0))
 		return NULL;
+	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
 	log_references(modify, target, plan_slot, slot, unchecked);
 	return slot;

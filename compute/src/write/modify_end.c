@@ -10,6 +10,7 @@
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
+#include "constraints/deferred_key.h"
 #include "constraints/reference_log.h"
 
 /*
@@ -127,6 +128,7 @@ kluster_finish_changes(EState *estate)
 		if (modify->estate == estate)
 			kluster_check_written_keys(modify->written_keys);
 	}
+	kluster_check_statement(estate);
 	kluster_enforce_references(estate);
 }
 

@@ -44,6 +44,7 @@ typedef struct KlusterModify
 	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
 	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
 	KlusterIdentity *identity;
+	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
 	EState *estate;
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */

@@ -7,6 +7,8 @@
 #include "catalog/pg_class.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
@@ -249,6 +251,50 @@ read_first(PlanState *node, KlusterCalls calls)
 		kluster_read_ahead_at_start(outerPlanState(node));
 }
 
+static bool
+needs_changing_part(PlanState *node, void *context)
+{
+	return IsA(node, ModifyTableState) ||
+		   (IsA(node, CteScanState) && needs_changing_part(((CteScanState *) node)->cteplanstate, NULL)) ||
+		   planstate_tree_walker(node, needs_changing_part, NULL);
+}
+
+/*
+ * Reads those parts of the main query that run once and do not depend on its changing WITH queries. The usual one looks
+ * up the rows that an ON CONFLICT DO NOTHING has skipped.
+ */
+static void
+read_independent_parts(PlanState *node)
+{
+	check_stack_depth();
+	if (node == NULL || IsA(node, ModifyTableState) || !kluster_has_repeated_scan(node))
+		return;
+	if (!needs_changing_part(node, NULL) && bms_is_empty(node->plan->extParam) && !node->async_capable)
+		kluster_read_ahead(node);
+	else if (IsA(node, AppendState))
+		for (int i = 0; i < ((AppendState *) node)->as_nplans; i++)
+			read_independent_parts(((AppendState *) node)->appendplans[i]);
+	else if (IsA(node, SubqueryScanState))
+		read_independent_parts(((SubqueryScanState *) node)->subplan);
+	else
+	{
+		read_independent_parts(outerPlanState(node));
+		if (IsA(node, HashJoinState))
+			read_independent_parts(outerPlanState(innerPlanState(node)));
+	}
+}
+
+static bool
+has_conflict_part(const EState *estate)
+{
+	ListCell *cell;
+
+	foreach(cell, estate->es_auxmodifytables)
+		if (((ModifyTable *) ((PlanState *) lfirst(cell))->plan)->onConflictAction != ONCONFLICT_NONE)
+			return true;
+	return false;
+}
+
 void
 kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 {
@@ -267,6 +313,8 @@ kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 	read_first(query->planstate, calls);
 	foreach(cell, query->estate->es_auxmodifytables)
 		read_first(lfirst(cell), calls);
+	if (has_conflict_part(query->estate))
+		read_independent_parts(query->planstate);
 }
 
 bool

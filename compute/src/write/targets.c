@@ -6,6 +6,7 @@
 #include <mysqld_error.h>
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "parser/parse_coerce.h"
 #include "parser/scansup.h"
@@ -193,7 +194,7 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 	else
 		check_nothing_cut(connection, change);
 	if (unchecked != NULL)
-		kluster_check_unchecked(unchecked, affected);
+		kluster_check_unchecked(unchecked, affected, change->estate);
 	return affected;
 }
 
@@ -245,6 +246,13 @@ change_others(const KlusterChange *change, uint32 first_shard, uint64 first)
 	list_free(others);
 }
 
+static void
+note(const KlusterChange *change)
+{
+	kluster_note_change(change->relation, change->operation,
+						change->estate != NULL ? change->estate->es_output_cid : GetCurrentCommandId(true));
+}
+
 uint64
 kluster_change(const KlusterChange *change)
 {
@@ -254,7 +262,7 @@ kluster_change(const KlusterChange *change)
 	if (change->shard == KLUSTER_ALL_SHARDS)
 		change_others(change, shard, affected);
 	if (affected > 0)
-		kluster_note_change(change->relation, change->operation, change->command);
+		note(change);
 	return affected;
 }
 
@@ -265,7 +273,7 @@ kluster_change_later(const KlusterChange *change)
 	List *others;
 	ListCell *cell;
 
-	kluster_note_change(change->relation, change->operation, change->command);
+	note(change);
 	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
 	{
 		/* It may have to be repeated in another way or leave a note, so its answer is needed now. */

@@ -7,7 +7,7 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "nodes/nodes.h"
+#include "nodes/execnodes.h"
 #include "nodes/pg_list.h"
 
 #include "remote/connection.h"
@@ -31,7 +31,7 @@ typedef struct KlusterChange
 	uint32 shard; /* KLUSTER_ALL_SHARDS: all shards with the mirrored table (mirrors.h) */
 	Oid relation; /* the table, for errors */
 	CmdType operation;
-	CommandId command; /* of its statement (own_changes.h) */
+	EState *estate; /* of its statement; NULL: DDL or TRUNCATE */
 	const char *sql;
 	TupleTableSlot *row; /* the only stored row, for errors; NULL: several or none */
 

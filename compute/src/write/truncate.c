@@ -8,7 +8,6 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -27,10 +26,7 @@ static uint64
 empty(Oid relid, bool is_linked)
 {
 	KlusterTable *table = kluster_table(relid);
-	KlusterChange change = {.relation = relid,
-							.shard = table->shard,
-							.operation = CMD_DELETE,
-							.command = GetCurrentCommandId(true)};
+	KlusterChange change = {.relation = relid, .shard = table->shard, .operation = CMD_DELETE};
 	StringInfoData sql;
 	uint64 deleted;
 

@@ -173,7 +173,7 @@ kluster_without_checks(const KlusterChange *change, KlusterConnection *connectio
 	KlusterUnchecked *unchecked;
 	ListCell *cell;
 
-	if (violated == NULL || !kluster_can_hold_later(violated) || values == NIL)
+	if (violated == NULL || !kluster_can_hold_later(violated, change->estate) || values == NIL)
 		kluster_fail(connection, change->sql);
 	unchecked = kluster_insert_without_checks(change);
 	unchecked->values = values;
@@ -184,7 +184,7 @@ kluster_without_checks(const KlusterChange *change, KlusterConnection *connectio
 }
 
 void
-kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected)
+kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected, EState *estate)
 {
 	ListCell *cell;
 
@@ -194,5 +194,5 @@ kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected)
 						errmsg("other sessions have added rows while the statement changed some"),
 						errhint("Run the transaction again.")));
 	foreach(cell, unchecked->values)
-		kluster_check_values(lfirst(cell));
+		kluster_check_values(lfirst(cell), estate);
 }

@@ -40,7 +40,7 @@ extern KlusterUnchecked *kluster_without_checks(const KlusterChange *change, Klu
  */
 extern KlusterUnchecked *kluster_insert_without_checks(const KlusterChange *change);
 
-/* Checks the values after the statement was repeated, or leaves them for the commit. */
-extern void kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected);
+/* After the change was repeated: leaves its values for the end of `estate`, or for the commit. */
+extern void kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected, EState *estate);
 
 #endif

@@ -132,28 +132,30 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	KlusterChange change = {.shard = modify->table->shard,
 							.relation = RelationGetRelid(modify->relation),
 							.operation = CMD_UPDATE,
-							.command = modify->estate->es_output_cid};
+							.estate = modify->estate};
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
 	bool unchecked;
 
-	context->ecxt_scantuple = set->oc_Existing;
-	context->ecxt_innertuple = proposed;
-	context->ecxt_outertuple = NULL;
-	if (!ExecQual(set->oc_WhereClause, context))
-		return NULL;
-	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
-	if (kluster_is_noted(modify->upsert->touched, key->data, key->len))
+	if (kluster_is_noted(modify->upsert->touched, key->data, key->len) ||
+		kluster_was_stored(modify, set->oc_Existing))
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_CARDINALITY_VIOLATION),
 			 errmsg("ON CONFLICT DO UPDATE command cannot affect row a second time"),
 			 errhint(
 				 "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")));
+	context->ecxt_scantuple = set->oc_Existing;
+	context->ecxt_innertuple = proposed;
+	context->ecxt_outertuple = NULL;
+	if (!ExecQual(set->oc_WhereClause, context))
+		return NULL;
+	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
 	after = ExecProject(set->oc_ProjInfo);
 	/* SET can read a WITH query that changes the row first. */
-	if (!kluster_note(modify->upsert->touched, key->data, key->len))
+	if (!kluster_note(modify->upsert->touched, key->data, key->len) ||
+		kluster_was_stored(modify, set->oc_Existing))
 		return NULL;
 	before = ExecFetchSlotHeapTuple(set->oc_Existing, false, NULL);
 	if (target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&

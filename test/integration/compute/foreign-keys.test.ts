@@ -112,7 +112,7 @@ test('an UPDATE cannot write a key back whose referenced row its own function ha
     CREATE TABLE player (team int REFERENCES team ON DELETE SET NULL, n int) WITH (shard = 2); INSERT INTO player VALUES (1);
     CREATE FUNCTION disband(int) RETURNS int LANGUAGE sql AS 'DELETE FROM team WHERE id = $1 RETURNING 1'`);
   await expect(sql.query('UPDATE player SET team = team, n = disband(team)')).rejects.toMatchObject({
-    code: '23503',
+    code: '27000',
   });
   await sql.query('DROP TABLE player, team; DROP FUNCTION disband');
 });

@@ -33,6 +33,46 @@ export const ownChangeAreas: Readonly<Record<string, readonly string[]>> = {
     `SELECT count(*) FROM running_log`,
     `DROP TABLE running, running_log; DROP FUNCTION log_sum`,
   ],
+  'the parts of a statement miss each other’s changes': [
+    `${rows('part_a', 8)}; ${rows('part_b', 8)}; ANALYZE part_a`,
+    `CREATE FUNCTION count_a() RETURNS int LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM part_a); END $$`,
+    `CREATE FUNCTION next_b() RETURNS int LANGUAGE sql AS 'UPDATE part_b SET n = n + 1 WHERE id = 1 RETURNING id'`,
+    ...alsoInTransaction('part_a', [
+      `WITH b AS (UPDATE part_b SET n = -n WHERE id <= 6 RETURNING *) UPDATE part_a SET n = n * 2 WHERE id = ANY (array(SELECT id FROM b))`,
+      `WITH b AS (DELETE FROM part_b WHERE id = 8 RETURNING *) SELECT * FROM part_a WHERE id = (SELECT id FROM b)`,
+      `SELECT * FROM part_a WHERE id = (SELECT next_b())`,
+      `INSERT INTO part_a VALUES (count_a() + 1, count_a()), (count_a() + 1, count_a()) ON CONFLICT DO NOTHING`,
+      `INSERT INTO part_a VALUES (count_a() + 1, count_a()), (count_a() + 1, count_a())`,
+      `WITH a AS (INSERT INTO part_a SELECT max(id) + 1, 1 FROM part_a ON CONFLICT DO NOTHING RETURNING *)
+        DELETE FROM part_a WHERE id IN (SELECT id FROM a)`,
+      `WITH a AS (UPDATE part_a SET n = -n WHERE id = 3 RETURNING *) INSERT INTO part_a SELECT * FROM a ON CONFLICT (id) DO UPDATE SET n = 0`,
+      `INSERT INTO part_a VALUES (99, 1), (99, 2) ON CONFLICT (id) DO UPDATE SET n = 0 WHERE false`,
+      `WITH wanted AS (SELECT max(id) + generate_series(-1, 2) id FROM part_a),
+        made AS (INSERT INTO part_a SELECT id, 0 FROM wanted ON CONFLICT DO NOTHING RETURNING id)
+        SELECT id, 0 FROM made UNION ALL SELECT id, (SELECT n FROM part_a WHERE id = wanted.id) FROM wanted`,
+    ]),
+    `WITH b AS (INSERT INTO part_a VALUES (41, 1) ON CONFLICT (id) DO UPDATE SET n = 0 RETURNING *)
+      SELECT id, (SELECT n FROM part_a WHERE id = b.id) FROM b`,
+    `SELECT * FROM part_b`,
+    `DROP TABLE part_a, part_b; DROP FUNCTION count_a, next_b`,
+  ],
+  'foreign keys are checked at the end of the statement': [
+    rows('elder', 4),
+    `CREATE TABLE heir (id int PRIMARY KEY, elder int REFERENCES elder, next int REFERENCES heir)`,
+    `INSERT INTO heir SELECT g, g % 4 + 1, nullif(g + 1, 2501) FROM generate_series(1, 2500) g`,
+    `INSERT INTO heir SELECT g, 1, g + 1 FROM generate_series(3001, 4100) g`,
+    `DELETE FROM heir WHERE id IN (SELECT generate_series(1, 2490)) RETURNING id`,
+    `WITH e AS (DELETE FROM elder WHERE id < 3 RETURNING *) INSERT INTO elder SELECT * FROM e`,
+    `WITH e AS (DELETE FROM elder WHERE id < 3 RETURNING *) INSERT INTO elder SELECT * FROM e WHERE id = 1`,
+    `WITH e AS (INSERT INTO elder VALUES (5, 5)) INSERT INTO heir VALUES (1, 5)`,
+    `WITH e AS (INSERT INTO elder VALUES (6, 6)) INSERT INTO heir VALUES (2, 7)`,
+    `WITH e AS (INSERT INTO elder VALUES (7, 7))
+      INSERT INTO heir SELECT g, 7 + (SELECT count(*) FROM elder WHERE id = -g) FROM generate_series(3, 4) g`,
+    `WITH e AS (DELETE FROM elder WHERE id > 4 RETURNING id) DELETE FROM heir WHERE elder IN (SELECT id FROM e)`,
+    `WITH e AS (DELETE FROM elder RETURNING id) DELETE FROM heir WHERE elder IN (SELECT id FROM e) AND id < 2493`,
+    `SELECT * FROM elder LEFT JOIN heir ON elder = elder.id`,
+    `DROP TABLE heir, elder`,
+  ],
   'a STABLE function misses the changes of its statement': [
     rows('summed', 4),
     `CREATE FUNCTION total() RETURNS bigint STABLE LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT sum(n) FROM summed); END $$`,

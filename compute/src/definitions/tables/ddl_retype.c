@@ -3,7 +3,6 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "access/relation.h"
 #include "access/sysattr.h"
 #include "catalog/pg_type.h"
@@ -420,7 +419,6 @@ write_rows(const Computation *computation)
 		KlusterChange change = {.shard = computation->table->shard,
 								.relation = computation->retyping->relid,
 								.operation = CMD_UPDATE,
-								.command = GetCurrentCommandId(true),
 								.sql = sql};
 
 		(void) kluster_change(&change);
