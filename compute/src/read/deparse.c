@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "access/sysattr.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -132,9 +133,31 @@ deparse_list(KlusterDeparse *deparse, const char *prefix, List *expressions)
 	}
 }
 
+static bool
+may_be_long(const Expr *expression)
+{
+	Oid type = getBaseType(exprType((const Node *) expression));
+
+	return type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID;
+}
+
+static bool
+sorts_by_long_value(const KlusterSelect *select)
+{
+	ListCell *cell;
+
+	foreach(cell, select->groups)
+		if (may_be_long(lfirst(cell)))
+			return true;
+	foreach(cell, select->pathkeys)
+		if (may_be_long(kluster_sort_expression(select->ordered, lfirst(cell))))
+			return true;
+	return false;
+}
+
 /*
- * MySQL sorts JSON values together with their rows, and fails if a row does not fit into the sort buffer. It allocates
- * only as much of the buffer as the rows need.
+ * MySQL fails if a row does not fit into the sort buffer. It has the whole keys there, also those of groups, and JSON
+ * values. Only as much of the buffer is allocated as the rows need. Sorts by text are common, so they get less.
  */
 static const char *
 select_keyword(const KlusterSelect *select)
@@ -144,7 +167,7 @@ select_keyword(const KlusterSelect *select)
 	foreach(cell, select->pathkeys == NIL ? NIL : select->targets)
 		if (type_is_array_domain(exprType(lfirst(cell))))
 			return "SELECT /*+ SET_VAR(sort_buffer_size = 256M) */ ";
-	return "SELECT ";
+	return sorts_by_long_value(select) ? "SELECT /*+ SET_VAR(sort_buffer_size = 32M) */ " : "SELECT ";
 }
 
 void

@@ -90,7 +90,8 @@ check_warnings(KlusterConnection *connection, const KlusterChange *change)
 		if (code == ER_DUP_ENTRY &&
 			(is_expected(message, change->conflicts) || has_all_rows(connection, change->conflicts)))
 			continue;
-		kluster_raise_violation(change->relation, change->row, code, message);
+		kluster_raise_violation(change->relation, change->row,
+								code == WARN_DATA_TRUNCATED ? ER_DATA_TOO_LONG : code, message);
 		ereport(ERROR, (errcode(ERRCODE_FDW_ERROR), errmsg("a shard cannot store the row: %s", message),
 						errdetail_internal("MySQL error %u.", code)));
 	}

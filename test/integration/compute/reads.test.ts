@@ -203,6 +203,7 @@ test('white space that does not fit into a key is an error, and is not cut', asy
     "INSERT INTO link VALUES (2, repeat('x', 768) || '   ')",
     "BEGIN; INSERT INTO link VALUES (2, 'a'); INSERT INTO link VALUES (3, 'b'), (4, repeat('x', 768) || chr(10))",
     "INSERT INTO link VALUES (1, repeat('x', 768) || ' ') ON CONFLICT (id) DO UPDATE SET url = excluded.url",
+    "INSERT INTO link VALUES (2, repeat('x', 768) || ' ') ON CONFLICT DO NOTHING",
     "UPDATE link SET url = repeat('x', 768) || ' '",
     'UPDATE link SET url = other',
   ]) {

@@ -64,11 +64,16 @@ export const pendingChangeAreas: Readonly<Record<string, readonly string[]>> = {
     `INSERT INTO pref VALUES (3, 1), (4, 1) ON CONFLICT DO NOTHING RETURNING id, xmax::text`,
     `DROP TABLE pref`,
   ],
-  'rows with large arrays can be sorted': [
+  'rows with large values can be sorted': [
     `CREATE TABLE long_arrays (id int PRIMARY KEY, n int, a int[])`,
     `INSERT INTO long_arrays SELECT g, 5 - g, array(SELECT generate_series(1, 200000)) FROM generate_series(1, 3) g`,
     `--sorted SELECT id, cardinality(a) FROM long_arrays ORDER BY n`,
     `--sorted SELECT id, cardinality(a) FROM long_arrays ORDER BY n LIMIT 2 FOR UPDATE`,
-    `DROP TABLE long_arrays`,
+    `CREATE TABLE long_keys AS SELECT g, repeat('x', 300000) || g % 3 AS t, convert_to(repeat('y', 300000) || g % 2, 'UTF8') AS b
+      FROM generate_series(1, 9) g`,
+    `SELECT md5(t), count(*) FROM long_keys GROUP BY t`,
+    `SELECT md5(b), count(*) FROM long_keys GROUP BY b`,
+    `--sorted SELECT g FROM long_keys ORDER BY b, t COLLATE "C", g LIMIT 5`,
+    `DROP TABLE long_arrays, long_keys`,
   ],
 };
