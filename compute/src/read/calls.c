@@ -10,6 +10,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "read/calls.h"
 
 static KlusterCalls counted = {0};
@@ -78,6 +79,6 @@ kluster_count_late_calls(PlanState *plan)
 KlusterCalls
 kluster_calls_since(KlusterCalls before)
 {
-	Assert(before.volatiles <= counted.volatiles && before.stables <= counted.stables);
+	KLUSTER_ASSERT(before.volatiles <= counted.volatiles && before.stables <= counted.stables);
 	return (KlusterCalls){counted.volatiles - before.volatiles, counted.stables - before.stables};
 }

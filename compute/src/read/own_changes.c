@@ -8,9 +8,10 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "base/assertion.h"
 #include "base/settings.h"
 #include "read/own_changes.h"
-#include "remote/transaction.h"
+#include "remote/connections/level.h"
 #include "table/watched_action.h"
 
 /* Empty if `first` is above `last`. */
@@ -89,7 +90,7 @@ kluster_note_change(Oid relid, CmdType operation, CommandId command)
 	int level = kluster_writing_level();
 	const ListCell *cell;
 
-	Assert(command <= GetCurrentCommandId(false));
+	KLUSTER_ASSERT(command <= GetCurrentCommandId(false));
 	if (entries == NULL)
 		begin();
 	add((Place){relid, level}, span);
@@ -162,7 +163,7 @@ kluster_end_changes_level(int level, bool is_commit)
 	HASH_SEQ_STATUS scan;
 	Entry *entry;
 
-	Assert(level > 1);
+	KLUSTER_ASSERT(level > 1);
 	if (deepest < level)
 		return;
 	hash_seq_init(&scan, entries);

@@ -8,6 +8,7 @@
 #include "miscadmin.h"
 #include "utils/tuplestore.h"
 
+#include "base/assertion.h"
 #include "read/read_ahead.h"
 
 typedef struct Ahead
@@ -51,7 +52,7 @@ read_all(Ahead *ahead)
 	EState *estate = ahead->node->state;
 	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
 
-	Assert(ahead->rows == NULL);
+	KLUSTER_ASSERT(ahead->rows == NULL);
 	ahead->rows = tuplestore_begin_heap(false, false, work_mem);
 	for (;;)
 	{
