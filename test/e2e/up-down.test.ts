@@ -170,6 +170,9 @@ describe('kluster up and down', () => {
     );
     const comp = ['--cluster', 'quickstart', '--comp', String(clusters[0]?.comps[0]?.comp_id)];
     expect(await succeeds(first, 'connect', ...comp, '--', '-Atc', 'SELECT 6 * 7')).toBe('42\n');
+    expect(await succeeds(first, 'connect', ...comp, '--', '-Atc', "SELECT to_tsvector('cats')")).toBe(
+      "'cat':1\n",
+    );
     await succeeds(first, 'connect', ...comp, '--', '-c', 'CREATE TABLE dumped AS SELECT 43 AS a');
     expect(await succeeds(first, 'dump', ...comp)).toContain('COPY public.dumped (a) FROM stdin;\n43\n');
     expect(await succeeds(first, 'url', ...comp)).toMatch(

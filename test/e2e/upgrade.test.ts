@@ -65,6 +65,10 @@ test('an installation of the first version still works: rows, sequences and DDL,
       "SELECT extversion <> '1.0' FROM pg_extension WHERE extname = 'kluster'",
     ),
   ).toBe('t\nINSERT 0 1\nINSERT 0 1\nCREATE TABLE\nINSERT 0 1\nt\n');
+  // Stored words depend on the configuration, so only new databases search in English.
+  await query('postgres', 'CREATE DATABASE recent');
+  const words = ['postgres', 'shop', 'recent'].map((name) => query(name, "SELECT to_tsvector('cats')"));
+  expect(await Promise.all(words)).toEqual(["'cats':1\n", "'cats':1\n", "'cat':1\n"]);
   // Compute nodes need this to find deadlocks over several shards.
   await expect
     .poll(

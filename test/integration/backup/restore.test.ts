@@ -161,6 +161,7 @@ test('an empty cluster with more shards gets the state of another one at a certa
     expect(await query(target, 'SELECT v FROM first')).toEqual(['everywhere']);
   });
   expect(await query(target, 'SELECT count(*) AS v FROM orders')).toEqual(['101']);
+  expect(await query(target, "SELECT to_tsvector('cats')::text AS v")).toEqual(["'cat':1"]);
   expect(await query(target, 'SELECT v FROM young')).toEqual(['young']);
   expect(await query(target, 'SELECT v FROM others')).toEqual(['one']);
   expect(await query(target, "INSERT INTO others (v) VALUES ('two') RETURNING id > 1 AS v")).toEqual([
@@ -198,7 +199,7 @@ async function loadCopy(table: string, database: string): Promise<string> {
 test('psql loads copies of tables; a partitioned one is of one moment on all shards', async () => {
   await query(
     source,
-    'CREATE TABLE "odd $$ na\'me" (id serial PRIMARY KEY, "a b" text DEFAULT \'x\') PARTITION BY HASH (id)',
+    'CREATE TABLE "odd $$ na\'me" (id serial PRIMARY KEY, "a b" text DEFAULT \'x\') PARTITION BY HASH (id) WITH (shard = 2)',
     'CREATE TABLE odd_0 PARTITION OF "odd $$ na\'me" FOR VALUES WITH (MODULUS 2, REMAINDER 0) WITH (shard = 1)',
     'CREATE TABLE odd_1 PARTITION OF "odd $$ na\'me" FOR VALUES WITH (MODULUS 2, REMAINDER 1) WITH (shard = 2)',
     'CREATE POLICY "all" ON odd_0 USING (id > 0)',
@@ -263,6 +264,8 @@ test('single tables return, also beside the existing ones', async () => {
   await query(
     source,
     'CREATE ROLE auditor',
+    'CREATE TABLE spread (id int) PARTITION BY LIST (id) WITH (shard = 2)',
+    'CREATE TABLE spread_1 PARTITION OF spread DEFAULT',
     ...['secured', 'audited'].flatMap((table) => [
       `CREATE TABLE ${table} (id int PRIMARY KEY, v text)`,
       `INSERT INTO ${table} VALUES (1, 'hidden'), (2, 'visible')`,
@@ -273,7 +276,7 @@ test('single tables return, also beside the existing ones', async () => {
   );
   // After the damaged backup: if the newer one used anything of it, this would fail.
   const moment = await timeAfterCommits();
-  await query(source, 'DROP TABLE orders, secured, audited', 'DROP ROLE auditor');
+  await query(source, 'DROP TABLE orders, secured, audited, spread', 'DROP ROLE auditor');
   // The sequence of the existing table must not go back to its old value.
   await query(source, "INSERT INTO others (v) SELECT 'new' FROM generate_series(1, 50)");
   const entry = (table: string) => ({ db_table: `postgres_$$_public.${table}`, restore_time: moment });
@@ -285,7 +288,7 @@ test('single tables return, also beside the existing ones', async () => {
   const job = await installation.run('logical_restore', {
     src_cluster_id: String(source),
     dst_cluster_id: String(source),
-    restore: [entry('orders'), copied, entry('secured'), entry('audited'), entry('taken')],
+    restore: [entry('orders'), copied, entry('secured'), entry('spread'), entry('audited'), entry('taken')],
   });
   expect(job.attachment).toMatchObject({
     fail_dts: [
@@ -297,6 +300,9 @@ test('single tables return, also beside the existing ones', async () => {
     ],
   });
   expect(await query(source, 'SELECT count(*) AS v FROM orders')).toEqual(['100']);
+  expect(await query(source, "SELECT reloptions[1] AS v FROM pg_class WHERE relname = 'spread'")).toEqual([
+    'shard=2',
+  ]);
   expect(await query(source, 'SELECT v FROM copies')).toEqual(['one']);
   expect(await query(source, 'SELECT v FROM secured')).toEqual(['visible']);
   expect(await query(source, "SELECT to_regclass('audited') IS NULL AS v")).toEqual(['true']);

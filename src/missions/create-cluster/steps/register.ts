@@ -34,10 +34,11 @@ export function register(order: ClusterOrder): Step<Services> {
       const usual = services.applicationPassword === 'user name' ? user : undefined;
       const application = { user, password: order.paras.computer_password ?? usual };
       const scope = clusterScope(id);
+      const accounts = newClusterAccounts(application);
       await catalog.credentials.putMissing(
         scope,
         {
-          ...newClusterAccounts(application),
+          ...accounts,
           [metadataPurpose]: newMetadataAccount(id),
           ...(wantedMysqlProxy(order.paras) !== undefined ? { proxy: newProxyAccount() } : {}),
         },
@@ -45,6 +46,10 @@ export function register(order: ClusterOrder): Step<Services> {
       );
       const metadata = (await catalog.credentials.read(scope, signal)).get(metadataPurpose);
       if (metadata !== undefined) await catalog.computeAccess.allow(clusterName, metadata, signal);
+      await catalog.database.write(
+        (sql) => catalog.clusterLogs.begin(sql, clusterName, accounts.compute_superuser.user),
+        signal,
+      );
       await giveBackupKey(context, order.paras, id);
       return { clusterId: id };
     },
