@@ -80,11 +80,16 @@ export function difference(statement: Statement, compute: Outcome, plain: Outcom
   const comparable = ({ command, rowCount, rows, error, violation }: Outcome): string =>
     JSON.stringify([command, rowCount, rows, error, violation]);
   if (comparable(compute) === comparable(plain)) return undefined;
-  const shown = (outcome: Outcome): string => {
+  const shown = (outcome: Outcome, other: Outcome): string => {
     if (outcome.error !== undefined)
       return `${outcome.error} ${outcome.message ?? ''} ${JSON.stringify(outcome.violation)}`;
-    return `${outcome.command} ${String(outcome.rowCount)} ${JSON.stringify(outcome.rows).slice(0, 600)}`;
+    // Of long results, the rows that the other server has too would hide the difference.
+    const theirs = new Set(other.rows.map((row) => JSON.stringify(row)));
+    const own = outcome.rows.filter((row) => !theirs.has(JSON.stringify(row)));
+    const [label, rows] =
+      outcome.rows.length > 10 && statement.ordered !== true ? ['only here: ', own] : ['', outcome.rows];
+    return `${outcome.command} ${String(outcome.rowCount)} ${label}${JSON.stringify(rows).slice(0, 600)}`;
   };
   const values = statement.values === undefined ? '' : ` -- ${JSON.stringify(statement.values)}`;
-  return `${statement.text}${values}\n  compute node: ${shown(compute)}\n  PostgreSQL:   ${shown(plain)}`;
+  return `${statement.text}${values}\n  compute node: ${shown(compute, plain)}\n  PostgreSQL:   ${shown(plain, compute)}`;
 }

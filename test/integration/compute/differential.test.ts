@@ -1,13 +1,18 @@
 import { beforeAll, expect, test } from 'vitest';
+import { ChangeGenerator, changedRows } from '../../support/sql/change-generator.ts';
 import { generatedTables, tableNames } from '../../support/sql/generated-tables.ts';
+import { LongValueGenerator, longValueTables } from '../../support/sql/long-value-generator.ts';
 import { QueryGenerator } from '../../support/sql/query-generator.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
+import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
 
 /** Generated SQL must give the same rows and errors on a compute node and on plain PostgreSQL. */
 
 const seed = Number(process.env['KLUSTER_TEST_SEED'] ?? 20_260_101);
 const queries = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 1000);
 const changes = Math.ceil(queries / 10);
+const schemas = Math.ceil(queries / 250);
+const statementsPerSchema = 50;
 const rowsPerTable = 120;
 
 let pair: ServerPair;
@@ -43,3 +48,69 @@ test('generated changes leave the same rows', { timeout: 300_000 }, async () => 
   }
   expect(differences.join('\n')).toBe('');
 });
+
+/** Of several rows that fail, the servers may find different ones first. */
+const errorOfRow = /^(?:23|P0001|21000|27000)/u;
+
+/** Differences that docs/sql.md describes. The statement changes nothing then. */
+const isRefusal = ({ error, message = '' }: Outcome): boolean =>
+  error === '0A000' && /cannot read table .* again/u.test(message);
+
+async function compareChange(text: string): Promise<string | undefined> {
+  const there = await outcomeOf(pair.compute, { text });
+  if (isRefusal(there)) return undefined;
+  const here = await outcomeOf(pair.plain, { text });
+  const isSame = [there, here].every(({ error }) => errorOfRow.test(error ?? ''));
+  const found = isSame ? undefined : difference({ text }, there, here);
+  if (found !== undefined) return found;
+  const rows = await pair.compare({ text: changedRows });
+  return rows === undefined ? undefined : `after ${text}${rows.slice(changedRows.length)}`;
+}
+
+test(
+  'changes by WITH, functions, triggers and foreign keys happen in the same order',
+  { timeout: 3_600_000 },
+  async () => {
+    const differences: string[] = [];
+    for (let at = 0; at < schemas && differences.length < 5; at += 1) {
+      const generator = new ChangeGenerator(seed + at);
+      const schema = generator.schema();
+      for (const sql of ['CREATE SCHEMA changed; SET search_path = changed', ...schema]) await pair.run(sql);
+      const found: (string | undefined)[] = [];
+      for (let count = 1; count < statementsPerSchema; count += 1) {
+        await pair.run('BEGIN');
+        found.push(await compareChange(generator.statement()));
+        await pair.run('ROLLBACK');
+      }
+      // Outside of a transaction block, the compute node can send a statement together with its commit.
+      found.push(await compareChange(generator.statement()));
+      await pair.run('DROP SCHEMA changed CASCADE; RESET search_path');
+      const shown = found.filter((text) => text !== undefined);
+      const tables = schema.filter((sql) => sql.startsWith('CREATE T'));
+      if (shown.length > 0) differences.push([`seed ${String(seed + at)}:`, ...tables, ...shown].join('\n'));
+    }
+    expect(differences.join('\n\n')).toBe('');
+  },
+);
+
+/** A value that is too long for a key of MySQL. */
+const overLimit = '54000';
+
+test(
+  'long values are stored whole or refused, and are compared to their ends',
+  { timeout: 3_600_000 },
+  async () => {
+    const generator = new LongValueGenerator(seed + 3);
+    const differences: (string | undefined)[] = [];
+    const stored = { text: 'SELECT id, md5(l::text) FROM long_values l' };
+    for (const sql of longValueTables) await pair.run(sql);
+    for (let count = 0; count < changes / 2 && differences.length < 5; count += 1) {
+      const change = { text: generator.change() };
+      const there = await outcomeOf(pair.compute, change);
+      const found = [there.error === overLimit ? undefined : await pair.compareWith(there, change)];
+      found.push(await pair.compare(count % 10 === 9 ? stored : generator.query()));
+      differences.push(...found.filter((text) => text !== undefined));
+    }
+    expect(differences.join('\n')).toBe('');
+  },
+);
