@@ -74,7 +74,9 @@ export class Judge {
     const same = (one: readonly string[], other: readonly string[]): boolean =>
       isSame(one, other) || (!isOrdered && isSame(one.toSorted(), other.toSorted()));
     if (same(plain, compute)) return 'equal';
-    if (isExplained.test(statement) || same(withoutNotices(plain), withoutNotices(compute))) return 'plan';
+    const isRefused = errorOf(compute) === '0A000' && errorOf(plain) !== '0A000';
+    if (isExplained.test(statement) && !isRefused) return 'plan';
+    if (same(withoutNotices(plain), withoutNotices(compute))) return 'plan';
     if (isAboutFiles.test(statement) && errorOf(plain) === undefined && errorOf(compute) === undefined)
       return 'plan';
     // The transaction had failed before.
