@@ -5,13 +5,16 @@
 
 #include "catalog/pg_inherits.h"
 #include "executor/executor.h"
+#include "foreign/fdwapi.h"
 #include "lib/ilist.h"
 #include "parser/parsetree.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "read/row_digest.h"
 #include "write/changed_rows.h"
+#include "write/modify.h"
 
 typedef struct ChangedRows
 {
@@ -22,8 +25,18 @@ typedef struct ChangedRows
 	MemoryContextCallback forget;
 } ChangedRows;
 
+/* Stands between a ModifyTable and the node that delivers its rows. */
+typedef struct Filter
+{
+	dlist_node link;
+	ModifyTableState *state;
+	ExecProcNodeMtd next_row;
+	MemoryContextCallback forget;
+} Filter;
+
 /* Of all running statements. */
 static dlist_head tables = DLIST_STATIC_INIT(tables);
+static dlist_head filters = DLIST_STATIC_INIT(filters);
 
 /* The table of the query, and those that inherit from it. The planner locks them later. */
 static List *
@@ -130,4 +143,87 @@ bool
 kluster_was_stored(KlusterModify *modify, TupleTableSlot *row)
 {
 	return modify->stored_key != NULL && look_up(modify, row, kluster_is_noted);
+}
+
+/* The state of a table whose rows can come twice and have BEFORE triggers; otherwise NULL. */
+static KlusterModify *
+guarded(const ResultRelInfo *target)
+{
+	KlusterModify *modify = target->ri_FdwState;
+
+	if (modify == NULL || target->ri_TrigDesc == NULL || target->ri_FdwRoutine == NULL ||
+		target->ri_usesFdwDirectModify || target->ri_FdwRoutine->ExecForeignUpdate != kluster_update ||
+		modify->changed == NULL || modify->identity->whole)
+		return NULL;
+	return target->ri_TrigDesc->trig_update_before_row || target->ri_TrigDesc->trig_delete_before_row ? modify
+																									  : NULL;
+}
+
+static bool
+is_changed(ModifyTableState *state, TupleTableSlot *delivered)
+{
+	const ResultRelInfo *target = state->resultRelInfo;
+	KlusterModify *modify;
+	MemoryContext caller;
+	StringInfoData condition;
+	bool is_null;
+
+	if (AttributeNumberIsValid(state->mt_resultOidAttno))
+		target = ExecLookupResultRelByOid(
+			state, DatumGetObjectId(ExecGetJunkAttribute(delivered, state->mt_resultOidAttno, &is_null)),
+			false, false);
+	modify = guarded(target);
+	if (modify == NULL)
+		return false;
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	initStringInfo(&condition);
+	appendStringInfoString(&condition, " WHERE ");
+	kluster_append_identity(&condition, modify->identity, delivered);
+	MemoryContextSwitchTo(caller);
+	return kluster_is_noted(modify->changed, condition.data, condition.len);
+}
+
+static TupleTableSlot *
+next_unchanged_row(PlanState *node)
+{
+	const Filter *filter = NULL;
+	dlist_iter at;
+
+	dlist_foreach(at, &filters) if (outerPlanState(dlist_container(Filter, link, at.cur)->state) == node)
+		filter = dlist_container(Filter, link, at.cur);
+	KLUSTER_ASSERT(filter != NULL);
+	for (;;)
+	{
+		TupleTableSlot *row = filter->next_row(node);
+
+		if (TupIsNull(row) || !is_changed(filter->state, row))
+			return row;
+		ResetPerTupleExprContext(node->state);
+	}
+}
+
+static void
+forget_filter(void *argument)
+{
+	dlist_delete(&((Filter *) argument)->link);
+}
+
+void
+kluster_skip_changed_rows(ModifyTableState *state)
+{
+	MemoryContext context = state->ps.state->es_query_cxt;
+	bool is_needed = false;
+	Filter *filter;
+
+	for (int i = 0; i < state->mt_nrels; i++)
+		is_needed = is_needed || guarded(&state->resultRelInfo[i]) != NULL;
+	if (!is_needed)
+		return;
+	filter = MemoryContextAlloc(context, sizeof(Filter));
+	*filter = (Filter){.state = state,
+					   .next_row = outerPlanState(state)->ExecProcNodeReal,
+					   .forget = {forget_filter, filter}};
+	dlist_push_tail(&filters, &filter->link);
+	MemoryContextRegisterResetCallback(context, &filter->forget);
+	ExecSetExecProcNode(outerPlanState(state), next_unchanged_row);
 }

@@ -17,6 +17,7 @@
 #include "read/scan.h"
 #include "remote/connections/level.h"
 #include "table/watched_action.h"
+#include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -243,12 +244,16 @@ may_send_early(const ModifyTableState *node)
 	return false;
 }
 
+/* The filter comes second, because it must look at a row when its turn has come, not when it is read. */
 static void
-read_first(PlanState *node, KlusterCalls calls)
+prepare_part(PlanState *node, KlusterCalls calls)
 {
-	if (IsA(node, ModifyTableState) && may_send_early((ModifyTableState *) node) &&
+	if (!IsA(node, ModifyTableState))
+		return;
+	if (calls.volatiles == 0 && may_send_early((ModifyTableState *) node) &&
 		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
 		kluster_read_ahead_at_start(outerPlanState(node));
+	kluster_skip_changed_rows((ModifyTableState *) node);
 }
 
 static bool
@@ -308,12 +313,12 @@ kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 	writer->calls_stable = calls.stables > 0;
 	if (!writer->may_batch)
 		end_batches(query->estate);
-	if (calls.volatiles > 0 || !uses_shards(query->plannedstmt))
+	if (!uses_shards(query->plannedstmt))
 		return;
-	read_first(query->planstate, calls);
+	prepare_part(query->planstate, calls);
 	foreach(cell, query->estate->es_auxmodifytables)
-		read_first(lfirst(cell), calls);
-	if (has_conflict_part(query->estate))
+		prepare_part(lfirst(cell), calls);
+	if (calls.volatiles == 0 && has_conflict_part(query->estate))
 		read_independent_parts(query->planstate);
 }
 

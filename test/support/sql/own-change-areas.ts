@@ -30,6 +30,8 @@ export const ownChangeAreas: Readonly<Record<string, readonly string[]>> = {
       `UPDATE running r SET n = (SELECT sum(n) FROM running WHERE id <= r.id)`,
       `DELETE FROM running r WHERE id > 7 AND (SELECT count(*) FROM running WHERE id = r.id - 1) > 0`,
     ]),
+    `UPDATE running SET n = 1 FROM generate_series(1, 6) g WHERE id = g / 2`,
+    `WITH u AS (UPDATE running SET n = 2 WHERE id < 3 RETURNING id) DELETE FROM running WHERE id IN (SELECT id + 1 FROM u)`,
     `SELECT count(*) FROM running_log`,
     `DROP TABLE running, running_log; DROP FUNCTION log_sum`,
   ],
