@@ -69,15 +69,20 @@ export async function benchControl({ rounds = defaultRounds, quick }: BenchOptio
     const managers = hosts.map((host, index) => new ManagerOfSeveral(join(directory, String(index)), host));
     const [first, ...others] = managers;
     if (first === undefined) return;
-    await first.found();
-    for (const other of others) await other.join(first);
-    for (let round = 1; round <= (quick ? 1 : rounds); round += 1) {
-      for (const scenario of Object.keys(scenarios)) {
-        const gapMs = await strikeOnce(managers, scenario);
-        gaps.set(scenario, [...(gaps.get(scenario) ?? []), gapMs]);
-        const load = rounded(loadavg()[0] ?? 0, 1);
-        console.log(JSON.stringify({ bench: 'control', scenario, round, gapMs, load }));
+    try {
+      await first.found();
+      for (const other of others) await other.join(first);
+      for (let round = 1; round <= (quick ? 1 : rounds); round += 1) {
+        for (const scenario of Object.keys(scenarios)) {
+          const gapMs = await strikeOnce(managers, scenario);
+          gaps.set(scenario, [...(gaps.get(scenario) ?? []), gapMs]);
+          const load = rounded(loadavg()[0] ?? 0, 1);
+          console.log(JSON.stringify({ bench: 'control', scenario, round, gapMs, load }));
+        }
       }
+    } finally {
+      // Their arguments do not name the workspace, and their pipes would keep this process alive.
+      for (const manager of managers) await manager.end();
     }
   });
   const figures = Object.fromEntries([...gaps].map(([scenario, all]) => [scenario, summary(all)]));
