@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { packageVersion } from '../system/package-version.ts';
 import { addAgentCommand } from './commands/agent.ts';
 import { addAuditCommands } from './commands/audit.ts';
@@ -28,10 +28,11 @@ import { addUrlCommand } from './commands/url.ts';
 import { addVersionCommand } from './commands/version.ts';
 import type { CliContext } from './context.ts';
 import { exitCodeHelp } from './exit.ts';
+import { KlusterCommand } from './kluster-command.ts';
 
 /** The command `kluster` with all subcommands. */
 export function createProgram(context: CliContext): Command {
-  const program = new Command('kluster')
+  const program = new KlusterCommand('kluster')
     .description('Turns Linux machines into distributed SQL clusters and keeps them running.')
     .version(packageVersion())
     .option('--home <directory>', 'directory of the installation (default: KLUSTER_HOME)')

@@ -1,6 +1,9 @@
+import { nameParts } from '../../core/parameters/sql-name.ts';
+
 /**
  * Tables as named by a console: a table `db_$$_schema.table`, a schema `db_$$_schema`, or a database `db`.
- * People can also write `db.schema.table` and `db.schema`.
+ * People can also write `db.schema.table` and `db.schema`, with the quotes of SQL. In the form of consoles, which is
+ * also the stored one, quotes are ordinary characters.
  */
 export interface NamedTables {
   readonly database: string;
@@ -27,14 +30,29 @@ export function shortenedName(text: string): string {
 }
 
 /** The full form of `db.schema.table`, which is enough for names without dots. Other texts stay as they are. */
-export function fullTableName(text: string): string {
+function fullTableName(text: string): string {
   const [database, schema, table, ...more] = text.split('.');
   const isShort = table !== undefined && more.length === 0 && !text.includes(separator);
   return isShort ? `${String(database)}${separator}${String(schema)}.${table}` : text;
 }
 
+const partCounts = { db: 1, schema: 2, table: 3 } as const;
+
+/** For messages. */
+export const tablesRule = (scope: TableScope): string =>
+  `must name a ${scope} in the form ${['db', 'schema', 'table'].slice(0, partCounts[scope]).join('.')}`;
+
 /** Undefined if the text does not match the scope. */
 export function parseTables(given: string, scope: TableScope): NamedTables | undefined {
+  const isQuoted = /(?:^|\.)"/.test(given) && !given.replaceAll(/"[^"]*"/g, '""').includes(separator);
+  if (!isQuoted) return parseUnquoted(given, scope);
+  const parts = nameParts(given);
+  if (parts === undefined) return given.includes(separator) ? parseUnquoted(given, scope) : undefined;
+  const [database = '', schema = null, table = null] = parts;
+  return parts.length === partCounts[scope] && parts.every(isName) ? { database, schema, table } : undefined;
+}
+
+function parseUnquoted(given: string, scope: TableScope): NamedTables | undefined {
   const isShortSchema = scope === 'schema' && !given.includes(separator) && given.split('.').length === 2;
   const full = isShortSchema ? given.split('.').join(separator) : given;
   const text = scope === 'table' ? fullTableName(given) : full;
@@ -49,9 +67,14 @@ export function parseTables(given: string, scope: TableScope): NamedTables | und
   return isName(schema) && isName(table) && dot > 0 ? { database, schema, table } : undefined;
 }
 
+/** The form of consoles, or the one with quotes where that would be read as other tables, as with a dot in a schema. */
 export function tablesText({ database, schema, table }: NamedTables): string {
-  if (schema === null) return database;
-  return `${database}${separator}${schema}${table === null ? '' : `.${table}`}`;
+  const inDatabase = [schema, table].filter((name) => name !== null);
+  const text = schema === null ? database : `${database}${separator}${inDatabase.join('.')}`;
+  const narrowest = table === null ? 'schema' : 'table';
+  const read = parseTables(text, schema === null ? 'db' : narrowest);
+  if (read?.database === database && read.schema === schema && read.table === table) return text;
+  return [database, ...inDatabase].map((name) => `"${name.replaceAll('"', '""')}"`).join('.');
 }
 
 /** The form for people: `db.schema.table`. */

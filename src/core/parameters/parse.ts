@@ -6,7 +6,8 @@ import { booleanRule, parseBoolean } from './boolean.ts';
 import { metadataKeyword, type FieldCodes, type FieldMetadata } from './fields.ts';
 import { addressParts, spelled } from './forms.ts';
 import { parseQuantity, unitExamples } from './quantity.ts';
-import { parseTime, timeRule } from './time.ts';
+import { splitOutsideQuotes } from './sql-name.ts';
+import { brokenTimeRule, parseTime } from './time.ts';
 
 /** The keywords of JSON Schema that `fields.ts` uses. */
 interface FieldSchema {
@@ -63,7 +64,7 @@ function asExpected(schema: FieldSchema, text: string): string {
 /** The rule that a text breaks although it has the pattern of its parameter. */
 function brokenForm(schema: FieldSchema, text: string): string | undefined {
   const { form } = schema[metadataKeyword] ?? {};
-  if (form === 'time' && parseTime(text) === undefined) return timeRule;
+  if (form === 'time' && parseTime(text) === undefined) return brokenTimeRule(text);
   if (form === 'host' && parseAddress(text)?.port !== undefined)
     return 'must be an IP address or a host name, without a port';
   return undefined;
@@ -281,8 +282,7 @@ function itemsIn(value: string): Json {
 }
 
 function splitText(value: string): readonly string[] {
-  return value
-    .split(',')
+  return splitOutsideQuotes(value, ',')
     .map((item) => item.trim())
     .filter((item) => item !== '');
 }

@@ -25,10 +25,25 @@ const forms = [
 export const timeRule =
   'must be a time such as 2026-12-17 12:00:00, in UTC or followed by an offset such as +08:00';
 
+function partsOf(given: string): Readonly<Record<string, string | undefined>> | undefined {
+  const text = given.trim().replaceAll(/\s+/g, ' ');
+  return forms.map((form) => form.exec(text)?.groups).find((groups) => groups !== undefined);
+}
+
+/** Why `parseTime` refuses the text. */
+export const brokenTimeRule = (text: string): string =>
+  partsOf(text) === undefined ? timeRule : 'must be a time that exists: there is no such date or time of day';
+
+/** The end of a message about a time in the future, which is often a local time east of Greenwich. */
+export function zoneHint(text: string): string {
+  if (partsOf(text)?.['zone'] !== undefined) return '';
+  const now = new Date().toISOString().slice(0, 19).replace('T', ' ');
+  return ` (it was read as UTC, where it is now ${now}; for a local time, add its offset, such as +08:00)`;
+}
+
 /** In µs since 1970; without a zone the time is UTC. Undefined for times that do not exist, such as February 30. */
 export function parseTime(given: string): number | undefined {
-  const text = given.trim().replaceAll(/\s+/g, ' ');
-  const parts = forms.map((form) => form.exec(text)?.groups).find((groups) => groups !== undefined);
+  const parts = partsOf(given);
   if (parts === undefined) return undefined;
   const {
     year,

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { parseTime, timeRule } from '../../core/parameters/time.ts';
+import { brokenTimeRule, parseTime } from '../../core/parameters/time.ts';
 
 /** A time in the query of a route, for `momentOf`. */
 export const momentInQuery = (description: string): Type.TOptional<Type.TString> =>
@@ -10,5 +10,8 @@ export const momentInQuery = (description: string): Type.TOptional<Type.TString>
 export function momentOf(name: string, text: string): Date {
   const micros = parseTime(text);
   if (micros !== undefined) return new Date(Math.floor(micros / 1000));
-  throw new KlusterError('bad_request', `${name} ${timeRule} (in a URL, + is written %2B), got ${text}`);
+  throw new KlusterError(
+    'bad_request',
+    `${name} ${brokenTimeRule(text)} (in a URL, + is written %2B), got ${text}`,
+  );
 }

@@ -1,3 +1,4 @@
+import { nameParts } from '../../core/parameters/sql-name.ts';
 import type { TableUse } from '../engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../engines/postgres/sharded-tables.ts';
 
@@ -40,7 +41,7 @@ export const tableText = ({ homeDatabase, database, name }: TablePlace): string 
  * Whether the text names this table, or the partitioned table to which it belongs: `db.schema.table`, or with
  * the schema's name on the shards.
  */
-export function namesTable(text: string, table: ShardedTable): boolean {
+function namesTable(text: string, table: ShardedTable): boolean {
   const { homeDatabase, database, schema, name, partitionOf } = table;
   const own = [
     `${homeDatabase}.${schema}.${name}`,
@@ -48,6 +49,25 @@ export function namesTable(text: string, table: ShardedTable): boolean {
     `${database}.${name}`,
   ];
   return own.includes(text) || partitionOf.some((parent) => text === `${homeDatabase}.${parent}`);
+}
+
+/** The same for the parts of a name with quotes. */
+function partsNameTable(parts: readonly string[], table: ShardedTable): boolean {
+  const { homeDatabase, database, schema, name, partitionOf } = table;
+  const [first, ...rest] = parts;
+  if (parts.length === 2) return first === database && rest[0] === name;
+  if (parts.length !== 3 || first !== homeDatabase) return false;
+  return (
+    ((rest[0] === schema || rest[0] === database) && rest[1] === name) || partitionOf.includes(rest.join('.'))
+  );
+}
+
+/** The table with this name, or its partitions. Quotes are those of SQL, unless a table has them in its name. */
+export function tablesCalled(text: string, known: readonly ShardedTable[]): readonly ShardedTable[] {
+  const literal = known.filter((table) => namesTable(text, table));
+  if (literal.length > 0) return literal;
+  const parts = nameParts(text) ?? [];
+  return known.filter((table) => partsNameTable(parts, table));
 }
 
 const together = (one: TableUse, other: TableUse): TableUse => ({

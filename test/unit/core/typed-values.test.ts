@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { restoreTimeText } from '../../../src/backups/core/restore-time.ts';
 import { parseAddress, parseHostPort } from '../../../src/core/parameters/address.ts';
 import { parseDuration, parseQuantity, parseSize } from '../../../src/core/parameters/quantity.ts';
-import { parseTime } from '../../../src/core/parameters/time.ts';
+import { brokenTimeRule, parseTime, timeRule, zoneHint } from '../../../src/core/parameters/time.ts';
 import { variableValue } from '../../../src/engines/mysql/variables/variable-value.ts';
 
 const noon = Date.UTC(2026, 1, 28, 12) * 1000;
@@ -119,4 +119,11 @@ test('a suffix is refused for a variable whose unit of time is unknown', () => {
     'without a unit',
   );
   expect(() => variableValue({ found: 'tmp_table_size', value: '1' }, '5h')).toThrow('in bytes');
+});
+
+test('messages about times tell the form from the date, and name the assumed zone', () => {
+  expect(brokenTimeRule('2026-02-30 10:00')).toContain('no such date');
+  expect(brokenTimeRule('yesterday')).toBe(timeRule);
+  expect(zoneHint('2026-12-17 10:00')).toContain('read as UTC');
+  expect(zoneHint('2026-12-17 10:00+08:00')).toBe('');
 });

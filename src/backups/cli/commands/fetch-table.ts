@@ -2,9 +2,9 @@ import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { restoreTimeText } from '../../core/restore-time.ts';
 import { tableCopiesFolder } from '../../core/folders.ts';
-import { fullTableName } from '../../core/table-name.ts';
+import { parseTables, tableScopes, tablesText } from '../../core/table-name.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import { parseTime, timeRule } from '../../../core/parameters/time.ts';
+import { brokenTimeRule, parseTime } from '../../../core/parameters/time.ts';
 import { listTableCopies, readTableCopy, type TableCopy } from '../../vault/table-copies.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../../../cli/context.ts';
 import { usageError } from '../../../cli/exit.ts';
@@ -32,9 +32,12 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
   command.action(async () => {
     const options = command.optsWithGlobals<FetchOptions>();
     const { dbTable: tables, time } = options;
-    const names = new Set([tables, fullTableName(tables)]);
+    const names = new Set([
+      tables,
+      ...tableScopes.flatMap((scope) => parseTables(tables, scope) ?? []).map(tablesText),
+    ]);
     const until = time === undefined ? Infinity : parseTime(time);
-    if (until === undefined) throw usageError(`--time ${timeRule}`);
+    if (until === undefined) throw usageError(`--time ${brokenTimeRule(time ?? '')}`);
     const { interrupted: signal, terminal } = context;
     const home = homeOf(context, options);
     const found = await withCatalog(home, signal, async (catalog) => {

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { isDailyWindow } from '../../core/daily-window.ts';
-import { parseTables, tableScopes, tablesText, type TableScope } from '../../core/table-name.ts';
+import { parseTables, tableScopes, tablesRule, tablesText, type TableScope } from '../../core/table-name.ts';
 import { throwIfAny, type Violation } from '../../../core/errors/kluster-error.ts';
 import { choice, identifier, text } from '../../../core/parameters/fields.ts';
 import { shownValue } from '../../../core/parameters/parse.ts';
@@ -73,7 +73,7 @@ export function backupEntries(paras: LogicalBackupParas): readonly BackupEntry[]
   const entries = given.map(({ db_table: tables, backup_time: daily = '' }, index) => {
     const place = backup === undefined ? '' : `backup[${String(index)}].`;
     const named = parseTables(tables, scope);
-    if (named === undefined) report(`${place}db_table`, tables, `must name a ${scope}`);
+    if (named === undefined) report(`${place}db_table`, tables, tablesRule(scope));
     if (daily !== '' && !isDailyWindow(daily))
       report(`${place}backup_time`, daily, 'must be a window such as 01:00:00-02:00:00');
     if (given.findIndex((one) => one.db_table === tables) < index)

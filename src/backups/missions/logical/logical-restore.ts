@@ -1,14 +1,14 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
 import { shardImages } from '../../core/description.ts';
-import { parseTables, tablesText } from '../../core/table-name.ts';
+import { parseTables, tablesRule, tablesText } from '../../core/table-name.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
 import { temporaryClusterName } from '../../core/temporary-cluster.ts';
 import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
 import { groupBy } from '../../../core/group-by.ts';
 import { clusterId } from '../../../core/ids.ts';
 import { isJsonObject, type JsonObject } from '../../../core/json.ts';
-import { parseTime } from '../../../core/parameters/time.ts';
+import { parseTime, zoneHint } from '../../../core/parameters/time.ts';
 import { defineMission, type JobView } from '../../../jobs/mission.ts';
 import { serial, type Group, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -109,11 +109,13 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
     const to = parseTables(renamed, scope);
     if (from === undefined || to === undefined) {
       const [field, value] = from === undefined ? ['db_table', table] : ['new_db_table', renamed];
-      throw violationsError([violation(field, value, `must name a ${scope}, such as ${exampleOf[scope]}`)]);
+      throw violationsError([violation(field, value, tablesRule(scope))]);
     }
     const micros = parseTime(time);
     if (micros === undefined || micros > Date.now() * 1000)
-      throw violationsError([violation('restore_time', time, 'must be a time that has passed')]);
+      throw violationsError([
+        violation('restore_time', time, `must be a time that has passed${zoneHint(time)}`),
+      ]);
     return { time: restoreTimeText(micros), micros, from, to };
   });
   const backups = await catalog.database.read(async (sql) => {
@@ -130,8 +132,6 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
   }));
   return { source, target, sourceShards, moments };
 }
-
-const exampleOf = { table: 'db.schema.table', schema: 'db_$$_schema', db: 'db' } as const;
 
 const groupKey = (number: number): string => `moment_${String(number)}`;
 const copyKey = (index: number): string => `copy_${String(index + 1)}`;

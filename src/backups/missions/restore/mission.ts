@@ -6,7 +6,7 @@ import { restoreTimeText } from '../../core/restore-time.ts';
 import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
 import { identifier, moment } from '../../../core/parameters/fields.ts';
-import { parseTime, timeRule } from '../../../core/parameters/time.ts';
+import { parseTime, timeRule, zoneHint } from '../../../core/parameters/time.ts';
 import { readUserTables } from '../../../engines/mysql/user-tables.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial } from '../../../jobs/plan.ts';
@@ -123,7 +123,9 @@ async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Pro
   const until = parseTime(text);
   if (until === undefined) throw violationsError([violation('restore_time', text, timeRule)]);
   if (until > (Date.now() + longestWaitMs) * 1000)
-    throw violationsError([violation('restore_time', text, 'must be at most ten minutes in the future')]);
+    throw violationsError([
+      violation('restore_time', text, `must be at most ten minutes in the future${zoneHint(text)}`),
+    ]);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));
   const backup = chooseBackup(backups, source, until);
   return { until, backup, oldest: backups.at(-1) ?? backup };

@@ -3,12 +3,15 @@ import { shownValue } from '../../../core/parameters/parse.ts';
 import type { TableUse } from '../../engines/mysql/table-use.ts';
 import { anyFence, closedTables } from '../../engines/mysql/write-fence.ts';
 import type { ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
-import { groupOf, immovable, namesTable, tableText } from '../../queries/tables-to-move.ts';
+import { groupOf, immovable, tablesCalled, tableText } from '../../queries/tables-to-move.ts';
 import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { tableCode } from './parameters.ts';
 import type { MovingTable } from './prepared.ts';
+import { nearTablesHint, unknownTableRule } from './unknown-table.ts';
 
 const shardCode = 70_027;
+/** Each hint compares a name with all tables, and a list can have a thousand wrong names. */
+const mostHints = 10;
 
 export const violation = (field: string, value: unknown, rule: string, code = shardCode): Violation => ({
   field: `paras.${field}`,
@@ -41,11 +44,11 @@ export function namedTables(
 ): readonly ShardedTable[] {
   const violations: Violation[] = [];
   const found = names.flatMap((name) => {
-    const tables = known.filter((table) => namesTable(name, table));
-    if (tables.length === 0)
-      violations.push(
-        violation('table_list', name, 'must be a table on a shard, as db.schema.table', tableCode),
-      );
+    const tables = tablesCalled(name, known);
+    if (tables.length === 0) {
+      const hint = violations.length < mostHints ? nearTablesHint(name, known) : '';
+      violations.push(violation('table_list', name, unknownTableRule(name, known) + hint, tableCode));
+    }
     // The partitions on this shard, if the table is partitioned.
     const here = tables.filter((table) => table.shard === shard);
     const mirrored = tables.find((table) => table.shard === 'all');

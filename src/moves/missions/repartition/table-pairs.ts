@@ -1,6 +1,7 @@
 import { parseTables, tablesText, type NamedTables } from '../../../backups/core/table-name.ts';
 import type { Violation } from '../../../core/errors/kluster-error.ts';
 import { shownValue } from '../../../core/parameters/parse.ts';
+import { splitOutsideQuotes } from '../../../core/parameters/sql-name.ts';
 import type { TableName } from './prepared.ts';
 
 export interface TablePair {
@@ -43,11 +44,16 @@ function named(text: string): Named | null {
 export function parsePairs(text: string, isSameCluster: boolean): TablePairs | readonly Violation[] {
   const violations: Violation[] = [];
   const found: { readonly from: Named; readonly to: Named }[] = [];
-  for (const pair of text.split(',')) {
-    const [left = '', right = '', ...more] = pair.split(arrow);
+  for (const pair of splitOutsideQuotes(text, ',')) {
+    const [left = '', right = '', ...more] = splitOutsideQuotes(pair, arrow);
     const [from, to] = [named(left), named(right)];
     if (from === null || to === null || more.length > 0)
-      violations.push(pairViolation(pair, 'must be db_$$_schema.table=>db_$$_schema.table'));
+      violations.push(
+        pairViolation(
+          pair,
+          'must be db_$$_schema.table=>db_$$_schema.table, or db.schema.table on each side',
+        ),
+      );
     else found.push({ from, to });
   }
   const repeated = (names: readonly string[], what: string): void => {

@@ -16,8 +16,11 @@ describe('pairs of tables', () => {
   });
 
   it.each([
-    ['a_$$_s.t', 'must be db_$$_schema.table=>db_$$_schema.table'],
-    ['a_$$_s.t=>a_$$_s.u=>a_$$_s.v', 'must be db_$$_schema.table=>db_$$_schema.table'],
+    ['a_$$_s.t', 'must be db_$$_schema.table=>db_$$_schema.table, or db.schema.table on each side'],
+    [
+      'a_$$_s.t=>a_$$_s.u=>a_$$_s.v',
+      'must be db_$$_schema.table=>db_$$_schema.table, or db.schema.table on each side',
+    ],
     ['a_$$_s.t=>a_$$_s.u,a_$$_s.t=>a_$$_s.v', 'must not be given twice before =>'],
     ['a_$$_s.t=>a_$$_s.u,b_$$_s.t=>a_$$_s.v', 'must be in database a like the others'],
   ])('%s is refused', (text, rule) => {
