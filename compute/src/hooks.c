@@ -29,6 +29,7 @@
 #include "read/calls.h"
 #include "read/cursor.h"
 #include "read/own_changes.h"
+#include "read/row_lock.h"
 #include "read/row_security.h"
 #include "read/scan.h"
 #include "read/system_column.h"
@@ -65,6 +66,7 @@ static PlannedStmt *
 plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	bool depends_on_role;
+	bool outer_plans_cursor = kluster_plans_cursor;
 	int dump_level;
 	PlannedStmt *planned;
 
@@ -79,7 +81,9 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	query = kluster_replace_identities(query);
 	kluster_prepare_dumped_sequences(query, text);
 
+	kluster_plans_cursor = (options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) != 0;
 	planned = next_planner(query, text, options, parameters);
+	kluster_plans_cursor = outer_plans_cursor;
 
 	kluster_end_dump_plan(dump_level);
 	planned->dependsOnRole = planned->dependsOnRole || depends_on_role;

@@ -182,11 +182,11 @@ kluster_begin_references(EState *estate, Relation relation)
 }
 
 List *
-kluster_begin_watched_references(EState *estate, Relation relation, CmdType command)
+kluster_begin_watched_references(EState *estate, Relation relation, CmdType command, bool is_observed)
 {
 	Oid relid = RelationGetRelid(relation);
 
-	if (!kluster_is_watched(relid, command))
+	if (!kluster_is_watched(relid, command, is_observed))
 		return NIL;
 	return begin_logs(estate, relation, kluster_all_keys_to(relid),
 					  command == CMD_DELETE ? NIL : kluster_all_keys_from(relid));

@@ -16,7 +16,8 @@
 extern List *kluster_begin_references(EState *estate, Relation relation);
 
 /* The logs of all its foreign keys, if such a change can cause a watched action (watched_action.h); otherwise NIL. */
-extern List *kluster_begin_watched_references(EState *estate, Relation relation, CmdType command);
+extern List *
+kluster_begin_watched_references(EState *estate, Relation relation, CmdType command, bool is_observed);
 
 /*
  * Must this change be sent without MySQL's checks? It then belongs into these `logs` of kluster_begin_watched_references(),

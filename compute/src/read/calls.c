@@ -33,10 +33,30 @@ volatility_of(Oid function)
 	return volatility;
 }
 
-bool
-kluster_is_volatile_code(Oid function, void *context)
+static bool
+is_volatile(Oid function, void *context)
 {
 	return volatility_of(function) == PROVOLATILE_VOLATILE;
+}
+
+static bool
+calls_volatile(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (check_functions_in_node(node, is_volatile, NULL))
+		return true;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, calls_volatile, NULL, 0);
+	return expression_tree_walker(node, calls_volatile, NULL);
+}
+
+bool
+kluster_calls_volatile(const PlannerInfo *root)
+{
+	while (root->parent_root != NULL)
+		root = root->parent_root;
+	return calls_volatile((Node *) root->parse, NULL);
 }
 
 void

@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "nodes/execnodes.h"
+#include "nodes/pathnodes.h"
 
 typedef struct KlusterCalls
 {
@@ -16,8 +17,8 @@ typedef struct KlusterCalls
 	uint64 stables;	  /* they must not see them */
 } KlusterCalls;
 
-/* Can the function change rows? In the form that check_functions_in_node() needs. */
-extern bool kluster_is_volatile_code(Oid function, void *context);
+/* During planning: does the whole statement call a function that can change rows? */
+extern bool kluster_calls_volatile(const PlannerInfo *root);
 
 /* Call it for each function that is prepared for execution. */
 extern void kluster_count_call(Oid function);

@@ -62,9 +62,22 @@ note(QueryDesc *query, KlusterCalls calls)
 	MemoryContextRegisterResetCallback(query->estate->es_query_cxt, &cursor->forget);
 }
 
+/* Does it keep the rows of the node below, and go back in them by itself? */
+static bool
+keeps_rows(const PlanState *node)
+{
+	return IsA(node, MaterialState) || IsA(node, SortState);
+}
+
+static bool
+can_read_ahead(Portal portal)
+{
+	return (portal->cursorOptions & CURSOR_OPT_SCROLL) == 0 || keeps_rows(portal->queryDesc->planstate);
+}
+
 /*
- * Only a portal's own store lets it go back. PostgreSQL fills that at the commit for cursors WITH HOLD and for the loops
- * of PL/pgSQL, and expects it to be empty until then.
+ * Other cursors that go back need the portal's own store. PostgreSQL fills that at the commit for cursors WITH HOLD and
+ * for the loops of PL/pgSQL, and expects it to be empty until then.
  */
 static bool
 can_finish(const Cursor *cursor)
@@ -73,8 +86,18 @@ can_finish(const Cursor *cursor)
 
 	return !cursor->is_finished && portal->status == PORTAL_READY && portal->queryDesc == cursor->query &&
 		   !portal->atEnd &&
-		   ((portal->cursorOptions & CURSOR_OPT_SCROLL) == 0 ||
+		   (can_read_ahead(portal) ||
 			(!portal->portalPinned && (portal->cursorOptions & CURSOR_OPT_HOLD) == 0));
+}
+
+static void
+read_ahead(PlanState *top)
+{
+	if (!keeps_rows(top))
+		kluster_read_ahead(top);
+	else if (!(IsA(top, SortState) ? ((SortState *) top)->sort_Done
+								   : ((MaterialState *) top)->eof_underlying))
+		kluster_read_ahead(outerPlanState(top));
 }
 
 /* A cursor that locks must lock only the rows that are fetched. */
@@ -110,7 +133,7 @@ read_rest(Portal portal)
 		PortalContext = portal->portalContext;
 		PushActiveSnapshot(portal->queryDesc->snapshot);
 		portal->queryDesc->estate->es_direction = ForwardScanDirection;
-		kluster_read_ahead(portal->queryDesc->planstate);
+		read_ahead(portal->queryDesc->planstate);
 		PopActiveSnapshot();
 		portal->status = PORTAL_READY;
 	}
@@ -139,7 +162,7 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 		Portal portal = cursor->portal;
 
 		cursor->is_finished = true;
-		if ((portal->cursorOptions & CURSOR_OPT_SCROLL) == 0)
+		if (can_read_ahead(portal))
 			read_rest(portal);
 		else
 		{

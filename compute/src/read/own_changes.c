@@ -114,9 +114,9 @@ span_of(Oid relid)
 }
 
 bool
-kluster_is_changed_after(Oid relid, CommandId command)
+kluster_is_changed_since(Oid relid, CommandId command)
 {
-	return latest > command && reaches(span_of(relid), command + 1);
+	return latest >= command && reaches(span_of(relid), command);
 }
 
 void

@@ -16,8 +16,8 @@
 /* Records a change that was sent, for its table and for those that the shard's foreign keys change with it. */
 extern void kluster_note_change(Oid relid, CmdType operation, CommandId command);
 
-/* Was the table changed by a command after this one? */
-extern bool kluster_is_changed_after(Oid relid, CommandId command);
+/* Was the table changed by this command or a later one? */
+extern bool kluster_is_changed_since(Oid relid, CommandId command);
 
 /*
  * Must a query of this command read the tables outside of its transaction, to miss the changes that it must not see?

@@ -114,7 +114,11 @@ plan_candidates(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, KlusterSe
 	select->locking = NULL;
 	kluster_text_init(&text);
 	kluster_deparse_select(&deparse, &again);
-	return kluster_plan_candidates(text.sql.data, locking, is_read_in_order(root, rel, path));
+	/* Reading in portions would find the changes that are made between them. */
+	return kluster_plan_candidates(text.sql.data, locking,
+								   is_read_in_order(root, rel, path) &&
+									   (root->parse->limitCount != NULL ||
+										!kluster_may_change_meanwhile(root)));
 }
 
 /* Divides the conditions of a table's scan. They may contain values of other tables. */

@@ -9,7 +9,6 @@
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
-#include "nodes/nodeFuncs.h"
 #include "optimizer/appendinfo.h"
 #include "parser/parsetree.h"
 #include "utils/lsyscache.h"
@@ -58,18 +57,6 @@ kluster_has_transition_tables(PlannerInfo *root)
 	return has;
 }
 
-static bool
-calls_volatile(Node *node, void *context)
-{
-	if (node == NULL)
-		return false;
-	if (check_functions_in_node(node, kluster_is_volatile_code, NULL))
-		return true;
-	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, calls_volatile, NULL, 0);
-	return expression_tree_walker(node, calls_volatile, NULL);
-}
-
 bool
 kluster_runs_code_first(PlannerInfo *root)
 {
@@ -80,9 +67,29 @@ kluster_runs_code_first(PlannerInfo *root)
 																	: triggers->trig_update_before_statement);
 
 	table_close(named, NoLock);
+	return has_trigger || kluster_calls_volatile(root);
+}
+
+bool
+kluster_observes_actions(PlannerInfo *root, Relation relation)
+{
+	const TriggerDesc *triggers = relation->trigdesc;
+	CmdType command = root->parse->commandType;
+	int parts;
+	ListCell *cell;
+
+	if (kluster_acted_on(RelationGetRelid(relation), command) == NIL)
+		return false;
+	if (kluster_calls_volatile(root) ||
+		(triggers != NULL &&
+		 (command == CMD_DELETE ? triggers->trig_delete_before_row : triggers->trig_update_before_row)))
+		return true;
 	while (root->parent_root != NULL)
 		root = root->parent_root;
-	return has_trigger || calls_volatile((Node *) root->parse, NULL);
+	parts = root->parse->commandType != CMD_SELECT;
+	foreach(cell, root->parse->cteList)
+		parts += castNode(Query, lfirst_node(CommonTableExpr, cell)->ctequery)->commandType != CMD_SELECT;
+	return parts > 1;
 }
 
 void
@@ -108,7 +115,8 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
 		(root->parse->commandType == CMD_DELETE &&
 		 (root->parse->returningList != NIL || kluster_has_transition_tables(root) ||
-		  kluster_needs_deleted_rows(id) || kluster_runs_code_first(root))))
+		  kluster_needs_deleted_rows(id, kluster_observes_actions(root, relation)) ||
+		  kluster_runs_code_first(root))))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
 }

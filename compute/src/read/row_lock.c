@@ -18,6 +18,8 @@
 
 #include "remote/connection.h"
 #include "base/quote.h"
+#include "read/calls.h"
+#include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/row_digest.h"
 #include "read/row_identity.h"
@@ -70,6 +72,14 @@ has_identity(Oid relation)
 	return !bms_is_empty(kluster_key_columns(relation)) || kluster_table(relation)->row_column != NULL;
 }
 
+bool kluster_plans_cursor = false;
+
+bool
+kluster_may_change_meanwhile(const PlannerInfo *root)
+{
+	return kluster_plans_cursor || root->parse->hasModifyingCTE || kluster_calls_volatile(root);
+}
+
 bool
 kluster_locks_row_by_row(PlannerInfo *root)
 {
@@ -89,7 +99,7 @@ kluster_locks_row_by_row(PlannerInfo *root)
 			return false;
 		wanted = wanted || kluster_rel(rel)->local != NIL;
 	}
-	return wanted;
+	return wanted || kluster_may_change_meanwhile(root);
 }
 
 List *
@@ -249,9 +259,29 @@ kluster_forget_candidates(KlusterCandidates *candidates)
 	candidates->seen = NULL;
 }
 
+/* Is this version of a locked row from this transaction? Then it differs from the committed one. */
+static bool
+is_own_version(const ForeignScanState *node, const Candidate *row, uint64 digest)
+{
+	KlusterScan *scan = node->fdw_state;
+	KlusterResult *result;
+	char **values;
+	unsigned long *lengths;
+	bool is_committed = false;
+
+	if (!kluster_is_changed_since(linitial_oid(scan->relids), node->ss.ps.state->es_snapshot->curcid))
+		return false;
+	result = kluster_query(kluster_ddl_connection(kluster_reading_shard(scan->shard)),
+						   psprintf("%s WHERE %s", scan->candidates->select, row->condition));
+	while (kluster_fetch(result, &values, &lengths))
+		is_committed = digest_of(values, lengths, scan->fields) == digest;
+	kluster_close(result);
+	return !is_committed;
+}
+
 /*
- * Reads the row again with a lock. The slot stays empty if the row was deleted, or is skipped because it is
- * locked.
+ * Reads the row again with a lock. The slot stays empty if the row was deleted, is skipped because it is locked, or was
+ * changed by this transaction after the query began.
  */
 static void
 read_locked(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, bool *updated)
@@ -263,17 +293,21 @@ read_locked(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, 
 		kluster_query(kluster_connection(kluster_reading_shard(scan->shard), KLUSTER_WRITE), sql);
 	char **values;
 	unsigned long *lengths;
+	uint64 digest = row->digest;
 
 	ExecClearTuple(slot);
 	if (kluster_fetch(result, &values, &lengths))
 	{
 		kluster_fill_slot(scan, slot, values, lengths);
-		*updated = digest_of(values, lengths, scan->fields) != row->digest;
+		digest = digest_of(values, lengths, scan->fields);
 		ExecMaterializeSlot(slot);
 		while (kluster_fetch(result, &values, &lengths))
 			;
 	}
 	kluster_close(result);
+	*updated = digest != row->digest;
+	if (*updated && is_own_version(node, row, digest))
+		ExecClearTuple(slot);
 }
 
 void

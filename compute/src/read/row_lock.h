@@ -52,4 +52,10 @@ kluster_lock_row(EState *estate, ExecRowMark *mark, Datum row, TupleTableSlot *s
 
 extern RowMarkType kluster_row_mark_type(RangeTblEntry *entry, LockClauseStrength strength);
 
+/* True while the query of a cursor or of a loop of PL/pgSQL is planned. */
+extern bool kluster_plans_cursor;
+
+/* Can this transaction change rows between the scan and their turn? PostgreSQL then skips them. */
+extern bool kluster_may_change_meanwhile(const PlannerInfo *root);
+
 #endif

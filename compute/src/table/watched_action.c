@@ -190,9 +190,9 @@ reach_of(Oid relid, CmdType command)
 }
 
 bool
-kluster_is_watched(Oid relid, CmdType command)
+kluster_is_watched(Oid relid, CmdType command, bool is_observed)
 {
-	return kluster_in_watched_action || reach_of(relid, command)->is_watched;
+	return is_observed || kluster_in_watched_action || reach_of(relid, command)->is_watched;
 }
 
 const List *
@@ -240,10 +240,10 @@ kluster_all_keys_from(Oid relid)
 }
 
 bool
-kluster_needs_deleted_rows(Oid relid)
+kluster_needs_deleted_rows(Oid relid, bool is_observed)
 {
 	return kluster_compute_keys_to(relid) != NIL ||
-		   (kluster_is_watched(relid, CMD_DELETE) && kluster_all_keys_to(relid) != NIL);
+		   (kluster_is_watched(relid, CMD_DELETE, is_observed) && kluster_all_keys_to(relid) != NIL);
 }
 
 static bool
@@ -263,10 +263,10 @@ has_column_in(const List *keys, bool at_referenced, const Bitmapset *columns)
 }
 
 bool
-kluster_needs_updated_rows(Oid relid, const Bitmapset *columns)
+kluster_needs_updated_rows(Oid relid, const Bitmapset *columns, bool is_observed)
 {
 	return kluster_has_compute_key_on(relid, columns) ||
-		   (kluster_is_watched(relid, CMD_UPDATE) &&
+		   (kluster_is_watched(relid, CMD_UPDATE, is_observed) &&
 			has_column_in(kluster_all_keys_to(relid), true, columns)) ||
 		   (kluster_in_watched_action && has_column_in(kluster_all_keys_from(relid), false, columns));
 }

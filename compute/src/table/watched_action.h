@@ -18,8 +18,9 @@
 /* True while the actions for a change that was sent without checks are running. */
 extern bool kluster_in_watched_action;
 
-/* Can a DELETE or UPDATE of the table cause a watched action, or is it a part of one? */
-extern bool kluster_is_watched(Oid relid, CmdType command);
+/* Can a DELETE or UPDATE of the table cause a watched action, or is it a part of one? `is_observed`: its own
+ * statement could see the actions too early (kluster_observes_actions). */
+extern bool kluster_is_watched(Oid relid, CmdType command, bool is_observed);
 
 /* The keys that the compute node enforces for such a change: those that refer to the table, and its own. */
 extern List *kluster_all_keys_to(Oid relid);
@@ -32,9 +33,9 @@ extern const List *kluster_acted_on(Oid relid, CmdType command);
 extern void kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command);
 
 /* Does the compute node need the rows that a DELETE removes, to enforce a foreign key? */
-extern bool kluster_needs_deleted_rows(Oid relid);
+extern bool kluster_needs_deleted_rows(Oid relid, bool is_observed);
 
 /* The same for an UPDATE of these attribute numbers. */
-extern bool kluster_needs_updated_rows(Oid relid, const Bitmapset *columns);
+extern bool kluster_needs_updated_rows(Oid relid, const Bitmapset *columns, bool is_observed);
 
 #endif

@@ -175,8 +175,9 @@ is_unchecked(Relation relation, AttrNumber attribute, Expr *expression)
 }
 
 static bool
-all_assignable(Relation relation, Index table, Relids own, List *targets, List *attributes)
+all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets, List *attributes)
 {
+	Relids own = find_base_rel(root, table)->relids;
 	Bitmapset *assigned = NULL;
 	Bitmapset *columns = NULL;
 	ListCell *target;
@@ -196,7 +197,8 @@ all_assignable(Relation relation, Index table, Relids own, List *targets, List *
 	/* The compute node must know the values that it checks in a deferrable key or a foreign key. */
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
 		   !kluster_has_deferrable_key_on(relation, columns) &&
-		   !kluster_needs_updated_rows(RelationGetRelid(relation), columns);
+		   !kluster_needs_updated_rows(RelationGetRelid(relation), columns,
+									   kluster_observes_actions(root, relation));
 }
 
 static void
@@ -244,7 +246,7 @@ find_assignments(PlannerInfo *root, Relation relation, Index table, List **targe
 	*targets = NIL;
 	for (int i = 0; i < list_length(*attributes); i++)
 		*targets = lappend(*targets, list_nth(processed, i));
-	return all_assignable(relation, table, find_base_rel(root, table)->relids, *targets, *attributes);
+	return all_assignable(root, relation, table, *targets, *attributes);
 }
 
 bool
@@ -267,7 +269,8 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	if (plan->operation == CMD_UPDATE)
 		ships = find_assignments(root, relation, table, &targets, &attributes);
 	else
-		ships = !kluster_needs_deleted_rows(RelationGetRelid(relation));
+		ships =
+			!kluster_needs_deleted_rows(RelationGetRelid(relation), kluster_observes_actions(root, relation));
 	if (ships)
 	{
 		remote = kluster_table(RelationGetRelid(relation));
@@ -324,7 +327,7 @@ kluster_iterate_direct(ForeignScanState *node)
 	bool defers = kluster_must_defer(node->ss.ps.state, change.relation, change.operation) && !direct->counts;
 
 	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */
-	if (kluster_is_changed_after(change.relation, change.estate->es_output_cid))
+	if (kluster_is_changed_since(change.relation, change.estate->es_output_cid + 1))
 		kluster_refuse_own_changes(change.relation);
 	kluster_send_collected(node->ss.ps.state);
 	if (defers)

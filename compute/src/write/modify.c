@@ -72,13 +72,14 @@ kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 {
 	Relation relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	List *columns = NIL;
+	bool observes_actions = kluster_observes_actions(root, relation);
 
 	if (plan->operation == CMD_INSERT)
 		columns = kluster_all_columns(relation);
 	else if (plan->operation == CMD_UPDATE)
 		columns = updated_columns(root, find_base_rel(root, table), relation);
 	table_close(relation, NoLock);
-	return list_make1(columns);
+	return list_make2(columns, makeBoolean(observes_actions));
 }
 
 static void
@@ -155,8 +156,8 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		modify->identity = kluster_identity(modify->relation, modify->table, below->targetlist);
 	/* A plan lacks the former row if it is older than a trigger that was committed just now. */
 	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row))
-		modify->watched =
-			kluster_begin_watched_references(modify->estate, modify->relation, state->operation);
+		modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, state->operation,
+														   boolVal(lsecond(private)));
 	if (state->operation != CMD_INSERT && modify->written_keys != NIL)
 		kluster_keep_modify(modify);
 	if (state->operation != CMD_INSERT &&

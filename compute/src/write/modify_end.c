@@ -128,8 +128,9 @@ kluster_finish_changes(EState *estate)
 		if (modify->estate == estate)
 			kluster_check_written_keys(modify->written_keys);
 	}
-	kluster_check_statement(estate);
 	kluster_enforce_references(estate);
+	/* Last, because an action can remove a row that lacks its referenced row. */
+	kluster_check_statement(estate);
 }
 
 void

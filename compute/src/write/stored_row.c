@@ -89,7 +89,7 @@ kluster_lock_stored_row(KlusterModify *modify, const char *condition)
 bool
 kluster_has_inner_changes(const KlusterModify *modify)
 {
-	return kluster_is_changed_after(RelationGetRelid(modify->relation), modify->estate->es_output_cid);
+	return kluster_is_changed_since(RelationGetRelid(modify->relation), modify->estate->es_output_cid + 1);
 }
 
 static bool

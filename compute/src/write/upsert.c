@@ -50,7 +50,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
-	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE);
+	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE, false);
 	return upsert;
 }
 

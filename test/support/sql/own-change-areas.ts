@@ -109,7 +109,39 @@ export const ownChangeAreas: Readonly<Record<string, readonly string[]>> = {
     `SAVEPOINT a; DELETE FROM looped; FETCH 2 FROM held`,
     `ROLLBACK TO a; UPDATE looped SET n = 0; COMMIT`,
     `FETCH ALL FROM held`,
-    `CLOSE held; DROP TABLE looped; DROP FUNCTION up_to`,
+    `BEGIN; UPDATE looped SET n = id; DECLARE back CURSOR WITH HOLD FOR
+      SELECT id, (SELECT sum(n) FROM looped WHERE id <= l.id) FROM looped l WHERE id < 9 ORDER BY id`,
+    `FETCH 2 FROM back`,
+    `DELETE FROM looped; FETCH 2 FROM back`,
+    `COMMIT; FETCH BACKWARD 2 FROM back`,
+    `FETCH ALL FROM back`,
+    `CLOSE ALL; DROP TABLE looped; DROP FUNCTION up_to`,
+  ],
+  'FOR UPDATE skips the rows that its transaction has changed since': [
+    rows('skipped', 150),
+    `CREATE FUNCTION mark(int) RETURNS int LANGUAGE sql AS 'UPDATE skipped SET n = n + 1 WHERE id = $1 + 1 RETURNING id'`,
+    ...alsoInTransaction('skipped', [
+      `DO $$ DECLARE r record; BEGIN FOR r IN SELECT id FROM skipped ORDER BY id FOR UPDATE LOOP
+        UPDATE skipped SET n = n + 1000 WHERE id = r.id + 1; END LOOP; END $$`,
+      `SELECT mark(id) FROM (SELECT id FROM skipped WHERE id < 9 ORDER BY id FOR UPDATE) s`,
+      `WITH u AS (UPDATE skipped SET n = -n WHERE id = 2 RETURNING id)
+        SELECT id FROM skipped WHERE id < 4 AND (SELECT count(*) FROM u) > 0 FOR UPDATE`,
+    ]),
+    `BEGIN; DECLARE locking CURSOR FOR SELECT * FROM skipped ORDER BY id FOR UPDATE; FETCH locking`,
+    `DELETE FROM skipped WHERE id = 2; UPDATE skipped SET n = 0 WHERE id > 120; INSERT INTO skipped VALUES (200, 0)`,
+    `FETCH ALL FROM locking`,
+    `COMMIT; DROP TABLE skipped; DROP FUNCTION mark`,
+  ],
+  'the actions of foreign keys run at the end of the statement': [
+    rows('stem', 6),
+    `CREATE TABLE leaf (id int PRIMARY KEY, stem int REFERENCES stem ON DELETE CASCADE); INSERT INTO leaf SELECT id, id FROM stem;
+      CREATE TABLE thorn (stem int REFERENCES stem); INSERT INTO thorn VALUES (4)`,
+    `CREATE FUNCTION leaves() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM leaf); END $$`,
+    `DELETE FROM stem WHERE id < 3 RETURNING leaves()`,
+    `WITH s AS (DELETE FROM stem WHERE id = 3 RETURNING id) INSERT INTO leaf SELECT id, 6 FROM s ON CONFLICT DO NOTHING`,
+    `WITH s AS (DELETE FROM stem WHERE id = 4 RETURNING id) DELETE FROM thorn WHERE stem IN (SELECT id FROM s)`,
+    `SELECT * FROM leaf`,
+    `DROP TABLE thorn, leaf, stem; DROP FUNCTION leaves`,
   ],
   'a query misses the changes of its volatile functions': [
     rows('bumped', 4),
