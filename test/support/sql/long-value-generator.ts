@@ -27,7 +27,8 @@ export class LongValueGenerator extends Drawing {
       `${row} ON CONFLICT DO NOTHING`,
       `${row} ON CONFLICT (id) DO UPDATE SET ${column} = excluded.${column}`,
       `UPDATE long_values SET ${column} = ${this.text(column)} WHERE id = ${this.id()}`,
-      `UPDATE long_values SET ${column} = ${this.pick(textNames)} WHERE id = ${this.id()}`,
+      // The longest values do not fit into an index of PostgreSQL.
+      `UPDATE long_values SET ${column} = ${column === 'i' ? 'k' : this.pick(textNames)} WHERE id = ${this.id()}`,
     ]);
   }
 
