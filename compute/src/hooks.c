@@ -269,12 +269,11 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	{
 		kluster_end_changes_level(level, false);
 		kluster_abort_deferred_level(level);
-
-		/* Only marks the DDL as cancelled. It is undone before the next DDL, or at the end of the transaction. */
 		kluster_work_end_subtransaction(mine, parent, false);
 
-		/* Last, because only this step waits for the shards. */
+		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */
 		kluster_abort_remote_level(level);
+		kluster_work_undo_cancelled();
 	}
 }
 

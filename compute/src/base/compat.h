@@ -384,20 +384,6 @@ kluster_owner_of_temporary_schema(int number)
 #endif
 }
 
-/* Does this transaction hold a lock of exactly this mode on a table of the current database? */
-static inline bool
-kluster_holds_lock(Oid relid, LOCKMODE mode)
-{
-	LOCKTAG tag;
-
-	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
-#if PG_VERSION_NUM >= 170000
-	return LockHeldByMe(&tag, mode, false);
-#else
-	return LockHeldByMe(&tag, mode);
-#endif
-}
-
 /* The name and the new timing in an ALTER CONSTRAINT; NULL if it changes something else. */
 static inline const Constraint *
 kluster_altered_timing(const AlterTableCmd *command)

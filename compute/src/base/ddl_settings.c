@@ -8,7 +8,7 @@
 #include "base/ddl_settings.h"
 
 bool kluster_local_ddl = false;
-bool kluster_autocommit_before_ddl = true;
+bool kluster_autocommit_before_ddl = false;
 int kluster_default_shard = 0;
 int kluster_ddl_lock_timeout = 30;
 int kluster_ddl_follow_timeout = 10000;
@@ -33,8 +33,8 @@ kluster_define_ddl_settings(void)
 							 NULL, NULL, NULL);
 	DefineCustomBoolVariable(
 		"kluster.autocommit_before_ddl",
-		"DDL on a shard commits the rows that its transaction has written there; off: it is refused.", NULL,
-		&kluster_autocommit_before_ddl, true, PGC_USERSET, 0, NULL, NULL, NULL);
+		"DDL on a shard commits the rows that its transaction has written, so that no rollback undoes them.",
+		NULL, &kluster_autocommit_before_ddl, false, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"kluster.default_shard",
 		"Shard of new tables without WITH (shard) or REFERENCES; 0: the one with the other tables.", NULL,

@@ -85,19 +85,27 @@ read_quoted(const char *start, StringInfo content)
 }
 
 const char *
+kluster_skip_quoted(const char *start)
+{
+	const char *at = start;
+
+	do
+		at = strchr(at + 1, *start);
+	while (at != NULL && *++at == *start);
+	return at != NULL ? at : start + strlen(start);
+}
+
+const char *
 kluster_find_outside(const char *text, const char *wanted)
 {
-	StringInfoData ignored;
 	int depth = 0;
 
-	initStringInfo(&ignored);
 	for (const char *at = text; *at != '\0';)
 	{
 		if (depth == 0 && strncmp(at, wanted, strlen(wanted)) == 0)
 			return at;
 		depth += *at == '(' ? 1 : *at == ')' ? -1 : 0;
-		resetStringInfo(&ignored);
-		at = *at == '\'' || *at == '`' ? read_quoted(at, &ignored) : at + 1;
+		at = *at == '\'' || *at == '`' ? kluster_skip_quoted(at) : at + 1;
 	}
 	return text + strlen(text);
 }

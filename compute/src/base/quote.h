@@ -28,6 +28,9 @@ extern void kluster_append_bytes(StringInfo out, const char *bytes, Size length)
  */
 extern char *kluster_for_definition(const char *expression);
 
+/* The end of the literal or name that begins at `start`, behind its closing quote; the end of the text if there is none. */
+extern const char *kluster_skip_quoted(const char *start);
+
 /* Finds `wanted` in a statement for a shard, outside of quotes and brackets. Returns the end of the text if it is not there. */
 extern const char *kluster_find_outside(const char *text, const char *wanted);
 

@@ -8,10 +8,12 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "commands/trigger.h"
 #include "lib/ilist.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
@@ -216,13 +218,31 @@ kluster_has_pending_check(Oid constraint)
 	return false;
 }
 
+/* Is the table, or a partitioned one above it, at one end of the constraint? InvalidOid stands for all tables. */
+static bool
+concerns(const Pending *entry, Oid relid)
+{
+	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(entry->check->constraint));
+	List *tables = lcons_oid(relid, get_rel_relispartition(relid) ? get_partition_ancestors(relid) : NIL);
+	bool found = !OidIsValid(relid);
+
+	if (!HeapTupleIsValid(tuple))
+		return found;
+	found = found || list_member_oid(tables, ((Form_pg_constraint) GETSTRUCT(tuple))->conrelid) ||
+			list_member_oid(tables, ((Form_pg_constraint) GETSTRUCT(tuple))->confrelid);
+	ReleaseSysCache(tuple);
+	list_free(tables);
+	return found;
+}
+
 bool
-kluster_has_pending_trigger(void)
+kluster_has_pending_trigger(Oid relid)
 {
 	ListCell *cell;
 
 	foreach(cell, pending)
-		if (((Pending *) lfirst(cell))->checked_in == 0 && ((Pending *) lfirst(cell))->check->is_trigger)
+		if (((Pending *) lfirst(cell))->checked_in == 0 && ((Pending *) lfirst(cell))->check->is_trigger &&
+			concerns(lfirst(cell), relid))
 			return true;
 	return false;
 }
@@ -254,10 +274,15 @@ check_pending(void)
 }
 
 void
-kluster_check_deferred_keys(void)
+kluster_check_deferred_keys(Oid relid)
 {
-	check_pending();
-	pending = NIL;
+	ListCell *cell;
+
+	foreach(cell, pending)
+		if (exists(lfirst(cell)) && concerns(lfirst(cell), relid))
+			check_now(lfirst(cell));
+	if (!OidIsValid(relid))
+		pending = NIL;
 }
 
 /* The deferrable constraints that an index of the catalog finds. */

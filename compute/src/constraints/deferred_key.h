@@ -41,14 +41,14 @@ extern void kluster_check_statement(EState *estate);
 /* The same for the values of a deferrable key after a statement. */
 extern void kluster_check_written_key(const KlusterWrittenKey *written);
 
-/* Checks everything now, because the rows are committed next. */
-extern void kluster_check_deferred_keys(void);
+/* Checks the constraints of a table now, because it is changed next. InvalidOid: all, because the rows are committed next. */
+extern void kluster_check_deferred_keys(Oid relid);
 
 /* Does a check of this constraint wait for the commit? */
 extern bool kluster_has_pending_check(Oid constraint);
 
-/* Does a trigger wait for the commit? */
-extern bool kluster_has_pending_trigger(void);
+/* Does a trigger of the table wait for the commit? InvalidOid: of any table. */
+extern bool kluster_has_pending_trigger(Oid relid);
 
 /* Has this transaction dropped a constraint that was not checked yet? */
 extern bool kluster_has_dropped_unchecked(void);

@@ -23,7 +23,6 @@ import { queryAreas } from '../../support/sql/query-areas.ts';
 import { refusals, rereading } from '../../support/sql/refusals.ts';
 import { rowChangeAreas } from '../../support/sql/row-change-areas.ts';
 import { rowSecurityAreas } from '../../support/sql/row-security-areas.ts';
-import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 import { sqlAreas } from '../../support/sql/sql-areas.ts';
 import { storedTextAreas } from '../../support/sql/stored-text-areas.ts';
@@ -271,71 +270,6 @@ test('a long COPY finds duplicates in deferrable keys between its first and last
 
 const column = async (sql: Client, statement: string): Promise<unknown[]> =>
   (await sql.query({ text: statement, rowMode: 'array' })).rows.map((row: unknown[]) => row[0]);
-
-/** What the statements say: warnings only. */
-async function warningsOf(sql: Client, statements: string): Promise<(string | undefined)[]> {
-  const warnings: (string | undefined)[] = [];
-  const listen = ({
-    severity,
-    message,
-  }: {
-    severity?: string | undefined;
-    message?: string | undefined;
-  }): void => {
-    if (severity === 'WARNING') warnings.push(message);
-  };
-  sql.on('notice', listen);
-  await sql.query(statements);
-  sql.off('notice', listen);
-  return warnings;
-}
-
-test('DDL commits the rows that its transaction has changed on the shard, and says so', async () => {
-  const sql = await pair.node.session();
-  const committed = 'the rows that this transaction has changed so far are committed now';
-  await sql.query(`CREATE TABLE old (id int PRIMARY KEY, a text NOT NULL, b int UNIQUE) WITH (shard = 1);
-    CREATE TABLE far (id int PRIMARY KEY) WITH (shard = 2)`);
-  const change = "INSERT INTO old VALUES (1, 'x', 1); INSERT INTO far VALUES (1)";
-  expect(
-    await warningsOf(
-      sql,
-      `BEGIN; ${change}; ALTER TABLE old ADD c int; INSERT INTO far VALUES (2); ROLLBACK`,
-    ),
-  ).toEqual([committed]);
-  expect(await column(sql, 'SELECT id FROM far')).toEqual([1]);
-  expect(await column(sql, 'SELECT old::text FROM old')).toEqual(['(1,x,1)']);
-
-  // Rows that do not fit the former column are converted; keys must hold.
-  await warningsOf(
-    sql,
-    `BEGIN; ALTER TABLE old ALTER a DROP NOT NULL; INSERT INTO old VALUES (2, NULL, 2);
-    ALTER TABLE old ADD c int; ROLLBACK`,
-  );
-  expect(await column(sql, 'SELECT a FROM old ORDER BY id')).toEqual(['x', '']);
-  await sql.query('BEGIN; ALTER TABLE old DROP CONSTRAINT old_b_key; UPDATE old SET b = 1');
-  await expect(sql.query('ALTER TABLE old ADD c int')).rejects.toMatchObject({
-    detail: expect.stringContaining('has dropped a key'),
-  });
-  await sql.query('ROLLBACK');
-
-  // A rollback drops new tables with their rows, so there is nothing to warn about.
-  const filled =
-    'CREATE TABLE new (id int PRIMARY KEY); INSERT INTO new VALUES (1); ALTER TABLE new ADD a int';
-  expect(await warningsOf(sql, `BEGIN; ${filled}; ROLLBACK`)).toEqual([]);
-
-  await sql.query('SET kluster.autocommit_before_ddl = off; BEGIN; INSERT INTO far VALUES (3)');
-  await expect(sql.query('ALTER TABLE far ADD a int')).rejects.toMatchObject({ code: '55006' });
-  await sql.query('ROLLBACK; RESET kluster.autocommit_before_ddl; BEGIN ISOLATION LEVEL REPEATABLE READ');
-  await sql.query('INSERT INTO far VALUES (3)');
-  await expect(sql.query('ALTER TABLE far ADD a int')).rejects.toMatchObject({
-    detail: expect.stringContaining('READ COMMITTED'),
-  });
-  await sql.query('ROLLBACK');
-  expect(await column(sql, 'SELECT count(*)::int FROM far')).toEqual([1]);
-  expect(await misplacedTables(pair.node, sql)).toEqual([]);
-  expect(await openIntents(pair.node)).toBe(0);
-  await sql.query('DROP TABLE old, far');
-});
 
 test('a partial unique index holds for its rows, and indexes that MySQL lacks are accepted', async () => {
   const sql = await pair.node.session();

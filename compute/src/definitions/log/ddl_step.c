@@ -3,6 +3,8 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
+
 #include "definitions/log/ddl_step.h"
 #include "table/shape_text.h"
 
@@ -39,6 +41,8 @@ kluster_make_step(const KlusterWork *work, uint64 token)
 	step->former_database = copied(work->former_database);
 	step->former_table = copied(work->former_table);
 	step->put_off = copied(work->put_off);
+	step->creation = work->creation;
+	step->level = work->level != 0 ? work->level : GetCurrentTransactionNestLevel();
 	foreach(cell, work->doubts)
 		step->doubts = lappend(step->doubts, copied(lfirst(cell)));
 	return step;
@@ -103,6 +107,19 @@ kluster_step_questions(List *steps, const KlusterStep *step)
 	return questions;
 }
 
+/* Is the table of the step the one that has this name now? */
+static bool
+concerns(List *steps, const KlusterStep *step, uint32 shard, const char *database, const char *table)
+{
+	const char *step_database;
+	const char *step_table;
+
+	if (step->cancelled || step->intent.shard != shard)
+		return false;
+	last_name(steps, step, &step_database, &step_table);
+	return is_same(step_database, step_table, database, table);
+}
+
 bool
 kluster_steps_drop(List *steps, uint32 shard, const char *database, const char *table)
 {
@@ -110,18 +127,63 @@ kluster_steps_drop(List *steps, uint32 shard, const char *database, const char *
 
 	foreach(cell, steps)
 	{
-		KlusterStep *step = lfirst(cell);
-		const char *step_database;
-		const char *step_table;
+		const KlusterStep *step = lfirst(cell);
 
-		if (step->cancelled || step->intent.shard != shard || step->put_off == NULL ||
-			strcmp(step->put_off, KLUSTER_DROP_TABLE) != 0)
-			continue;
-		last_name(steps, step, &step_database, &step_table);
-		if (is_same(step_database, step_table, database, table))
+		if (step->put_off != NULL && strcmp(step->put_off, KLUSTER_DROP_TABLE) == 0 &&
+			concerns(steps, step, shard, database, table))
 			return true;
 	}
 	return false;
+}
+
+const KlusterStep *
+kluster_steps_creation(List *steps, uint32 shard, const char *database, const char *table)
+{
+	ListCell *cell;
+
+	foreach(cell, steps)
+	{
+		const KlusterStep *step = lfirst(cell);
+
+		if (step->creation != KLUSTER_CREATES_NOTHING && concerns(steps, step, shard, database, table))
+			return step;
+	}
+	return NULL;
+}
+
+bool
+kluster_steps_alter(List *steps, const KlusterStep *creation)
+{
+	const char *database;
+	const char *table;
+	ListCell *cell;
+
+	last_name(steps, creation, &database, &table);
+	foreach(cell, steps)
+	{
+		const KlusterStep *step = lfirst(cell);
+
+		if (step != creation && step->intent.undo != NULL &&
+			concerns(steps, step, creation->intent.shard, database, table))
+			return true;
+	}
+	return false;
+}
+
+void
+kluster_end_steps_level(List *steps, int level, bool committed)
+{
+	ListCell *cell;
+
+	foreach(cell, steps)
+	{
+		KlusterStep *step = lfirst(cell);
+
+		if (step->level < level)
+			continue;
+		step->level = level - 1;
+		step->cancelled = step->cancelled || !committed;
+	}
 }
 
 const char *

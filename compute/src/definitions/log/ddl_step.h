@@ -21,7 +21,8 @@ typedef struct KlusterStep
 	char *former_table;
 	char *put_off; /* see KlusterWork */
 	List *doubts;
-	SubTransactionId owner;
+	KlusterCreation creation;
+	int level;		/* nesting level of its subtransaction */
 	bool cancelled; /* its subtransaction was rolled back, so it must be undone */
 } KlusterStep;
 
@@ -38,6 +39,16 @@ extern List *kluster_step_questions(List *steps, const KlusterStep *step);
 
 /* Is there a deferred DROP for the table that has this name now? */
 extern bool kluster_steps_drop(List *steps, uint32 shard, const char *database, const char *table);
+
+/* The step that has created the table that has this name now; NULL if the table is older. */
+extern const KlusterStep *
+kluster_steps_creation(List *steps, uint32 shard, const char *database, const char *table);
+
+/* Has a later step changed the table that this one has created? */
+extern bool kluster_steps_alter(List *steps, const KlusterStep *creation);
+
+/* Gives the steps of a subtransaction to its parent, and cancels them after a rollback. */
+extern void kluster_end_steps_level(List *steps, int level, bool committed);
 
 /* See kluster_work_standing_mark(). */
 extern const char *kluster_steps_mark(List *steps, uint32 shard, const char *database, const char *table);

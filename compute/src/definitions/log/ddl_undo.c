@@ -24,6 +24,12 @@
 /* Between checks whether a killed session has ended. */
 #define PAUSE_MICROSECONDS 20000L
 
+bool
+kluster_undoes_rows(const char *undo)
+{
+	return undo != NULL && strncmp(undo, KLUSTER_UNDO_ROWS, strlen(KLUSTER_UNDO_ROWS)) == 0;
+}
+
 /* Names that MySQL does not allow cannot exist, so they cause no error here. */
 static void
 append_name(StringInfo sql, const char *name)
@@ -50,20 +56,22 @@ is_marked(const KlusterIntent *intent)
 }
 
 /*
- * `undoes`: the table gets its former columns again. Rows of this transaction that were committed before
- * (ddl_autocommit.h) may not fit them, so MySQL converts their values.
+ * Foreign keys need no check, because an undo brings back the rows for which they held. Rows that were committed for good
+ * (ddl_autocommit.h) may not fit the former columns, so MySQL converts their values in a session that has asked for this.
  */
 static void
 execute_bounded(uint32 shard, const char *sql, bool undoes)
 {
 	KlusterConnection *connection = kluster_ddl_connection(shard);
+	bool converts = undoes && kluster_autocommit_before_ddl;
 
 	kluster_execute(
 		connection,
 		psprintf("SET SESSION lock_wait_timeout = %d, foreign_key_checks = %d, sql_mode = '%s'; %s",
-				 kluster_ddl_lock_timeout, undoes, undoes ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE, sql),
+				 kluster_ddl_lock_timeout, converts, converts ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE,
+				 sql),
 		NULL);
-	if (undoes)
+	if (converts)
 		kluster_execute(connection, "SET SESSION sql_mode = '" KLUSTER_STRICT_MODE "'", NULL);
 }
 
@@ -93,6 +101,9 @@ attempt(const KlusterIntent *intent, const char *sql, bool guarded)
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
 		kluster_dismiss_error(held);
+		/* Ends the transaction in which it has failed. */
+		if (kluster_undoes_rows(sql))
+			kluster_drop(kluster_cached_connection(KLUSTER_DDL, intent->shard));
 		if (error->detail != NULL)
 			(void) sscanf(error->detail, "MySQL error %u", &code);
 		done = code == COLUMN_IS_GONE || code == TABLE_IS_GONE || code == DATABASE_IS_GONE;

@@ -8,6 +8,12 @@
 
 #include "definitions/log/ddl_store.h"
 
+/* The begin of an undo that changes rows. Its statements must run in one session. */
+#define KLUSTER_UNDO_ROWS "START TRANSACTION; "
+
+/* `undo` may be NULL. */
+extern bool kluster_undoes_rows(const char *undo);
+
 /*
  * Ends the statement of a former lock holder if its session still executes it. Afterwards the statement has
  * either been executed or not. Returns false with a warning if it does not end.

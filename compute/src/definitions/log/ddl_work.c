@@ -16,10 +16,12 @@
 #include "base/caught.h"
 #include "remote/transactions/commit_log.h"
 #include "remote/connection.h"
+#include "remote/statements/branch.h"
 #include "remote/statements/contention.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_right.h"
+#include "definitions/log/ddl_savepoint.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_step.h"
 #include "definitions/log/ddl_store.h"
@@ -137,7 +139,7 @@ end_left_behind(void)
 	{
 		KlusterIntent *intent = list_nth(intents, i);
 
-		if (intent->committed)
+		if (intent->committed || list_member_int(work.blocked, (int) intent->shard))
 			continue;
 		if (kluster_end_statement(intent) && kluster_take_back(intent))
 			kluster_store_forget_intent(intent->id);
@@ -219,19 +221,59 @@ kept(const char *text)
 	return text == NULL ? NULL : MemoryContextStrdup(work.context, text);
 }
 
-/* Undoes the statements of rolled back subtransactions, so that they do not affect the next statement. */
-static void
-take_back_cancelled(void)
+/*
+ * Undoes all steps, or those of rolled back subtransactions. After a failure the earlier steps on this shard must wait, because
+ * they expect its tables as they were. Returns whether all are undone.
+ */
+static bool
+take_back_steps(bool only_cancelled)
 {
+	List *stuck = NIL;
+
 	for (int i = list_length(work.steps) - 1; i >= 0; i--)
 	{
 		KlusterStep *step = list_nth(work.steps, i);
 
-		if (!step->cancelled || !kluster_take_back(&step->intent))
+		if ((only_cancelled && !step->cancelled) || list_member_int(stuck, (int) step->intent.shard))
 			continue;
+		if (!kluster_take_back(&step->intent))
+		{
+			stuck = lappend_int(stuck, (int) step->intent.shard);
+			continue;
+		}
 		kluster_store_forget_intent(step->intent.id);
 		work.steps = list_delete_nth_cell(work.steps, i);
 	}
+	return stuck == NIL;
+}
+
+void
+kluster_work_undo_cancelled(void)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+
+	if (work.steps == NIL)
+		return;
+	PG_TRY();
+	{
+		kluster_free_for_undo(work.steps);
+		if (!take_back_steps(true))
+			kluster_set_incomplete(true);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		kluster_dismiss_error(held);
+		kluster_set_incomplete(true);
+	}
+	PG_END_TRY();
+}
+
+List *
+kluster_work_steps(void)
+{
+	return work.steps;
 }
 
 static void
@@ -254,7 +296,6 @@ remember_step(const KlusterWork *done)
 	MemoryContext caller = MemoryContextSwitchTo(work.context);
 	KlusterStep *step = kluster_make_step(done, work.token);
 
-	step->owner = GetCurrentSubTransactionId();
 	kluster_insist(attempt_intent, step);
 	work.steps = lappend(work.steps, step);
 	MemoryContextSwitchTo(caller);
@@ -265,7 +306,6 @@ kluster_work_do(const KlusterWork *todo)
 {
 	kluster_work_begin();
 	refuse_blocked(todo->shard);
-	take_back_cancelled();
 	if (todo->undo != NULL || todo->put_off != NULL || todo->at_commit != NULL)
 		remember_step(todo);
 	kluster_fault("ddl_intent");
@@ -397,26 +437,6 @@ positions_of_restarts(void)
 	return statements;
 }
 
-/*
- * Raises an error if statements are not undone yet: after a commit, a new lock holder would not undo their
- * intents.
- */
-static void
-require_taken_back(void)
-{
-	ListCell *cell;
-
-	foreach(cell, work.steps)
-	{
-		KlusterStep *step = lfirst(cell);
-
-		if (step->cancelled)
-			ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-							errmsg("the rollback to a savepoint could not be completed on shard %u",
-								   step->intent.shard)));
-	}
-}
-
 /* Statements for the metadata server that update deferred work with the current names of the tables. */
 static List *
 renamed_put_off(void)
@@ -430,7 +450,7 @@ renamed_put_off(void)
 		KlusterStep *step = lfirst(cell);
 		char *text = kluster_step_put_off(work.steps, step);
 
-		if (text == NULL || strcmp(text, step->intent.at_commit) == 0)
+		if (text == NULL || (step->intent.at_commit != NULL && strcmp(text, step->intent.at_commit) == 0))
 			continue;
 		step->intent.at_commit = text;
 		statements = lappend(statements, kluster_store_put_off_text(step->intent.id, text));
@@ -477,8 +497,17 @@ gather_append(void)
 static void
 append_to_log(void)
 {
-	take_back_cancelled();
-	require_taken_back();
+	/* Only an entry commits the steps. TRUNCATE has none, and neither have rows whose DDL was rolled back. */
+	static const KlusterLogEntry only_rows = {.object_name = "",
+											  .schema = "",
+											  .object_type = "others",
+											  .operation = "others",
+											  .source = "-- Only rows have changed."};
+
+	/* After a commit, nobody would undo the steps that a rollback to a savepoint has left. */
+	kluster_require_complete();
+	if (work.entries == NIL && work.steps != NIL)
+		kluster_work_log(&only_rows);
 	if (work.entries == NIL)
 		return;
 	gather_append();
@@ -548,21 +577,8 @@ finish_steps(void)
 	foreach(cell, work.steps)
 	{
 		KlusterStep *step = lfirst(cell);
-		bool done = step->cancelled ? kluster_take_back(&step->intent) : kluster_finish(&step->intent);
 
-		if (done && (step->cancelled || step->intent.at_commit != NULL))
-			kluster_store_forget_intent(step->intent.id);
-	}
-}
-
-static void
-take_back_steps(void)
-{
-	for (int i = list_length(work.steps) - 1; i >= 0; i--)
-	{
-		KlusterStep *step = list_nth(work.steps, i);
-
-		if (kluster_take_back(&step->intent))
+		if (step->intent.at_commit != NULL && kluster_finish(&step->intent))
 			kluster_store_forget_intent(step->intent.id);
 	}
 }
@@ -617,7 +633,7 @@ end_work(bool committed)
 		if (appended != 0)
 			finish_steps();
 		else
-			take_back_steps();
+			(void) take_back_steps(false);
 		if (committed && appended != 0)
 			kluster_ddl_note_applied(appended);
 		kluster_right_give_back();
@@ -655,15 +671,7 @@ kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, 
 
 	if (!work.locked)
 		return;
-	foreach(cell, work.steps)
-	{
-		KlusterStep *step = lfirst(cell);
-
-		if (step->owner != mine)
-			continue;
-		step->owner = parent;
-		step->cancelled = step->cancelled || abort;
-	}
+	kluster_end_steps_level(work.steps, GetCurrentTransactionNestLevel(), committed);
 	foreach(cell, work.entries)
 	{
 		Entry *entry = lfirst(cell);

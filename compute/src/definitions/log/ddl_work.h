@@ -60,6 +60,14 @@ extern char *kluster_work_mark(void);
  */
 extern const char *kluster_work_standing_mark(uint32 shard, const char *database, const char *table);
 
+/* Does a step create its table? Then the rows of the table need no undo (saved_rows.h). */
+typedef enum KlusterCreation
+{
+	KLUSTER_CREATES_NOTHING,
+	KLUSTER_CREATES_TABLE,
+	KLUSTER_CREATES_UNLINKED /* ... and it may stay after a rollback to a savepoint (ddl_savepoint.h) */
+} KlusterCreation;
+
 /*
  * Executes `sql` on a shard now. `undo` reverses it if the table has the comment `mark` (NULL, NULL: nothing
  * to undo). Deferred work is executed after the commit. It uses the name that the table has then, because
@@ -78,11 +86,16 @@ typedef struct KlusterWork
 	const char *put_off;   /* deferred: KLUSTER_DROP_TABLE or ALTER TABLE clauses; NULL: nothing */
 	const char *at_commit; /* a complete deferred statement; NULL: none */
 	List *doubts;		   /* see shape_doubt.h */
+	KlusterCreation creation;
+	int level; /* nesting level of the subtransaction whose rollback undoes it; 0: the current one */
 } KlusterWork;
 
 #define KLUSTER_DROP_TABLE "DROP TABLE IF EXISTS"
 
 extern void kluster_work_do(const KlusterWork *work);
+
+/* The steps so far, as KlusterStep (ddl_step.h). */
+extern List *kluster_work_steps(void);
 
 /*
  * Would rows that this transaction has written prevent its rollback, if they were committed now? They can violate
@@ -145,6 +158,9 @@ extern void kluster_work_end(bool committed);
 
 /* Gives the work of a subtransaction to its parent, or cancels it. */
 extern void kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, bool committed);
+
+/* Undoes the cancelled steps, while the locks of their subtransaction are still held. Raises no error. */
+extern void kluster_work_undo_cancelled(void);
 
 /* Refuses PREPARE TRANSACTION after DDL. */
 extern void kluster_work_refuse_prepare(void);

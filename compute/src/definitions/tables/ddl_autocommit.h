@@ -1,18 +1,29 @@
 /*
- * ddl_autocommit.h: DDL on a shard after changes of rows in the same transaction.
+ * ddl_autocommit.h: DDL on a shard after other statements in the same transaction.
  *
- * MySQL executes an ALTER TABLE outside of transactions, and it would wait for the rows that this transaction has
- * changed. So these changes are committed first, with a warning. Their transaction continues: a rollback still
- * undoes its definitions, and what it changes later.
+ * MySQL executes DDL outside of transactions, and it would wait for the branch of this transaction. So the branch is committed
+ * first. Locks of tables hide its rows (branch_locks.h), and a rollback puts the former ones back (saved_rows.h).
  *
- * There is no warning if only tables of this transaction have got rows, because a rollback drops these tables.
+ * With kluster.autocommit_before_ddl, all branches are committed for good instead, with a warning.
  */
 #ifndef KLUSTER_DDL_AUTOCOMMIT_H
 #define KLUSTER_DDL_AUTOCOMMIT_H
 
 #include "postgres.h"
 
-/* Commits the changes on all shards before `table` is changed, or refuses the DDL. */
+#include "table/table_shape.h"
+
+/*
+ * Ends the branch on the shard if it is in the way of a change from `before` to `after`, or refuses the DDL. `before`: NULL
+ * for a new table.
+ */
+extern void
+kluster_free_for_ddl(uint32 shard, const KlusterTableShape *before, const KlusterTableShape *after);
+
+/* On the shards of the table, would this keep the transaction atomic, without an error? It cannot know about tables that a job is moving. */
+extern bool kluster_can_free_for_ddl(const KlusterTableShape *place);
+
+/* The same for all shards, whatever the DDL is. */
 extern void kluster_commit_before_ddl(const char *table);
 
 /*

@@ -4,7 +4,6 @@
 #include "postgres.h"
 
 #include "access/relation.h"
-#include "access/xact.h"
 #include "catalog/pg_attribute.h"
 #include "lib/stringinfo.h"
 #include "utils/builtins.h"
@@ -12,8 +11,8 @@
 #include "utils/rel.h"
 
 #include "base/caught.h"
-#include "base/compat.h"
 #include "remote/connection.h"
+#include "definitions/atomic/branch_locks.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_retype.h"
@@ -33,9 +32,6 @@
 #include "table/shape_text.h"
 #include "table/shape_type.h"
 #include "topology/topology.h"
-
-/* The last transaction that has dropped a table after it had read or changed its rows. */
-static TransactionId dropped_used_table = InvalidTransactionId;
 
 typedef struct Search
 {
@@ -134,16 +130,16 @@ create_at_shard(const KlusterTableShape *shape, uint32 shard)
 										   kluster_table_text(shape->database, shape->table)),
 						  .database = shape->database,
 						  .table = shape->table,
-						  .mark = mark};
+						  .mark = mark,
+						  .creation = shape->foreign_key_count > 0 ? KLUSTER_CREATES_TABLE
+																   : KLUSTER_CREATES_UNLINKED};
 
 	kluster_name_foreign_keys(NULL, shape, shard, kluster_work_mark);
 	create.sql =
 		psprintf("%s%s", ensure_database(shard, shape->database), kluster_create_table_text(shape, mark));
 	if (kluster_work_drops(shard, shape->database, shape->table))
 	{
-		/* MySQL would wait for this transaction itself before it renames the dropped table. */
-		if (dropped_used_table == GetTopTransactionId() && is_in_use(shard))
-			kluster_commit_before_ddl(shape->label);
+		kluster_free_for_ddl(shard, shape, shape);
 		kluster_work_set_aside(shard, shape->database, shape->table);
 	}
 	kluster_work_do(&create);
@@ -160,9 +156,7 @@ kluster_create_at_shards(const KlusterTableShape *shape)
 	{
 		uint32 shard = (uint32) lfirst_int(cell);
 
-		/* MySQL locks the referenced table. */
-		if (shape->foreign_key_count > 0 && is_in_use(shard))
-			kluster_commit_before_ddl(shape->label);
+		kluster_free_for_ddl(shard, NULL, shape);
 		create_at_shard(shape, shard);
 	}
 }
@@ -173,9 +167,7 @@ kluster_drop_at_shards(const KlusterTableShape *place)
 	ListCell *cell;
 
 	kluster_refuse_if_moving(place, NULL);
-	for (LOCKMODE mode = AccessShareLock; mode <= RowExclusiveLock; mode++)
-		if (kluster_holds_lock(place->relid, mode))
-			dropped_used_table = GetTopTransactionId();
+	kluster_remember_place(place);
 	foreach(cell, kluster_shards_of(place))
 	{
 		KlusterWork drop = {.shard = (uint32) lfirst_int(cell),
@@ -395,9 +387,7 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 		if (change.now == NULL && change.at_commit == NULL)
 			continue;
 		kluster_refuse_if_moving(before, after);
-		/* MySQL would wait for this transaction itself. */
-		if (is_in_use(shard))
-			kluster_commit_before_ddl(after->label);
+		kluster_free_for_ddl(shard, before, after);
 		check_columns(before, after, shard);
 		alter_at_shard(before, after, shard);
 	}

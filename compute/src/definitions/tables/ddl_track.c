@@ -20,6 +20,8 @@
 
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
+#include "definitions/atomic/branch_locks.h"
+#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_policy.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
@@ -80,6 +82,8 @@ track(Oid relid, bool created)
 	entry = palloc(sizeof(Tracked));
 	entry->relid = relid;
 	entry->before = created ? NULL : kluster_read_shape(relid);
+	if (!created)
+		kluster_remember_place(entry->before);
 	tracked = lappend(tracked, entry);
 	MemoryContextSwitchTo(caller);
 }
@@ -125,7 +129,7 @@ drop_foreign_keys(Tracked *entry)
 		return;
 	if (exists(entry))
 		rest = kluster_common_foreign_keys(entry->before, kluster_read_shape(entry->relid));
-	else if (!kluster_is_shard_in_use(entry->before))
+	else if (kluster_can_free_for_ddl(entry->before))
 		rest = kluster_without_references(entry->before);
 	else
 		return;

@@ -7,6 +7,7 @@
 
 #include "access/xact.h"
 
+#include "remote/connections/footprint.h"
 #include "remote/connections/prepared.h"
 #include "remote/connections/wait.h"
 
@@ -198,6 +199,7 @@ kluster_look_up(KlusterConnection *connection, const KlusterLookup *lookup, Klus
 
 	if (!is_ready(connection, lookup->level))
 		return KLUSTER_LATER;
+	kluster_note_statement(connection, lookup->sql);
 	kept = kluster_find_kept(&connection->kept, connection->mysql, lookup->sql);
 	kept->used_at = ++executions;
 	if (kept->refused || ++kept->uses < USES_UNTIL_PREPARED)

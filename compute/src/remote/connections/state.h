@@ -38,6 +38,9 @@ typedef enum KlusterPrepared
 /* A statement that the server may have prepared (kept.h). */
 typedef struct KlusterKept KlusterKept;
 
+/* What a branch has done (footprint.h). */
+typedef struct KlusterFootprint KlusterFootprint;
+
 struct KlusterConnection
 {
 	/* Key of the cache; must be the first member. */
@@ -106,6 +109,7 @@ struct KlusterConnection
 	int level;		   /* nesting level of the subtransaction that made it active */
 	int depth;		   /* 1 + savepoints set */
 	char xid[KLUSTER_XID_ROOM];
+	KlusterFootprint *footprint; /* NULL: none yet */
 };
 
 /* The only connection of this backend for this purpose and shard. It may be closed. */

@@ -25,6 +25,7 @@
 #include "storage/proc.h"
 
 #include "base/assertion.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/level.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
@@ -34,6 +35,26 @@
 
 /* The current transaction of this backend's branches; an empty name if there is none. */
 static KlusterGlobalTransaction current = {.name = ""};
+
+static bool is_incomplete = false;
+
+void
+kluster_set_incomplete(bool incomplete)
+{
+	is_incomplete = incomplete;
+}
+
+void
+kluster_require_complete(void)
+{
+	if (is_incomplete)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg(
+				 "this transaction cannot go on from its savepoint, because DDL was interrupted on a shard"),
+			 errhint("Roll the transaction back, and run it again.")));
+}
 
 const KlusterGlobalTransaction *
 kluster_current_transaction(void)
@@ -53,6 +74,7 @@ kluster_end_global_transaction(void)
 {
 	kluster_each_connection(assert_ended, NULL);
 	current.name[0] = '\0';
+	is_incomplete = false;
 }
 
 static void
@@ -171,6 +193,7 @@ kluster_forget_transaction(KlusterConnection *connection)
 	connection->doomed = false;
 	kluster_forget_failure(connection);
 	kluster_journal_close(connection);
+	kluster_forget_footprint(connection);
 	connection->prepared = KLUSTER_NOT_PREPARED;
 	connection->level = 0;
 	connection->depth = 0;

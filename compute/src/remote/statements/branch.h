@@ -28,6 +28,10 @@ extern void kluster_forget_transaction(KlusterConnection *connection);
 /* The transaction after which the branches of this backend are named. */
 extern const KlusterGlobalTransaction *kluster_current_transaction(void);
 
+/* While it is set, the shards do not have the state of the transaction. After an error it can only be rolled back completely. */
+extern void kluster_set_incomplete(bool incomplete);
+extern void kluster_require_complete(void);
+
 /* Call it when all branches have ended. The next one begins a transaction with another name. */
 extern void kluster_end_global_transaction(void);
 

@@ -15,6 +15,7 @@
 #include "base/assertion.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
@@ -66,6 +67,7 @@ send_query(KlusterResult *result)
 	bool was_busy = result->busy;
 
 	result->text = kluster_with_preamble(connection, result->sql, result->level);
+	kluster_note_statement(connection, result->sql);
 	MemoryContextSwitchTo(caller);
 	connection->stream = result;
 	result->busy = true;

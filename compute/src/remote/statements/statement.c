@@ -9,6 +9,7 @@
 #include "base/assertion.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/level.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wire.h"
@@ -21,7 +22,10 @@
 static char *
 with_preamble(KlusterConnection *connection, const char *sql)
 {
-	return kluster_with_preamble(connection, sql, kluster_writing_level());
+	char *text = kluster_with_preamble(connection, sql, kluster_writing_level());
+
+	kluster_note_statement(connection, sql);
+	return text;
 }
 
 static void
@@ -60,6 +64,7 @@ kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, ui
 		pfree(text);
 		text = with_preamble(connection, sql);
 	}
+	kluster_note_answer(connection);
 	if (affected != NULL)
 		*affected = (uint64) mysql_affected_rows(connection->mysql);
 	pfree(text);
@@ -120,6 +125,7 @@ kluster_await(KlusterConnection *connection)
 	/* The statement itself is part of the journal, so it was repeated too. */
 	if (kluster_receive(connection, 0) || kluster_repeat_inserts(connection, &since))
 	{
+		kluster_note_answer(connection);
 		kluster_forget_later(connection);
 		kluster_blame(connection, NULL);
 		return;

@@ -10,7 +10,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 
-#include "remote/connection.h"
+#include "remote/connections/footprint.h"
 
 PG_FUNCTION_INFO_V1(kluster_direct_execute);
 PG_FUNCTION_INFO_V1(kluster_direct_define);
@@ -37,11 +37,13 @@ shard_argument(int64 shard)
 Datum
 kluster_direct_execute(PG_FUNCTION_ARGS)
 {
+	KlusterConnection *connection;
 	uint64 affected;
 
 	require_superuser();
-	kluster_execute(kluster_connection(shard_argument(PG_GETARG_INT64(0)), KLUSTER_WRITE),
-					text_to_cstring(PG_GETARG_TEXT_PP(1)), &affected);
+	connection = kluster_connection(shard_argument(PG_GETARG_INT64(0)), KLUSTER_WRITE);
+	kluster_note_user_text(connection, true);
+	kluster_execute(connection, text_to_cstring(PG_GETARG_TEXT_PP(1)), &affected);
 	PG_RETURN_INT64((int64) affected);
 }
 
@@ -82,6 +84,7 @@ return_rows(FunctionCallInfo fcinfo, KlusterConnection *connection, text *statem
 	unsigned long *lengths;
 
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
+	kluster_note_user_text(connection, false);
 	result = kluster_query(connection, text_to_cstring(statement));
 	while (kluster_fetch(result, &values, &lengths))
 	{

@@ -7,6 +7,8 @@
 
 #include "base/assertion.h"
 #include "remote/connections/connect.h"
+#include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -24,6 +26,7 @@
 static void
 check_alive(KlusterConnection *connection)
 {
+	kluster_require_complete();
 	if (connection->doomed || (connection->begun && connection->mysql == NULL))
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("%s has rolled back the changes of this transaction", connection->label),
@@ -104,6 +107,48 @@ kluster_commit_so_far(void)
 	return others;
 }
 
+void
+kluster_quiet_branch(KlusterConnection *connection)
+{
+	kluster_end_statement_snapshots();
+	check_alive(connection);
+	kluster_await(connection);
+	kluster_keep_rows(connection);
+	kluster_settle(connection, 0);
+}
+
+static void
+execute_in_branch(KlusterConnection *connection, const char *sql)
+{
+	if (connection->mysql == NULL)
+		kluster_lost(connection);
+	if (!kluster_try_execute(connection, sql, 0))
+		kluster_fail(connection, sql);
+}
+
+void
+kluster_roll_branch_back_to(KlusterConnection *connection, int level)
+{
+	execute_in_branch(connection, psprintf("ROLLBACK TO SAVEPOINT s%d", level));
+}
+
+void
+kluster_commit_branch(KlusterConnection *connection)
+{
+	if (connection->begun)
+		execute_in_branch(connection, psprintf("XA END '%s'; XA COMMIT '%s' ONE PHASE", connection->xid,
+											   connection->xid));
+	kluster_forget_transaction(connection);
+}
+
+void
+kluster_discard_branch(KlusterConnection *connection)
+{
+	kluster_keep_rows(connection);
+	kluster_undo_branch(connection);
+	kluster_forget_transaction(connection);
+}
+
 static void
 refuse_prepare(KlusterConnection *connection, void *argument)
 {
@@ -139,6 +184,7 @@ roll_back_to(KlusterConnection *connection, void *argument)
 			connection->doomed = true;
 		connection->depth = level - 1;
 	}
+	kluster_end_footprint_level(connection, level, false);
 	if (!connection->begun && connection->level >= level)
 		kluster_forget_transaction(connection);
 	connection->level = Min(connection->level, level - 1);
@@ -151,6 +197,7 @@ leave(KlusterConnection *connection, void *argument)
 {
 	int outer = *(int *) argument - 1;
 
+	kluster_end_footprint_level(connection, outer + 1, true);
 	connection->depth = Min(connection->depth, outer);
 	connection->level = Min(connection->level, outer);
 	connection->reply_level = Min(connection->reply_level, outer);

@@ -365,6 +365,7 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 	Participants participants = {NIL, NIL};
 	ListCell *cell;
 
+	kluster_require_complete();
 	kluster_each_connection(collect, &participants);
 	foreach(cell, participants.readers)
 		end_reader(lfirst(cell));

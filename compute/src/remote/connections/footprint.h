@@ -1,0 +1,65 @@
+/*
+ * footprint.h: the tables that a branch has used, and the changes that it has sent.
+ *
+ * Only DDL in the same transaction needs this (ddl_autocommit.h). So statements are merely copied here, up to a limit, and
+ * analysed when the DDL comes. A level is the nesting level of a subtransaction; savepoint s<level> precedes its changes.
+ */
+#ifndef KLUSTER_FOOTPRINT_H
+#define KLUSTER_FOOTPRINT_H
+
+#include "postgres.h"
+
+#include "nodes/nodes.h"
+#include "nodes/pg_list.h"
+
+#include "remote/connections/state.h"
+
+/* MySQL keeps its metadata lock until the end of the branch, also after a rollback to a savepoint. */
+typedef struct KlusterUsedTable
+{
+	char *text;		/* "`database`.`table`" */
+	bool is_target; /* of a change */
+	int lock_level; /* the outermost one at which a query has locked rows; 0: none */
+} KlusterUsedTable;
+
+typedef struct KlusterSentChange
+{
+	const KlusterUsedTable *table;
+	CmdType operation;
+	int level;
+	char *rest;		 /* the text after the name of the table; NULL: any number of changes beyond the limit */
+	uint64 first_id; /* an INSERT has generated no lower value for AUTO_INCREMENT */
+} KlusterSentChange;
+
+struct KlusterFootprint
+{
+	List *tables;		/* of KlusterUsedTable */
+	List *changes;		/* of KlusterSentChange, in order */
+	bool has_any_table; /* it has sent text of a user, which may name tables in any way */
+	int unknown_level;	/* the outermost one at which such text may have changed rows; 0: none */
+
+	MemoryContext context;
+	Size bytes;
+	KlusterSentChange *unanswered;
+};
+
+/* Empty if the connection has no branch. */
+extern KlusterFootprint *kluster_footprint(KlusterConnection *connection);
+
+/* Records a statement, after the savepoints for it are counted. Has no effect outside of a branch. */
+extern void kluster_note_statement(KlusterConnection *connection, const char *sql);
+
+/* The last statement has succeeded. */
+extern void kluster_note_answer(KlusterConnection *connection);
+
+/* The next statement is the text of a user. */
+extern void kluster_note_user_text(KlusterConnection *connection, bool may_change);
+
+/* Has the branch changed or locked rows at a level below this one? */
+extern bool kluster_has_work_below(KlusterConnection *connection, int level);
+
+/* At the end of the subtransaction with this nesting level, and at the end of the branch. They never fail. */
+extern void kluster_end_footprint_level(KlusterConnection *connection, int level, bool is_commit);
+extern void kluster_forget_footprint(KlusterConnection *connection);
+
+#endif
