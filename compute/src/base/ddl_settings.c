@@ -16,6 +16,7 @@ int kluster_ddl_poll_interval = 50;
 int kluster_admission_timeout = 30;
 int kluster_sequence_block = 100;
 bool kluster_allow_moves = true;
+int kluster_small_table_rows = 1000;
 
 /* Installations of earlier versions set it, for example in the address that an application uses. */
 static bool deferrable_at_once = false;
@@ -60,4 +61,8 @@ kluster_define_ddl_settings(void)
 	DefineCustomBoolVariable("kluster.allow_moves",
 							 "Owners of tables can move them with ALTER TABLE ... SET (shard = ...).", NULL,
 							 &kluster_allow_moves, true, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"kluster.small_table_rows",
+		"Rows that a shard may copy or index for a change that PostgreSQL makes without reading them.", NULL,
+		&kluster_small_table_rows, 1000, 0, PG_INT32_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 }

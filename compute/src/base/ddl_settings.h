@@ -38,6 +38,7 @@ extern int kluster_sequence_block;
 
 /* Can owners of tables move them to other shards? */
 extern bool kluster_allow_moves;
+extern int kluster_small_table_rows;
 
 /* Defines the parameters; called once when the module is loaded. */
 extern void kluster_define_ddl_settings(void);

@@ -15,6 +15,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/relation_facts.h"
 #include "read/row_digest.h"
 #include "constraints/deferred_key.h"
 #include "constraints/reference_check.h"
@@ -255,6 +256,44 @@ kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 	put_off(check, row);
 }
 
+static Oid
+collation_of(Oid relid, AttrNumber column)
+{
+	Oid type;
+	int32 modifier;
+	Oid collation;
+
+	get_atttypetypmodcoll(relid, column, &type, &modifier, &collation);
+	return collation;
+}
+
+/* Leaves out the rows that have their referenced row. The owner of the referencing table runs the query. */
+static void
+append_without_referenced(StringInfo sql, const KlusterForeignKeyEntry *key)
+{
+	char *column = NULL;
+
+	if (!has_privs_of_role(kluster_owner_of(key->relid), kluster_owner_of(key->referenced)))
+		return;
+	appendStringInfo(sql, " LEFT JOIN %s AS r", kluster_reference_table(key->referenced));
+	for (int i = 0; i < key->count; i++)
+	{
+		AttrNumber referenced = key->referenced_columns[i];
+
+		column = psprintf("r.%s", quote_identifier(get_attname(key->referenced, referenced, false)));
+		appendStringInfoString(sql, i == 0 ? " ON " : " AND ");
+		generate_operator_clause(sql, column, get_atttype(key->referenced, referenced), key->between[i],
+								 psprintf("t.%s",
+										  quote_identifier(get_attname(key->relid, key->columns[i], false))),
+								 get_atttype(key->relid, key->columns[i]));
+		/* All collations of foreign keys compare bytes. */
+		if (collation_of(key->referenced, referenced) != collation_of(key->relid, key->columns[i]))
+			appendStringInfoString(sql, " COLLATE pg_catalog.\"C\"");
+	}
+	appendStringInfo(sql, " WHERE %s IS NULL", column);
+}
+
+/* The query locks nothing, and may read its tables at different moments. So each value that it finds is checked again. */
 void
 kluster_check_all_references(Oid constraint)
 {
@@ -267,9 +306,10 @@ kluster_check_all_references(Oid constraint)
 	kluster_begin_reference_queries();
 	initStringInfo(&sql);
 	for (int i = 0; i < key->count; i++)
-		appendStringInfo(&sql, "%s%s", i == 0 ? "SELECT DISTINCT " : ", ",
+		appendStringInfo(&sql, "%st.%s", i == 0 ? "SELECT DISTINCT " : ", ",
 						 quote_identifier(get_attname(key->relid, key->columns[i], false)));
-	appendStringInfo(&sql, " FROM %s", kluster_reference_table(key->relid));
+	appendStringInfo(&sql, " FROM %s AS t", kluster_reference_table(key->relid));
+	append_without_referenced(&sql, key);
 	reference->texts[KLUSTER_ALL_REFERENCING] = sql.data;
 	memset(none.key.nulls, true, sizeof(none.key.nulls));
 	(void) kluster_run_reference_query(reference, KLUSTER_ALL_REFERENCING, &none);

@@ -423,8 +423,6 @@ kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *message)
 	Relation relation;
 	AttrNumber column;
 
-	if (sqlstate == ERRCODE_FOREIGN_KEY_VIOLATION)
-		kluster_raise_foreign_key_violation(relid, NULL, message);
 	if (sqlstate != ERRCODE_UNIQUE_VIOLATION && sqlstate != ERRCODE_STRING_DATA_RIGHT_TRUNCATION &&
 		sqlstate != ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE)
 		return;

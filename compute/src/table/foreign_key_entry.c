@@ -41,6 +41,7 @@ kluster_read_foreign_key_entry(Oid constraint)
 	entry->on_delete = form->confdeltype;
 	entry->deferrable = form->condeferrable;
 	entry->deferred = form->condeferred;
+	entry->not_valid = !form->convalidated;
 	DeconstructFkConstraintRow(tuple, &entry->count, entry->columns, entry->referenced_columns,
 							   entry->between, entry->among_referenced, entry->among_own, &entry->set_count,
 							   entry->set_columns);
@@ -74,14 +75,15 @@ kluster_create_foreign_key_entry(Relation relation, const KlusterForeignKeyEntry
 {
 	/* Like PostgreSQL: partitions inherit it, other tables do not. */
 	bool ends_here = relation->rd_rel->relkind != RELKIND_PARTITIONED_TABLE && !OidIsValid(entry->parent);
-	Oid created = CreateConstraintEntry(entry->name, RelationGetNamespace(relation), CONSTRAINT_FOREIGN,
-										entry->deferrable, entry->deferred, KLUSTER_ENFORCED(true),
-										InvalidOid, RelationGetRelid(relation), entry->columns, entry->count,
-										entry->count, InvalidOid, entry->index, entry->referenced,
-										entry->referenced_columns, entry->between, entry->among_referenced,
-										entry->among_own, entry->count, entry->on_update, entry->on_delete,
-										entry->set_columns, entry->set_count, entry->match, NULL, NULL, NULL,
-										true, 0, KLUSTER_WITHOUT_PERIOD(ends_here), false);
+	Oid created =
+		CreateConstraintEntry(entry->name, RelationGetNamespace(relation), CONSTRAINT_FOREIGN,
+							  entry->deferrable, entry->deferred, KLUSTER_ENFORCED(!entry->not_valid),
+							  InvalidOid, RelationGetRelid(relation), entry->columns, entry->count,
+							  entry->count, InvalidOid, entry->index, entry->referenced,
+							  entry->referenced_columns, entry->between, entry->among_referenced,
+							  entry->among_own, entry->count, entry->on_update, entry->on_delete,
+							  entry->set_columns, entry->set_count, entry->match, NULL, NULL, NULL, true, 0,
+							  KLUSTER_WITHOUT_PERIOD(ends_here), false);
 
 	CommandCounterIncrement();
 	if (OidIsValid(entry->parent))

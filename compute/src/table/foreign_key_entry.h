@@ -31,6 +31,7 @@ typedef struct KlusterForeignKeyEntry
 	char on_delete;
 	bool deferrable;
 	bool deferred;
+	bool not_valid; /* the rows that existed before it have not been checked */
 } KlusterForeignKeyEntry;
 
 extern KlusterForeignKeyEntry *kluster_read_foreign_key_entry(Oid constraint);

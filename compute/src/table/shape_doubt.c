@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "base/quote.h"
+#include "table/shape_change.h"
 #include "table/shape_doubt.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -103,6 +104,13 @@ null_doubts(const KlusterTableShape *before, const KlusterTableShape *after,
 		doubts = lappend(doubts, out.data);
 	}
 	return doubts;
+}
+
+char *
+kluster_orphans_text(const KlusterTableShape *shape, const KlusterForeignKeyShape *key)
+{
+	return psprintf("SELECT 1 FROM %s AS t %s", kluster_table_text(shape->database, shape->table),
+					foreign_doubt(shape, shape, key));
 }
 
 static bool

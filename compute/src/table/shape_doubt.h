@@ -18,4 +18,7 @@
  */
 extern List *kluster_shape_doubts(const KlusterTableShape *before, const KlusterTableShape *after);
 
+/* A query that returns a row if rows violate a foreign key of the table. */
+extern char *kluster_orphans_text(const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
+
 #endif

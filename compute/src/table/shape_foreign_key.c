@@ -56,6 +56,7 @@ read_foreign_key(KlusterTableShape *shape, const KlusterForeignKey *key)
 		to->referenced[i] = kluster_column_name(key->referenced, key->referenced_columns[i]);
 	to->on_delete = action_text(key->on_delete);
 	to->on_update = action_text(key->on_update);
+	to->not_valid = kluster_read_foreign_key_entry(key->constraint)->not_valid;
 }
 
 static bool
@@ -73,13 +74,15 @@ begins_with(const KlusterKeyShape *index, const KlusterForeignKeyEntry *key)
 
 /*
  * Gives a compute key an index, as MySQL does for its own keys. A search without an index would wait for every row that
- * another transaction has changed.
+ * another transaction has changed. A key that is NOT VALID must not read the table, so it gets the index with VALIDATE.
  */
 static void
 add_index(KlusterTableShape *shape, const KlusterForeignKeyEntry *key)
 {
 	KlusterKeyShape index = {.index = key->constraint, .name = psprintf("$%s", key->name)};
 
+	if (key->not_valid)
+		return;
 	for (int i = 0; i < shape->key_count; i++)
 		if (begins_with(&shape->keys[i], key))
 			return;

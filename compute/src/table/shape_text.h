@@ -1,5 +1,5 @@
 /*
- * shape_text.h: MySQL statements that create or change a table.
+ * shape_text.h: MySQL statements that create a table, and their parts.
  */
 #ifndef KLUSTER_SHAPE_TEXT_H
 #define KLUSTER_SHAPE_TEXT_H
@@ -20,23 +20,19 @@ extern char *kluster_create_table_text(const KlusterTableShape *shape, const cha
 /* The part of a column of this type that the key contains, in characters or bytes; 0: all of it. */
 extern int kluster_key_prefix(const KlusterKeyShape *key, const char *type);
 
-/* The name that a dropped or replaced column has until the commit. */
-extern char *kluster_retired_name(const KlusterTableShape *after, const KlusterColumnShape *column);
+/* The parts of a definition. */
+#define KLUSTER_ROW_ID_TEXT \
+	"`" KLUSTER_ROW_ID "` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY"
+#define KLUSTER_NO_COLUMN_TEXT "`" KLUSTER_NO_COLUMN "` TINYINT NULL"
 
-/* The clauses of an ALTER TABLE; each is NULL if there is nothing to do. */
-typedef struct KlusterShapeChange
-{
-	char *now;		 /* within the transaction ... */
-	char *then;		 /* ... by a second statement ... */
-	char *back;		 /* ... and how to take that back, with or without the second one */
-	char *at_commit; /* deferred to the commit, because it cannot be undone */
-} KlusterShapeChange;
+extern void kluster_append_column_definition(StringInfo out, const KlusterColumnShape *column, bool not_null);
+extern void
+kluster_append_key_definition(StringInfo out, const KlusterTableShape *shape, const KlusterKeyShape *key);
+extern void
+kluster_append_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
 
-/*
- * The changes from `before` to `after`. Name, database, columns and keys may differ, but not the shard. The
- * foreign keys must have their names (kluster_name_foreign_keys()).
- */
-extern KlusterShapeChange
-kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *after);
+/* The separate index of a foreign key (kluster_needs_index()). */
+extern void
+kluster_append_own_index(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
 
 #endif

@@ -8,6 +8,7 @@
 #include "access/relation.h"
 #include "access/sysattr.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_class.h"
@@ -658,6 +659,7 @@ kluster_read_shape(Oid relid)
 	Relation relation = relation_open(relid, NoLock);
 	TupleDesc descriptor = RelationGetDescr(relation);
 
+	shape->command = GetCurrentCommandId(false);
 	shape->columns = palloc0(sizeof(KlusterColumnShape) * (descriptor->natts + 1));
 	for (int i = 0; i < descriptor->natts; i++)
 		if (!TupleDescAttr(descriptor, i)->attisdropped)

@@ -80,6 +80,7 @@ typedef struct KlusterForeignKeyShape
 	char **referenced; /* its columns */
 	const char *on_delete;
 	const char *on_update;
+	bool not_valid; /* existing rows may violate it */
 } KlusterForeignKeyShape;
 
 typedef struct KlusterTableShape
@@ -97,6 +98,8 @@ typedef struct KlusterTableShape
 	bool has_primary;
 	int foreign_key_count;
 	KlusterForeignKeyShape *foreign_keys;
+	CommandId command; /* at which it was read; makes the names of retired columns unique */
+	bool is_large;	   /* too large to be copied while writers wait; set only for the shape after a change */
 } KlusterTableShape;
 
 /* Is it a foreign table of the server KLUSTER_SERVER? */

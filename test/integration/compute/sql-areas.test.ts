@@ -14,6 +14,7 @@ import { derivedTableAreas } from '../../support/sql/derived-table-areas.ts';
 import { expressionIndexAreas } from '../../support/sql/expression-index-areas.ts';
 import { foreignKeyAreas } from '../../support/sql/foreign-key-statements.ts';
 import { inheritanceAreas } from '../../support/sql/inheritance-areas.ts';
+import { largeTableAreas } from '../../support/sql/large-table-areas.ts';
 import { newColumnAreas } from '../../support/sql/new-column-areas.ts';
 import { ownChangeAreas } from '../../support/sql/own-change-areas.ts';
 import { partitionQueryAreas } from '../../support/sql/partition-query-areas.ts';
@@ -53,6 +54,7 @@ const areas = {
   ...inheritanceAreas,
   ...expressionIndexAreas,
   ...newColumnAreas,
+  ...largeTableAreas,
   ...derivedTableAreas,
   ...rowChangeAreas,
   ...pendingChangeAreas,

@@ -27,6 +27,7 @@
 
 #include "base/compat.h"
 #include "definitions/keys/ddl_foreign_key.h"
+#include "definitions/log/ddl_decision.h"
 #include "table/foreign_key_entry.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
@@ -418,6 +419,19 @@ make(Making *making)
 								   suits_shard && !is_special_self_reference(making));
 }
 
+/* Earlier versions check the rows nevertheless, and call the key valid. */
+static bool
+stays_unchecked(const Constraint *constraint)
+{
+	static const char *const decision = "not valid";
+
+	if (!constraint->skip_validation || constraint->initially_valid)
+		return false;
+	if (kluster_may_decide())
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
+}
+
 List *
 kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitions)
 {
@@ -427,7 +441,8 @@ kluster_define_foreign_key(Oid relid, Constraint *constraint, bool with_partitio
 							   .on_update = constraint->fk_upd_action,
 							   .on_delete = constraint->fk_del_action,
 							   .deferrable = constraint->deferrable,
-							   .deferred = constraint->initdeferred}};
+							   .deferred = constraint->initdeferred,
+							   .not_valid = stays_unchecked(constraint)}};
 	List *created;
 
 	making.referenced = table_openrv(constraint->pktable, ShareRowExclusiveLock);

@@ -65,7 +65,7 @@ matching_key(Oid partition, const KlusterForeignKeyEntry *wanted)
 		Oid constraint = ((const KlusterForeignKey *) lfirst(cell))->constraint;
 		const KlusterForeignKeyEntry *entry = kluster_read_foreign_key_entry(constraint);
 
-		if (!OidIsValid(entry->parent) && is_same(entry, wanted))
+		if (!OidIsValid(entry->parent) && !entry->not_valid && is_same(entry, wanted))
 			return constraint;
 	}
 	return InvalidOid;
@@ -211,7 +211,7 @@ kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, 
 	kluster_track_change(RelationGetRelid(relation));
 	constraint = kluster_create_foreign_key_entry(relation, entry);
 	kluster_invalidate_linked_tables(constraint);
-	if (suits_shard && kluster_are_on_one_shard(relation, referenced))
+	if (suits_shard && kluster_are_on_one_shard(relation, referenced) && !kluster_would_delay(constraint))
 		kluster_review_keys(RelationGetRelid(relation));
 	else
 		kluster_take_over_key(constraint);

@@ -11,12 +11,15 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/relation_facts.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/compute_key.h"
 #include "table/shape_cascade.h"
+#include "table/shape_foreign_key.h"
 #include "table/table_shape.h"
 #include "constraints/reference_check.h"
 
@@ -53,6 +56,26 @@ kluster_are_on_one_shard(Relation relation, Relation referenced)
 	other = kluster_read_place(RelationGetRelid(referenced));
 	return !other->mirrored && (is_partitioned(relation) ||
 								kluster_read_place(RelationGetRelid(relation))->shard == other->shard);
+}
+
+static bool
+lacks_index(Oid relid, Oid constraint)
+{
+	const KlusterTableShape *shape = kluster_read_shape(relid);
+
+	return kluster_needs_index(shape, kluster_shape_foreign_key(shape, constraint));
+}
+
+bool
+kluster_would_delay(Oid constraint)
+{
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
+	char *decision = psprintf("no index for %s of %s", key->name, kluster_quoted_name(key->relid));
+
+	if (key->not_valid && !kluster_replaying() && lacks_index(key->relid, constraint) &&
+		kluster_is_large(kluster_read_place(key->relid)))
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
 }
 
 void
@@ -157,7 +180,7 @@ kluster_check_references(const List *constraints)
 	{
 		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
 
-		if (kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
+		if (!key->not_valid && kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
 			check_table(key);
 	}
 }

@@ -23,6 +23,9 @@ extern void kluster_check_linkable(const char *name, Relation relation, Relation
  */
 extern bool kluster_are_on_one_shard(Relation relation, Relation referenced);
 
+/* Is it a new key that is NOT VALID, for which the shard would have to read a large table nevertheless, to build an index? */
+extern bool kluster_would_delay(Oid constraint);
+
 /* Lets the compute nodes enforce a key from now on, also for all partitions, and reviews both tables. */
 extern void kluster_take_over_key(Oid constraint);
 

@@ -31,6 +31,7 @@
 #include "optimizer/optimizer.h"
 #include "parser/parse_utilcmd.h"
 #include "partitioning/partdesc.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
@@ -522,6 +523,13 @@ create_entry(Relation relation, const IndexStmt *statement, Oid parent_index, Oi
 	return index;
 }
 
+/* Sessions that do not know the index yet can write meanwhile, because the shard maintains and enforces it. */
+static LOCKMODE
+lock_for(const IndexStmt *statement)
+{
+	return statement->concurrent ? ShareUpdateExclusiveLock : ShareLock;
+}
+
 static Oid define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint);
 
 static Oid matching_index(Relation partition, const IndexStmt *wanted);
@@ -582,13 +590,13 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 
 	if (statement->primary)
 		set_not_null(relid, statement);
-	relation = relation_open(relid, ShareLock);
+	relation = relation_open(relid, lock_for(statement));
 	check_allowed(relation, statement);
 	/* Copied, because each partition needs the statement as it was written: its columns have other numbers. */
 	index = create_entry(relation, transformIndexStmt(relid, copyObject(statement), NULL), parent_index,
 						 parent_constraint, &constraint);
 	partitions = relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && is_for_partitions(statement)
-					 ? find_inheritance_children(relid, ShareLock)
+					 ? find_inheritance_children(relid, lock_for(statement))
 					 : NIL;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
@@ -603,6 +611,10 @@ kluster_define_index(Oid relid, IndexStmt *statement)
 	Oid index;
 
 	check_index(statement, get_rel_name(relid));
+	/* Checked before the lock, because a waiting lock request already blocks others. */
+	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
+	LockRelationOid(relid, lock_for(statement));
 	if (statement->if_not_exists && statement->idxname != NULL &&
 		OidIsValid(get_relname_relid(statement->idxname, get_rel_namespace(relid))))
 	{

@@ -6,6 +6,7 @@
 #include "lib/stringinfo.h"
 #include "utils/guc.h"
 
+#include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_restored.h"
 #include "definitions/log/ddl_session.h"
 
@@ -119,6 +120,8 @@ apply_pair(char *pair)
 		set(setting, value);
 	else if (strcmp(pair, KLUSTER_RESTORED_SHARDS) == 0)
 		kluster_set_restored_shards(value);
+	else if (strcmp(pair, KLUSTER_DECIDED) == 0)
+		kluster_read_decision(value);
 	else if (is_required)
 		elog(ERROR, "an entry of the DDL log sets \"%s\"", pair);
 }
@@ -132,6 +135,7 @@ kluster_apply_settings(const char *source)
 	char *rest;
 
 	kluster_set_restored_shards(NULL);
+	kluster_forget_decisions();
 	if (strncmp(source, OPENING, strlen(OPENING)) != 0 ||
 		(end = strstr(source + strlen(OPENING), CLOSING)) == NULL)
 		return source;

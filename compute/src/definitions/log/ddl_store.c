@@ -247,6 +247,15 @@ has_older_nodes(void)
 					table(PROGRESS), kluster_topology()->cluster_id);
 }
 
+bool
+kluster_store_has_nodes_before_1_3(void)
+{
+	return !has_versions() ||
+		   query_number(psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u"
+								 " AND COALESCE(extension_version, '1.0') IN ('1.0', '1.1', '1.2')",
+								 table(PROGRESS), kluster_topology()->cluster_id)) > 0;
+}
+
 /*
  * In MySQL every account can take a lock if it knows the name. So the name is derived from the cluster's
  * password.

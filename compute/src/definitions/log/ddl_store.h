@@ -94,6 +94,9 @@ extern List *kluster_store_role_entries(uint64 up_to);
 /* Reports the position of this node to the other compute nodes. */
 extern void kluster_store_report(uint64 applied);
 
+/* Has a compute node of the cluster last reported an earlier version of the extension? */
+extern bool kluster_store_has_nodes_before_1_3(void);
+
 /* Names of running compute nodes that have not applied `id`, separated by commas; NULL if there are none. */
 extern char *kluster_store_behind(uint64 id);
 

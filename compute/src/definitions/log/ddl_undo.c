@@ -15,6 +15,7 @@
 #include "base/quote.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "remote/statements/script.h"
 
 /* MySQL errors: the object to drop does not exist. */
 #define COLUMN_IS_GONE 1091
@@ -62,17 +63,11 @@ is_marked(const KlusterIntent *intent)
 static void
 execute_bounded(uint32 shard, const char *sql, bool undoes)
 {
-	KlusterConnection *connection = kluster_ddl_connection(shard);
-	bool converts = undoes && kluster_autocommit_before_ddl;
+	int options = KLUSTER_SCRIPT_CLEANUP | KLUSTER_SCRIPT_UNCHECKED;
 
-	kluster_execute(
-		connection,
-		psprintf("SET SESSION lock_wait_timeout = %d, foreign_key_checks = %d, sql_mode = '%s'; %s",
-				 kluster_ddl_lock_timeout, converts, converts ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE,
-				 sql),
-		NULL);
-	if (converts)
-		kluster_execute(connection, "SET SESSION sql_mode = '" KLUSTER_STRICT_MODE "'", NULL);
+	if (undoes && kluster_autocommit_before_ddl)
+		options |= KLUSTER_SCRIPT_LENIENT;
+	kluster_run_script(shard, sql, options | (kluster_undoes_rows(sql) ? KLUSTER_SCRIPT_WHOLE : 0));
 }
 
 /*
@@ -90,7 +85,10 @@ attempt(const KlusterIntent *intent, const char *sql, bool guarded)
 
 	PG_TRY();
 	{
-		if (!guarded || is_marked(intent))
+		/* The statement may have lost its client, and must not end after its undo. */
+		if (guarded && !kluster_end_statement(intent))
+			done = false;
+		else if (!guarded || is_marked(intent))
 			execute_bounded(intent->shard, sql, guarded);
 	}
 	PG_CATCH();

@@ -18,6 +18,7 @@
 #include "remote/connection.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/contention.h"
+#include "remote/statements/script.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_right.h"
@@ -310,11 +311,7 @@ kluster_work_do(const KlusterWork *todo)
 		remember_step(todo);
 	kluster_fault("ddl_intent");
 	if (todo->sql != NULL)
-		kluster_execute(kluster_ddl_connection(todo->shard),
-						psprintf("SET SESSION lock_wait_timeout = %d, foreign_key_checks = 1,"
-								 " sql_mode = '" KLUSTER_STRICT_MODE "'; %s",
-								 kluster_ddl_lock_timeout, todo->sql),
-						NULL);
+		kluster_run_script(todo->shard, todo->sql, 0);
 	kluster_fault("ddl_shard");
 }
 

@@ -700,6 +700,22 @@ drop_foreign_keys_first(Oid relid, AlterTableStmt *statement, KlusterExecute exe
 	CommandCounterIncrement();
 }
 
+/* As in PostgreSQL, except for partitions: their keys and indexes change in one transaction. */
+static LOCKMODE
+lock_for(const AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
+
+		if (kind == AT_AttachPartition || kind == AT_DetachPartition)
+			return AccessExclusiveLock;
+	}
+	return AlterTableGetLockLevel(statement->cmds);
+}
+
 void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
 {
@@ -710,7 +726,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	/* Checked before the lock, because a waiting lock request already blocks others. */
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
-	LockRelationOid(relid, AccessExclusiveLock);
+	LockRelationOid(relid, lock_for(statement));
 	kluster_track_change_of_all(relid);
 	alteration.known = kluster_known_of_rows(relid);
 	drop_foreign_keys_first(relid, statement, execute);

@@ -37,6 +37,7 @@
 #include "definitions/statements/ddl_database.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_drop.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
 #include "definitions/statements/ddl_event.h"
 #include "definitions/statements/ddl_execute.h"
@@ -670,6 +671,7 @@ log_entry(KlusterLogEntry *entry, const PlannedStmt *written, const char *source
 	if (settled != NULL)
 		entry->source = settled;
 	entry->shard = created_at;
+	entry->settings = kluster_with_decisions(entry->settings);
 	kluster_work_log(entry);
 }
 
@@ -695,6 +697,7 @@ define_and_log(const Call *call)
 	if (log)
 	{
 		kluster_check_temporary_sources(call->planned->utilityStmt);
+		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
 		kluster_work_begin();

@@ -150,7 +150,7 @@ keep_compression(Relation relation, const char *column, const char *method)
 bool
 kluster_keep_definition(Oid relid, const AlterTableCmd *command)
 {
-	Relation relation = relation_open(relid, AccessExclusiveLock);
+	Relation relation = relation_open(relid, NoLock);
 	bool is_kept = true;
 
 	switch (command->subtype)

@@ -30,7 +30,7 @@
 #include "read/deparse.h"
 #include "remote/connection.h"
 #include "table/mirrors.h"
-#include "table/shape_text.h"
+#include "table/shape_change.h"
 #include "types/value.h"
 #include "write/targets.h"
 

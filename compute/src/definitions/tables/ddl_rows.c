@@ -22,6 +22,7 @@
 #include "utils/typcache.h"
 
 #include "base/relation_facts.h"
+#include "constraints/reference_check.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_shards.h"
@@ -68,8 +69,8 @@ kluster_violates(Oid relid, const char *condition)
 							  "");
 }
 
-List *
-kluster_valid_checks(Oid relid, Oid domain)
+static List *
+constraints_of(Oid relid, Oid domain, char kind, bool is_valid)
 {
 	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
 	ScanKeyData keys[2];
@@ -86,12 +87,18 @@ kluster_valid_checks(Oid relid, Oid domain)
 	{
 		Form_pg_constraint form = (Form_pg_constraint) GETSTRUCT(tuple);
 
-		if (form->contype == CONSTRAINT_CHECK && form->convalidated)
+		if (form->contype == kind && form->convalidated == is_valid)
 			checks = lappend_oid(checks, form->oid);
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return checks;
+}
+
+List *
+kluster_valid_checks(Oid relid, Oid domain)
+{
+	return constraints_of(relid, domain, CONSTRAINT_CHECK, true);
 }
 
 static KlusterKnown *
@@ -103,6 +110,8 @@ known_of(Oid relid)
 
 	known->relid = relid;
 	known->checks = kluster_valid_checks(relid, InvalidOid);
+	known->not_valid = list_concat(constraints_of(relid, InvalidOid, CONSTRAINT_CHECK, false),
+								   constraints_of(relid, InvalidOid, CONSTRAINT_FOREIGN, false));
 	known->column_count = columns->natts;
 	known->types = palloc(sizeof(Oid) * (columns->natts + 1));
 	for (int i = 0; i < columns->natts; i++)
@@ -140,13 +149,16 @@ condition_of(Oid relid, Oid constraint)
 	return condition;
 }
 
+/* `is_enforced`: all compute nodes check new rows already, so writers can go on. */
 static void
-check_constraint(Oid relid, Oid constraint)
+check_constraint(Oid relid, Oid constraint, bool is_enforced)
 {
 	Relation relation;
 	const char *name = get_constraint_name(constraint);
+	const char *condition = condition_of(relid, constraint);
 
-	if (!kluster_violates(relid, condition_of(relid, constraint)))
+	if (is_enforced ? read_rows(relid, "1", psprintf("WHERE NOT (%s) LIMIT 1", condition)) == 0
+					: !kluster_violates(relid, condition))
 		return;
 	relation = relation_open(relid, NoLock);
 	ereport(ERROR, (errcode(ERRCODE_CHECK_VIOLATION),
@@ -210,7 +222,12 @@ check_table(const KlusterKnown *known)
 		check_column(known, TupleDescAttr(columns, i));
 	foreach(cell, kluster_valid_checks(known->relid, InvalidOid))
 		if (!list_member_oid(known->checks, lfirst_oid(cell)))
-			check_constraint(known->relid, lfirst_oid(cell));
+			check_constraint(known->relid, lfirst_oid(cell),
+							 list_member_oid(known->not_valid, lfirst_oid(cell)));
+	foreach(cell, constraints_of(known->relid, InvalidOid, CONSTRAINT_FOREIGN, true))
+		if (list_member_oid(known->not_valid, lfirst_oid(cell)) &&
+			!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(lfirst_oid(cell))))
+			kluster_check_all_references(lfirst_oid(cell));
 }
 
 void

@@ -16,7 +16,8 @@
 typedef struct KlusterKnown
 {
 	Oid relid;
-	List *checks; /* OIDs of constraints that they satisfy */
+	List *checks;	 /* OIDs of constraints that they satisfy */
+	List *not_valid; /* OIDs of checks and foreign keys that hold only for new rows */
 	int column_count;
 	Oid *types; /* of the columns */
 } KlusterKnown;

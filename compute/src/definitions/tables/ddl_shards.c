@@ -12,7 +12,9 @@
 
 #include "base/caught.h"
 #include "remote/connection.h"
+#include "remote/statements/script.h"
 #include "definitions/atomic/branch_locks.h"
+#include "definitions/tables/ddl_alter_step.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_retype.h"
@@ -21,6 +23,7 @@
 #include "definitions/log/ddl_store.h"
 #include "definitions/tables/ddl_value.h"
 #include "definitions/log/ddl_work.h"
+#include "constraints/reference_check.h"
 #include "constraints/violation.h"
 #include "base/quote.h"
 #include "remote/connections/settle.h"
@@ -81,10 +84,9 @@ kluster_lock_writers_out(const KlusterTableShape *place)
 	ListCell *cell;
 
 	foreach(cell, kluster_shards_of(place))
-		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)),
-						psprintf("SET SESSION lock_wait_timeout = %d; LOCK TABLES %s READ",
-								 kluster_ddl_lock_timeout, kluster_table_text(place->database, place->table)),
-						NULL);
+		kluster_run_script((uint32) lfirst_int(cell),
+						   psprintf("LOCK TABLES %s READ", kluster_table_text(place->database, place->table)),
+						   0);
 }
 
 static void
@@ -275,6 +277,15 @@ kluster_has_rows(const KlusterTableShape *place)
 	return has_rows(place, place->mirrored ? kluster_first_mirror() : place->shard);
 }
 
+bool
+kluster_is_large(const KlusterTableShape *place)
+{
+	return kluster_has_row(kluster_ddl_connection(place->mirrored ? kluster_first_mirror() : place->shard),
+						   psprintf("SELECT 1 FROM %s LIMIT 1 OFFSET %d",
+									kluster_table_text(place->database, place->table),
+									kluster_small_table_rows));
+}
+
 static void
 check_new_not_null(const KlusterTableShape *before, const KlusterTableShape *after,
 				   const KlusterColumnShape *from, const KlusterColumnShape *to, uint32 shard)
@@ -336,38 +347,105 @@ do_alter(const KlusterWork *alter, Oid relid)
 	PG_END_TRY();
 }
 
+static bool
+is_renamed(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	return strcmp(before->table, after->table) != 0 || strcmp(before->database, after->database) != 0;
+}
+
+/* MySQL can write the mark together with the name. */
+static void
+rename_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
+{
+	char *mark = kluster_work_mark();
+	char *from = kluster_table_text(before->database, before->table);
+	char *to = kluster_table_text(after->database, after->table);
+	const char *database =
+		strcmp(before->database, after->database) == 0 ? "" : ensure_database(shard, after->database);
+	KlusterWork rename = {.shard = shard,
+						  .sql = psprintf("%sALTER TABLE %s RENAME TO %s, COMMENT '%s'", database, from, to,
+										  mark),
+						  .undo =
+							  psprintf("ALTER TABLE %s RENAME TO %s, COMMENT '%s'", to, from,
+									   kluster_work_standing_mark(shard, before->database, before->table)),
+						  .database = after->database,
+						  .table = after->table,
+						  .former_database = before->database,
+						  .former_table = before->table,
+						  .mark = mark};
+
+	if (kluster_work_drops(shard, after->database, after->table))
+		kluster_work_set_aside(shard, after->database, after->table);
+	kluster_work_do(&rename);
+}
+
+/* The keys that are new in `after`. */
+static List *
+added_foreign_keys(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	List *keys = NIL;
+
+	for (int i = 0; i < after->foreign_key_count; i++)
+		if (kluster_shape_foreign_key(before, after->foreign_keys[i].constraint) == NULL)
+			keys = lappend(keys, &after->foreign_keys[i]);
+	return keys;
+}
+
+/* The shard finds out whether a row violates the key, and the compute node describes it. `mark`: of the last step. */
+static void
+check_foreign_keys(const KlusterTableShape *after, const List *keys, uint32 shard, const char *mark)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		const KlusterForeignKeyShape *key = lfirst(cell);
+
+		if (!key->not_valid &&
+			kluster_has_row(kluster_ddl_connection(shard),
+							psprintf("%s /* %s */", kluster_orphans_text(after, key), mark)))
+			kluster_check_all_references(key->constraint);
+	}
+}
+
 static void
 alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
 {
 	KlusterShapeChange change = kluster_shape_change(before, after);
-	char *mark = kluster_work_mark();
-	char *from = kluster_table_text(before->database, before->table);
-	char *to = kluster_table_text(after->database, after->table);
-	KlusterWork alter = {.shard = shard,
-						 .database = after->database,
-						 .table = after->table,
-						 .put_off = change.at_commit,
-						 .doubts = kluster_shape_doubts(before, after)};
+	List *foreign_keys = added_foreign_keys(before, after);
+	KlusterWork alter = {0};
+	ListCell *cell;
 
-	if (strcmp(before->table, after->table) != 0 || strcmp(before->database, after->database) != 0)
+	if (is_renamed(before, after))
+		rename_at_shard(before, after, shard);
+	foreach(cell, change.steps)
 	{
-		alter.former_database = before->database;
-		alter.former_table = before->table;
+		alter = kluster_alter_step(after, shard, lfirst(cell));
+		/* MySQL would copy the table to check its rows. */
+		if (foreign_keys != NIL)
+			alter.sql = psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1",
+								 alter.sql);
+		if (lnext(change.steps, cell) == NULL)
+		{
+			alter.put_off = change.at_commit;
+			alter.doubts = kluster_shape_doubts(before, after);
+		}
+		do_alter(&alter, after->relid);
 	}
-	if (change.now != NULL)
+	check_foreign_keys(after, foreign_keys, shard, alter.mark);
+}
+
+static bool
+changes_types(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	for (int i = 0; i < after->column_count; i++)
 	{
-		alter.mark = mark;
-		alter.sql = psprintf("ALTER TABLE %s %s, COMMENT '%s'", from, change.now, mark);
-		if (change.then != NULL)
-			alter.sql = psprintf("%s; ALTER TABLE %s %s", alter.sql, to, change.then);
-		alter.undo = psprintf("ALTER TABLE %s %s, COMMENT '%s'", to, change.back,
-							  kluster_work_standing_mark(shard, before->database, before->table));
+		const KlusterColumnShape *from = kluster_shape_column(before, after->columns[i].number);
+
+		if (from != NULL && strcmp(from->type, after->columns[i].type) != 0)
+			return true;
 	}
-	if (strcmp(before->database, after->database) != 0)
-		alter.sql = psprintf("%s%s", ensure_database(shard, after->database), alter.sql);
-	if (alter.former_table != NULL && kluster_work_drops(shard, after->database, after->table))
-		kluster_work_set_aside(shard, after->database, after->table);
-	do_alter(&alter, after->relid);
+	return false;
 }
 
 void
@@ -380,14 +458,14 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 	foreach(cell, kluster_shards_of(before))
 	{
 		uint32 shard = (uint32) lfirst_int(cell);
-		KlusterShapeChange change;
 
 		kluster_name_foreign_keys(before, after, shard, kluster_work_mark);
-		change = kluster_shape_change(before, after);
-		if (change.now == NULL && change.at_commit == NULL)
+		if (kluster_shape_change(before, after).steps == NIL && !is_renamed(before, after))
 			continue;
 		kluster_refuse_if_moving(before, after);
 		kluster_free_for_ddl(shard, before, after);
+		if (foreach_current_index(cell) == 0)
+			after->is_large = changes_types(before, after) && kluster_is_large(before);
 		check_columns(before, after, shard);
 		alter_at_shard(before, after, shard);
 	}

@@ -1,0 +1,33 @@
+/*
+ * ddl_decision.h: what a statement has decided from the rows on the shards, as a part of its entry in the log.
+ *
+ * Other compute nodes apply an entry later, maybe years later, and must come to the same catalogs. Entries of earlier
+ * versions have no decisions. A compute node of an earlier version cannot apply an entry that has some.
+ */
+#ifndef KLUSTER_DDL_DECISION_H
+#define KLUSTER_DDL_DECISION_H
+
+#include "postgres.h"
+
+/* The name among the settings of an entry (ddl_session.h). */
+#define KLUSTER_DECIDED "decided"
+
+/* Call it before a statement is executed or applied. */
+extern void kluster_forget_decisions(void);
+
+/* Can all compute nodes apply decisions? Not for an entry of the log. */
+extern bool kluster_may_decide(void);
+
+/* Records a decision of the running statement. */
+extern void kluster_decide(const char *decision);
+
+/* Has the running statement, or the entry that is being applied, this decision? */
+extern bool kluster_is_decided(const char *decision);
+
+/* The settings of an entry together with the decisions. */
+extern const char *kluster_with_decisions(const char *settings);
+
+/* Reads one of them from an entry. */
+extern void kluster_read_decision(const char *value);
+
+#endif

@@ -1,0 +1,25 @@
+/*
+ * script.h: runs DDL on a shard, so that it keeps other sessions waiting as little as MySQL allows.
+ *
+ * A script consists of statements, separated by "; ".
+ *
+ * - An ALTER TABLE that names no ALGORITHM gets the cheapest ALGORITHM and LOCK that MySQL accepts for it.
+ * - A statement that waits for a metadata lock makes all later statements on its table wait. So it is interrupted after a
+ *   moment, and repeated after a pause.
+ * - A SELECT is a question. If it returns a number, so many of the next statements are skipped. A script with a question
+ *   must be written so that it can start again at any point. It does so after a failover.
+ */
+#ifndef KLUSTER_SCRIPT_H
+#define KLUSTER_SCRIPT_H
+
+#include "postgres.h"
+
+/* Options. */
+#define KLUSTER_SCRIPT_UNCHECKED 0x01 /* without foreign_key_checks */
+#define KLUSTER_SCRIPT_LENIENT 0x02	  /* values that do not fit are converted */
+#define KLUSTER_SCRIPT_CLEANUP 0x04	  /* undoes or completes a statement, so lock_timeout does not apply */
+#define KLUSTER_SCRIPT_WHOLE 0x08	  /* a transaction, which is sent as it is */
+
+extern void kluster_run_script(uint32 shard, const char *script, int options);
+
+#endif

@@ -1,0 +1,552 @@
+/*
+ * shape_change.c: the clauses of ALTER TABLE that lead from one shape to another.
+ *
+ * MySQL manual, "Online DDL Operations", says which clauses need no rebuild.
+ */
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "base/quote.h"
+#include "table/shape_change.h"
+#include "table/shape_foreign_key.h"
+#include "table/shape_text.h"
+
+/* A varchar with fewer characters stores its length in one byte, and all others in two. */
+#define LONG_VARCHAR 64
+
+/* What an index of InnoDB holds: 3072 bytes. A column with a fixed size is counted as SMALL_CHARACTERS. */
+#define KEY_CHARACTERS 768
+#define SMALL_CHARACTERS 8
+
+/* The kinds of clauses, in the order of their steps. */
+typedef enum Stage
+{
+	DROP_KEYS,
+	WIDEN_COLUMNS,
+	RENAME_COLUMNS,
+	ADD_COLUMNS,
+	ADD_KEYS,
+	STAGES
+} Stage;
+
+typedef struct Clauses
+{
+	StringInfoData now;
+	StringInfoData then;
+	StringInfoData back;
+} Clauses;
+
+typedef struct Change
+{
+	const KlusterTableShape *before;
+	const KlusterTableShape *after;
+	const KlusterKeyShape **successors; /* for each key of `before`, the same one in `after`; NULL: none */
+	bool is_one_step;
+	Clauses stages[STAGES];
+	StringInfoData at_commit;
+} Change;
+
+static Clauses *
+clauses_of(Change *change, Stage stage)
+{
+	return &change->stages[change->is_one_step ? 0 : stage];
+}
+
+/* Begins the next clause with `words`. */
+static StringInfo
+clause(StringInfo out, const char *words)
+{
+	appendStringInfo(out, "%s%s", out->len > 0 ? ", " : "", words);
+	return out;
+}
+
+static void
+named_clause(StringInfo out, const char *words, const char *name)
+{
+	kluster_append_identifier(clause(out, words), name);
+}
+
+/* `words`: RENAME COLUMN or RENAME INDEX, with a blank. */
+static void
+rename_both_ways(Clauses *clauses, const char *words, const char *from, const char *to)
+{
+	named_clause(&clauses->now, words, from);
+	appendStringInfoString(&clauses->now, " TO ");
+	kluster_append_identifier(&clauses->now, to);
+	named_clause(&clauses->back, words, to);
+	appendStringInfoString(&clauses->back, " TO ");
+	kluster_append_identifier(&clauses->back, from);
+}
+
+/* Columns */
+
+static int
+varchar_length(const char *type)
+{
+	int length;
+
+	return sscanf(type, "varchar(%d)", &length) == 1 ? length : -1;
+}
+
+static bool
+widens_in_place(const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	int old = varchar_length(from->type);
+	int new = varchar_length(to->type);
+
+	return old >= 0 && new > old && (old >= LONG_VARCHAR) == (new >= LONG_VARCHAR);
+}
+
+bool
+kluster_rewrites_column(const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	return to->is_replaced || from->not_null != to->not_null ||
+		   (strcmp(from->type, to->type) != 0 && !widens_in_place(from, to));
+}
+
+/* The default of these types must be an expression, for which MySQL copies the table. */
+static bool
+takes_no_literal(const char *type)
+{
+	return strcmp(type, "longtext") == 0 || strcmp(type, "longblob") == 0 || strcmp(type, "json") == 0;
+}
+
+/* Do existing rows get the value without any default? */
+static bool
+is_implicit(const KlusterColumnShape *column)
+{
+	return column->initial == NULL ||
+		   (column->not_null && takes_no_literal(column->type) &&
+			(strcmp(column->initial, "''") == 0 || strcmp(column->initial, "X''") == 0));
+}
+
+bool
+kluster_rewrites_for_column(const KlusterColumnShape *added)
+{
+	return takes_no_literal(added->type) && !is_implicit(added);
+}
+
+static void
+redefine_column(StringInfo out, const char *name, const KlusterColumnShape *to)
+{
+	named_clause(out, "CHANGE COLUMN ", name);
+	appendStringInfoChar(out, ' ');
+	kluster_append_column_definition(out, to, to->not_null);
+}
+
+static void
+change_column(Change *change, const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	Clauses *clauses = clauses_of(change, WIDEN_COLUMNS);
+
+	if (strcmp(from->type, to->type) == 0 && from->not_null == to->not_null)
+	{
+		if (strcmp(from->name, to->name) != 0)
+			rename_both_ways(clauses_of(change, RENAME_COLUMNS), "RENAME COLUMN ", from->name, to->name);
+		return;
+	}
+	redefine_column(&clauses->now, from->name, to);
+	/* MySQL copies the table for a shorter varchar. A longer one does no harm: PostgreSQL checks the length. */
+	if (change->is_one_step || !change->after->is_large || strcmp(from->name, to->name) != 0)
+		redefine_column(&clauses->back, to->name, from);
+}
+
+char *
+kluster_retired_name(const KlusterTableShape *after, const KlusterColumnShape *column)
+{
+	return psprintf("kluster_dropped_%d_%u", column->number, after->command);
+}
+
+static const char *
+any_default(const KlusterColumnShape *column)
+{
+	if (takes_no_literal(column->type))
+		return "('0')";
+	return column->form == KLUSTER_LABEL ? "''" : kluster_any_literal(column->form, column->base_type);
+}
+
+/*
+ * A dropped column is removed at the commit. Until then it must not affect rows without it, or another column with the same
+ * name. A default does this without the rebuild that NULL needs.
+ */
+static void
+retire_column(Change *change, const KlusterColumnShape *column)
+{
+	Clauses *clauses = clauses_of(change, RENAME_COLUMNS);
+	KlusterColumnShape retired = *column;
+
+	retired.name = kluster_retired_name(change->after, column);
+	retired.not_null = column->not_null && !change->is_one_step;
+	named_clause(&change->at_commit, "DROP COLUMN ", retired.name);
+	if (!column->not_null)
+	{
+		rename_both_ways(clauses, "RENAME COLUMN ", column->name, retired.name);
+		return;
+	}
+	redefine_column(&clauses->now, column->name, &retired);
+	if (retired.not_null)
+		appendStringInfo(&clauses->now, " DEFAULT %s", any_default(column));
+	redefine_column(&clauses->back, retired.name, column);
+}
+
+/* Jobs create tables from the text of SHOW CREATE TABLE, which does not show every literal as it was. */
+static bool
+is_shown_unchanged(const char *literal)
+{
+	return literal[0] != 'X' && strcmp(kluster_for_definition(literal), literal) == 0;
+}
+
+/* MySQL does not take TIMESTAMP'…' and the like as a default. */
+static const char *
+without_type(const KlusterColumnShape *column)
+{
+	const char *literal = column->initial;
+
+	return strncmp(literal, "TIME", 4) == 0 || strncmp(literal, "DATE", 4) == 0 ? strchr(literal, '\'')
+																				: literal;
+}
+
+/* The default is only for the rows that are there. */
+static void
+add_column(Change *change, const KlusterColumnShape *column)
+{
+	Clauses *clauses = clauses_of(change, ADD_COLUMNS);
+	bool is_literal = !takes_no_literal(column->type);
+
+	kluster_append_column_definition(clause(&clauses->now, "ADD COLUMN "), column, column->not_null);
+	named_clause(&clauses->back, "DROP COLUMN ", column->name);
+	if (is_implicit(column))
+		return;
+	if (is_literal)
+		appendStringInfo(&clauses->now, " DEFAULT %s", without_type(column));
+	else
+		appendStringInfo(&clauses->now, " DEFAULT (%s)", kluster_for_definition(column->initial));
+	if (!column->is_filled && (!is_literal || is_shown_unchanged(column->initial)))
+		return;
+	named_clause(&clauses->then, "ALTER COLUMN ", column->name);
+	appendStringInfoString(&clauses->then, column->not_null ? " DROP DEFAULT" : " SET DEFAULT NULL");
+}
+
+static void
+compare_columns(Change *change)
+{
+	const KlusterTableShape *before = change->before;
+	const KlusterTableShape *after = change->after;
+
+	for (int i = 0; i < before->column_count; i++)
+	{
+		const KlusterColumnShape *new = kluster_shape_column(after, before->columns[i].number);
+
+		if (new == NULL || new->is_replaced)
+			retire_column(change, &before->columns[i]);
+		else
+			change_column(change, &before->columns[i], new);
+	}
+	for (int i = 0; i < after->column_count; i++)
+		if (kluster_shape_column(before, after->columns[i].number) == NULL || after->columns[i].is_replaced)
+			add_column(change, &after->columns[i]);
+}
+
+/* Adds or drops the column of a table without columns. */
+static void
+compare_emptiness(Change *change)
+{
+	Clauses *clauses = clauses_of(change, ADD_COLUMNS);
+	bool was_empty = change->before->column_count == 0;
+
+	if (was_empty == (change->after->column_count == 0))
+		return;
+	named_clause(was_empty ? &clauses->now : &clauses->back, "DROP COLUMN ", KLUSTER_NO_COLUMN);
+	clause(was_empty ? &clauses->back : &clauses->now, "ADD COLUMN " KLUSTER_NO_COLUMN_TEXT);
+}
+
+/* Keys */
+
+static const KlusterKeyShape *
+key_of(const KlusterTableShape *shape, Oid index)
+{
+	for (int i = 0; i < shape->key_count; i++)
+		if (shape->keys[i].index == index)
+			return &shape->keys[i];
+	return NULL;
+}
+
+static const KlusterKeyShape *
+predecessor_of(const Change *change, const KlusterKeyShape *key)
+{
+	for (int i = 0; i < change->before->key_count; i++)
+		if (change->successors[i] == key)
+			return &change->before->keys[i];
+	return NULL;
+}
+
+static bool
+same_text(const char *one, const char *other)
+{
+	return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
+}
+
+/* MySQL does not rename the columns in the expressions of an index. */
+static bool
+same_expressions(const KlusterKeyShape *old, const KlusterKeyShape *new)
+{
+	for (int i = 0; i < old->column_count; i++)
+		if (!same_text(old->expressions[i], new->expressions[i]))
+			return false;
+	return same_text(old->condition, new->condition);
+}
+
+/*
+ * Can the shard keep its index for a key that the catalogs have got anew, as for USING INDEX or a longer varchar? An index on
+ * complete values stays one when a column is widened.
+ */
+static bool
+can_keep(const Change *change, const KlusterKeyShape *old, const KlusterKeyShape *new)
+{
+	int characters = 0;
+	bool is_widened = false;
+
+	if (old->primary != new->primary || old->unique != new->unique || old->deferrable != new->deferrable ||
+		old->column_count != new->column_count || old->condition != NULL || new->condition != NULL)
+		return false;
+	for (int i = 0; i < old->column_count; i++)
+	{
+		const KlusterColumnShape *from = kluster_shape_column(change->before, old->columns[i]);
+		const KlusterColumnShape *to = kluster_shape_column(change->after, new->columns[i]);
+
+		if (from == NULL || to == NULL || from->number != to->number ||
+			old->descending[i] != new->descending[i] || kluster_rewrites_column(from, to))
+			return false;
+		is_widened = is_widened || widens_in_place(from, to);
+		characters += takes_no_literal(to->type) ? kluster_key_prefix(new, to->type)
+												 : Max(varchar_length(to->type), SMALL_CHARACTERS);
+	}
+	return !is_widened || characters <= KEY_CHARACTERS;
+}
+
+static void
+find_successors(Change *change)
+{
+	const KlusterTableShape *before = change->before;
+	const KlusterTableShape *after = change->after;
+
+	change->successors = palloc0(sizeof(KlusterKeyShape *) * (before->key_count + 1));
+	for (int i = 0; i < before->key_count; i++)
+	{
+		const KlusterKeyShape *old = &before->keys[i];
+		const KlusterKeyShape *same = key_of(after, old->index);
+
+		if (same != NULL && same_expressions(old, same))
+			change->successors[i] = same;
+		for (int k = 0; same == NULL && change->successors[i] == NULL && k < after->key_count; k++)
+		{
+			const KlusterKeyShape *new = &after->keys[k];
+
+			if (key_of(before, new->index) == NULL && predecessor_of(change, new) == NULL &&
+				can_keep(change, old, new))
+				change->successors[i] = new;
+		}
+	}
+}
+
+static void
+drop_key(StringInfo out, const KlusterKeyShape *key)
+{
+	if (key->primary)
+		clause(out, "DROP PRIMARY KEY");
+	else
+		named_clause(out, "DROP INDEX ", key->name);
+}
+
+/* A deferrable key is unique at first, so that MySQL checks the existing rows. Then it becomes an ordinary index. */
+static void
+add_key(Change *change, const KlusterKeyShape *key)
+{
+	Clauses *clauses = clauses_of(change, ADD_KEYS);
+	KlusterKeyShape checked = *key;
+
+	/* The same key with other expressions has been checked. */
+	checked.deferrable = key->deferrable && key_of(change->before, key->index) != NULL;
+	kluster_append_key_definition(clause(&clauses->now, "ADD "), change->after, &checked);
+	drop_key(&clauses->back, key);
+	if (checked.deferrable == key->deferrable)
+		return;
+	drop_key(&clauses->then, key);
+	kluster_append_key_definition(clause(&clauses->then, "ADD "), change->after, key);
+}
+
+static void
+compare_keys(Change *change)
+{
+	Clauses *clauses = clauses_of(change, DROP_KEYS);
+
+	for (int i = 0; i < change->before->key_count; i++)
+	{
+		const KlusterKeyShape *old = &change->before->keys[i];
+		const KlusterKeyShape *new = change->successors[i];
+
+		if (new == NULL)
+		{
+			drop_key(&clauses->now, old);
+			kluster_append_key_definition(clause(&clauses->back, "ADD "), change->before, old);
+		}
+		else if (!old->primary && strcmp(old->name, new->name) != 0)
+			rename_both_ways(clauses, "RENAME INDEX ", old->name, new->name);
+	}
+	for (int i = 0; i < change->after->key_count; i++)
+		if (predecessor_of(change, &change->after->keys[i]) == NULL)
+			add_key(change, &change->after->keys[i]);
+}
+
+/* A table has the hidden key as long as it has no primary key. */
+static void
+compare_hidden_key(Change *change)
+{
+	Clauses *clauses = clauses_of(change, ADD_KEYS);
+	bool had = !change->before->has_primary;
+
+	if (had == !change->after->has_primary)
+		return;
+	named_clause(had ? &clauses->now : &clauses->back, "DROP COLUMN ", KLUSTER_ROW_ID);
+	clause(had ? &clauses->back : &clauses->now, "ADD COLUMN " KLUSTER_ROW_ID_TEXT);
+}
+
+/* Foreign keys */
+
+/* Adds a foreign key with its own index, if it needs one. */
+static void
+add_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key)
+{
+	if (kluster_needs_index(shape, key))
+		kluster_append_own_index(clause(out, "ADD "), shape, key);
+	kluster_append_foreign_key(clause(out, "ADD "), shape, key);
+}
+
+static void
+drop_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key)
+{
+	named_clause(out, "DROP FOREIGN KEY ", key->name);
+	if (kluster_needs_index(shape, key))
+		named_clause(out, "DROP INDEX ", key->name);
+}
+
+/*
+ * An unchanged foreign key needs its own index when the last other suitable one is dropped. It no longer needs it when there is
+ * another one.
+ */
+static void
+compare_own_index(Change *change, const KlusterForeignKeyShape *key)
+{
+	bool had = kluster_needs_index(change->before, key);
+	Clauses *clauses = clauses_of(change, had ? ADD_KEYS : DROP_KEYS);
+
+	if (had == kluster_needs_index(change->after, key) || key->name == NULL)
+		return;
+	named_clause(had ? &clauses->now : &clauses->back, "DROP INDEX ", key->name);
+	kluster_append_own_index(clause(had ? &clauses->back : &clauses->now, "ADD "),
+							 had ? change->before : change->after, key);
+}
+
+static void
+compare_foreign_keys(Change *change)
+{
+	const KlusterTableShape *before = change->before;
+	const KlusterTableShape *after = change->after;
+
+	for (int i = 0; i < before->foreign_key_count; i++)
+	{
+		const KlusterForeignKeyShape *old = &before->foreign_keys[i];
+
+		/* If the foreign key has no name, somebody has dropped it in MySQL, and there is nothing to do. */
+		if (kluster_shape_foreign_key(after, old->constraint) != NULL)
+			compare_own_index(change, old);
+		else if (old->name != NULL)
+		{
+			drop_foreign_key(&clauses_of(change, DROP_KEYS)->now, before, old);
+			add_foreign_key(&clauses_of(change, DROP_KEYS)->back, before, old);
+		}
+	}
+	for (int i = 0; i < after->foreign_key_count; i++)
+	{
+		const KlusterForeignKeyShape *new = &after->foreign_keys[i];
+
+		if (kluster_shape_foreign_key(before, new->constraint) != NULL)
+			continue;
+		add_foreign_key(&clauses_of(change, ADD_KEYS)->now, after, new);
+		drop_foreign_key(&clauses_of(change, ADD_KEYS)->back, after, new);
+	}
+}
+
+/* Steps */
+
+static bool
+needs_one_step(const Change *change)
+{
+	const KlusterTableShape *before = change->before;
+	const KlusterTableShape *after = change->after;
+	bool drops_key = false;
+	bool adds_key = false;
+
+	for (int i = 0; i < after->column_count; i++)
+	{
+		const KlusterColumnShape *to = &after->columns[i];
+		const KlusterColumnShape *from = kluster_shape_column(before, to->number);
+
+		if (from == NULL ? kluster_rewrites_for_column(to) : from != to && kluster_rewrites_column(from, to))
+			return true;
+	}
+	for (int i = 0; i < before->key_count; i++)
+	{
+		if (change->successors[i] == NULL && before->keys[i].primary)
+			return true;
+		drops_key = drops_key || change->successors[i] == NULL;
+	}
+	for (int i = 0; i < after->key_count; i++)
+		adds_key = adds_key || predecessor_of(change, &after->keys[i]) == NULL;
+	/* A foreign key cannot be without an index between two steps. */
+	return before->has_primary != after->has_primary ||
+		   (drops_key && adds_key && after->foreign_key_count > 0);
+}
+
+static char *
+text_or_null(const StringInfoData *clauses)
+{
+	return clauses->len > 0 ? clauses->data : NULL;
+}
+
+KlusterShapeChange
+kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	Change change = {.before = before, .after = after};
+	KlusterShapeChange result = {NIL, NULL};
+
+	for (int i = 0; i < STAGES; i++)
+	{
+		initStringInfo(&change.stages[i].now);
+		initStringInfo(&change.stages[i].then);
+		initStringInfo(&change.stages[i].back);
+	}
+	initStringInfo(&change.at_commit);
+	find_successors(&change);
+	change.is_one_step = needs_one_step(&change);
+	compare_keys(&change);
+	compare_foreign_keys(&change);
+	compare_hidden_key(&change);
+	compare_columns(&change);
+	compare_emptiness(&change);
+	for (int i = 0; i < STAGES; i++)
+	{
+		KlusterShapeStep *step;
+
+		if (change.stages[i].now.len == 0)
+			continue;
+		step = palloc(sizeof(KlusterShapeStep));
+		step->now = change.stages[i].now.data;
+		step->then = text_or_null(&change.stages[i].then);
+		step->back = text_or_null(&change.stages[i].back);
+		result.steps = lappend(result.steps, step);
+	}
+	result.at_commit = text_or_null(&change.at_commit);
+	return result;
+}

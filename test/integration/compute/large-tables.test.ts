@@ -1,0 +1,178 @@
+import type { Client } from 'pg';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import {
+  openIntents,
+  rowsAt,
+  startSecondComputeNode,
+  type SecondComputeNode,
+} from '../../support/second-compute-node.ts';
+
+/** Changes of a table that must not copy it, or must not stop its writers. */
+
+let node: ComputeNode;
+let other: SecondComputeNode;
+let one: Client;
+
+const rows = 2000;
+const patiently = { timeout: 20_000 };
+
+beforeAll(async () => {
+  node = await startComputeNode(15_631);
+  one = await node.session();
+  other = await startSecondComputeNode(node, 2, 15_632);
+  await one.query('CREATE TABLE kind (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO kind VALUES (1)');
+  const reported = `SELECT 1 FROM kluster_all_ddl_progress WHERE comp_id = 2 AND op_id > 0`;
+  while ((await rowsAt(node, 'metadata', reported)).length === 0) await one.query('SELECT pg_sleep(0.05)');
+});
+
+async function createItems(): Promise<void> {
+  await one.query(`CREATE TABLE item (id int PRIMARY KEY, n int NOT NULL, kind int, maker int, code varchar(20) UNIQUE,
+      label varchar(20) NOT NULL, price numeric(6,2), body text NOT NULL) WITH (shard = 1);
+    CREATE INDEX ON item (kind)`);
+  await one.query(
+    `INSERT INTO item SELECT id, id, 1, 1, id, id, 1, id FROM generate_series(1, ${String(rows)}) AS id`,
+  );
+  onTestFinished(async () => {
+    await one.query('DROP TABLE item');
+  });
+}
+
+/** InnoDB gives a table and its indexes new ids when it builds them. */
+async function builtIndexes(): Promise<readonly string[]> {
+  const found = await rowsAt(
+    node,
+    1,
+    `SELECT INDEX_ID FROM information_schema.INNODB_INDEXES JOIN information_schema.INNODB_TABLES AS t USING (TABLE_ID)
+      WHERE t.NAME LIKE '%/item%' ORDER BY 1`,
+  );
+  return found.map((row) => String(row['INDEX_ID']));
+}
+
+async function rowsRead(): Promise<number> {
+  const [row] = await rowsAt(
+    node,
+    1,
+    "SELECT VARIABLE_VALUE AS n FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Innodb_rows_read'",
+  );
+  return Number(row?.['n']);
+}
+
+const column = async (session: Client, statement: string): Promise<unknown[]> =>
+  (await session.query({ text: statement, rowMode: 'array' })).rows.map((row: unknown[]) => row[0]);
+
+/** How many statements the shard has been told to interrupt. */
+async function interruptions(): Promise<number> {
+  const [row] = await rowsAt(node, 1, "SHOW GLOBAL STATUS LIKE 'Com_kill'");
+  return Number(row?.['Value']);
+}
+
+const instantChanges = [
+  'ADD a int',
+  "ADD flag boolean NOT NULL DEFAULT false, ADD seen timestamptz DEFAULT now(), ADD word varchar(9) DEFAULT $$it's$$",
+  "ADD empty text NOT NULL DEFAULT ''",
+  'RENAME a TO b',
+  'ALTER b SET DEFAULT 1',
+  'ALTER flag DROP DEFAULT, DROP flag, DROP empty, ADD flag int',
+  'ALTER label TYPE varchar(40)',
+  'RENAME CONSTRAINT item_code_key TO one_code',
+  'ADD CHECK (n < 0 OR id > 2000) NOT VALID',
+  'ADD FOREIGN KEY (kind) REFERENCES kind NOT VALID',
+  'ADD FOREIGN KEY (maker) REFERENCES kind NOT VALID',
+  'RENAME TO items',
+];
+
+test('what PostgreSQL does without reading the table reads no shard, nor does its rollback', async () => {
+  await createItems();
+  const [built, read] = [await builtIndexes(), await rowsRead()];
+  const costly: string[] = [];
+  for (const change of instantChanges)
+    for (const end of ['ROLLBACK', 'COMMIT']) {
+      await one.query(`BEGIN; ALTER TABLE item ${change}; ${end}`);
+      if ((await builtIndexes()).join() !== built.join()) costly.push(`${change}; ${end}`);
+    }
+  await one.query('ALTER TABLE items RENAME TO item');
+  expect(costly.slice(0, 1)).toEqual([]);
+  // Two of the changes read up to kluster.small_table_rows, to learn whether the table is large.
+  expect((await rowsRead()) - read).toBeLessThan(4 * rows);
+  const two = await other.session();
+  await two.query("INSERT INTO item (id, n, label, body, kind, maker) VALUES (9001, 1, '', '', 1, 1)");
+  for (const values of ['2, 1', '1, 2'])
+    await expect(
+      two.query(`INSERT INTO item (id, n, label, body, kind, maker) VALUES (9002, 1, '', '', ${values})`),
+    ).rejects.toMatchObject({ code: '23503' });
+  expect(await column(two, "SELECT count(*)::int FROM item WHERE word = 'it''s'")).toEqual([rows + 1]);
+  expect(await openIntents(node)).toBe(0);
+});
+
+test('a constraint USING INDEX keeps the index of the shard', async () => {
+  await createItems();
+  await one.query('CREATE UNIQUE INDEX CONCURRENTLY by_n ON item (n)');
+  const built = await builtIndexes();
+  await one.query('ALTER TABLE item ADD CONSTRAINT one_n UNIQUE USING INDEX by_n');
+  expect(await builtIndexes()).toEqual(built);
+  await expect(one.query('UPDATE item SET n = 1')).rejects.toMatchObject({ constraint: 'one_n' });
+});
+
+test('writers go on while an index waits for a running transaction', async () => {
+  await createItems();
+  const [running, writers] = [await other.session(), [await node.session(), await other.session()]];
+  await running.query('BEGIN; UPDATE item SET n = 0 WHERE id = 1');
+  const before = await interruptions();
+  const created = one.query('CREATE INDEX CONCURRENTLY by_n ON item (n)');
+  await expect.poll(interruptions, patiently).toBeGreaterThan(before);
+  for (const writer of writers) await writer.query('UPDATE item SET n = n + 1 WHERE id = 2');
+  await running.query('COMMIT');
+  await created;
+  expect(await column(running, "SELECT count(*)::int FROM pg_indexes WHERE indexname = 'by_n'")).toEqual([1]);
+});
+
+test.each([
+  { how: 'lock_timeout', code: '55P03' },
+  { how: 'statement_timeout', code: '57014' },
+])('$how ends an index that waits, and leaves nothing behind', async ({ how, code }) => {
+  await createItems();
+  const [running, session] = [await other.session(), await node.session()];
+  const built = await builtIndexes();
+  await running.query('BEGIN; UPDATE item SET n = 0 WHERE id = 1');
+  await session.query(`SET ${how} = 500`);
+  await expect(session.query('CREATE INDEX CONCURRENTLY ON item (n)')).rejects.toMatchObject({ code });
+  await running.query('COMMIT');
+  expect(await builtIndexes()).toEqual(built);
+  expect(await openIntents(node)).toBe(0);
+});
+
+test('VALIDATE CONSTRAINT does not wait for writers, and they do not wait for it', async () => {
+  await createItems();
+  await one.query(`ALTER TABLE item ADD CONSTRAINT counted CHECK (n > 0) NOT VALID,
+    ADD CONSTRAINT known FOREIGN KEY (kind) REFERENCES kind NOT VALID`);
+  const [running, writer] = [await other.session(), await node.session()];
+  await running.query('BEGIN; UPDATE item SET n = 5 WHERE id = 1');
+  await one.query('BEGIN; ALTER TABLE item VALIDATE CONSTRAINT counted, VALIDATE CONSTRAINT known');
+  await writer.query('UPDATE item SET n = 5 WHERE id = 2');
+  await running.query('INSERT INTO kind VALUES (2); UPDATE item SET kind = 2 WHERE id = 3');
+  await one.query('COMMIT');
+  await running.query('ROLLBACK');
+  const validated = "SELECT bool_and(convalidated) FROM pg_constraint WHERE conrelid = 'item'::regclass";
+  expect(await column(running, validated)).toEqual([true]);
+});
+
+test('an index is built again when its shard ends the session', async () => {
+  await createItems();
+  const running = await other.session();
+  await running.query('BEGIN; UPDATE item SET n = 0 WHERE id = 1');
+  const created = one.query('CREATE INDEX CONCURRENTLY by_n ON item (n)');
+  const waiting = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER TABLE%'";
+  await expect
+    .poll(async () => {
+      const found = await rowsAt(node, 1, waiting);
+      for (const { ID: id } of found) await rowsAt(node, 1, `KILL ${String(id)}`);
+      return found.length;
+    }, patiently)
+    .toBe(1);
+  await running.query('COMMIT');
+  await created;
+  expect(
+    await rowsAt(node, 1, "SELECT 1 FROM information_schema.STATISTICS WHERE INDEX_NAME = 'by_n'"),
+  ).toHaveLength(1);
+});
