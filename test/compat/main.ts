@@ -13,7 +13,8 @@ const suites = [django, sqlalchemy];
  * Tests that others wrote, on a compute node beside a plain server.
  *
  * `npm run compat [-- --record] [--details <directory>] [<test>…]`: PostgreSQL's regression tests. Fails when a statement
- * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts. With `--suite isolation`: the same for its isolation specs.
+ * has a worse verdict than in `verdicts.json`. `--record` replaces these verdicts. With `--suite isolation`: the same for its isolation specs,
+ * on one compute node and on two; `--nodes 1` or `--nodes 2` runs only one of these.
  *
  * `npm run compat -- --suite mappers [<mapper>…]`: small applications with TypeORM, Sequelize and Drizzle.
  *
@@ -25,6 +26,7 @@ async function main(): Promise<void> {
     options: {
       record: { type: 'boolean', default: false },
       details: { type: 'string' },
+      nodes: { type: 'string' },
       suite: { type: 'string' },
     },
     allowPositionals: true,
@@ -33,7 +35,7 @@ async function main(): Promise<void> {
   if (details !== undefined) await mkdir(details, { recursive: true });
   const order = { chosen, records: values.record, details };
   if (values.suite === undefined) return runRegression(order);
-  if (values.suite === 'isolation') return runIsolation(order);
+  if (values.suite === 'isolation') return runIsolation(order, values.nodes);
   if (values.suite === 'mappers') return runMappers(chosen);
   const suite = suites.find(({ name }) => name === values.suite);
   if (suite === undefined)

@@ -73,3 +73,9 @@ export const isolationRecords = new Records(
   isolationVerdicts,
   'permutation',
 );
+/** With the sessions spread over two compute nodes. */
+export const spreadRecords = new Records(
+  'test/compat/isolation/verdicts-two-nodes.json',
+  isolationVerdicts,
+  'permutation',
+);

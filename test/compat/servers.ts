@@ -4,10 +4,15 @@ import { Client } from 'pg';
 import { withWorkspace } from '../../bench/support/workspace.ts';
 import { engineUser } from '../../src/engines/installation/installation.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
-import { startComputeEngines } from '../support/compute-engines.ts';
+import {
+  computeNodeSettings,
+  joinComputeNode,
+  startComputeEngines,
+  type ComputeEngines,
+} from '../support/compute-engines.ts';
 import { startPostgresIn } from '../support/postgres-process.ts';
 
-const ports = { compute: 25_701, plain: 25_702 };
+const ports = { compute: 25_701, plain: 25_702, second: 25_703 };
 
 /** A compute node over two shards, and the same PostgreSQL without the extension. */
 export interface Compared<Server> {
@@ -15,20 +20,44 @@ export interface Compared<Server> {
   readonly compute: Server;
 }
 
+async function serverDirectory(directory: string, name: string): Promise<string> {
+  const [owner, made] = [await engineUser(), join(directory, name)];
+  await mkdir(made);
+  await chown(made, owner.uid, owner.gid);
+  return made;
+}
+
+/** Adds a compute node to the cluster for the time of `work`. */
+export async function withSecondComputeNode(
+  engines: ComputeEngines,
+  directory: string,
+  work: (second: SqlAddress) => Promise<void>,
+): Promise<void> {
+  const place = { hostaddr: '127.0.0.1', port: ports.second };
+  const second = await startPostgresIn(
+    await serverDirectory(directory, 'second'),
+    place,
+    await computeNodeSettings(),
+  );
+  try {
+    await joinComputeNode(engines, second.address, 2);
+    await work(second.address);
+  } finally {
+    await second.stop();
+  }
+}
+
 /** Starts both servers in a new directory, and ends them after `work`. */
 export async function withServers(
-  work: (servers: Compared<SqlAddress>, directory: string) => Promise<void>,
+  work: (servers: Compared<SqlAddress>, directory: string, engines: ComputeEngines) => Promise<void>,
 ): Promise<void> {
   await withWorkspace([], async (directory) => {
-    const owner = await engineUser();
-    const plainDirectory = join(directory, 'plain');
-    await mkdir(plainDirectory);
-    await chown(plainDirectory, owner.uid, owner.gid);
+    const plainDirectory = await serverDirectory(directory, 'plain');
     const engines = await startComputeEngines(directory, ports.compute);
     try {
       const plain = await startPostgresIn(plainDirectory, { hostaddr: '127.0.0.1', port: ports.plain });
       try {
-        await work({ plain: plain.address, compute: engines.address }, directory);
+        await work({ plain: plain.address, compute: engines.address }, directory, engines);
       } finally {
         await plain.stop();
       }

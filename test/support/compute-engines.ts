@@ -1,7 +1,7 @@
 import { mkdir, chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import { ClusterLogs } from '../../src/catalog/logs/cluster-logs.ts';
+import { ClusterLogs, commitLogTable } from '../../src/catalog/logs/cluster-logs.ts';
 import { ComputeAccess, newMetadataAccount } from '../../src/catalog/compute-access.ts';
 import { clusterId, computeNodeId } from '../../src/core/ids.ts';
 import { engineUser, findPostgres } from '../../src/engines/installation/installation.ts';
@@ -110,6 +110,24 @@ async function addExtension({ port, user, password }: SqlAddress): Promise<void>
     await client.query('CREATE EXTENSION kluster');
     await client.end();
   }
+}
+
+/** Makes a PostgreSQL with the extension a further compute node; `id` is its number in the cluster. */
+export async function joinComputeNode(
+  { topology, metadata }: Pick<ComputeEngines, 'topology' | 'metadata'>,
+  address: SqlAddress,
+  id: number,
+): Promise<void> {
+  await addExtension(address);
+  const log = `\`${topology.metadata?.database ?? ''}\`.\`${commitLogTable(topology.cluster_name)}\``;
+  await withMysql({ hostaddr, port: metadata.port, ...account }, AbortSignal.timeout(30_000), (session) =>
+    session.query(`ALTER TABLE ${log} ADD PARTITION (PARTITION p${String(id)} VALUES IN (${String(id)}))`),
+  );
+  const name = `comp${String(id)}`;
+  const comps = [...topology.comps, { id, name, host: address.hostaddr, port: address.port }];
+  await withPostgres(address, AbortSignal.timeout(30_000), (session) =>
+    applyTopology(session, { ...topology, comp_id: id, comp_name: name, comps }),
+  );
 }
 
 type Cleanup = () => Promise<void>;

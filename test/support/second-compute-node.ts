@@ -1,11 +1,9 @@
 import { Client } from 'pg';
 import { afterAll, onTestFinished } from 'vitest';
-import { commitLogTable, definitionLogTable } from '../../src/catalog/logs/cluster-logs.ts';
+import { definitionLogTable } from '../../src/catalog/logs/cluster-logs.ts';
 import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { applyTopology } from '../../src/engines/postgres/topology.ts';
 import type { SqlAddress, SqlRow } from '../../src/engines/sql.ts';
-import { computeNodeSettings } from './compute-engines.ts';
+import { computeNodeSettings, joinComputeNode } from './compute-engines.ts';
 import type { ComputeNode } from './compute-node.ts';
 import { startPostgresServer } from './postgres-server.ts';
 
@@ -38,23 +36,7 @@ export async function startSecondComputeNode(
     await client.connect();
     return client;
   };
-  for (const database of ['template1', 'postgres']) {
-    const client = await open(database, 'postgres', password);
-    await client.query('CREATE EXTENSION kluster');
-    await client.end();
-  }
-  const log = commitLogTable(first.topology.cluster_name);
-  await rowsAt(
-    first,
-    'metadata',
-    `ALTER TABLE \`${log}\` ADD PARTITION (PARTITION p${String(id)} VALUES IN (${String(id)}))`,
-  );
-  const name = `comp${String(id)}`;
-  const comps = [...first.topology.comps, { id, name, host: hostaddr, port }];
-  const topology = { ...first.topology, comp_id: id, comp_name: name, comps };
-  await withPostgres(server.address, AbortSignal.timeout(30_000), (session) =>
-    applyTopology(session, topology),
-  );
+  await joinComputeNode(first, server.address, id);
   const node: SecondComputeNode = {
     address: server.address,
     session: async (settings = {}) => {

@@ -6,56 +6,63 @@ import { findOriginalPostgres } from '../../../src/engines/installation/installa
 import { cleanEnvironment } from '../../../src/system/run-program.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { runOrFail } from '../../../src/setup/run-program.ts';
-import { isolationRecords, type FileResult, type Results } from '../recorded.ts';
+import { isolationRecords, spreadRecords, type FileResult, type Records, type Results } from '../recorded.ts';
 import type { RegressionOrder } from '../regression.ts';
 import { report } from '../report.ts';
-import { runStatements, withServers } from '../servers.ts';
+import { runStatements, withSecondComputeNode, withServers } from '../servers.ts';
 import { regressionTests } from '../sources.ts';
-import { isolationVerdict, permutationsIn, type Permutation } from './permutations.ts';
+import { findWaits } from './blocked.ts';
+import { isolationVerdict, permutationsIn, type IsolationVerdict, type Permutation } from './permutations.ts';
 import { rowSpecs } from './specs.ts';
+import { withSpreadSessions } from './spread.ts';
 
-/** In seconds; the tester cancels a step that waits for longer. */
-const stepSeconds = 2;
+/** In seconds; the tester cancels a step that waits for longer. A deadlock over compute nodes is found within 3 s. */
+const stepSeconds = 4;
 const specDeadlineMs = 10 * 60_000;
 
 /**
- * The tester asks this function whether a session waits for a lock, and PostgreSQL knows only its own locks. A session waits
- * on a shard if the shards have as many waiting transactions as there are sessions that wait for an answer.
+ * Runs PostgreSQL's isolation specs on a plain server, on one compute node, and spread over two. Sets the exit code if a
+ * verdict is worse than the recorded one. `nodes`: only with this number of compute nodes.
  */
-const findWaitsOnShards = [
-  'SET kluster.local_ddl = on',
-  'ALTER FUNCTION pg_isolation_test_session_is_blocked RENAME TO is_blocked_here',
-  `CREATE FUNCTION pg_catalog.pg_isolation_test_session_is_blocked(asked int, sessions int[]) RETURNS boolean
-     RETURN is_blocked_here(asked, sessions) OR (
-       SELECT bool_or(pid = asked) AND count(*) <= (
-         SELECT sum(answer[1]::int) FROM kluster.shards() AS shard, kluster.query_on_shard(shard.id::int,
-           'SELECT COUNT(DISTINCT REQUESTING_THREAD_ID) FROM performance_schema.data_lock_waits') AS answer)
-         FROM pg_stat_activity WHERE pid = ANY (sessions) AND wait_event IN ('Extension', 'AppendReady')) IS TRUE`,
-];
-
-/** Runs PostgreSQL's isolation specs on both servers. Sets the exit code if a verdict is worse than the recorded one. */
-export async function runIsolation({ chosen, records, details }: RegressionOrder): Promise<void> {
+export async function runIsolation(
+  { chosen, records, details }: RegressionOrder,
+  nodes: string | undefined,
+): Promise<void> {
+  if (nodes !== undefined && nodes !== '1' && nodes !== '2')
+    throw new Error(`--nodes ${nodes} is neither 1 nor 2`);
   const postgres = await findOriginalPostgres();
   const specs = join(dirname((await regressionTests(postgres)).directory), 'isolation', 'specs');
   const { file, args } = postgres.command('pg_config', ['--pkglibdir']);
   const libraries = (await runOrFail([file, ...args], 'Run `npm run setup`.')).trim();
   const tester = join(libraries, 'pgxs', 'src', 'test', 'isolation', 'isolationtester');
-  const results: Results = {};
-  await withServers(async ({ plain, compute }, directory) => {
-    await runStatements(compute, 'postgres', findWaitsOnShards);
-    for (const name of chosen.length === 0 ? rowSpecs : chosen) {
-      const on = (server: SqlAddress, suffix: string): Promise<readonly Permutation[]> =>
-        runSpec(server, {
-          tester,
-          spec: join(specs, `${name}.spec`),
-          output: join(details ?? directory, `${name}.${suffix}`),
-        });
-      results[name] = resultOf(await on(plain, 'plain'), await on(compute, 'compute'));
-      report(name, results, isolationRecords);
-    }
+  await withServers(async ({ plain, compute }, directory, engines) => {
+    const filesOf = (name: string, suffix: string): SpecFiles => ({
+      tester,
+      spec: join(specs, `${name}.spec`),
+      output: join(details ?? directory, `${name}.${suffix}`),
+    });
+    const expected = new Map<string, readonly Permutation[]>();
+    const compare = async (computes: Servers, recorded: Records<IsolationVerdict>): Promise<void> => {
+      const results: Results = {};
+      console.log(`compute nodes: ${String(computes.length)}`);
+      await runStatements(compute, 'postgres', findWaits(computes[1]));
+      for (const name of chosen.length === 0 ? rowSpecs : chosen) {
+        const onPlain = expected.get(name) ?? (await runSpec([plain], filesOf(name, 'plain')));
+        expected.set(name, onPlain);
+        const found = await runSpec(computes, filesOf(name, `compute-${String(computes.length)}`));
+        results[name] = resultOf(onPlain, found);
+        report(name, results, recorded);
+      }
+      if (records) await recorded.write(results);
+    };
+    if (nodes !== '2') await compare([compute], isolationRecords);
+    if (nodes !== '1')
+      await withSecondComputeNode(engines, directory, (second) => compare([compute, second], spreadRecords));
   });
-  if (records) await isolationRecords.write(results);
 }
+
+/** The sessions of a spec are spread over these. */
+type Servers = readonly [SqlAddress, ...SqlAddress[]];
 
 interface SpecFiles {
   readonly tester: string;
@@ -63,16 +70,21 @@ interface SpecFiles {
   readonly output: string;
 }
 
-async function runSpec(
-  server: SqlAddress,
-  { tester, spec, output }: SpecFiles,
-): Promise<readonly Permutation[]> {
+async function runSpec(servers: Servers, files: SpecFiles): Promise<readonly Permutation[]> {
   // A spec that has failed leaves its tables.
-  await runStatements(server, 'postgres', ['DROP SCHEMA public CASCADE', 'CREATE SCHEMA public']);
-  const { hostaddr, port, user, password } = server;
+  await runStatements(servers[0], 'postgres', ['DROP SCHEMA public CASCADE', 'CREATE SCHEMA public']);
+  await withSpreadSessions(servers, (address) => runTester(address, files));
+  return permutationsIn(await readFile(files.output, 'utf8'));
+}
+
+async function runTester(
+  { hostaddr, port, user, password }: SqlAddress,
+  { tester, spec, output }: SpecFiles,
+): Promise<void> {
+  const target = `host=${hostaddr} port=${String(port)} user=${user} dbname=postgres sslmode=disable gssencmode=disable`;
   const [reading, printed] = [await open(spec), await open(output, 'w')];
   try {
-    const child = spawn(tester, [`host=${hostaddr} port=${String(port)} user=${user} dbname=postgres`], {
+    const child = spawn(tester, [target], {
       stdio: [reading.fd, printed.fd, printed.fd],
       env: { ...cleanEnvironment, PGPASSWORD: password, PGISOLATIONTIMEOUT: String(stepSeconds) },
       timeout: specDeadlineMs,
@@ -81,7 +93,6 @@ async function runSpec(
   } finally {
     await Promise.all([reading.close(), printed.close()]);
   }
-  return permutationsIn(await readFile(output, 'utf8'));
 }
 
 function resultOf(plain: readonly Permutation[], compute: readonly Permutation[]): FileResult {
