@@ -17,8 +17,9 @@ const writerCount = 4;
 
 const sum = 'SELECT (SELECT sum(balance) FROM debit) + (SELECT sum(balance) FROM credit) AS total';
 const readerSettings = {
-  default: 'RESET ALL',
-  consistent_reads: 'RESET ALL; SET kluster.consistent_reads = on',
+  off: 'RESET ALL; SET kluster.consistent_reads = off',
+  consistent_reads: 'RESET ALL',
+  repeatable_read: "RESET ALL; SET default_transaction_isolation = 'repeatable read'",
   serializable: 'RESET ALL; SET default_transaction_isolation = serializable',
 } as const;
 

@@ -24,6 +24,7 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/sequences/sequence_support.h"
 #include "definitions/statements/ddl_hook.h"
+#include "definitions/statements/ddl_isolation.h"
 #include "definitions/tables/ddl_track.h"
 #include "hooks.h"
 #include "read/calls.h"
@@ -32,7 +33,10 @@
 #include "read/row_lock.h"
 #include "read/row_security.h"
 #include "read/scan.h"
+#include "read/snapshot_scan.h"
 #include "read/system_column.h"
+#include "remote/transactions/isolation.h"
+#include "remote/transactions/snapshot.h"
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
 #include "table/dump.h"
@@ -128,7 +132,8 @@ start_executor(QueryDesc *query, int flags)
 	kluster_count_late_calls(query->planstate);
 	calls = kluster_calls_since(calls);
 
-	/* These need the nodes of the executor. */
+	/* These need the nodes of the executor. The snapshots come first, because the others can start scans. */
+	kluster_start_isolation(query->estate);
 	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
 		kluster_await_parameters(query->estate);
 	kluster_start_writer(query, calls);
@@ -151,6 +156,7 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 				ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
 				QueryCompletion *completion)
 {
+	kluster_isolate_utility(planned->utilityStmt);
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
 }
@@ -177,6 +183,9 @@ before_commit(void)
 
 	/* First, because deferred triggers can change more rows and run more DDL. */
 	kluster_check_deferred();
+
+	/* After the last read and the last change. */
+	kluster_finish_isolation();
 
 	/* Before the rows, because the decision about them is a part of the MySQL transaction that writes the DDL log. */
 	ddl = kluster_work_append();
@@ -205,6 +214,7 @@ at_abort(void)
 	kluster_forget_deferred();
 
 	/* The remote transactions end first, because their locks would block the statements that undo the DDL. */
+	kluster_end_snapshots();
 	kluster_roll_back_shards();
 	kluster_work_end(false);
 }
@@ -214,6 +224,7 @@ static void
 before_prepare(void)
 {
 	kluster_work_refuse_prepare();
+	kluster_end_snapshots();
 	kluster_refuse_prepare();
 }
 

@@ -19,6 +19,8 @@
 #include "read/row_security.h"
 #include "remote/connections/deadlock.h"
 #include "remote/statements/global_transaction.h"
+#include "remote/transactions/commit_gate.h"
+#include "remote/transactions/silence.h"
 #include "table/dump.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
@@ -39,6 +41,8 @@ _PG_init(void)
 	kluster_topology_init();
 	kluster_global_transaction_init();
 	kluster_deadlock_init();
+	kluster_gate_init();
+	kluster_silence_init();
 	kluster_ddl_shared_init();
 	kluster_ddl_failure_init();
 	kluster_replay_init();

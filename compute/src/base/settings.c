@@ -10,10 +10,21 @@
 
 bool kluster_allow_own_changes = false;
 int kluster_batch_size = 1000;
-bool kluster_consistent_reads = false;
+int kluster_consistent_reads = KLUSTER_CONSISTENT_AUTO;
 int kluster_connect_timeout = 5;
 int kluster_failover_timeout = 20;
 char *kluster_authority_file = "";
+
+/* With the other spellings of a boolean. */
+static const struct config_enum_entry consistencies[] = {
+	{"auto", KLUSTER_CONSISTENT_AUTO, false}, {"on", KLUSTER_CONSISTENT_ON, false},
+	{"off", KLUSTER_CONSISTENT_OFF, false},	  {"true", KLUSTER_CONSISTENT_ON, true},
+	{"false", KLUSTER_CONSISTENT_OFF, true},  {"t", KLUSTER_CONSISTENT_ON, true},
+	{"f", KLUSTER_CONSISTENT_OFF, true},	  {"yes", KLUSTER_CONSISTENT_ON, true},
+	{"no", KLUSTER_CONSISTENT_OFF, true},	  {"y", KLUSTER_CONSISTENT_ON, true},
+	{"n", KLUSTER_CONSISTENT_OFF, true},	  {"1", KLUSTER_CONSISTENT_ON, true},
+	{"0", KLUSTER_CONSISTENT_OFF, true},	  {NULL, 0, false},
+};
 
 void
 kluster_define_settings(void)
@@ -27,9 +38,10 @@ kluster_define_settings(void)
 							   &kluster_authority_file, "", PGC_SIGHUP, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
 	DefineCustomIntVariable("kluster.batch_size", "Rows that one INSERT sends to a shard at most.", NULL,
 							&kluster_batch_size, 1000, 1, 65536, PGC_USERSET, 0, NULL, NULL, NULL);
-	DefineCustomBoolVariable("kluster.consistent_reads",
+	DefineCustomEnumVariable("kluster.consistent_reads",
 							 "Queries see each transaction on all of its shards or on none.", NULL,
-							 &kluster_consistent_reads, false, PGC_USERSET, 0, NULL, NULL, NULL);
+							 &kluster_consistent_reads, KLUSTER_CONSISTENT_AUTO, consistencies, PGC_USERSET,
+							 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("kluster.connect_timeout",
 							"Time that opening a connection to a storage node may take.", NULL,
 							&kluster_connect_timeout, 5, 1, 3600, PGC_USERSET, GUC_UNIT_S, NULL, NULL, NULL);

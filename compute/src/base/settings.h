@@ -10,8 +10,15 @@ extern int kluster_batch_size;
 /* own_changes.h */
 extern bool kluster_allow_own_changes;
 
-/* Do queries see each transaction on all of its shards or on none? */
-extern bool kluster_consistent_reads;
+/* Which queries in READ COMMITTED read from snapshots that are taken together? */
+typedef enum KlusterConsistency
+{
+	KLUSTER_CONSISTENT_OFF,
+	KLUSTER_CONSISTENT_AUTO, /* those that read several shards */
+	KLUSTER_CONSISTENT_ON	 /* also those that read one shard several times */
+} KlusterConsistency;
+
+extern int kluster_consistent_reads;
 
 /* In seconds; timeout for connections to storage nodes. */
 extern int kluster_connect_timeout;

@@ -10,7 +10,7 @@
 
 #include "base/shared_memory.h"
 
-#define MOST_PLACES 8
+#define MOST_PLACES 24
 
 typedef struct Place
 {

@@ -3,10 +3,12 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "libpq/pqformat.h"
 
 #include "base/compat.h"
 #include "table/compute_key.h"
+#include "table/options.h"
 #include "constraints/deferred_key.h"
 #include "constraints/inserted_keys.h"
 #include "constraints/key_text.h"
@@ -16,15 +18,16 @@ kluster_begin_keys(Oid relid, const EState *estate)
 {
 	List *keys = NIL;
 	List *collected = NIL;
-	bool can_wait = false;
+	/* With snapshots, the values are also looked up there (write/snapshot_change.c). */
+	bool is_needed = IsolationUsesXactSnapshot() && kluster_table(relid)->shard != KLUSTER_ALL_SHARDS;
 	ListCell *cell;
 
 	foreach(cell, kluster_own_foreign_keys(relid))
 		if (!kluster_is_compute_key(((const KlusterForeignKey *) lfirst(cell))->constraint))
 			keys = lappend(keys, lfirst(cell));
 	foreach(cell, keys)
-		can_wait = can_wait || kluster_can_hold_later(lfirst(cell), estate);
-	if (!can_wait)
+		is_needed = is_needed || kluster_can_hold_later(lfirst(cell), estate);
+	if (!is_needed)
 		return NIL;
 	foreach(cell, keys)
 	{

@@ -40,4 +40,10 @@ typedef struct KlusterKeyCheck
 /* Copies the values into the current memory context. */
 extern KlusterKeyCheck *kluster_make_key_check(const KlusterKeyValues *values);
 
+/*
+ * Before rows with these values are written: locks the referenced rows that the snapshot has. Raises a serialization failure
+ * if one of them was deleted since. Returns false if the snapshot lacks one.
+ */
+extern bool kluster_lock_referenced_in_snapshot(const KlusterKeyValues *values);
+
 #endif

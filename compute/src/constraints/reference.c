@@ -11,6 +11,7 @@
 
 #include "base/relation_facts.h"
 #include "constraints/reference.h"
+#include "read/snapshot_rows.h"
 
 KlusterReference *
 kluster_reference(Oid constraint, bool at_referenced)
@@ -128,6 +129,27 @@ execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values,
 	return SPI_processed > 0;
 }
 
+/* A referencing row counts even if it is newer than the snapshot of the transaction. */
+static bool
+execute_on_newest_rows(KlusterReference *reference, KlusterReferenceQuery query, Datum *values,
+					   const char *nulls)
+{
+	const KlusterNewestQuery newest = {reference->texts[query], kluster_newest_queries};
+	volatile bool found = false;
+
+	kluster_newest_queries = &newest;
+	PG_TRY();
+	{
+		found = execute(reference, query, values, nulls);
+	}
+	PG_FINALLY();
+	{
+		kluster_newest_queries = newest.outer;
+	}
+	PG_END_TRY();
+	return found;
+}
+
 bool
 kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery query,
 							const KlusterKeyChange *change)
@@ -150,7 +172,9 @@ kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery q
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(kluster_owner_of(query == KLUSTER_FIND_REFERENCED ? key->referenced : key->relid),
 						   context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_NOFORCE_RLS);
-	found = execute(reference, query, values, nulls);
+	found = query == KLUSTER_FIND_REFERENCED || query == KLUSTER_ALL_REFERENCING
+				? execute(reference, query, values, nulls)
+				: execute_on_newest_rows(reference, query, values, nulls);
 	SetUserIdAndSecContext(user, context);
 	return found;
 }

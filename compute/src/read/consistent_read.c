@@ -50,7 +50,7 @@ only_reads(const PlannedStmt *statement)
 	return statement->commandType == CMD_SELECT && !statement->hasModifyingCTE && statement->rowMarks == NIL;
 }
 
-/* The shards on which the query needs snapshots; NIL if it sends only one statement. */
+/* The shards on which the query needs snapshots; NIL if it sends only one statement, or by default uses only one shard. */
 static List *
 shards_of(List *scans)
 {
@@ -61,7 +61,7 @@ shards_of(List *scans)
 		return NIL;
 	foreach(cell, scans)
 		shards = list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
-	return shards;
+	return list_length(shards) > 1 || kluster_consistent_reads == KLUSTER_CONSISTENT_ON ? shards : NIL;
 }
 
 static void
@@ -94,8 +94,8 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 	if (access == KLUSTER_READ && scan->candidates == NULL &&
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
-	if (kluster_consistent_reads && !scan->has_query_begun && !IsolationUsesXactSnapshot() &&
-		!shares_snapshots(estate))
+	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
+		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
 		begin_query(estate);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);

@@ -24,7 +24,7 @@
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
-needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all)
+needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all, const Bitmapset *keys)
 {
 	Bitmapset *used = NULL;
 	List *columns = NIL;
@@ -40,7 +40,8 @@ needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all)
 		Form_pg_attribute attribute = TupleDescAttr(description, i);
 
 		if (!attribute->attisdropped &&
-			(whole_row || bms_is_member(attribute->attnum - FirstLowInvalidHeapAttributeNumber, used)))
+			(whole_row || bms_is_member(attribute->attnum, keys) ||
+			 bms_is_member(attribute->attnum - FirstLowInvalidHeapAttributeNumber, used)))
 			columns = lappend(columns, makeVar(rel->relid, attribute->attnum, attribute->atttypid,
 											   attribute->atttypmod, attribute->attcollation, 0));
 	}
@@ -76,6 +77,14 @@ row_mark_clause(PlanRowMark *mark)
 		default:
 			return exclusive ? " FOR UPDATE" : " FOR SHARE";
 	}
+}
+
+static LockClauseStrength
+strength_of(PlannerInfo *root, RelOptInfo *rel)
+{
+	PlanRowMark *mark = get_plan_rowmark(root->rowMarks, rel->relid);
+
+	return mark == NULL ? LCS_NONE : mark->strength;
 }
 
 static const char *
@@ -115,7 +124,7 @@ plan_candidates(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, KlusterSe
 	kluster_text_init(&text);
 	kluster_deparse_select(&deparse, &again);
 	/* Reading in portions would find the changes that are made between them. */
-	return kluster_plan_candidates(text.sql.data, locking,
+	return kluster_plan_candidates(text.sql.data, locking, strength_of(root, rel),
 								   is_read_in_order(root, rel, path) &&
 									   (root->parse->limitCount != NULL ||
 										!kluster_may_change_meanwhile(root)));
@@ -202,6 +211,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	List *local = NIL;
 	List *scan_targets = NIL;
 	List *candidates = NIL;
+	List *snapshot_candidates = NIL;
 	List *private;
 	bool is_lookup = false;
 
@@ -217,7 +227,10 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 		select.locking = locking_clause(root, rel);
 		locks_later = select.locking != NULL && root->rowMarks != NIL &&
 					  root->parse->commandType == CMD_SELECT && kluster_locks_row_by_row(root);
-		select.targets = needed_columns(root, rel, local, locks_later);
+		if (!locks_later && strength_of(root, rel) != LCS_NONE && kluster_can_lock_later(root, rel->relid))
+			snapshot_candidates = kluster_plan_candidates("", select.locking, strength_of(root, rel), false);
+		select.targets = needed_columns(root, rel, local, locks_later,
+										snapshot_candidates == NIL ? NULL : kluster_key_columns(relation));
 		if (locks_later)
 			candidates = plan_candidates(root, rel, path, &select);
 		is_lookup = select.locking == NULL && !locks_later && kluster_is_lookup(rel, relation, clauses);
@@ -243,6 +256,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 						 makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
 	private = lappend(private, is_lookup ? plan_lookup(&text) : NULL);
+	private = lappend(private, snapshot_candidates);
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0, text.expressions, private,
 							scan_targets, of_table ? select.where : NIL, outer);
 }

@@ -115,7 +115,8 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_SHARD,		 /* integer */
 	KLUSTER_SCAN_LOCKS,		 /* integer: 1 when it locks rows */
 	KLUSTER_SCAN_CANDIDATES, /* rows that are locked later (row_lock.h); NIL: none are */
-	KLUSTER_SCAN_LOOKUP		 /* string: the same statement for prepared.h; NULL: it must be sent as text */
+	KLUSTER_SCAN_LOOKUP,	 /* string: the same statement for prepared.h; NULL: it must be sent as text */
+	KLUSTER_SCAN_SNAPSHOT_CANDIDATES /* rows that are locked later only if they come from a snapshot */
 } KlusterScanItem;
 
 #endif

@@ -4,7 +4,7 @@
  * PostgreSQL locks a row only when the query returns it. Rows after a LIMIT, or excluded by a condition that
  * only PostgreSQL can check, are not locked. MySQL locks all rows that it reads. So the scan reads without
  * locks, and each returned row is then locked by its key. If it has changed meanwhile, PostgreSQL checks the
- * conditions again.
+ * conditions again. FOR KEY SHARE ignores changes that leave the keys alone, and so returns the row as it was read.
  */
 #include "postgres.h"
 
@@ -25,6 +25,7 @@
 #include "read/row_identity.h"
 #include "read/row_lock.h"
 #include "read/scan.h"
+#include "read/snapshot_rows.h"
 #include "read/system_column.h"
 #include "table/mirrors.h"
 
@@ -37,13 +38,14 @@
 typedef struct Candidate
 {
 	char *condition;
-	uint64 digest; /* of all of its columns */
+	uint64 digest; /* of the columns that the lock protects */
 } Candidate;
 
 typedef enum PlanItem
 {
 	PLAN_SELECT,
 	PLAN_LOCKING,
+	PLAN_STRENGTH,
 	PLAN_IN_ORDER
 } PlanItem;
 
@@ -53,7 +55,9 @@ struct KlusterCandidates
 	MemoryContext scratch;
 	const char *select;
 	const char *locking;
-	char *row_column; /* NULL: the rows have a key */
+	bool shares_key;
+	Bitmapset *unique; /* for FOR KEY SHARE: the columns of unique keys */
+	char *row_column;  /* NULL: the rows have a key */
 	int keys;
 	AttrNumber *attributes;
 	char **names;
@@ -66,10 +70,11 @@ struct KlusterCandidates
 	HTAB *seen;
 };
 
-static bool
-has_identity(Oid relation)
+/* A row that is locked later gets another ctid, which the query must not see. */
+bool
+kluster_can_lock_later(PlannerInfo *root, Index table)
 {
-	return !bms_is_empty(kluster_key_columns(relation)) || kluster_table(relation)->row_column != NULL;
+	return kluster_has_row_keys(planner_rt_fetch(table, root)->relid) && !kluster_names_ctid(root, table);
 }
 
 bool kluster_plans_cursor = false;
@@ -94,8 +99,7 @@ kluster_locks_row_by_row(PlannerInfo *root)
 
 		if (rel == NULL || rel->fdw_private == NULL || kluster_rel(rel)->table == NULL)
 			continue;
-		/* A row that is locked later gets another ctid, which the query must not see. */
-		if (!has_identity(planner_rt_fetch(mark->rti, root)->relid) || kluster_names_ctid(root, mark->rti))
+		if (!kluster_can_lock_later(root, mark->rti))
 			return false;
 		wanted = wanted || kluster_rel(rel)->local != NIL;
 	}
@@ -103,9 +107,10 @@ kluster_locks_row_by_row(PlannerInfo *root)
 }
 
 List *
-kluster_plan_candidates(const char *select, const char *locking, bool in_order)
+kluster_plan_candidates(const char *select, const char *locking, LockClauseStrength strength, bool in_order)
 {
-	return list_make3(makeString(pstrdup(select)), makeString(pstrdup(locking)), makeInteger(in_order));
+	return list_make4(makeString(pstrdup(select)), makeString(pstrdup(locking)), makeInteger(strength),
+					  makeInteger(in_order));
 }
 
 static void
@@ -146,6 +151,9 @@ kluster_begin_candidates(Relation relation, List *private)
 	candidates->select = strVal(list_nth(private, PLAN_SELECT));
 	candidates->locking = strVal(list_nth(private, PLAN_LOCKING));
 	candidates->limit = intVal(list_nth(private, PLAN_IN_ORDER)) ? FIRST_ROWS : 0;
+	candidates->shares_key = intVal(list_nth(private, PLAN_STRENGTH)) == LCS_FORKEYSHARE;
+	if (candidates->shares_key)
+		candidates->unique = kluster_unique_columns(RelationGetRelid(relation));
 	take_keys(candidates, relation);
 	return candidates;
 }
@@ -180,15 +188,17 @@ condition_of(KlusterCandidates *candidates, TupleTableSlot *slot)
 }
 
 static uint64
-digest_of(char **values, unsigned long *lengths, int fields)
+digest_of(const KlusterScan *scan, char **values, unsigned long *lengths)
 {
 	uint64 digest = 0;
 
-	for (int i = 0; i < fields; i++)
-		digest =
-			hash_combine64(digest, values[i] == NULL ? 0
-													 : hash_bytes_extended((const unsigned char *) values[i],
-																		   (int) lengths[i], 1));
+	for (int i = 0; i < scan->fields; i++)
+		if (!scan->candidates->shares_key ||
+			(scan->attributes[i] > 0 && bms_is_member(scan->attributes[i], scan->candidates->unique)))
+			digest = hash_combine64(digest, values[i] == NULL
+												? 0
+												: hash_bytes_extended((const unsigned char *) values[i],
+																	  (int) lengths[i], 1));
 	return digest;
 }
 
@@ -221,9 +231,9 @@ is_new(KlusterCandidates *candidates, const char *condition)
 }
 
 bool
-kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char **values,
-					   unsigned long *lengths, int fields)
+kluster_note_candidate(const KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths)
 {
+	KlusterCandidates *candidates = scan->candidates;
 	MemoryContext caller = MemoryContextSwitchTo(candidates->scratch);
 	char *condition = condition_of(candidates, slot);
 	bool is_added = is_new(candidates, condition);
@@ -233,7 +243,7 @@ kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char
 	{
 		make_room(candidates);
 		candidates->rows[candidates->count].condition = MemoryContextStrdup(candidates->context, condition);
-		candidates->rows[candidates->count].digest = digest_of(values, lengths, fields);
+		candidates->rows[candidates->count].digest = digest_of(scan, values, lengths);
 		kluster_set_row_number(&slot->tts_tid, candidates->count);
 		candidates->count++;
 	}
@@ -274,7 +284,7 @@ is_own_version(const ForeignScanState *node, const Candidate *row, uint64 digest
 	result = kluster_query(kluster_ddl_connection(kluster_reading_shard(scan->shard)),
 						   psprintf("%s WHERE %s", scan->candidates->select, row->condition));
 	while (kluster_fetch(result, &values, &lengths))
-		is_committed = digest_of(values, lengths, scan->fields) == digest;
+		is_committed = digest_of(scan, values, lengths) == digest;
 	kluster_close(result);
 	return !is_committed;
 }
@@ -299,7 +309,7 @@ read_locked(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, 
 	if (kluster_fetch(result, &values, &lengths))
 	{
 		kluster_fill_slot(scan, slot, values, lengths);
-		digest = digest_of(values, lengths, scan->fields);
+		digest = digest_of(scan, values, lengths);
 		ExecMaterializeSlot(slot);
 		while (kluster_fetch(result, &values, &lengths))
 			;
@@ -308,6 +318,28 @@ read_locked(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, 
 	*updated = digest != row->digest;
 	if (*updated && is_own_version(node, row, digest))
 		ExecClearTuple(slot);
+}
+
+static void
+lock_candidate(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, bool *updated)
+{
+	const KlusterScan *scan = node->fdw_state;
+	const KlusterCandidates *candidates = scan->candidates;
+
+	if (scan->reads_snapshot)
+	{
+		KlusterRows rows = kluster_rows_of(linitial_oid(scan->relids), row->condition);
+
+		ExecClearTuple(slot);
+		if (!kluster_lock_unchanged(&rows, candidates->shares_key ? KLUSTER_LOCK_KEY : KLUSTER_LOCK_ROW,
+									candidates->locking))
+			return;
+	}
+	/* In a snapshot, the row is only read again to find a change by this transaction. */
+	if (candidates->select[0] == '\0')
+		ExecStoreAllNullTuple(slot);
+	else
+		read_locked(node, row, slot, updated);
 }
 
 void
@@ -328,8 +360,8 @@ kluster_lock_row(EState *estate, ExecRowMark *mark, Datum row, TupleTableSlot *s
 		return;
 	}
 	caller = MemoryContextSwitchTo(candidates->scratch);
-	read_locked(node, &candidates->rows[kluster_row_number((ItemPointer) DatumGetPointer(row))], slot,
-				updated);
+	lock_candidate(node, &candidates->rows[kluster_row_number((ItemPointer) DatumGetPointer(row))], slot,
+				   updated);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(candidates->scratch);
 }

@@ -19,6 +19,7 @@
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
+#include "read/snapshot_scan.h"
 #include "remote/connections/prepared.h"
 #include "table/mirrors.h"
 
@@ -245,6 +246,8 @@ start(ForeignScanState *node)
 
 	if (scan->candidates != NULL)
 		sql = kluster_limit_candidates(scan->candidates, sql);
+	if (IsolationUsesXactSnapshot())
+		sql = kluster_isolate_scan(scan, connection, sql);
 	CurrentResourceOwner = scan->owner;
 	scan->result = kluster_query_start(connection, sql, scan->level);
 	if (!scan->is_async)
@@ -263,7 +266,7 @@ look_up(ForeignScanState *node, char ***values, unsigned long **lengths)
 	KlusterFetch fetched;
 	MemoryContext caller;
 
-	/* With a snapshot, reads can lock rows. */
+	/* Above READ COMMITTED, reads are recorded or lock rows. */
 	if (scan->lookup == NULL || scan->is_async || IsolationUsesXactSnapshot() ||
 		!kluster_query_integers(scan->query, node->ss.ps.ps_ExprContext, lookup.values))
 		return KLUSTER_LATER;
@@ -475,8 +478,7 @@ static bool
 store_row(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths)
 {
 	kluster_fill_slot(scan, slot, values, lengths);
-	return scan->candidates == NULL ||
-		   kluster_note_candidate(scan->candidates, slot, values, lengths, scan->fields);
+	return scan->candidates == NULL || kluster_note_candidate(scan, slot, values, lengths);
 }
 
 TupleTableSlot *

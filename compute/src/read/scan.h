@@ -37,8 +37,9 @@ typedef struct KlusterScan
 	bool depends;				   /* on values of other rows */
 	bool repeats;				   /* may run again, with other values or the same */
 	KlusterCandidates *candidates; /* rows that are locked later; NULL: none are */
-	bool is_async;				   /* does not wait for rows ... */
-	bool later;					   /* ... but says that they come later */
+	bool reads_snapshot; /* of its transaction, with which these rows must agree (snapshot_scan.h) */
+	bool is_async;		 /* does not wait for rows ... */
+	bool later;			 /* ... but says that they come later */
 
 	/* Entry in the list of this backend's scans. */
 	dlist_node link;

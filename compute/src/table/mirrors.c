@@ -57,8 +57,10 @@ kluster_some_are_filling(void)
 static List *
 read_recorded(KlusterConnection *first)
 {
+	/* A snapshot would miss a shard that was added since. */
 	KlusterResult *result =
-		kluster_query(first, "SELECT shard_id FROM kunlun_sysdb.kluster_mirrors ORDER BY shard_id");
+		kluster_query(first, psprintf("SELECT shard_id FROM kunlun_sysdb.kluster_mirrors ORDER BY shard_id%s",
+									  first->has_snapshot ? " FOR SHARE" : ""));
 	char **values;
 	unsigned long *lengths;
 	List *recorded = NIL;

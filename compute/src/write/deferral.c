@@ -138,6 +138,7 @@ send_kept(TupleTableSlot *slot, EState *estate)
 		.estate = estate,
 		.key_values = kluster_unpack_keys(DatumGetByteaPP(slot->tts_values[FIELD_KEYS])),
 		.sql = sql,
+		.names_key = DatumGetBool(slot->tts_values[FIELD_ONE_ROW]),
 	};
 	affected = kluster_change(&change);
 	if (DatumGetBool(slot->tts_values[FIELD_ONE_ROW]))

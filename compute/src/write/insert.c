@@ -138,6 +138,28 @@ prepare_searches(KlusterModify *modify, const List *arbiters)
 			modify->searched = lappend(modify->searched, kluster_begin_arbiter(modify, lfirst_oid(cell)));
 }
 
+/* Prepares the conditions of KlusterConflicts, if each row that the shard skips can be traced to its conflict. */
+static void
+prepare_conditions(KlusterModify *modify, List *arbiters)
+{
+	List *unique = NIL;
+	ListCell *cell;
+
+	foreach(cell, arbiters != NIL ? arbiters : RelationGetIndexList(modify->relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		if (index->rd_index->indisunique)
+			unique = lappend_oid(unique, lfirst_oid(cell));
+		index_close(index, AccessShareLock);
+	}
+	foreach(cell, unique)
+		if (!is_searchable(lfirst_oid(cell)))
+			return;
+	foreach(cell, unique)
+		modify->compared = lappend(modify->compared, kluster_begin_arbiter(modify, lfirst_oid(cell)));
+}
+
 static void
 prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
@@ -152,6 +174,8 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 	if (plan->onConflictAction != ONCONFLICT_UPDATE)
 	{
 		prepare_searches(modify, arbiters);
+		if (IsolationUsesXactSnapshot())
+			prepare_conditions(modify, arbiters);
 		return;
 	}
 	if (arbiters == NIL)
@@ -302,6 +326,42 @@ add_search(KlusterModify *modify, TupleTableSlot *slot)
 }
 
 static void
+add_conditions(KlusterModify *modify, TupleTableSlot *slot)
+{
+	List *texts = NIL;
+	ListCell *cell;
+
+	if (modify->compared == NIL)
+		return;
+	foreach(cell, modify->compared)
+	{
+		KlusterArbiter *arbiter = lfirst(cell);
+
+		if (!kluster_make_key(modify, arbiter, slot))
+			continue;
+		MemoryContextSwitchTo(GetMemoryChunkContext(modify->conflicts));
+		texts = lappend(texts, pstrdup(arbiter->key.data));
+		MemoryContextSwitchTo(modify->scratch);
+	}
+	MemoryContextSwitchTo(GetMemoryChunkContext(modify->conflicts));
+	modify->conflicts->conditions = lappend(modify->conflicts->conditions, texts);
+	MemoryContextSwitchTo(modify->scratch);
+}
+
+static void
+forget_searches(KlusterConflicts *conflicts)
+{
+	ListCell *cell;
+
+	list_free_deep(conflicts->searches);
+	conflicts->searches = NIL;
+	foreach(cell, conflicts->conditions)
+		list_free_deep(lfirst(cell));
+	list_free(conflicts->conditions);
+	conflicts->conditions = NIL;
+}
+
+static void
 append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 {
 	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
@@ -325,6 +385,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	}
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);
+	add_conditions(modify, slot);
 	kluster_add_keys(modify->key_values, slot, out->data, modify->spans);
 	kluster_add_written_keys(modify->written_keys, slot);
 	kluster_log_change(modify->references, NULL, slot);
@@ -385,10 +446,7 @@ kluster_send_rows(KlusterModify *modify)
 	resetStringInfo(&modify->statement);
 	kluster_clear_keys(modify->key_values);
 	if (modify->conflicts != NULL)
-	{
-		list_free_deep(modify->conflicts->searches);
-		modify->conflicts->searches = NIL;
-	}
+		forget_searches(modify->conflicts);
 	modify->rows = 0;
 	modify->is_sending = false;
 	forget_unique_keys(modify);

@@ -280,6 +280,7 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 		.operation = row == NULL ? CMD_DELETE : CMD_UPDATE,
 		.estate = modify->estate,
 		.sql = unchecked ? without_checks : modify->statement.data,
+		.names_key = true,
 	};
 	uint64 affected = 1;
 

@@ -28,6 +28,7 @@ typedef struct KlusterModify
 	KlusterConflicts *conflicts;  /* ON CONFLICT; NULL: without */
 	List *arbiters;				  /* indexes that it names; NIL: all */
 	List *searched;				  /* KlusterArbiters for KlusterConflicts.searches */
+	List *compared;				  /* those for KlusterConflicts.conditions */
 	struct KlusterUpsert *upsert; /* DO UPDATE; NULL: DO NOTHING, or without */
 	bool collects;				  /* rows wait in `statement`, also when PostgreSQL gives them one by one */
 	bool is_sending;			  /* they are on their way, and must not be sent again */

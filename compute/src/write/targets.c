@@ -21,6 +21,8 @@
 #include "table/table_shape.h"
 #include "base/quote.h"
 #include "remote/statements/statement.h"
+#include "remote/transactions/isolation.h"
+#include "write/snapshot_change.h"
 #include "write/targets.h"
 #include "write/unchecked.h"
 #include "constraints/violation.h"
@@ -160,11 +162,19 @@ connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = kluster_connection_for(change->relation, shard, access);
 	KlusterBlame blame = {kluster_raise_violation, change->relation, change->row};
+	KlusterWrite write = {shard, change->relation, change->operation == CMD_INSERT, change->keeps_keys};
 
 	/* The running statement must end first, because it concerns another row. */
 	kluster_await(connection);
+	kluster_before_write(&write);
 	kluster_blame(connection, &blame);
 	return connection;
+}
+
+static const char *
+with_hint(const KlusterChange *change, const char *sql)
+{
+	return change->hint == NULL ? sql : kluster_hinted_text(sql, change->hint);
 }
 
 static uint64
@@ -177,13 +187,13 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 
 	if (change->conflicts != NULL && change->key_values != NIL)
 		unchecked = kluster_insert_without_checks(change);
-	else if (!kluster_execute_unless_linked(connection, sql, &affected))
+	else if (!kluster_execute_unless_linked(connection, with_hint(change, sql), &affected))
 		unchecked = kluster_without_checks(change, connection);
 	if (unchecked != NULL)
 	{
 		sql = unchecked->sql;
 		connection = connection_for(change, shard, access);
-		kluster_execute(connection, sql, &affected);
+		kluster_execute(connection, with_hint(change, sql), &affected);
 	}
 	if (access == KLUSTER_INSERT)
 		kluster_journal_insert(connection, sql);
@@ -254,8 +264,8 @@ note(const KlusterChange *change)
 						change->estate != NULL ? change->estate->es_output_cid : GetCurrentCommandId(true));
 }
 
-uint64
-kluster_change(const KlusterChange *change)
+static uint64
+change_all(const KlusterChange *change)
 {
 	uint32 shard = kluster_reading_shard(change->shard);
 	uint64 affected = change_one(change, shard);
@@ -267,6 +277,13 @@ kluster_change(const KlusterChange *change)
 	return affected;
 }
 
+uint64
+kluster_change(const KlusterChange *change)
+{
+	return kluster_changes_snapshot(change) ? kluster_change_snapshot(change, change_all)
+											: change_all(change);
+}
+
 void
 kluster_change_later(const KlusterChange *change)
 {
@@ -274,6 +291,11 @@ kluster_change_later(const KlusterChange *change)
 	List *others;
 	ListCell *cell;
 
+	if (change->key_values != NIL && kluster_changes_snapshot(change))
+	{
+		(void) kluster_change(change);
+		return;
+	}
 	note(change);
 	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
 	{

@@ -23,6 +23,12 @@ typedef struct KlusterConflicts
 	 * key exists, or it was not asked for.
 	 */
 	List *searches;
+
+	/*
+	 * With snapshots: for each new row a list that finds the same rows, as texts for kluster_rows_in(). NIL for a row
+	 * that could conflict without being found.
+	 */
+	List *conditions;
 } KlusterConflicts;
 
 /* A statement that changes data. */
@@ -33,6 +39,9 @@ typedef struct KlusterChange
 	CmdType operation;
 	EState *estate; /* of its statement; NULL: DDL or TRUNCATE */
 	const char *sql;
+	const char *hint;	 /* for MySQL's optimizer; NULL: none */
+	bool names_key;		 /* its condition identifies one row (row_identity.h) */
+	bool keeps_keys;	 /* it is known to assign no column of a unique key */
 	TupleTableSlot *row; /* the only stored row, for errors; NULL: several or none */
 
 	/*

@@ -29,6 +29,27 @@ kluster_unchecked_text(const char *sql)
 	return psprintf("%.*s" KLUSTER_WITHOUT_CHECKS "%s", verb, sql, sql + verb);
 }
 
+const char *
+kluster_checked_text(const char *sql)
+{
+	int verb = (int) strcspn(sql, " ");
+
+	if (strncmp(sql + verb, KLUSTER_WITHOUT_CHECKS, strlen(KLUSTER_WITHOUT_CHECKS)) != 0)
+		return sql;
+	return psprintf("%.*s%s", verb, sql, sql + verb + strlen(KLUSTER_WITHOUT_CHECKS));
+}
+
+char *
+kluster_hinted_text(const char *sql, const char *hint)
+{
+	const char *opening = " /*+";
+	int verb = (int) strcspn(sql, " ");
+
+	if (strncmp(sql + verb, opening, strlen(opening)) == 0)
+		return psprintf("%.*s%s %s%s", verb, sql, opening, hint, sql + verb + strlen(opening));
+	return psprintf("%.*s%s %s */%s", verb, sql, opening, hint, sql + verb);
+}
+
 static bool
 changes_columns(const KlusterChangeText *change, Oid relid, const AttrNumber *columns, int count)
 {

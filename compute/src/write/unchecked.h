@@ -20,6 +20,12 @@
 /* The same statement with this hint. */
 extern char *kluster_unchecked_text(const char *sql);
 
+/* The same statement without it; `sql` itself if it has none. */
+extern const char *kluster_checked_text(const char *sql);
+
+/* The same statement with a further hint. MySQL only reads the first comment with hints. */
+extern char *kluster_hinted_text(const char *sql, const char *hint);
+
 typedef struct KlusterUnchecked
 {
 	char *sql;

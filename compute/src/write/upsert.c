@@ -24,6 +24,9 @@
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/row_digest.h"
+#include "read/snapshot_rows.h"
+#include "remote/transactions/isolation.h"
+#include "table/mirrors.h"
 #include "write/arbiter.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -54,11 +57,42 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 	return upsert;
 }
 
+/*
+ * The existing row must be as in the snapshot. One that was deleted since does not conflict. `has_conflicted`: an INSERT has
+ * found some row; a locking search without this hope would lock a gap.
+ */
+static HeapTuple
+lock_in_snapshot(KlusterModify *modify, const char *key, bool has_conflicted)
+{
+	KlusterRows rows = kluster_rows_in(RelationGetRelid(modify->relation), key);
+	const char *condition = rows.condition;
+	HeapTuple row = NULL;
+
+	if (kluster_has_row_keys(rows.relid))
+	{
+		KlusterValueReader *reader = kluster_read_keys(&rows, false);
+
+		rows.condition = kluster_next_keys(reader);
+	}
+	if (rows.condition != NULL)
+		row = kluster_lock_stored_row(modify, psprintf(" WHERE %s AND %s", rows.condition, condition));
+	if (row != NULL)
+		(void) kluster_lock_unchanged(&rows, KLUSTER_LOCK_ROW, " FOR UPDATE");
+	else if (has_conflicted && kluster_lock_stored_row(modify, key) != NULL)
+		kluster_raise_concurrent_update();
+	return row;
+}
+
 /* Locks and reads the row with the key. */
 static bool
-find_existing(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *existing)
+find_existing(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *existing, bool has_conflicted)
 {
-	HeapTuple row = kluster_lock_stored_row(modify, upsert->arbiter->key.data);
+	const char *key = upsert->arbiter->key.data;
+	HeapTuple row;
+
+	kluster_require_snapshot(kluster_reading_shard(modify->table->shard));
+	row = kluster_uses_snapshots() ? lock_in_snapshot(modify, key, has_conflicted)
+								   : kluster_lock_stored_row(modify, key);
 
 	if (row == NULL)
 		return false;
@@ -198,7 +232,7 @@ upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propose
 	kluster_before_change(modify);
 	for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++)
 	{
-		if (has_key && find_existing(modify, upsert, target->ri_onConflict->oc_Existing))
+		if (has_key && find_existing(modify, upsert, target->ri_onConflict->oc_Existing, attempt > 0))
 			return update_existing(modify, target, proposed);
 		/*
 		 * kluster_claim_row() locks the conflicting row for the next search. If the search does not find it,

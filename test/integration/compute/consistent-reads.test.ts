@@ -1,18 +1,26 @@
+import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { someoneWaits } from '../../support/clusters/lock-waits.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
+import { isolationCases, isolationTables, outcomeOf } from '../../support/sql/isolation-cases.ts';
+
+let node: ComputeNode;
+
+beforeAll(async () => {
+  node = await startComputeNode(25_581);
+});
 
 // Readers beside commits on several shards need a manager: see atomic-commit.test.ts.
 describe('with kluster.consistent_reads', () => {
   const both = 'SELECT id FROM early UNION ALL SELECT id FROM late ORDER BY 1';
   const found = async (query: string): Promise<unknown[]> =>
     (await session.query({ text: query, rowMode: 'array' })).rows.flat();
-  let node: ComputeNode;
   let session: Client;
   let other: Client;
 
   beforeAll(async () => {
-    node = await startComputeNode(25_581);
     other = await node.session();
     await other.query(`CREATE TABLE early (id int PRIMARY KEY) WITH (shard = 1); CREATE TABLE late (id int PRIMARY KEY) WITH (shard = 2);
       CREATE FUNCTION last_late() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT max(id) FROM late); END';
@@ -77,13 +85,125 @@ describe('with kluster.consistent_reads', () => {
     await session.query('COMMIT');
   });
 
-  it('without it too, a rollback to a savepoint keeps the snapshot of a shard', async () => {
-    await session.query('RESET kluster.consistent_reads');
+  it('without it too, a rollback to a savepoint keeps the snapshots', async () => {
+    await session.query('SET kluster.consistent_reads = off');
     await session.query(
       'BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SAVEPOINT a; SELECT * FROM late; ROLLBACK TO a',
     );
     await other.query('INSERT INTO late VALUES (3)');
     expect(await found('SELECT id FROM late')).toEqual([2]);
     await session.query('COMMIT');
+  });
+});
+
+describe('snapshot isolation', () => {
+  const begin = 'BEGIN ISOLATION LEVEL REPEATABLE READ';
+  let a: Client;
+  let b: Client;
+
+  beforeAll(async () => {
+    await (await node.session()).query(isolationTables.create);
+  });
+
+  beforeEach(async () => {
+    [a, b] = [await node.session(), await node.session()];
+    await a.query(isolationTables.fill);
+    // No step of a case may wait for the other session.
+    for (const session of [a, b]) await session.query("SET lock_timeout = '3s'");
+  });
+
+  it.each(Object.entries(isolationCases))('%s', async (_, steps) => {
+    const outcomes: string[] = [];
+    for (const step of steps) {
+      const [request = ''] = step.split(' => ');
+      const outcome = await outcomeOf(request.startsWith('B: ') ? b : a, request.replace('B: ', ''));
+      outcomes.push(step.includes(' => ') || outcome.startsWith('error') ? `${request} => ${outcome}` : step);
+    }
+    expect(outcomes).toEqual(steps);
+  });
+
+  it.each([
+    ['COMMIT', 'error 40001'],
+    ['ROLLBACK', '1'],
+  ])('a writer that has waited for the %s of another one ends with %s', async (end, outcome) => {
+    await b.query('BEGIN; UPDATE seat SET n = 5 WHERE id = 1');
+    const waiting = outcomeOf(a, `${begin}; UPDATE seat SET n = n + 1 WHERE id = 1`);
+    await someoneWaits(node, 1);
+    await b.query(end);
+    expect(await waiting).toBe(outcome);
+  });
+
+  it.each([1, 2])(
+    'in SERIALIZABLE, the first of two dependent transactions to commit wins (%i)',
+    async (id) => {
+      const [first, second] = id === 1 ? [a, b] : [b, a];
+      for (const [index, session] of [a, b].entries())
+        await session.query(`BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE seat SET n = 1 WHERE id = ${String(index + 1)};
+        SELECT sum(n) FROM seat`);
+      const committing = first.query('COMMIT');
+      await someoneWaits(node, 1);
+      expect(await outcomeOf(second, 'COMMIT')).toBe('error 40001');
+      await committing;
+      expect(await outcomeOf(a, 'SELECT id FROM seat WHERE n = 1')).toBe(String(id));
+    },
+  );
+
+  it('loses no update when sessions write what they have read', async () => {
+    const add = async (session: Client): Promise<void> => {
+      for (let done = 0; done < 10;) {
+        const next = await outcomeOf(session, `${begin}; SELECT n + 1 FROM seat WHERE id = 1`);
+        const outcome = await outcomeOf(
+          session,
+          `UPDATE seat SET n = ${next} WHERE id = 1; UPDATE far SET n = n + 1`,
+        );
+        await session.query('COMMIT');
+        if (outcome !== 'error 40001') done += 1;
+      }
+    };
+    await Promise.all([a, b, await node.session()].map(add));
+    expect(await outcomeOf(a, 'SELECT seat.n, far.n FROM seat JOIN far USING (id)')).toBe('30|30');
+  });
+
+  it('by default, a query reads two shards at one moment, and takes no snapshot for one shard', async () => {
+    const begun = async (): Promise<unknown> =>
+      (await rowsAt(node, 1, "SHOW GLOBAL STATUS LIKE 'Com_xa_start'"))[0]?.['Value'];
+    const before = await begun();
+    await a.query('SELECT (SELECT max(n) FROM seat), (SELECT max(id) FROM parent)');
+    expect(await begun()).toBe(before);
+    await a.query(
+      'BEGIN; DECLARE c CURSOR FOR SELECT n FROM seat UNION ALL SELECT n FROM far UNION ALL SELECT n FROM far',
+    );
+    await b.query('UPDATE far SET n = 7');
+    expect(await outcomeOf(a, 'FETCH ALL c')).toBe('0 0 0 0 0');
+  });
+
+  /** Stops the process of a server until the returned function is called, or the test ends. */
+  async function freeze(server: number | 'metadata'): Promise<() => void> {
+    const [row] = await rowsAt(node, server, 'SELECT @@pid_file AS file');
+    const pid = Number(await readFile(String(row?.['file']), 'utf8'));
+    const thaw = (): void => void process.kill(pid, 'SIGCONT');
+    onTestFinished(thaw);
+    process.kill(pid, 'SIGSTOP');
+    return thaw;
+  }
+
+  it('goes on while an unused shard is frozen, and never reads that shard at a later moment', async () => {
+    const thaw = await freeze(2);
+    expect(await outcomeOf(a, `${begin}; UPDATE seat SET n = 1; COMMIT; SELECT sum(n) FROM seat`)).toBe('3');
+    await a.query(`${begin}; SELECT FROM seat`);
+    thaw();
+    expect(await outcomeOf(a, 'SELECT n FROM far')).toBe('error 40001');
+    expect(await outcomeOf(a, `ROLLBACK; ${begin}; SELECT FROM seat; SELECT n FROM far`)).toBe('0');
+  });
+
+  // Last, because the compute node then does without this server for some seconds.
+  it('goes on while the metadata server is frozen', async () => {
+    await freeze('metadata');
+    for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']) {
+      await a.query(
+        `BEGIN ISOLATION LEVEL ${level}; SELECT FROM seat, far; UPDATE seat SET n = n + 1; COMMIT`,
+      );
+    }
+    expect(await outcomeOf(a, 'SELECT sum(n) FROM seat')).toBe('9');
   });
 });

@@ -68,10 +68,7 @@ describe('a deadlock over two shards', () => {
       CREATE TABLE both_2 PARTITION OF both_shards FOR VALUES IN (2) WITH (shard = 2);
       INSERT INTO both_shards VALUES (1), (2)`);
     const older = await begun('DELETE FROM both_1', update('two', 1));
-    const younger = await begun(
-      `SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; ${update('two', 1)}`,
-      'SELECT * FROM both_shards',
-    );
+    const younger = await begun(update('two', 1), 'SELECT * FROM both_shards FOR SHARE');
     expect(await Promise.all([older(), younger()])).toEqual(['committed', '40P01']);
   });
 

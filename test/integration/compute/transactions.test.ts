@@ -206,7 +206,7 @@ describe('isolation', () => {
       }
     };
     const outcomes = await Promise.all([leave(session, 1), leave(other, 2)]);
-    expect(outcomes.toSorted()).toEqual(['40P01', 'left']);
+    expect(outcomes.toSorted()).toEqual(['40001', 'left']);
   });
 
   it('a deadlock ends one of the two with 40P01, also after a savepoint', async () => {

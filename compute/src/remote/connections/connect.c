@@ -117,9 +117,8 @@ follow_topology(KlusterConnection *connection)
 	connection->version = version;
 }
 
-/* Has the server closed the connection, or sent an unexpected message, e.g. that it will close it? */
-static bool
-is_gone(KlusterConnection *connection)
+bool
+kluster_is_gone(KlusterConnection *connection)
 {
 	struct pollfd socket = {.fd = mysql_get_socket(connection->mysql), .events = POLLIN};
 
@@ -270,7 +269,7 @@ kluster_make_ready(KlusterConnection *connection)
 	if (connection->mysql != NULL)
 	{
 		follow_topology(connection);
-		if (connection->mysql != NULL && (connection->in_reply || !is_gone(connection)))
+		if (connection->mysql != NULL && (connection->in_reply || !kluster_is_gone(connection)))
 			return;
 	}
 	until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_failover_timeout * 1000L);
@@ -281,7 +280,7 @@ kluster_make_ready(KlusterConnection *connection)
 
 		if (failure == NULL)
 			return;
-		if (GetCurrentTimestamp() >= until)
+		if (GetCurrentTimestamp() >= until || connection->patience > 0)
 			ReThrowError(failure);
 		FreeErrorData(failure);
 		kluster_await_topology(version, RETRY_MILLISECONDS);

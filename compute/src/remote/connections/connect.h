@@ -24,4 +24,7 @@ extern bool kluster_connect(KlusterConnection *connection, TimestampTz until);
 /* Closes the connection and opens it again to the server in the current topology; one attempt. */
 extern void kluster_reopen(KlusterConnection *connection);
 
+/* Has the server closed an idle connection, or sent an unexpected message, e.g. that it will close it? */
+extern bool kluster_is_gone(KlusterConnection *connection);
+
 #endif

@@ -88,6 +88,29 @@ is_victim(const char *name)
 	return false;
 }
 
+static void
+find_read_locks(KlusterConnection *connection, void *found)
+{
+	if (connection->has_read_locks)
+		*(bool *) found = true;
+}
+
+void
+kluster_blame_read_locks(const KlusterConnection *connection)
+{
+	bool found = false;
+
+	kluster_each_connection(find_read_locks, &found);
+	if (found)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access due to read/write dependencies among transactions"),
+				 errdetail(
+					 "On %s, this transaction and another one need rows that the other has read or changed.",
+					 connection->label),
+				 errhint("The transaction might succeed if retried.")));
+}
+
 void
 kluster_check_deadlock(KlusterConnection *connection)
 {
@@ -113,6 +136,8 @@ kluster_check_deadlock(KlusterConnection *connection)
 	if (needs_worker)
 		shared->requested_at = now;
 	LWLockRelease(shared->lock);
+	if (must_end)
+		kluster_blame_read_locks(connection);
 	if (must_end)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),

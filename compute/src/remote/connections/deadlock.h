@@ -24,4 +24,7 @@ extern bool kluster_has_somebody_waited(int milliseconds);
 /* Records whether there is a worker. Returns whether there was one before. */
 extern bool kluster_set_deadlock_worker(bool has_worker);
 
+/* For the victim of a deadlock: raises a serialization failure if it has locked rows that it has only read, as PostgreSQL never does. */
+extern void kluster_blame_read_locks(const KlusterConnection *connection);
+
 #endif

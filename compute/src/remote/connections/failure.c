@@ -9,6 +9,7 @@
 #include "mb/pg_wchar.h"
 
 #include "base/quote.h"
+#include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/wire.h"
 
@@ -65,6 +66,9 @@ sqlstate_of(unsigned int code)
 			return ERRCODE_UNIQUE_VIOLATION;
 		case ER_LOCK_DEADLOCK:
 			return ERRCODE_T_R_DEADLOCK_DETECTED;
+		case ER_TABLE_DEF_CHANGED:
+			/* The table or its index is newer than the snapshot. */
+			return ERRCODE_T_R_SERIALIZATION_FAILURE;
 		case ER_LOCK_WAIT_TIMEOUT:
 		case ROW_IS_LOCKED:
 			return ERRCODE_LOCK_NOT_AVAILABLE;
@@ -211,6 +215,8 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("%s: a table is just moving to another shard", connection->label),
 						errdetail_internal("%s", text), errhint("Repeat the transaction.")));
+	if (code == ER_LOCK_DEADLOCK)
+		kluster_blame_read_locks(connection);
 	if (conflict_message(code) != NULL)
 		ereport(ERROR, (errcode(sqlstate_of(code)), errmsg_internal("%s", conflict_message(code)),
 						errdetail_log("%s: %s. Statement: %.*s", connection->label, text, shown,

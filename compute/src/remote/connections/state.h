@@ -64,7 +64,8 @@ struct KlusterConnection
 	uint64 number;			/* of the connections that this backend has made; 0: none yet */
 	uint64 version;			/* of the topology when it was last compared */
 	int lock_seconds;		/* the lock_timeout that the session on the server has; 0: none */
-	bool given_up;			/* dropped because the server was replaced, and did not answer */
+	int patience;  /* in ms; if not 0, a longer wait or any failure ends the attempt to use the server */
+	bool given_up; /* dropped because the server was replaced, and did not answer */
 
 	/*
 	 * The operation in progress. The client library suspends it between waits. `waits`: the MYSQL_WAIT_* that
@@ -95,7 +96,10 @@ struct KlusterConnection
 	bool active; /* begun, or about to be with the next statement */
 	bool begun;
 	bool written;
-	bool has_snapshot; /* it only reads, from a snapshot of snapshot.c */
+	bool has_snapshot;	 /* reads without locks see the rows of its begin (snapshot.h) */
+	bool used;			 /* a statement has asked for this snapshot (isolation.h) */
+	bool has_changed;	 /* rows, and not only locked them; known only with a snapshot */
+	bool has_read_locks; /* on rows that it has read from the snapshot (read_set.h) */
 	bool
 		in_new_tables; /* it has written only to tables that this transaction has created, and locked nothing */
 	bool doomed;	   /* the server lost it: the whole transaction must roll back */

@@ -88,6 +88,12 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		events |= WL_SOCKET_READABLE;
 	if (wishes & MYSQL_WAIT_WRITE)
 		events |= WL_SOCKET_WRITEABLE;
+	if (connection->patience > 0)
+	{
+		TimestampTz end = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), connection->patience);
+
+		until = until == 0 ? end : Min(until, end);
+	}
 	for (bool has_waited = false;; has_waited = true)
 	{
 		WaitEvent happened;

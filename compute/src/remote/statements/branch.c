@@ -8,13 +8,9 @@
  * Isolation levels:
  * - READ COMMITTED: the same in MySQL. Reads need no remote transaction until this transaction writes to the
  *   shard.
- * - REPEATABLE READ with READ ONLY: one snapshot per shard, taken by its first statement there.
- * - Other transactions with REPEATABLE READ, and SERIALIZABLE: SERIALIZABLE in MySQL, which locks all rows
- *   that are read until the end. MySQL's REPEATABLE READ would let two transactions overwrite each other's
- *   changes, which PostgreSQL does not allow. Branches keep all locks until the decision, so transactions are
- *   serializable across all shards.
- *
- * With kluster.consistent_reads, snapshot.c begins the remote transactions of readers.
+ * - With a snapshot, of a statement or of the transaction: REPEATABLE READ in MySQL (snapshot.h).
+ * - Higher levels without snapshots (isolation.h): SERIALIZABLE in MySQL, which locks all rows that are read until the end.
+ *   Branches keep all locks until the decision, so transactions are serializable across all shards.
  *
  * Savepoint s<n> is set before the first statement at nesting level n. It is never released, because setting
  * it again replaces it.
@@ -25,6 +21,7 @@
 #include "storage/proc.h"
 
 #include "base/assertion.h"
+#include "base/quote.h"
 #include "remote/connections/footprint.h"
 #include "remote/connections/level.h"
 #include "remote/connections/settle.h"
@@ -91,11 +88,7 @@ remote_isolation(const KlusterConnection *connection)
 {
 	if (connection->has_snapshot)
 		return "REPEATABLE READ";
-	if (XactIsoLevel <= XACT_READ_COMMITTED)
-		return NULL;
-	if (XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
-		return "REPEATABLE READ";
-	return "SERIALIZABLE";
+	return IsolationUsesXactSnapshot() ? "SERIALIZABLE" : NULL;
 }
 
 void
@@ -106,6 +99,15 @@ kluster_activate(KlusterConnection *connection)
 	connection->active = true;
 	connection->in_new_tables = true;
 	connection->level = kluster_writing_level();
+}
+
+void
+kluster_activate_with_snapshot(KlusterConnection *connection)
+{
+	KLUSTER_ASSERT(!connection->active);
+	kluster_activate(connection);
+	connection->has_snapshot = true;
+	connection->level = 1;
 }
 
 /* MySQL counts whole seconds. Without lock_timeout, the setting of the storage node holds. */
@@ -137,8 +139,8 @@ append_preamble(KlusterConnection *connection, int level, StringInfo out)
 		if (isolation != NULL)
 			appendStringInfo(out, "SET TRANSACTION ISOLATION LEVEL %s; ", isolation);
 		appendStringInfo(out, "XA START '%s'; ", connection->xid);
-		/* Otherwise a rollback to the savepoint would end the snapshot. */
-		if (level > 1 && XactIsoLevel == XACT_REPEATABLE_READ && XactReadOnly)
+		/* Before the savepoints, because a rollback to an earlier one would end the snapshot. */
+		if (connection->has_snapshot)
 			appendStringInfoString(out, "SELECT 1 INTO @first_read FROM " KLUSTER_FIRST_READ "; ");
 		connection->begun = true;
 		connection->depth = 1;
@@ -183,6 +185,17 @@ kluster_undo_branch(KlusterConnection *connection)
 		kluster_drop(connection);
 }
 
+char *
+kluster_ending_if_writable(const char *name, const char *verb)
+{
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "START TRANSACTION READ WRITE; COMMIT; XA %s ", verb);
+	kluster_append_literal(&sql, name, strlen(name));
+	return sql.data;
+}
+
 void
 kluster_forget_transaction(KlusterConnection *connection)
 {
@@ -190,6 +203,10 @@ kluster_forget_transaction(KlusterConnection *connection)
 	connection->begun = false;
 	connection->written = false;
 	connection->has_snapshot = false;
+	connection->used = false;
+	connection->has_changed = false;
+	connection->has_read_locks = false;
+	connection->patience = 0;
 	connection->doomed = false;
 	kluster_forget_failure(connection);
 	kluster_journal_close(connection);

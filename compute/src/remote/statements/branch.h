@@ -13,6 +13,9 @@
 /* Lets the next statement begin a remote transaction, unless there is one. */
 extern void kluster_activate(KlusterConnection *connection);
 
+/* The same for one that begins with a snapshot. There must be none yet. */
+extern void kluster_activate_with_snapshot(KlusterConnection *connection);
+
 /*
  * Returns the statement with the commands that must precede it: a changed lock_timeout, the begin of the remote
  * transaction, and savepoints up to `level`, the nesting level of the statement. Marks these commands as sent.
@@ -21,6 +24,13 @@ extern char *kluster_with_preamble(KlusterConnection *connection, const char *sq
 
 /* Rolls back a branch that is not prepared. Never fails. */
 extern void kluster_undo_branch(KlusterConnection *connection);
+
+/*
+ * The statements that end a prepared branch on another connection. They fail on a read-only server, which would
+ * accept XA COMMIT and XA ROLLBACK alone. It may be a restarted primary that is about to be replaced: it would
+ * then have a transaction that its shard lacks, and could not replicate any more.
+ */
+extern char *kluster_ending_if_writable(const char *name, const char *verb);
 
 /* Resets the state when the remote transaction has ended in any way. */
 extern void kluster_forget_transaction(KlusterConnection *connection);

@@ -101,7 +101,7 @@ prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since
 		return false;
 	if (kluster_repeat_inserts(connection, since))
 		return true;
-	if (!first || !is_passing(code))
+	if (!first || !is_passing(code) || connection->patience > 0)
 		return false;
 	if (*since == 0)
 		*since = now;

@@ -9,16 +9,19 @@
  */
 #include "postgres.h"
 
+#include "port/atomics.h"
+#include "storage/shmem.h"
 #include "utils/timestamp.h"
 
 #include "base/quote.h"
-#include "base/settings.h"
+#include "base/shared_memory.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/commit_log.h"
+#include "remote/transactions/silence.h"
 #include "topology/topology.h"
 
 /* The gate has its own connection, because the usual one may be in a transaction with DDL. */
@@ -30,7 +33,44 @@
 /* In ms; shorter than a failover of the metadata server, whose new primary would not know the gate. */
 #define LONGEST_MILLISECONDS 1000
 
-/* Readers take turns. Their locks do not conflict, so together they could keep the gate closed for ever. */
+/*
+ * The locks of readers do not conflict, so together they could keep the gate closed for ever. So they take turns for this time
+ * (in ms) after one of them has met a prepared transaction, which may be waiting at the gate.
+ */
+#define BUSY_MILLISECONDS 100
+
+/* They do not meet the transactions of shards that they do not read. So they also take turns in a quarter of every 40 ms. */
+#define IS_TIME_FOR_TURNS "MICROSECOND(NOW(6)) % 40000 < 10000"
+
+/* In seconds; then a reader goes on without its turn. Shorter than KLUSTER_PATIENCE_MILLISECONDS. */
+#define TURN_SECONDS 1
+
+/* When a reader has last met a prepared transaction. */
+static pg_atomic_uint64 *met_at = NULL;
+
+static void
+begin(void)
+{
+	bool found;
+
+	met_at = ShmemInitStruct("kluster gate", sizeof(*met_at), &found);
+	if (!found)
+		pg_atomic_init_u64(met_at, 0);
+}
+
+void
+kluster_gate_init(void)
+{
+	kluster_share(sizeof(*met_at), NULL, begin);
+}
+
+bool
+kluster_gate_is_busy(void)
+{
+	return GetCurrentTimestamp() <
+		   TimestampTzPlusMilliseconds((TimestampTz) pg_atomic_read_u64(met_at), BUSY_MILLISECONDS);
+}
+
 static char *
 turn_name(void)
 {
@@ -38,16 +78,18 @@ turn_name(void)
 }
 
 void
-kluster_close_gate(KlusterGate *gate)
+kluster_close_gate(KlusterGate *gate, bool is_busy)
 {
 	StringInfoData sql;
 
-	gate->connection = kluster_reach(KLUSTER_METADATA, GATE_CONNECTION);
+	gate->connection = kluster_cached_connection(KLUSTER_METADATA, GATE_CONNECTION);
+	gate->connection->patience = KLUSTER_PATIENCE_MILLISECONDS;
+	kluster_make_ready(gate->connection);
 	initStringInfo(&sql);
 	appendStringInfo(&sql,
-					 "SET SESSION wait_timeout = %d; DO GET_LOCK(%s, %d);"
-					 " SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION; SELECT 1 FROM ",
-					 SILENT_SECONDS, turn_name(), Max(kluster_failover_timeout, SILENT_SECONDS));
+					 "SET SESSION wait_timeout = %d, transaction_isolation = 'REPEATABLE-READ';"
+					 " DO IF(%s, GET_LOCK(%s, %d), 0); START TRANSACTION; SELECT 1 FROM ",
+					 SILENT_SECONDS, is_busy ? "TRUE" : IS_TIME_FOR_TURNS, turn_name(), TURN_SECONDS);
 	kluster_append_commit_log(&sql);
 	appendStringInfo(&sql, " FORCE INDEX (PRIMARY) WHERE id >= " INT64_FORMAT " FOR SHARE", PG_INT64_MAX);
 	kluster_execute(gate->connection, sql.data, NULL);
@@ -85,6 +127,7 @@ kluster_committed_of(KlusterGate *gate, List *transactions)
 
 	if (transactions == NIL)
 		return NIL;
+	pg_atomic_write_u64(met_at, (uint64) GetCurrentTimestamp());
 	result = kluster_query(gate->connection, decisions_query(transactions));
 	while (kluster_fetch(result, &values, &lengths))
 		if (strcmp(values[1], "commit") == 0)

@@ -18,8 +18,13 @@ typedef struct KlusterGate
 	TimestampTz closed_at;
 } KlusterGate;
 
-/* Waits for its turn, and closes the gate. Raises an error if the metadata server does not answer. */
-extern void kluster_close_gate(KlusterGate *gate);
+extern void kluster_gate_init(void);
+
+/* Have readers of this compute node just met commits on several shards? */
+extern bool kluster_gate_is_busy(void);
+
+/* Closes the gate, together with other readers unless it `is_busy`. Raises an error if the metadata server does not answer. */
+extern void kluster_close_gate(KlusterGate *gate, bool is_busy);
 
 /* Those of the transactions (KlusterGlobalTransaction) that are committed. The others stay undecided or aborted. */
 extern List *kluster_committed_of(KlusterGate *gate, List *transactions);

@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 
 #include "remote/connections/footprint.h"
+#include "remote/transactions/isolation.h"
 
 PG_FUNCTION_INFO_V1(kluster_direct_execute);
 PG_FUNCTION_INFO_V1(kluster_direct_define);
@@ -37,11 +38,14 @@ shard_argument(int64 shard)
 Datum
 kluster_direct_execute(PG_FUNCTION_ARGS)
 {
+	KlusterWrite write = {0};
 	KlusterConnection *connection;
 	uint64 affected;
 
 	require_superuser();
-	connection = kluster_connection(shard_argument(PG_GETARG_INT64(0)), KLUSTER_WRITE);
+	write.shard = shard_argument(PG_GETARG_INT64(0));
+	connection = kluster_connection(write.shard, KLUSTER_WRITE);
+	kluster_before_write(&write);
 	kluster_note_user_text(connection, true);
 	kluster_execute(connection, text_to_cstring(PG_GETARG_TEXT_PP(1)), &affected);
 	PG_RETURN_INT64((int64) affected);

@@ -6,8 +6,13 @@
  * 3. Take the snapshots. Each transaction is committed on all of these shards now, or on none.
  * 4. Open the gate.
  *
- * If a compute node has died after its decision, step 2 lasts until the manager has finished the transaction. The reader
- * then opens the gate, waits alone, and begins again.
+ * While commits on several shards are rare, steps 2 and 3 are one message, and step 3 is repeated if it came too early.
+ *
+ * If a compute node has died after its decision, step 2 does not end. The reader then opens the gate, waits alone,
+ * finishes the commit itself, and begins again.
+ *
+ * Without the metadata server there is no gate, but nothing is decided either. The reader then only makes sure that no
+ * transaction is prepared before and after step 3.
  */
 #include "postgres.h"
 
@@ -16,21 +21,27 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/caught.h"
 #include "base/settings.h"
 #include "remote/connections/connect.h"
+#include "remote/connections/settle.h"
+#include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/statements/result.h"
 #include "remote/transactions/commit_gate.h"
+#include "remote/transactions/silence.h"
 #include "remote/transactions/snapshot.h"
-#include "topology/topology.h"
 
 /* In ms; how long step 2 may keep the gate closed. */
 #define GATE_MILLISECONDS 200
 
+/* In ms; how long a reader then leaves the commit to the compute node that has decided it. */
+#define OWNER_MILLISECONDS 1000
+
 /* In µs, between two looks at the prepared transactions: behind a closed gate, and with an open one. */
-#define SHORT_PAUSE 200L
-#define LONG_PAUSE 100000L
+#define SHORT_PAUSE 500L
+#define LONG_PAUSE 20000L
 
 /* In seconds, added to kluster.failover_timeout; the time in which the manager finishes a transaction. */
 #define MANAGER_SECONDS 30
@@ -38,19 +49,27 @@
 /* The column of XA RECOVER with the name of a branch. */
 #define NAME_COLUMN 3
 
+typedef struct Taking
+{
+	List *needed;
+	List *optional;
+	List *connections;
+	bool has_gate; /* the metadata server has not failed */
+	KlusterGate gate;
+	uint32 asked; /* the server that an error is about (silence.h) */
+	TimestampTz asked_at;
+	TimestampTz begun_at;
+	List *unfinished; /* the transactions that the last attempt could not wait for */
+} Taking;
+
 /* Set while a statement has snapshots. */
 static void (*statement_ends)(void) = NULL;
 
-/* Sends the statement to all shards before it waits for one. */
-static List *
-ask_all(List *connections, const char *sql, int level)
+static void
+turn_to(Taking *taking, uint32 server)
 {
-	List *results = NIL;
-	ListCell *cell;
-
-	foreach(cell, connections)
-		results = lappend(results, kluster_query_start(lfirst(cell), sql, level));
-	return results;
+	taking->asked = server;
+	taking->asked_at = GetCurrentTimestamp();
 }
 
 static bool
@@ -64,18 +83,39 @@ has_transaction(List *transactions, const char *name)
 	return false;
 }
 
-/* The transactions of compute nodes that are prepared on any of the shards. `among`: only these; NIL: all. */
-static List *
-prepared_on(List *connections, List *among)
+static char *
+snapshot_text(KlusterConnection *connection)
 {
+	kluster_activate_with_snapshot(connection);
+	return kluster_with_preamble(connection, "DO 0", 1);
+}
+
+/*
+ * The transactions of compute nodes that are prepared on any of the shards. `among`: only these; NIL: all. `then_begins`:
+ * each shard takes its snapshot right afterwards.
+ */
+static List *
+prepared_on(Taking *taking, List *among, bool then_begins)
+{
+	List *results = NIL;
 	List *prepared = NIL;
 	ListCell *cell;
+	ListCell *result;
 	char **values;
 	unsigned long *lengths;
 
-	foreach(cell, ask_all(connections, "XA RECOVER", GetCurrentTransactionNestLevel()))
+	foreach(cell, taking->connections)
 	{
-		while (kluster_fetch(lfirst(cell), &values, &lengths))
+		KlusterConnection *connection = lfirst(cell);
+		const char *sql = then_begins ? psprintf("XA RECOVER; %s", snapshot_text(connection)) : "XA RECOVER";
+
+		turn_to(taking, connection->key.shard);
+		results = lappend(results, kluster_query_start(connection, sql, 1));
+	}
+	forboth(cell, taking->connections, result, results)
+	{
+		turn_to(taking, ((KlusterConnection *) lfirst(cell))->key.shard);
+		while (kluster_fetch(lfirst(result), &values, &lengths))
 		{
 			const char *name = values[NAME_COLUMN];
 			KlusterGlobalTransaction *transaction = palloc(sizeof(*transaction));
@@ -84,16 +124,18 @@ prepared_on(List *connections, List *among)
 				(among == NIL || has_transaction(among, name)))
 				prepared = lappend(prepared, transaction);
 		}
-		kluster_close(lfirst(cell));
+		kluster_close(lfirst(result));
 	}
 	return prepared;
 }
 
-/* Returns those of the transactions that are still prepared at `until`. */
+/* Returns those of the transactions that are still prepared after the time. */
 static List *
-await_commits(List *connections, List *decided, long pause, TimestampTz until)
+await_commits(Taking *taking, List *decided, long pause, int milliseconds)
 {
-	while (decided != NIL && (decided = prepared_on(connections, decided)) != NIL &&
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
+
+	while (decided != NIL && (decided = prepared_on(taking, decided, false)) != NIL &&
 		   GetCurrentTimestamp() < until)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -102,176 +144,288 @@ await_commits(List *connections, List *decided, long pause, TimestampTz until)
 	return decided;
 }
 
+/* Does what the manager would do later. Most shards answer that they do not know the transaction. */
 static void
-begin_snapshots(List *connections)
+finish_commits(Taking *taking, List *decided)
 {
 	ListCell *cell;
-	char **values;
-	unsigned long *lengths;
+	ListCell *transaction;
 
-	foreach(cell, connections)
+	foreach(transaction, decided)
 	{
-		KlusterConnection *connection = lfirst(cell);
+		const char *name = ((KlusterGlobalTransaction *) lfirst(transaction))->name;
 
-		kluster_activate(connection);
-		connection->has_snapshot = true;
-	}
-	/* Before all savepoints: a rollback to an earlier one would end the snapshot. */
-	foreach(cell, ask_all(connections, "SELECT 1 FROM " KLUSTER_FIRST_READ, 1))
-	{
-		while (kluster_fetch(lfirst(cell), &values, &lengths))
-			continue;
-		kluster_close(lfirst(cell));
+		foreach(cell, taking->connections)
+			if (kluster_mysql(lfirst(cell)) != NULL)
+				(void) kluster_try_execute(lfirst(cell), kluster_ending_if_writable(name, "COMMIT"), 0);
 	}
 }
 
-static void
-discard_snapshot(KlusterConnection *connection, void *argument)
+static bool
+is_only_snapshot(const KlusterConnection *connection)
 {
-	if (!connection->has_snapshot)
+	return connection->has_snapshot && !connection->written && !connection->has_read_locks &&
+		   connection->prepared == KLUSTER_NOT_PREPARED;
+}
+
+static void
+send_end(KlusterConnection *connection, void *until)
+{
+	char sql[128];
+
+	if (!is_only_snapshot(connection) || !connection->begun)
 		return;
-	if (connection->begun)
-		kluster_undo_branch(connection);
+	kluster_settle(connection, *(TimestampTz *) until);
+	snprintf(sql, sizeof(sql), "XA END '%s'; XA ROLLBACK '%s'", connection->xid, connection->xid);
+	if (connection->mysql != NULL)
+		kluster_send(connection, sql, *(TimestampTz *) until);
+}
+
+static void
+await_end(KlusterConnection *connection, void *until)
+{
+	if (!is_only_snapshot(connection))
+		return;
+	if (connection->begun && !kluster_receive(connection, *(TimestampTz *) until))
+		kluster_drop(connection);
 	kluster_forget_transaction(connection);
 }
 
 static void
-drop_snapshot(KlusterConnection *connection, void *argument)
+find_snapshot(KlusterConnection *connection, void *found)
 {
-	if (!connection->has_snapshot)
-		return;
-	kluster_drop(connection);
-	kluster_forget_transaction(connection);
-}
-
-/* One attempt. `unfinished` gets the decided transactions that it could not wait for. */
-static bool
-try_behind_gate(List *connections, List **unfinished)
-{
-	KlusterGate *gate = palloc0(sizeof(KlusterGate));
-
-	PG_TRY();
-	{
-		List *decided;
-
-		kluster_close_gate(gate);
-		decided = kluster_committed_of(gate, prepared_on(connections, NIL));
-		*unfinished = await_commits(connections, decided, SHORT_PAUSE,
-									TimestampTzPlusMilliseconds(gate->closed_at, GATE_MILLISECONDS));
-		if (*unfinished == NIL)
-			begin_snapshots(connections);
-		if (!kluster_open_gate(gate))
-			kluster_each_connection(discard_snapshot, NULL);
-	}
-	PG_CATCH();
-	{
-		kluster_abandon_gate(gate);
-		/* An EXCEPTION block could continue with some of them. */
-		kluster_each_connection(drop_snapshot, NULL);
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
-	return ((KlusterConnection *) linitial(connections))->has_snapshot;
-}
-
-static List *
-connections_to(List *shards)
-{
-	List *connections = NIL;
-	ListCell *cell;
-
-	foreach(cell, shards)
-		connections = lappend(connections, kluster_reach(KLUSTER_DATA, lfirst_oid(cell)));
-	return connections;
-}
-
-static void
-take_behind_gate(List *shards)
-{
-	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(),
-													(kluster_failover_timeout + MANAGER_SECONDS) * 1000L);
-	List *unfinished = NIL;
-
-	while (!try_behind_gate(connections_to(shards), &unfinished))
-	{
-		unfinished = await_commits(connections_to(shards), unfinished, LONG_PAUSE, until);
-		if (GetCurrentTimestamp() < until)
-			continue;
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errmsg("could not take a consistent snapshot of the shards"),
-				 unfinished == NIL ? errdetail("The shards or the metadata server answer too slowly.")
-								   : errdetail("Transaction %s is committed on only some of them.",
-											   ((KlusterGlobalTransaction *) linitial(unfinished))->name),
-				 errhint(
-					 "Check the cluster with `kluster status`, or set kluster.consistent_reads to off.")));
-	}
-}
-
-static void
-take_snapshots(List *shards)
-{
-	MemoryContext context =
-		AllocSetContextCreate(CurrentMemoryContext, "kluster snapshots", ALLOCSET_SMALL_SIZES);
-	MemoryContext caller = MemoryContextSwitchTo(context);
-
-	if (list_length(shards) > 1)
-		take_behind_gate(shards);
-	else
-		begin_snapshots(connections_to(shards));
-	MemoryContextSwitchTo(caller);
-	MemoryContextDelete(context);
-}
-
-static void
-find_active(KlusterConnection *connection, void *argument)
-{
-	if (connection->active)
-		*(bool *) argument = true;
-}
-
-static bool
-has_remote_transaction(void)
-{
-	bool found = false;
-
-	kluster_each_connection(find_active, &found);
-	return found;
+	if (is_only_snapshot(connection))
+		*(bool *) found = true;
 }
 
 void
-kluster_take_transaction_snapshots(void)
+kluster_end_snapshots(void)
 {
-	const KlusterTopology *topology;
-	List *shards = NIL;
+	bool found = false;
+	TimestampTz until;
 
-	if (!kluster_consistent_reads || XactIsoLevel != XACT_REPEATABLE_READ || !XactReadOnly ||
-		has_remote_transaction())
+	kluster_each_connection(find_snapshot, &found);
+	if (!found)
 		return;
-	topology = kluster_topology();
-	for (int i = 0; i < topology->shard_count; i++)
-		if (!topology->shards[i].mirrors_only)
-			shards = lappend_oid(shards, topology->shards[i].id);
-	take_snapshots(shards);
-}
-
-bool
-kluster_take_statement_snapshots(List *shards, void (*before_end)(void))
-{
-	kluster_end_statement_snapshots();
-	if (has_remote_transaction())
-		return false;
-	/* Set first: snapshots that an error leaves must not serve the next statement. */
-	statement_ends = before_end;
-	take_snapshots(shards);
-	return true;
+	until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), KLUSTER_PATIENCE_MILLISECONDS);
+	HOLD_INTERRUPTS();
+	kluster_each_connection(send_end, &until);
+	kluster_each_connection(await_end, &until);
+	RESUME_INTERRUPTS();
 }
 
 static void
 keep_rows(KlusterConnection *connection, void *argument)
 {
-	if (connection->has_snapshot)
+	if (is_only_snapshot(connection))
 		kluster_keep_rows(connection);
+}
+
+void
+kluster_give_up_snapshots(void)
+{
+	kluster_each_connection(keep_rows, NULL);
+	kluster_end_snapshots();
+}
+
+static bool
+try_behind_gate(Taking *taking)
+{
+	bool is_busy = kluster_gate_is_busy();
+	List *prepared;
+	List *decided;
+	bool was_closed;
+
+	turn_to(taking, KLUSTER_METADATA_SERVER);
+	kluster_close_gate(&taking->gate, is_busy);
+	prepared = prepared_on(taking, NIL, !is_busy);
+	turn_to(taking, KLUSTER_METADATA_SERVER);
+	decided = kluster_committed_of(&taking->gate, prepared);
+	if (decided != NIL)
+		kluster_end_snapshots();
+	taking->unfinished = await_commits(taking, decided, SHORT_PAUSE, GATE_MILLISECONDS);
+	if (taking->unfinished == NIL && (is_busy || decided != NIL))
+		(void) prepared_on(taking, NIL, true);
+	was_closed = kluster_open_gate(&taking->gate);
+	finish_commits(taking, await_commits(taking, taking->unfinished, LONG_PAUSE, OWNER_MILLISECONDS));
+	return was_closed && taking->unfinished == NIL;
+}
+
+static bool
+try_without_gate(Taking *taking)
+{
+	List *prepared = prepared_on(taking, NIL, true);
+
+	if (prepared == NIL && (prepared = prepared_on(taking, NIL, false)) == NIL)
+		return true;
+	if (!TimestampDifferenceExceeds(taking->begun_at, GetCurrentTimestamp(), GATE_MILLISECONDS))
+	{
+		pg_usleep(LONG_PAUSE);
+		return false;
+	}
+	ereport(kluster_consistent_reads == KLUSTER_CONSISTENT_ON ? ERROR : WARNING,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("the snapshots of the shards may contain only a part of a transaction"),
+			 errdetail("Transaction %s is being committed, and the metadata server does not answer.",
+					   ((KlusterGlobalTransaction *) linitial(prepared))->name),
+			 errhint("Check the cluster with `kluster status`.")));
+	return true;
+}
+
+static void
+add_connection(Taking *taking, uint32 shard, int patience)
+{
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, shard);
+
+	turn_to(taking, shard);
+	taking->connections = lappend(taking->connections, connection);
+	connection->patience = patience;
+	kluster_make_ready(connection);
+}
+
+static bool
+try_once(Taking *taking)
+{
+	ListCell *cell;
+
+	foreach(cell, taking->optional)
+		add_connection(taking, lfirst_oid(cell), KLUSTER_PATIENCE_MILLISECONDS);
+	if (list_length(taking->connections) > 1)
+		return taking->has_gate ? try_behind_gate(taking) : try_without_gate(taking);
+	(void) prepared_on(taking, NIL, true);
+	return true;
+}
+
+/* After an error about the server that was asked last: can another attempt succeed, without this server or with its successor? */
+static bool
+goes_on_after(Taking *taking, int code)
+{
+	if (ERRCODE_TO_CATEGORY(code) == ERRCODE_OPERATOR_INTERVENTION ||
+		code == ERRCODE_T_R_SERIALIZATION_FAILURE)
+		return false;
+	if (list_member_oid(taking->needed, taking->asked))
+		return ERRCODE_TO_CATEGORY(code) == ERRCODE_CONNECTION_EXCEPTION;
+	/* Asking a server that refuses at once costs nothing, and finds it as soon as it is back. */
+	if (TimestampDifferenceExceeds(taking->asked_at, GetCurrentTimestamp(),
+								   KLUSTER_PATIENCE_MILLISECONDS / 2))
+		kluster_note_silence(taking->asked);
+	if (taking->asked == KLUSTER_METADATA_SERVER)
+		taking->has_gate = false;
+	else
+		taking->optional = list_delete_oid(taking->optional, taking->asked);
+	return true;
+}
+
+/* Answers may be on their way, and an EXCEPTION block must not continue with some of the snapshots. */
+static void
+abandon(Taking *taking)
+{
+	ListCell *cell;
+
+	kluster_abandon_gate(&taking->gate);
+	foreach(cell, taking->connections)
+	{
+		KlusterConnection *connection = lfirst(cell);
+
+		if (connection->begun || connection->in_reply)
+			kluster_drop(connection);
+		kluster_forget_transaction(connection);
+	}
+}
+
+static bool
+attempt(Taking *taking)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile bool done = false;
+	ListCell *cell;
+
+	taking->connections = NIL;
+	foreach(cell, taking->needed)
+		add_connection(taking, lfirst_oid(cell), 0);
+	PG_TRY();
+	{
+		done = try_once(taking);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		abandon(taking);
+		if (!goes_on_after(taking, geterrcode()))
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+	foreach(cell, taking->connections)
+		((KlusterConnection *) lfirst(cell))->patience = 0;
+	if (!done)
+		kluster_end_snapshots();
+	return done;
+}
+
+static void
+keep_earlier_rows(KlusterConnection *connection, void *argument)
+{
+	if (connection->key.purpose == KLUSTER_DATA)
+		kluster_keep_rows(connection);
+}
+
+static void
+raise_timeout(const Taking *taking)
+{
+	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("could not take a consistent snapshot of the shards"),
+					taking->unfinished == NIL
+						? errdetail("The shards or the metadata server answer too slowly.")
+						: errdetail("Transaction %s is committed on only some of them.",
+									((KlusterGlobalTransaction *) linitial(taking->unfinished))->name),
+					errhint("Check the cluster with `kluster status`.")));
+}
+
+bool
+kluster_take_snapshots(List *needed, List *optional)
+{
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster snapshots", ALLOCSET_SMALL_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(context);
+	Taking *taking = palloc0(sizeof(Taking));
+	bool has_gate;
+	ListCell *cell;
+
+	/* Now, because this can take long, and because a failed attempt closes the connections. */
+	kluster_each_connection(keep_earlier_rows, NULL);
+	taking->needed = needed;
+	taking->has_gate = !kluster_is_silent(KLUSTER_METADATA_SERVER);
+	taking->begun_at = GetCurrentTimestamp();
+	foreach(cell, optional)
+		if (!kluster_is_silent(lfirst_oid(cell)) && !list_member_oid(needed, lfirst_oid(cell)))
+			taking->optional = lappend_oid(taking->optional, lfirst_oid(cell));
+	while (!attempt(taking))
+		if (TimestampDifferenceExceeds(taking->begun_at, GetCurrentTimestamp(),
+									   (kluster_failover_timeout + MANAGER_SECONDS) * 1000))
+			raise_timeout(taking);
+	foreach(cell, needed)
+		kluster_end_silence(lfirst_oid(cell));
+	has_gate = taking->has_gate;
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(context);
+	return has_gate;
+}
+
+bool
+kluster_take_statement_snapshots(List *shards, void (*before_end)(void))
+{
+	ListCell *cell;
+
+	kluster_end_statement_snapshots();
+	foreach(cell, shards)
+		if (kluster_cached_connection(KLUSTER_DATA, lfirst_oid(cell))->active)
+			return false;
+	/* Set first: snapshots that an error leaves must not serve the next statement. */
+	statement_ends = before_end;
+	(void) kluster_take_snapshots(shards, NIL);
+	return true;
 }
 
 void
@@ -286,7 +440,7 @@ kluster_end_statement_snapshots(void)
 	PG_TRY();
 	{
 		before_end();
-		kluster_each_connection(keep_rows, NULL);
+		kluster_give_up_snapshots();
 	}
 	PG_CATCH();
 	{
@@ -294,5 +448,4 @@ kluster_end_statement_snapshots(void)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	kluster_each_connection(discard_snapshot, NULL);
 }

@@ -1,6 +1,5 @@
 /*
- * snapshot.h: snapshots on several shards that contain each transaction completely or not at all
- * (kluster.consistent_reads).
+ * snapshot.h: snapshots on several shards that contain each transaction completely or not at all.
  */
 #ifndef KLUSTER_SNAPSHOT_H
 #define KLUSTER_SNAPSHOT_H
@@ -9,12 +8,22 @@
 
 #include "nodes/pg_list.h"
 
-/* Takes snapshots on all shards, if the setting is on and this is the first use of a shard in REPEATABLE READ, READ ONLY. */
-extern void kluster_take_transaction_snapshots(void);
+/*
+ * Begins remote transactions with snapshots. Both lists have ids of shards, as OIDs. It waits for a `needed` shard like any
+ * statement, and leaves out an `optional` one that does not answer. Returns false if the metadata server did not answer,
+ * so that commits could not be held up.
+ */
+extern bool kluster_take_snapshots(List *needed, List *optional);
+
+/* Ends the remote transactions that have a snapshot, and have neither changed nor locked rows. Never fails. */
+extern void kluster_end_snapshots(void);
+
+/* The same, but first stores the rows locally that scans still expect. */
+extern void kluster_give_up_snapshots(void);
 
 /*
- * Takes snapshots on the shards (a list of OIDs) for one statement in READ COMMITTED. Returns false if the transaction
- * has written or locked rows, because it must see its own changes. `before_end` is called before the snapshots end.
+ * Takes snapshots on the shards for one statement in READ COMMITTED. Returns false if the transaction
+ * has written or locked rows there, because it must see its own changes. `before_end` is called before the snapshots end.
  */
 extern bool kluster_take_statement_snapshots(List *shards, void (*before_end)(void));
 

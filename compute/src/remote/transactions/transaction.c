@@ -15,6 +15,7 @@
 #include "remote/statements/branch.h"
 #include "remote/statements/journal.h"
 #include "remote/statements/result.h"
+#include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
@@ -40,7 +41,7 @@ connection_for(uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection;
 
-	kluster_take_transaction_snapshots();
+	kluster_require_snapshot(shard);
 	connection = kluster_reach(KLUSTER_DATA, shard);
 	check_alive(connection);
 	kluster_journal_access(connection, access);

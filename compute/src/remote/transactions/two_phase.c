@@ -54,6 +54,7 @@
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
+#include "remote/transactions/isolation.h"
 #include "remote/transactions/two_phase.h"
 
 /* In µs, between attempts to commit a branch whose shard does not answer. */
@@ -167,17 +168,6 @@ prepare_all(List *writers)
 	kluster_fault("after_prepare");
 }
 
-/*
- * The statements that end a prepared branch on a new connection. They fail on a read-only server, which would
- * accept XA COMMIT and XA ROLLBACK alone. It may be a restarted primary that is about to be replaced: it would
- * then have a transaction that its shard lacks, and could not replicate any more.
- */
-static char *
-ending_if_writable(const KlusterConnection *connection, const char *verb)
-{
-	return psprintf("START TRANSACTION READ WRITE; COMMIT; XA %s '%s'", verb, connection->xid);
-}
-
 /* One more attempt to commit a branch on the current primary; true on success. */
 static bool
 commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
@@ -203,7 +193,7 @@ commit_again(KlusterConnection *connection, const char *sql, TimestampTz until)
 static void
 insist(KlusterConnection *connection, TimestampTz until)
 {
-	char *sql = ending_if_writable(connection, "COMMIT");
+	char *sql = kluster_ending_if_writable(connection->xid, "COMMIT");
 
 	do
 	{
@@ -369,7 +359,8 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 	kluster_each_connection(collect, &participants);
 	foreach(cell, participants.readers)
 		end_reader(lfirst(cell));
-	if (list_length(participants.writers) == 1 && ddl == NULL)
+	if (list_length(participants.writers) == 1 && ddl == NULL &&
+		(participants.readers == NIL || !kluster_commits_through_gate()))
 		commit_in_one_phase(linitial(participants.writers));
 	else if (participants.writers != NIL)
 		commit_in_two_phases(participants.writers, ddl);
@@ -393,7 +384,7 @@ undo_prepare(KlusterConnection *connection)
 	PG_TRY();
 	{
 		bool is_lost = connection->mysql == NULL;
-		char *sql = is_lost ? ending_if_writable(connection, "ROLLBACK")
+		char *sql = is_lost ? kluster_ending_if_writable(connection->xid, "ROLLBACK")
 							: psprintf("XA ROLLBACK '%s'", connection->xid);
 
 		if (is_lost)

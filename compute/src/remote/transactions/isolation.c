@@ -1,0 +1,312 @@
+/*
+ * isolation.c: whether a transaction works with snapshots or with locks, and when its reads are proved.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "remote/connections/connect.h"
+#include "remote/connections/wait.h"
+#include "remote/statements/branch.h"
+#include "remote/transactions/isolation.h"
+#include "remote/transactions/silence.h"
+#include "remote/transactions/snapshot.h"
+#include "topology/topology.h"
+
+/* After this many failed proofs in a row, the next transaction of the session works with locks. */
+#define MOST_FAILURES 3
+
+typedef enum Method
+{
+	UNDECIDED,
+	SNAPSHOTS,
+	LOCKS
+} Method;
+
+typedef struct Isolation
+{
+	Method method;
+	bool is_used;	  /* a statement has asked for a snapshot */
+	bool has_changed; /* rows */
+	bool lacks_gate;
+	bool lacks_reads;	 /* the read set is incomplete */
+	SnapshotData moment; /* of the catalogs, just before the snapshots */
+} Isolation;
+
+/* Of the current transaction. */
+static Isolation isolation = {UNDECIDED};
+
+static int failures = 0;
+
+static void
+forget(void *argument)
+{
+	isolation = (Isolation){UNDECIDED};
+	kluster_forget_reads();
+}
+
+static void
+choose(Method method)
+{
+	static MemoryContextCallback end = {forget, NULL};
+
+	if (isolation.method == UNDECIDED)
+		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+	isolation.method = method;
+}
+
+static TransactionId *
+copy_of(const TransactionId *ids, int count)
+{
+	TransactionId *copy = MemoryContextAlloc(TopTransactionContext, sizeof(TransactionId) * (count + 1));
+
+	for (int i = 0; i < count; i++)
+		copy[i] = ids[i];
+	return copy;
+}
+
+static void
+note_moment(void)
+{
+	SnapshotData *moment = &isolation.moment;
+
+	*moment = *GetLatestSnapshot();
+	moment->xip = copy_of(moment->xip, (int) moment->xcnt);
+	moment->subxip = copy_of(moment->subxip, moment->subxcnt);
+}
+
+/* Shards that are being added or removed only get changes of mirrored tables. */
+static List *
+readable_shards(void)
+{
+	const KlusterTopology *topology = kluster_topology();
+	List *shards = NIL;
+
+	for (int i = 0; i < topology->shard_count; i++)
+		if (!topology->shards[i].mirrors_only)
+			shards = lappend_oid(shards, topology->shards[i].id);
+	return shards;
+}
+
+static void
+take(List *needed, bool is_remote)
+{
+	List *shards = readable_shards();
+
+	note_moment();
+	if (list_length(shards) == 1 && is_remote)
+	{
+		kluster_activate_with_snapshot(kluster_cached_connection(KLUSTER_DATA, linitial_oid(shards)));
+		return;
+	}
+	isolation.lacks_gate = !kluster_take_snapshots(needed, shards);
+	if (isolation.lacks_gate && IsolationIsSerializable())
+		kluster_switch_to_locks();
+}
+
+static void
+decide(List *needed, bool is_remote)
+{
+	choose(failures >= MOST_FAILURES && !XactReadOnly ? LOCKS : SNAPSHOTS);
+	if (isolation.method == SNAPSHOTS)
+		take(needed, is_remote);
+}
+
+void
+kluster_begin_isolation(List *needed, bool is_remote)
+{
+	/* Outside of a block, a transaction that uses no shard with its first statement mostly has no other. */
+	if (isolation.method == UNDECIDED && (is_remote || IsTransactionBlock()) && !IsInParallelMode() &&
+		kluster_topology_if_set() != NULL)
+		decide(needed, is_remote);
+}
+
+/* An idle snapshot can be lost unnoticed, by a failover or a restart. */
+static bool
+has_snapshot(KlusterConnection *connection)
+{
+	if (!connection->has_snapshot)
+		return false;
+	return connection->used || !connection->begun ||
+		   (connection->mysql != NULL && !kluster_has_moved(connection) && !kluster_is_gone(connection));
+}
+
+void
+kluster_require_snapshot(uint32 shard)
+{
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, shard);
+
+	if (!IsolationUsesXactSnapshot())
+		return;
+	if (isolation.method == UNDECIDED)
+		decide(list_make1_oid(shard), true);
+	if (isolation.method == LOCKS ||
+		(!has_snapshot(connection) && !list_member_oid(readable_shards(), shard)))
+		return;
+	if (!has_snapshot(connection) && !isolation.is_used)
+	{
+		kluster_end_snapshots();
+		take(list_make1_oid(shard), true);
+	}
+	else if (!has_snapshot(connection))
+	{
+		/* Waits for the shard, so that the next attempt finds it. */
+		(void) kluster_ddl_connection(shard);
+		kluster_end_silence(shard);
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access, because this transaction has no snapshot of shard %u",
+						shard),
+				 errdetail(
+					 "The shard did not answer when the transaction began, or its primary has changed."),
+				 errhint("Run the transaction again.")));
+	}
+	isolation.is_used = true;
+	connection->used = true;
+}
+
+bool
+kluster_uses_snapshots(void)
+{
+	return isolation.method == SNAPSHOTS;
+}
+
+void
+kluster_require_table_in_snapshot(Oid relid)
+{
+	HeapTuple entry = SearchSysCache1(FOREIGNTABLEREL, ObjectIdGetDatum(relid));
+	TransactionId writer;
+
+	if (!HeapTupleIsValid(entry))
+		return;
+	writer = HeapTupleHeaderGetXmin(entry->t_data);
+	ReleaseSysCache(entry);
+	if (!TransactionIdIsCurrentTransactionId(writer) && XidInMVCCSnapshot(writer, &isolation.moment))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access, because table \"%s\" is newer than the snapshot",
+							   get_rel_name(relid)),
+						errdetail("It was created, moved or rewritten after this transaction began."),
+						errhint("Run the transaction again.")));
+}
+
+static void
+raise_outdated(const char *detail)
+{
+	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("could not serialize access due to read/write dependencies among transactions"),
+					errdetail_internal("%s", detail), errhint("The transaction might succeed if retried.")));
+}
+
+static void
+prove(KlusterReadFilter filter, const void *argument)
+{
+	KlusterProof proof = kluster_prove_reads(filter, argument, NULL);
+
+	if (proof == KLUSTER_PROVED)
+		return;
+	if (proof == KLUSTER_GIVES_WAY)
+		raise_outdated("Another transaction is changing rows that this one has read.");
+	failures++;
+	raise_outdated("Another transaction has changed rows that this one has read.");
+}
+
+static bool
+is_summary(const KlusterRead *read, const void *argument)
+{
+	return !read->is_per_row;
+}
+
+void
+kluster_before_read(const KlusterRead *read)
+{
+	/* A transaction cannot become writable again, except by the end of a subtransaction. */
+	if (isolation.lacks_reads || (XactReadOnly && !isolation.has_changed && !IsSubTransaction()))
+		return;
+	if (!kluster_add_read(read))
+	{
+		if (IsolationIsSerializable())
+			prove(NULL, NULL);
+		else
+			isolation.lacks_reads = true;
+	}
+	/* A rollback to a savepoint changes the rows of the transaction too, and nothing can be proved before it. */
+	if (IsolationIsSerializable() && isolation.has_changed && IsSubTransaction() && !read->is_per_row)
+		prove(is_summary, NULL);
+}
+
+/*
+ * Could the write hide a change of others from a later proof? It can for a summary: max() is the same with and without their
+ * row when this transaction has added a larger one. It also can if it stores a row with the key of one that they have deleted.
+ */
+static bool
+is_hidden_by(const KlusterRead *read, const void *argument)
+{
+	const KlusterWrite *write = argument;
+
+	if (read->shard != write->shard)
+		return false;
+	if (write->inserts)
+		return read->relid == write->relid || !OidIsValid(read->relid);
+	return !write->keeps_keys || !read->is_per_row;
+}
+
+void
+kluster_before_write(const KlusterWrite *write)
+{
+	if (isolation.method != SNAPSHOTS)
+		return;
+	if (IsolationIsSerializable())
+		prove(is_hidden_by, write);
+	isolation.has_changed = true;
+	kluster_cached_connection(KLUSTER_DATA, write->shard)->has_changed = true;
+}
+
+void
+kluster_switch_to_locks(void)
+{
+	if (!IsolationUsesXactSnapshot())
+		return;
+	if (isolation.method == SNAPSHOTS &&
+		(isolation.lacks_reads ||
+		 kluster_prove_reads(NULL, NULL, kluster_give_up_snapshots) != KLUSTER_PROVED))
+	{
+		failures = MOST_FAILURES;
+		raise_outdated(
+			"DDL needs the newest rows, and rows that this transaction has read may have changed.");
+	}
+	choose(LOCKS);
+}
+
+/* MySQL releases the locks of a branch without changes when it is prepared. As a reader it keeps them until the commit. */
+static void
+make_reader(KlusterConnection *connection, void *argument)
+{
+	if (!connection->has_snapshot || !connection->written || connection->has_changed)
+		return;
+	connection->written = false;
+	connection->has_read_locks = true;
+}
+
+void
+kluster_finish_isolation(void)
+{
+	if (isolation.method == SNAPSHOTS && IsolationIsSerializable() && isolation.has_changed)
+	{
+		prove(NULL, NULL);
+		kluster_each_connection(make_reader, NULL);
+	}
+	if (isolation.method == LOCKS || isolation.has_changed)
+		failures = 0;
+	kluster_end_snapshots();
+}
+
+bool
+kluster_commits_through_gate(void)
+{
+	return IsolationIsSerializable() && !isolation.lacks_gate;
+}
