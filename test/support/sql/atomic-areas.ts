@@ -38,7 +38,18 @@ export const atomicAreas: Readonly<Record<string, readonly string[]>> = {
     `BEGIN ISOLATION LEVEL REPEATABLE READ; CREATE TABLE scratch AS SELECT id FROM stock; CREATE INDEX ON scratch (id); COMMIT`,
     `BEGIN ISOLATION LEVEL SERIALIZABLE; DELETE FROM scratch; ALTER TABLE scratch ADD n int; ${rowsOf('scratch')}`,
     `ROLLBACK; ${rowsOf('scratch')}`,
-    `DROP TABLE stock, fee, scratch`,
+    `CREATE TABLE setting (id int PRIMARY KEY, val text NOT NULL); INSERT INTO setting VALUES (1, '[1]'), (2, '2')`,
+    ...undoneAndDone(
+      `ALTER TABLE setting ADD val2 jsonb; UPDATE setting SET val2 = val::jsonb; ALTER TABLE setting DROP val;
+       INSERT INTO setting VALUES (3, '3'); ALTER TABLE setting RENAME val2 TO val; DELETE FROM setting WHERE id = 1`,
+      rowsOf('setting'),
+    ),
+    ...undoneAndDone(
+      `ALTER TABLE setting ALTER val TYPE int USING val::int; UPDATE setting SET val = val + 1;
+       ALTER TABLE setting ALTER val TYPE text USING 'n' || val; ALTER TABLE setting DROP val; ALTER TABLE setting ADD val int`,
+      rowsOf('setting'),
+    ),
+    `DROP TABLE stock, fee, scratch, setting`,
   ],
   'rows before DDL: keys and values of all kinds': [
     `CREATE TABLE "o\`dd" (k text, b bytea, d numeric(5,2), "v\`)" jsonb, f float8, r real, at timestamptz, a int[],
