@@ -37,6 +37,7 @@
 #include "read/system_column.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
+#include "remote/statements/progress.h"
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
 #include "table/dump.h"
@@ -204,6 +205,7 @@ after_commit(void)
 
 	/* Drops tables, which is possible now that the remote transactions have released them. */
 	kluster_work_end(true);
+	kluster_progress_end(1, true);
 }
 
 /* No step may raise an error. */
@@ -217,6 +219,7 @@ at_abort(void)
 	kluster_end_snapshots();
 	kluster_roll_back_shards();
 	kluster_work_end(false);
+	kluster_progress_end(1, false);
 }
 
 /* PREPARE TRANSACTION is only possible for a transaction that has stayed in this PostgreSQL. */
@@ -275,6 +278,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_commit_deferred_level(level);
 		kluster_work_end_subtransaction(mine, parent, true);
 		kluster_commit_remote_level(level);
+		kluster_progress_end(level, true);
 	}
 	else if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
@@ -285,6 +289,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */
 		kluster_abort_remote_level(level);
 		kluster_work_undo_cancelled();
+		kluster_progress_end(level, false);
 	}
 }
 

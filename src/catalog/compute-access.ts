@@ -22,9 +22,11 @@ const definitionTables = {
   kluster_moving_tables: 'SELECT',
   kluster_move_requests:
     'SELECT, INSERT (token, cluster_id, source_shard, target_shard, table_name, user_name)',
+  kluster_table_changes: `SELECT, UPDATE (state, phase, rows_done, rows_total, seen_at),
+    INSERT (token, cluster_id, comp_id, pid, db_name, table_name, user_name, mailbox, phase, started_at)`,
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_move_requests';
+const newestTable = 'kluster_table_changes';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -100,6 +100,7 @@ function workText({ work }: StepJson): string {
   if (work === null) return '';
   const { doing, done, total } = work;
   if (total === 0) return ` (${doing})`;
+  if (work.unit === 'rows') return ` (${doing}: ${String(done)} of about ${String(total)} rows)`;
   return ` (${doing}: ${(done / megabyte).toFixed(0)} of ${(total / megabyte).toFixed(0)} MiB)`;
 }
 

@@ -61,9 +61,10 @@ export interface RetryPolicy {
 export interface StepWork {
   /** Current activity, for people. */
   readonly doing: string;
-  /** In bytes. `total` is 0 while it is unknown. */
+  /** In bytes, unless there is a unit. `total` is 0 while it is unknown. */
   readonly done: number;
   readonly total: number;
+  readonly unit?: 'rows';
   /**
    * For a step that follows changes: how old the oldest change is that was not copied yet. For a copy: how far a replica is
    * behind because of which the copy is slow.

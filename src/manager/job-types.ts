@@ -15,6 +15,7 @@ import { updateColdbackPeriod } from '../backups/missions/backup/update-period.t
 import { createBackupStorage } from '../backups/missions/backup-storage/create.ts';
 import { deleteBackupStorage } from '../backups/missions/backup-storage/delete.ts';
 import { updateBackupStorage } from '../backups/missions/backup-storage/update.ts';
+import { changeTable } from '../moves/missions/change-table/mission.ts';
 import { controlInstance } from '../missions/control-instance/mission.ts';
 import { createCluster } from '../missions/create-cluster/mission.ts';
 import { createMachine } from '../missions/create-machine.ts';
@@ -93,6 +94,7 @@ export const missions: readonly AnyMission<Services>[] = [
   logicalRestore,
   repartitionTables,
   deleteSourceTables,
+  changeTable,
   expandCluster,
   moveBack,
   rebalance,

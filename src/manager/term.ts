@@ -40,6 +40,7 @@ import { Resources } from '../system/resources.ts';
 import { Retention } from './retention.ts';
 import { startRequestedMoves } from '../moves/manager/requested-moves.ts';
 import { startScheduledDrops } from '../moves/manager/scheduled-drops.ts';
+import { startTableChanges } from '../moves/manager/table-changes.ts';
 import { withStartRetries } from './start-retries.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
 import { makeWatches, type Watches } from './watches.ts';
@@ -296,6 +297,7 @@ export class Term {
     this.#backups = startBackups({ ...this.#options, services, engine, onLostLeadership }, this.#resources);
     startScheduledDrops(services, this.#resources);
     startRequestedMoves(services, this.#resources);
+    startTableChanges(services, this.#resources);
     startAlarms({ services, readTopology: (signal) => this.topology(signal) }, this.#resources);
     startAlarmMessages(services, this.#resources);
     const waysBack = watchWaysBack({ ...this.#options, onLostLeadership }, services);

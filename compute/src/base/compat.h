@@ -219,19 +219,6 @@ kluster_take_tables(Query *query, ParseState *state)
 #endif
 }
 
-/* Before an UPDATE runs: all its generated columns are computed then, not only those that depend on updated columns. */
-static inline void
-kluster_forget_updated_columns(EState *estate, ResultRelInfo *target)
-{
-	RangeTblEntry *table = exec_rt_fetch(target->ri_RangeTableIndex, estate);
-
-#if PG_VERSION_NUM >= 160000
-	getRTEPermissionInfo(estate->es_rteperminfos, table)->updatedCols = NULL;
-#else
-	table->updatedCols = NULL;
-#endif
-}
-
 static inline void
 kluster_run_to_end(QueryDesc *query)
 {

@@ -17,6 +17,7 @@ int kluster_admission_timeout = 30;
 int kluster_sequence_block = 100;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
+bool kluster_online_rewrites = true;
 
 /* Installations of earlier versions set it, for example in the address that an application uses. */
 static bool deferrable_at_once = false;
@@ -58,6 +59,9 @@ kluster_define_ddl_settings(void)
 	DefineCustomIntVariable("kluster.sequence_block",
 							"Values of a sequence that this compute node reserves at a time.", NULL,
 							&kluster_sequence_block, 100, 1, 1000000, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("kluster.online_rewrites",
+							 "Others can write to a large table while ALTER TABLE rewrites it.", NULL,
+							 &kluster_online_rewrites, true, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("kluster.allow_moves",
 							 "Owners of tables can move them with ALTER TABLE ... SET (shard = ...).", NULL,
 							 &kluster_allow_moves, true, PGC_SUSET, 0, NULL, NULL, NULL);

@@ -40,6 +40,9 @@ extern int kluster_sequence_block;
 extern bool kluster_allow_moves;
 extern int kluster_small_table_rows;
 
+/* See definitions/rewrite/rewrite_online.h. */
+extern bool kluster_online_rewrites;
+
 /* Defines the parameters; called once when the module is loaded. */
 extern void kluster_define_ddl_settings(void);
 

@@ -101,7 +101,7 @@ widens_in_place(const KlusterColumnShape *from, const KlusterColumnShape *to)
 bool
 kluster_rewrites_column(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
-	return to->is_replaced || from->not_null != to->not_null ||
+	return from->not_null != to->not_null ||
 		   (strcmp(from->type, to->type) != 0 && !widens_in_place(from, to));
 }
 
@@ -222,7 +222,7 @@ add_column(Change *change, const KlusterColumnShape *column)
 		appendStringInfo(&clauses->now, " DEFAULT %s", without_type(column));
 	else
 		appendStringInfo(&clauses->now, " DEFAULT (%s)", kluster_for_definition(column->initial));
-	if (!column->is_filled && (!is_literal || is_shown_unchanged(column->initial)))
+	if (!is_literal || is_shown_unchanged(column->initial))
 		return;
 	named_clause(&clauses->then, "ALTER COLUMN ", column->name);
 	appendStringInfoString(&clauses->then, column->not_null ? " DROP DEFAULT" : " SET DEFAULT NULL");
@@ -238,13 +238,13 @@ compare_columns(Change *change)
 	{
 		const KlusterColumnShape *new = kluster_shape_column(after, before->columns[i].number);
 
-		if (new == NULL || new->is_replaced)
+		if (new == NULL)
 			retire_column(change, &before->columns[i]);
 		else
 			change_column(change, &before->columns[i], new);
 	}
 	for (int i = 0; i < after->column_count; i++)
-		if (kluster_shape_column(before, after->columns[i].number) == NULL || after->columns[i].is_replaced)
+		if (kluster_shape_column(before, after->columns[i].number) == NULL)
 			add_column(change, &after->columns[i]);
 }
 

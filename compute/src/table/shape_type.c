@@ -119,15 +119,14 @@ refuse_renamed(const KlusterTableShape *shape, const KlusterColumnShape *column)
 				 "Add a column of the new type, UPDATE it from the old column, and drop the old column.")));
 }
 
-/* Can MySQL convert the stored values, and does nothing else need to be computed? */
-static bool
-is_for_shard(const KlusterColumnShape *from, const KlusterColumnShape *to)
+bool
+kluster_shard_converts(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
 	bool is_renamed = from->base_type != to->base_type &&
 					  ((from->form == KLUSTER_LABEL && kluster_is_renamed(from->base_type)) ||
 					   (to->form == KLUSTER_LABEL && kluster_is_renamed(to->base_type)));
 
-	return to->retyping != KLUSTER_BY_COMPUTE_NODE && !is_renamed && converts(from, to);
+	return !is_renamed && converts(from, to);
 }
 
 static void
@@ -161,10 +160,7 @@ kluster_check_type_changes(const KlusterTableShape *before, KlusterTableShape *a
 		KlusterColumnShape *to = &after->columns[i];
 		const KlusterColumnShape *from = kluster_shape_column(before, to->number);
 
-		/* When only foreign keys change, both shapes have the same columns. */
-		to->is_replaced =
-			from != NULL && from != to && to->retyping != KLUSTER_BY_SHARD && !is_for_shard(from, to);
-		if (from != NULL && !to->is_replaced)
+		if (from != NULL)
 			check_change(after, from, to);
 	}
 }

@@ -8,9 +8,12 @@
 
 #include "table/table_shape.h"
 
+/* Can MySQL compute the cast of the stored values? Otherwise the table must be rewritten. */
+extern bool kluster_shard_converts(const KlusterColumnShape *from, const KlusterColumnShape *to);
+
 /*
  * Refuses type changes for which MySQL would compute a different value than PostgreSQL, or which cannot be
- * rolled back, unless the column can be replaced. Then sets is_replaced.
+ * rolled back.
  */
 extern void kluster_check_type_changes(const KlusterTableShape *before, KlusterTableShape *after);
 

@@ -26,14 +26,6 @@
 /* The column of a table without columns, because MySQL requires one that is not hidden. */
 #define KLUSTER_NO_COLUMN "kluster_no_column"
 
-/* How a column with values gets another type. */
-typedef enum KlusterRetyping
-{
-	KLUSTER_BY_SHARD,		  /* MySQL converts the values, or the change is refused */
-	KLUSTER_BY_SHARD_IF_ABLE, /* otherwise a new column replaces it, and the compute node computes the values */
-	KLUSTER_BY_COMPUTE_NODE
-} KlusterRetyping;
-
 typedef struct KlusterColumnShape
 {
 	AttrNumber number;
@@ -44,10 +36,7 @@ typedef struct KlusterColumnShape
 	int32 modifier; /* of that type, such as a length; -1: none */
 	KlusterForm form;
 	bool not_null;
-	char *initial;	/* MySQL literal for the rows that are there already; NULL: none */
-	bool is_filled; /* then these rows get their own values afterwards (ddl_fill.h, ddl_retype.h) */
-	KlusterRetyping retyping;
-	bool is_replaced; /* the former column is retired, and a new one takes its place */
+	char *initial; /* MySQL literal for the rows that are there already; NULL: none */
 } KlusterColumnShape;
 
 typedef struct KlusterKeyShape

@@ -104,17 +104,6 @@ take_columns(KlusterModify *modify, List *columns)
 	}
 }
 
-Oid kluster_silent_table = InvalidOid;
-
-void
-kluster_silence(EState *estate, ResultRelInfo *target)
-{
-	if (RelationGetRelid(target->ri_RelationDesc) != kluster_silent_table)
-		return;
-	target->ri_TrigDesc = NULL;
-	kluster_forget_updated_columns(estate, target);
-}
-
 KlusterModify *
 kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 {
@@ -145,7 +134,6 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
-	kluster_silence(state->ps.state, target);
 	modify = kluster_new_modify(state->ps.state, target, linitial(private));
 	modify->state = state;
 	modify->owner = state;

@@ -42,12 +42,6 @@ extern void kluster_explain_modify(ModifyTableState *state, ResultRelInfo *targe
  */
 extern void kluster_execute_rest(EState *estate);
 
-/* Changes of this table fire no triggers; InvalidOid: of none. */
-extern Oid kluster_silent_table;
-
-/* For a statement that begins: removes the triggers of the silent table, and computes all its generated columns. */
-extern void kluster_silence(EState *estate, ResultRelInfo *target);
-
 /* Is a statement running that changes rows one by one? */
 extern bool kluster_is_changing_rows(void);
 

@@ -80,6 +80,7 @@ function StepLine(props: {
         {step !== undefined && step.attempt > 1 && (
           <span className="quiet"> ({words.job.attempt(step.attempt)})</span>
         )}
+        <RowsDone step={step} />
         {typeof step?.reason === 'string' && <span className="reason">{step.reason}</span>}
         {progress !== undefined && typeof step?.started_at === 'string' && (
           <JobLog job={progress.job} step={step.path} title={title} isRunning={step.ended_at === null} />
@@ -88,6 +89,13 @@ function StepLine(props: {
       {step !== undefined && progress !== undefined && <Bar step={step} progress={progress} />}
     </li>
   );
+}
+
+function RowsDone({ step }: { readonly step: StepJson | undefined }) {
+  const words = useWords();
+  if (step?.work?.unit !== 'rows') return null;
+  const { doing, done, total } = step.work;
+  return <span className="quiet"> · {total === 0 ? doing : `${doing}: ${words.job.rows(done, total)}`}</span>;
 }
 
 /** The time of a step within the time of the whole job. */

@@ -217,6 +217,7 @@ export const en = {
     older: 'Older jobs',
     none: 'There are no jobs.',
     all: 'all',
+    rows: (done: number, total: number) => `${String(done)} of about ${String(total)} rows`,
     attempt: (count: number) => `attempt ${String(count)}`,
     states: { not_started: 'waits', ongoing: 'runs', done: 'done', failed: 'failed' },
     phases: { queued: 'waits', forward: 'runs', undoing: 'is being undone', ended: 'ended' },

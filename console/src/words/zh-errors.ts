@@ -139,6 +139,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   copied_table_changed: ['复制行时，表被更改或删除。', '表定义确定后重新发送请求。'],
   copied_rows_refused: ['目标表不接受其中一些行。', '消息指出了拒绝它们的约束：更改约束或这些行。'],
   copied_rows_differ: ['复制后两个表中的行不一致。', '确保任务完成前没有其他人写入新表，然后重新发送请求。'],
+  table_change_failed: [
+    '作业所跟踪的 DDL 语句失败或已被取消，表保持原样。',
+    '错误见该语句的客户端和计算节点的日志。请重新执行该语句。',
+  ],
   copied_table_busy: ['表上的事务没有结束，无法停止写入。', '结束消息中列出的会话，或在较空闲时重新发送。'],
   operation_not_found: ['代理没有此键的操作。', '它已被删除或早已结束：重新开始。'],
   nick_name_exists: ['另一个集群已使用此别名。', '选择其他集群没有使用的别名。'],

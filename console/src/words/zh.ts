@@ -209,6 +209,7 @@ export const zh: Words = {
     older: '更早的任务',
     none: '没有任务。',
     all: '全部',
+    rows: (done: number, total: number) => `${String(done)} 行，共约 ${String(total)} 行`,
     attempt: (count) => `第 ${String(count)} 次尝试`,
     states: { not_started: '等待', ongoing: '运行中', done: '完成', failed: '失败' },
     phases: { queued: '等待', forward: '运行中', undoing: '正在撤销', ended: '已结束' },

@@ -12,6 +12,7 @@ import { dropTableFilesOperation } from '../../moves/agent/operations/drop-table
 import { followTablesOperation } from '../../moves/agent/operations/follow-tables.ts';
 import type { OperationKind } from './operation.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
+import { rewriteTableOperation } from '../../moves/agent/operations/rewrite-table.ts';
 import { tryImageOperation } from '../../backups/agent/operations/try-image.ts';
 import { storeImageOperation } from '../../backups/agent/operations/store-image.ts';
 import { storeOldDataOperation } from '../../backups/agent/operations/store-old-data.ts';
@@ -28,6 +29,7 @@ export const operationKinds: readonly OperationKind[] = [
   archiveLogsOperation,
   copyTablesOperation,
   copyRowsOperation,
+  rewriteTableOperation,
   takeTablesOperation,
   copyTableRowsOperation,
   dropTableFilesOperation,

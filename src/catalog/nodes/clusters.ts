@@ -48,6 +48,7 @@ const removals = [
   'DELETE FROM kluster_all_ddl_intents WHERE cluster_id = ?',
   'DELETE FROM kluster_all_ddl_progress WHERE cluster_id = ?',
   'DELETE FROM kluster_all_shared_sequences WHERE cluster_id = ?',
+  'DELETE FROM kluster_all_table_changes WHERE cluster_id = ?',
   'DELETE FROM proxysql_nodes WHERE db_cluster_id = ?',
   'DELETE FROM shard_nodes WHERE db_cluster_id = ?',
   'DELETE FROM shards WHERE db_cluster_id = ?',

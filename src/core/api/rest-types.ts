@@ -23,8 +23,13 @@ export interface StepJson {
   readonly output: Json;
   readonly reason: string | null;
   readonly weight: number;
-  /** Progress in bytes of a step that copies data; `total` is 0 while it is unknown. Null for other steps. */
-  readonly work: { readonly doing: string; readonly done: number; readonly total: number } | null;
+  /** Progress of a step that copies data, in bytes or in `unit`; `total` is 0 while it is unknown. Null for other steps. */
+  readonly work: {
+    readonly doing: string;
+    readonly done: number;
+    readonly total: number;
+    readonly unit?: 'rows';
+  } | null;
 }
 
 export interface JobErrorJson {

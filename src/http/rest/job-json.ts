@@ -14,8 +14,8 @@ function isoTime(date: Date | null): string | null {
   return date === null ? null : date.toISOString();
 }
 
-function workJson({ doing, done, total }: StepWork): NonNullable<StepJson['work']> {
-  return { doing, done, total };
+function workJson({ doing, done, total, unit }: StepWork): NonNullable<StepJson['work']> {
+  return { doing, done, total, ...(unit === undefined ? {} : { unit }) };
 }
 
 function stepJson(step: StepView): StepJson {

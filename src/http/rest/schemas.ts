@@ -84,7 +84,14 @@ const step = Type.Object({
   output: anyJson,
   reason: nullable(Type.String()),
   weight: Type.Number(),
-  work: nullable(Type.Object({ doing: Type.String(), done: Type.Number(), total: Type.Number() })),
+  work: nullable(
+    Type.Object({
+      doing: Type.String(),
+      done: Type.Number(),
+      total: Type.Number(),
+      unit: Type.Optional(Type.Literal('rows')),
+    }),
+  ),
 });
 
 const plan = Type.Unsafe<unknown>({

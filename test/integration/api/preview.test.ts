@@ -80,7 +80,7 @@ it('every type of job has a preview, which changes no row', async () => {
   }
   expect(await checksums()).toEqual(before);
   const known = new Set([...planned, ...refused.keys()]);
-  const elsewhere = ['import_backups'];
+  const elsewhere = ['import_backups', 'change_table'];
   expect(missions.map(({ jobType }) => jobType).filter((type) => !known.has(type))).toEqual(elsewhere);
   // The other job types need something that is missing here: a backup, a table, an unregistered machine.
   expect([...planned]).toEqual(

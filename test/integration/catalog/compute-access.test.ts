@@ -42,8 +42,9 @@ const earlierTables = [
      exhausted tinyint NOT NULL DEFAULT 0, PRIMARY KEY (cluster_id, id)) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin`,
 ];
 /** Existed in no earlier version, but the grants of this version name them. */
-const laterTables = ['kluster_moving_tables', 'kluster_move_requests'];
-const laterColumns = ['token', 'cluster_id', 'source_shard', 'target_shard', 'table_name', 'user_name'];
+const laterTables = ['kluster_moving_tables', 'kluster_move_requests', 'kluster_table_changes'];
+const laterColumns = `token cluster_id source_shard target_shard table_name user_name
+  comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);
 const tables = ['kluster_ddl_intents', 'kluster_ddl_progress', 'kluster_shared_sequences'] as const;
 
 let server: MetadataServer;

@@ -87,25 +87,6 @@ test('a new constraint waits for running writes through another compute node', a
   await one.query('DROP TABLE busy, busier; DROP DOMAIN above');
 });
 
-test('a new type keeps the rows that another compute node adds meanwhile', async () => {
-  const [two, three] = [await other.session(), await node.session()];
-  await one.query(`CREATE TABLE retyped (id int PRIMARY KEY, a text, b text NOT NULL);
-    INSERT INTO retyped VALUES (1, '10', '11'), (2, NULL, '12'); SELECT pg_advisory_lock(7);
-    CREATE FUNCTION waits() RETURNS int LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN 1; END'`);
-  // The shard has changed the table, and the compute node will write the values after those of the new column.
-  const altered = three.query(`ALTER TABLE retyped ADD c int DEFAULT waits(),
-    ALTER a TYPE int USING coalesce(a::int, 0), ALTER b TYPE int USING b::int`);
-  await expect
-    .poll(() => first(one, "SELECT count(*)::int FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"))
-    .toBe(1);
-  await two.query("INSERT INTO retyped VALUES (3, '30', '31')");
-  await one.query('SELECT pg_advisory_unlock(7)');
-  await altered;
-  const rows = "SELECT string_agg(concat_ws(' ', id, a, b), ', ' ORDER BY id) AS rows FROM retyped";
-  expect(await same(two, rows)).toEqual([{ rows: '1 10 11, 2 0 12, 3 30 31' }]);
-  await one.query('DROP TABLE retyped; DROP FUNCTION waits');
-});
-
 test('schemas, views, functions, types, roles, grants, comments and partitions are the same everywhere', async () => {
   const two = await other.session();
   await one.query(`

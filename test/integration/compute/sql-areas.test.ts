@@ -22,6 +22,7 @@ import { partitionedKeyAreas } from '../../support/sql/partitioned-key-areas.ts'
 import { pendingChangeAreas } from '../../support/sql/pending-change-areas.ts';
 import { queryAreas } from '../../support/sql/query-areas.ts';
 import { refusals, rereading } from '../../support/sql/refusals.ts';
+import { rewriteAreas } from '../../support/sql/rewrite-areas.ts';
 import { rowChangeAreas } from '../../support/sql/row-change-areas.ts';
 import { rowSecurityAreas } from '../../support/sql/row-security-areas.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
@@ -55,6 +56,7 @@ const areas = {
   ...expressionIndexAreas,
   ...newColumnAreas,
   ...largeTableAreas,
+  ...rewriteAreas,
   ...derivedTableAreas,
   ...rowChangeAreas,
   ...pendingChangeAreas,

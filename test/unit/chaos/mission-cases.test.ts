@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { missions } from '../../../src/manager/job-types.ts';
 import { missionCases } from '../../chaos/support/mission-cases.ts';
 
-/** Needs two installations, but a sweep has only one at a time. */
-const elsewhere = ['import_backups'];
+/** The first needs two installations, and the second a running statement (`long/rewrites`). A sweep has neither. */
+const elsewhere = ['import_backups', 'change_table'];
 
 it('a job of every type takes part in the sweep of fault points', () => {
   const cases = new Set([...elsewhere, ...missionCases.map(({ jobType }) => jobType)]);

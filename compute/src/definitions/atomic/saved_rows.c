@@ -342,16 +342,15 @@ save_and_commit(const KlusterBranchChanges *changes)
 void
 kluster_save_and_commit(const KlusterBranchChanges *changes)
 {
-	volatile bool has_failed = true;
-
 	PG_TRY();
 	{
 		save_and_commit(changes);
-		has_failed = false;
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
-		kluster_drop_scratch_tables(changes->shard, has_failed);
+		kluster_drop_scratch_tables(changes->shard, true);
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	kluster_drop_scratch_tables(changes->shard, false);
 }

@@ -22,6 +22,9 @@
 #define TABLE_IS_GONE 1146
 #define DATABASE_IS_GONE 1008
 
+/* The foreign key to add again was never dropped (ddl_swap.c). */
+#define FOREIGN_KEY_EXISTS 1826
+
 /* Between checks whether a killed session has ended. */
 #define PAUSE_MICROSECONDS 20000L
 
@@ -104,7 +107,8 @@ attempt(const KlusterIntent *intent, const char *sql, bool guarded)
 			kluster_drop(kluster_cached_connection(KLUSTER_DDL, intent->shard));
 		if (error->detail != NULL)
 			(void) sscanf(error->detail, "MySQL error %u", &code);
-		done = code == COLUMN_IS_GONE || code == TABLE_IS_GONE || code == DATABASE_IS_GONE;
+		done = code == COLUMN_IS_GONE || code == TABLE_IS_GONE || code == DATABASE_IS_GONE ||
+			   code == FOREIGN_KEY_EXISTS;
 		if (!done)
 			ereport(WARNING,
 					(errmsg("%s; this is tried again with the next DDL statement: %s", error->message, sql)));

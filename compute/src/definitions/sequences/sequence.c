@@ -357,6 +357,13 @@ kluster_sequence_position(Oid relid)
 	return kluster_position_text(&sequence, value, called);
 }
 
+void
+kluster_sequence_used_up_to(Oid relid, int64 last)
+{
+	move_local(relid, last, true);
+	kluster_work_restart(relid, kluster_sequence_position);
+}
+
 static void
 restart_of_table(Oid table)
 {

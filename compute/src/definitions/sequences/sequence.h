@@ -30,6 +30,9 @@ extern char *kluster_sequence_position(Oid relid);
  */
 extern void kluster_sequence_dumped(Oid relid);
 
+/* Lets a sequence that this statement has created continue after a value. */
+extern void kluster_sequence_used_up_to(Oid relid, int64 last);
+
 /*
  * Call it after TRUNCATE ... RESTART IDENTITY: restarts the sequences of these tables on all compute nodes.
  */

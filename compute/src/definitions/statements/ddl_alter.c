@@ -40,12 +40,12 @@
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
-#include "definitions/tables/ddl_fill.h"
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_foreign_key_aside.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/rewrite/rewrite.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_policy.h"
@@ -624,15 +624,9 @@ review_keys(Oid relid)
 static void
 finish(const Alteration *alteration)
 {
-	bool adds_keys = alteration->keys != NIL || alteration->foreign_keys != NIL || alteration->aside != NIL;
 	List *references = NIL;
 	ListCell *cell;
 
-	/* Before the shard is changed for new values: it would refuse NOT NULL for a column that its own key sets to NULL. */
-	if (!OidIsValid(alteration->attached))
-		review_keys(alteration->relid);
-	kluster_fill_new_columns(alteration->known, adds_keys);
-	kluster_compute_replaced(adds_keys);
 	if (OidIsValid(alteration->attached))
 	{
 		kluster_show_indexes(alteration->hidden);
@@ -660,6 +654,7 @@ finish(const Alteration *alteration)
 								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
 															alteration->name->inh));
 	review_keys(alteration->relid);
+	kluster_rewrite_tables(alteration->relid, alteration->known);
 	/*
 	 * New columns must exist on the shards before rows are checked. Later they could not be added in some
 	 * isolation levels, because the table was read.

@@ -51,6 +51,7 @@
 #include "definitions/tables/ddl_policy.h"
 #include "definitions/statements/ddl_publication.h"
 #include "definitions/log/ddl_replay.h"
+#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "base/ddl_settings.h"
 #include "definitions/tables/ddl_shards.h"
@@ -281,6 +282,12 @@ detach_at_once(const Call *call, Oid relid, AlterTableStmt *statement)
 }
 
 static void
+alter_sharded_table(Oid relid, AlterTableStmt *statement)
+{
+	kluster_alter_table(relid, statement, current->source, execute_part);
+}
+
+static void
 alter_table(const Call *call, AlterTableStmt *statement)
 {
 	Oid relid = named_relation(statement->relation);
@@ -299,7 +306,8 @@ alter_table(const Call *call, AlterTableStmt *statement)
 		kluster_has_own_indexes(relid))
 	{
 		require_unused(relid, "ALTER TABLE");
-		kluster_alter_table(relid, statement, call->source, execute_part);
+		kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+							 alter_sharded_table);
 		defined = relid;
 	}
 	else

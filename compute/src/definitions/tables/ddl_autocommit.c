@@ -215,12 +215,3 @@ kluster_commit_before_ddl(const char *table)
 	foreach(cell, branches)
 		commit_with_undo(lfirst(cell), table);
 }
-
-void
-kluster_commit_computed(const char *table, bool others)
-{
-	if (others)
-		kluster_commit_before_ddl(table);
-	else
-		(void) kluster_commit_so_far();
-}

@@ -26,10 +26,4 @@ extern bool kluster_can_free_for_ddl(const KlusterTableShape *place);
 /* The same for all shards, whatever the DDL is. */
 extern void kluster_commit_before_ddl(const char *table);
 
-/*
- * Commits values that an ALTER TABLE has computed, because MySQL adds keys only outside of transactions. `others`: the
- * transaction has used shards before, so its other rows are committed too.
- */
-extern void kluster_commit_computed(const char *table, bool others);
-
 #endif

@@ -1,18 +1,24 @@
 /*
- * ddl_retype.h: changes of a column's type that MySQL cannot compute.
- *
- * The shard retires the column and adds a new one with the same name. Then the compute node reads the former values and
- * writes the new ones, row by row.
+ * ddl_retype.h: the expressions that convert the values of columns with a new type.
  */
 #ifndef KLUSTER_DDL_RETYPE_H
 #define KLUSTER_DDL_RETYPE_H
 
 #include "postgres.h"
 
+#include "access/tupdesc.h"
 #include "nodes/parsenodes.h"
 
 #include "base/compat.h"
-#include "table/table_shape.h"
+
+typedef struct KlusterRetyping
+{
+	Oid relid;
+	AttrNumber column;
+	bool is_cast; /* so the shard may be able to compute it */
+	TupleDesc before;
+	Expr *conversion; /* of a row as it was before */
+} KlusterRetyping;
 
 /* Call it when a statement begins, because an error may have ended the last one. */
 extern void kluster_forget_retypings(void);
@@ -26,13 +32,7 @@ extern bool kluster_plan_retyping(const List *tables, const AlterTableCmd *comma
 /* Raises the error of PostgreSQL that there is no cast to the new type. */
 pg_noreturn extern void kluster_refuse_conversion(const AlterTableCmd *command, Oid type, int32 modifier);
 
-/* Says for each column of the shape who converts its values. */
-extern void kluster_mark_retypings(KlusterTableShape *after);
-
-/* Notes which columns the shards have replaced. */
-extern void kluster_note_replaced(const KlusterTableShape *before, const KlusterTableShape *after);
-
-/* Computes the values of replaced columns. `adds_keys`: see ddl_fill.h. */
-extern void kluster_compute_replaced(bool adds_keys);
+/* NULL if this statement does not change the type of the column. */
+extern const KlusterRetyping *kluster_retyping_of(Oid relid, AttrNumber column);
 
 #endif

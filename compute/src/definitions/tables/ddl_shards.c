@@ -17,7 +17,6 @@
 #include "definitions/tables/ddl_alter_step.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_moving.h"
-#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_store.h"
@@ -38,7 +37,7 @@
 
 typedef struct Search
 {
-	uint32 shard; /* 0: any */
+	uint32 shard;
 	bool found;
 } Search;
 
@@ -48,7 +47,7 @@ find_active(KlusterConnection *connection, void *argument)
 	Search *search = argument;
 
 	if (connection->key.purpose == KLUSTER_DATA && connection->active &&
-		(connection->key.shard == search->shard || search->shard == 0))
+		connection->key.shard == search->shard)
 		search->found = true;
 }
 
@@ -59,12 +58,6 @@ is_in_use(uint32 shard)
 
 	kluster_each_connection(find_active, &search);
 	return search.found;
-}
-
-bool
-kluster_uses_shards(void)
-{
-	return is_in_use(0);
 }
 
 bool
@@ -227,24 +220,6 @@ blame_column(const KlusterTableShape *shape, AttrNumber number)
 	return 0;
 }
 
-static void
-put_off_values(const KlusterTableShape *after, KlusterColumnShape *column)
-{
-	column->is_filled = true;
-	/* For the time until the rows get their own values. */
-	column->initial = column->not_null ? kluster_any_literal(column->form, column->base_type) : NULL;
-	if (column->not_null && column->initial == NULL)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("column \"%s\" of table \"%s\" cannot be NOT NULL at once, because it needs a different "
-					"value in each existing row",
-					column->name, after->label),
-			 errhint(column->is_replaced
-						 ? "Use ALTER COLUMN ... DROP NOT NULL, change the type, and then use SET NOT NULL."
-						 : "Add the column without NOT NULL, and then use ALTER COLUMN ... SET NOT NULL.")));
-}
-
 /* Sets the value that existing rows get in a new column. */
 static void
 fill_added_column(const KlusterTableShape *before, const KlusterTableShape *after, KlusterColumnShape *column,
@@ -257,11 +232,12 @@ fill_added_column(const KlusterTableShape *before, const KlusterTableShape *afte
 	relation_close(relation, NoLock);
 	if (!has_rows(before, shard))
 		return;
+	/* With rows, the table would have been rewritten. */
 	if (differs)
-	{
-		put_off_values(after, column);
-		return;
-	}
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("table \"%s\" has got rows while column \"%s\" was added", after->label,
+							   column->name),
+						errhint("Repeat the statement.")));
 	column->initial = kluster_constant_literal(expression);
 	if (column->not_null && column->initial == NULL)
 		ereport(ERROR,
@@ -313,13 +289,10 @@ check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 
 		KlusterColumnShape *to = &after->columns[i];
 		const KlusterColumnShape *from = kluster_shape_column(before, to->number);
 
-		if (to->is_replaced && has_rows(before, shard))
-			put_off_values(after, to);
 		if (from == NULL)
 			fill_added_column(before, after, to, shard);
-		if (from == NULL || to->is_replaced)
-			continue;
-		check_new_not_null(before, after, from, to, shard);
+		else
+			check_new_not_null(before, after, from, to, shard);
 	}
 }
 
@@ -453,7 +426,6 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 {
 	ListCell *cell;
 
-	kluster_mark_retypings(after);
 	kluster_check_type_changes(before, after);
 	foreach(cell, kluster_shards_of(before))
 	{
@@ -469,5 +441,4 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 		check_columns(before, after, shard);
 		alter_at_shard(before, after, shard);
 	}
-	kluster_note_replaced(before, after);
 }

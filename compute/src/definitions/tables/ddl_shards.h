@@ -17,9 +17,6 @@ extern void kluster_alter_at_shards(const KlusterTableShape *before, KlusterTabl
  */
 extern bool kluster_is_shard_in_use(const KlusterTableShape *shape);
 
-/* Has this transaction executed statements on any shard? */
-extern bool kluster_uses_shards(void);
-
 /* Does the table have committed rows? */
 extern bool kluster_has_rows(const KlusterTableShape *place);
 

@@ -27,6 +27,7 @@
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/sequences/sequence_store.h"
+#include "remote/statements/progress.h"
 #include "table/compute_key.h"
 #include "table/shape_foreign_key.h"
 #include "table/shown_event.h"
@@ -43,13 +44,19 @@ static List *tracked = NIL;
 static MemoryContext context = NULL;
 
 void
+kluster_track_forget(void)
+{
+	tracked = NIL;
+	kluster_forget_creations();
+	kluster_forget_retypings();
+}
+
+void
 kluster_track_begin(void)
 {
 	if (depth++ > 0)
 		return;
-	tracked = NIL;
-	kluster_forget_creations();
-	kluster_forget_retypings();
+	kluster_track_forget();
 	context = AllocSetContextCreate(TopTransactionContext, "kluster statement", ALLOCSET_SMALL_SIZES);
 }
 
@@ -59,15 +66,15 @@ is_tracking(void)
 	return depth > 0 && !kluster_replaying() && !kluster_local_ddl;
 }
 
-static bool
-is_tracked(Oid relid)
+static Tracked *
+entry_of(Oid relid)
 {
 	ListCell *cell;
 
 	foreach(cell, tracked)
 		if (((Tracked *) lfirst(cell))->relid == relid)
-			return true;
-	return false;
+			return lfirst(cell);
+	return NULL;
 }
 
 static void
@@ -76,7 +83,7 @@ track(Oid relid, bool created)
 	MemoryContext caller;
 	Tracked *entry;
 
-	if (!is_tracking() || is_tracked(relid) || !kluster_is_managed(relid))
+	if (!is_tracking() || entry_of(relid) != NULL || !kluster_is_managed(relid))
 		return;
 	caller = MemoryContextSwitchTo(context);
 	entry = palloc(sizeof(Tracked));
@@ -107,6 +114,17 @@ void
 kluster_track_creation(Oid relid)
 {
 	track(relid, true);
+}
+
+List *
+kluster_tracked_tables(void)
+{
+	List *tables = NIL;
+	ListCell *cell;
+
+	foreach(cell, tracked)
+		tables = lappend_oid(tables, ((Tracked *) lfirst(cell))->relid);
+	return tables;
 }
 
 static bool
@@ -159,15 +177,41 @@ settle_table(const Tracked *entry)
 	kluster_alter_at_shards(between, after);
 }
 
+MemoryContext
+kluster_track_context(void)
+{
+	return context;
+}
+
+KlusterTableShape *
+kluster_shape_at_shards(Oid relid)
+{
+	const Tracked *entry = entry_of(relid);
+
+	return entry == NULL ? NULL : entry->before;
+}
+
 void
-kluster_track_settle(void)
+kluster_track_replacement(KlusterTableShape *shape)
+{
+	entry_of(shape->relid)->before = shape;
+}
+
+void
+kluster_settle_dropped_keys(void)
 {
 	ListCell *cell;
 
-	/* Makes the last change in the catalogs visible. */
-	CommandCounterIncrement();
 	foreach(cell, tracked)
 		drop_foreign_keys(lfirst(cell));
+}
+
+void
+kluster_track_settle(void)
+{
+	/* Makes the last change in the catalogs visible. */
+	CommandCounterIncrement();
+	kluster_settle_dropped_keys();
 	while (tracked != NIL)
 	{
 		settle_table(linitial(tracked));
@@ -181,7 +225,10 @@ kluster_track_end(bool failed)
 	if (--depth > 0)
 		return;
 	if (!failed)
+	{
 		kluster_track_settle();
+		kluster_progress_end_statement();
+	}
 	tracked = NIL;
 	MemoryContextDelete(context);
 	context = NULL;

@@ -8,6 +8,9 @@
 #include "postgres.h"
 
 #include "catalog/objectaccess.h"
+#include "nodes/pg_list.h"
+
+#include "table/table_shape.h"
 
 /*
  * Call these at the begin and at the end of each statement; `failed`: it has raised an error. Statements can
@@ -15,6 +18,24 @@
  */
 extern void kluster_track_begin(void);
 extern void kluster_track_end(bool failed);
+
+/* Forgets what the statement has changed so far, because this was rolled back. */
+extern void kluster_track_forget(void);
+
+/* The OIDs of the tables that the statement has changed so far. */
+extern List *kluster_tracked_tables(void);
+
+/* Memory that lasts until the end of the statement. */
+extern MemoryContext kluster_track_context(void);
+
+/* The shape that a changed table still has on its shards; NULL if it is unchanged or new. */
+extern KlusterTableShape *kluster_shape_at_shards(Oid relid);
+
+/* Records that the caller replaces a changed table on its shards by one with this shape. */
+extern void kluster_track_replacement(KlusterTableShape *shape);
+
+/* The first part of kluster_track_settle(): drops foreign keys on the shards. */
+extern void kluster_settle_dropped_keys(void);
 
 /* Applies the changes to the shards now. */
 extern void kluster_track_settle(void);

@@ -10,16 +10,15 @@
 
 #include "base/relation_facts.h"
 #include "definitions/tables/owner_query.h"
-#include "write/modify.h"
 
 /*
- * Continues as the owner of the table if a superuser changes it, because constraints and defaults may call functions of
+ * Continues as the owner of the table if a superuser changes it, because constraints may call functions of
  * other users. The restricted operation prevents them from becoming superuser again. An error ends it too.
  *
  * Row level security must not hide rows, also not from an owner for whom it is forced.
  */
-static void
-become_owner(Oid relid)
+void
+kluster_become_owner(Oid relid)
 {
 	Oid user;
 	int context;
@@ -33,24 +32,9 @@ become_owner(Oid relid)
 	SetUserIdAndSecContext(user, context | SECURITY_NOFORCE_RLS);
 }
 
-/* A definition ignores the rules of the table. Functions that the statement calls obey them. */
-static SPIPlanPtr
-prepare_without_rules(const char *sql)
-{
-	int settings = NewGUCNestLevel();
-	SPIPlanPtr plan;
-
-	(void) set_config_option("session_replication_role", "replica", PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE,
-							 true, 0, false);
-	plan = SPI_prepare(sql, 0, NULL);
-	AtEOXact_GUC(true, settings);
-	return plan;
-}
-
 static uint64
-run(Oid relid, const char *sql, int expected)
+run(Oid relid, const char *sql)
 {
-	bool reads = expected == SPI_OK_SELECT;
 	SPIPlanPtr plan;
 	uint64 found;
 	Oid user;
@@ -58,10 +42,10 @@ run(Oid relid, const char *sql, int expected)
 
 	PushActiveSnapshot(GetTransactionSnapshot());
 	GetUserIdAndSecContext(&user, &context);
-	become_owner(relid);
+	kluster_become_owner(relid);
 	SPI_connect();
-	plan = reads ? SPI_prepare(sql, 0, NULL) : prepare_without_rules(sql);
-	if (plan == NULL || SPI_execute_plan(plan, NULL, NULL, false, reads ? 1 : 0) != expected)
+	plan = SPI_prepare(sql, 0, NULL);
+	if (plan == NULL || SPI_execute_plan(plan, NULL, NULL, false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "cannot execute: %s", sql);
 	found = SPI_processed;
 	SPI_finish();
@@ -79,25 +63,7 @@ kluster_read_as_owner(Oid relid, const char *sql)
 	/* With constraint exclusion, PostgreSQL would not search for rows that violate the new constraint. */
 	(void) set_config_option("constraint_exclusion", "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
 							 0, false);
-	found = run(relid, sql, SPI_OK_SELECT);
+	found = run(relid, sql);
 	AtEOXact_GUC(true, settings);
 	return found;
-}
-
-void
-kluster_update_as_owner(Oid relid, const char *sql)
-{
-	Oid former = kluster_silent_table;
-
-	/* Not by session_replication_role: functions in defaults could then change other tables without triggers. */
-	kluster_silent_table = relid;
-	PG_TRY();
-	{
-		(void) run(relid, sql, SPI_OK_UPDATE);
-	}
-	PG_FINALLY();
-	{
-		kluster_silent_table = former;
-	}
-	PG_END_TRY();
 }

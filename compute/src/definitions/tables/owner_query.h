@@ -9,7 +9,7 @@
 /* Executes a SELECT on the table. Returns 1 if there is a row, otherwise 0. */
 extern uint64 kluster_read_as_owner(Oid relid, const char *sql);
 
-/* Executes an UPDATE of the table, without its triggers. */
-extern void kluster_update_as_owner(Oid relid, const char *sql);
+/* Continues with the role for such a query. Restore the former one with SetUserIdAndSecContext(). */
+extern void kluster_become_owner(Oid relid);
 
 #endif

@@ -1,16 +1,14 @@
 import Type, { type Static } from 'typebox';
-import { errorText } from '../../../core/errors/kluster-error.ts';
 import { withAll, type Opener } from '../../../core/worker-pool.ts';
 import type { Json } from '../../../core/json.ts';
 import { unseal } from '../../../trust/core/seal.ts';
-import { sleep } from '../../../core/timing.ts';
-import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import { parseBody } from '../../../agent/bodies.ts';
 import { CopyNotes } from '../../core/copy-notes.ts';
-import { PartAdded, TableCopy } from '../repartition/table-copy.ts';
+import { TableCopy } from '../repartition/table-copy.ts';
 import { withTextSession } from '../../../engines/postgres/text-session.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
+import { Account, persevering } from './persevering.ts';
 
 /** A cluster with its compute nodes. If one does not answer, the next one is used. */
 const Cluster = Type.Object({
@@ -18,22 +16,12 @@ const Cluster = Type.Object({
   database: Type.String(),
 });
 
-const Account = Type.Object({ user: Type.String(), password: Type.String() });
 /** Superusers of the compute nodes, and the account that reads the binary logs of the source. */
 const Accounts = Type.Object({ from: Account, to: Account, log: Account });
 
 const Table = Type.Object({ schema: Type.String(), name: Type.String() });
 
 const writersAtOnce = 4;
-const againMs = 1000;
-/** In ms; maximum time without progress. A failover takes seconds. */
-const patienceMs = 900_000;
-
-/**
- * Classes of SQLSTATEs that a retry cannot solve: errors in data, constraints, names, permissions, or missing
- * features.
- */
-const lasting = /^(?:0A|22|23|42)/;
 
 /** Copies rows to existing tables while both are in use, then applies later changes and compares the rows. */
 export const copyRowsOperation = defineOperation({
@@ -55,50 +43,36 @@ export const copyRowsOperation = defineOperation({
     notes: Type.Union([CopyNotes, Type.Null()]),
   }),
   subject: ({ to, tables }) => `rows of ${to.database} ${tables.map((one) => one.to.name).join(' ')}`,
-  async run({ signal, secret, report, notes: kept, keep }, request): Promise<Json> {
+  run(context, request): Promise<Json> {
+    const { signal, secret, report } = context;
     const accounts = parseBody(
       Accounts,
       JSON.parse(unseal(secret, 'operation-passwords', request.sealedAccounts)),
     );
-    let notes = kept === null ? request.notes : parseBody(CopyNotes, kept);
-    let patientUntil = performance.now() + patienceMs;
-    const attempt = async (source: SqlSession, writers: readonly SqlSession[]): Promise<CopyNotes> => {
-      const copy = await TableCopy.open({
-        source,
-        writers,
-        tables: request.tables,
-        logAccount: accounts.log,
-        until: request.until,
-        notes,
-        signal,
-        async keep(now) {
-          notes = now;
-          patientUntil = performance.now() + patienceMs;
-          await keep(now);
-        },
-        report(doing, rows, lagMs) {
-          report({ doing, done: rows, total: 0, facts: { lagMs } });
-        },
-      });
-      if (request.until === null) await copy.copy();
-      else await copy.finish();
-      if (request.isClosed) await copy.close();
-      return copy.notes;
-    };
-    for (let number = 0; ; number += 1) {
-      try {
-        return await withTextSession(addressOf(request.from, accounts.from, number), signal, (source) =>
-          withAll(writersAt(addressOf(request.to, accounts.to, number), signal), (writers) =>
-            attempt(source, writers),
-          ),
-        );
-      } catch (error) {
-        signal.throwIfAborted();
-        if (!mayPass(error) || performance.now() > patientUntil) throw error;
-        report({ doing: 'waiting', done: notes?.rows ?? 0, total: 0, facts: { error: errorText(error) } });
-      }
-      await sleep(againMs, signal);
-    }
+    const first = context.notes === null ? request.notes : parseBody(CopyNotes, context.notes);
+    return persevering(context, first, (notes, keep, number) =>
+      withTextSession(addressOf(request.from, accounts.from, number), signal, (source) =>
+        withAll(writersAt(addressOf(request.to, accounts.to, number), signal), async (writers) => {
+          const copy = await TableCopy.open({
+            source,
+            writers,
+            tables: request.tables,
+            logAccount: accounts.log,
+            until: request.until,
+            notes,
+            signal,
+            keep,
+            report(doing, rows, lagMs) {
+              report({ doing, done: rows, total: 0, facts: { lagMs } });
+            },
+          });
+          if (request.until === null) await copy.copy();
+          else await copy.finish();
+          if (request.isClosed) await copy.close();
+          return copy.notes;
+        }),
+      ),
+    );
   },
 });
 
@@ -110,11 +84,6 @@ function addressOf(
   const comp = comps[attempt % comps.length];
   if (comp === undefined) throw new TypeError('a cluster without compute nodes');
   return { ...comp, ...account, database };
-}
-
-function mayPass(error: unknown): boolean {
-  if (error instanceof PartAdded) return true;
-  return error instanceof EngineSqlError && (error.sqlState === undefined || !lasting.test(error.sqlState));
 }
 
 const writersAt = (address: SqlAddress, signal: AbortSignal): readonly Opener<SqlSession>[] =>

@@ -170,9 +170,9 @@ export class SourcePart {
 const relationOf = (number: number): string => `pg_temp.${quoteIdentifier(`part_${String(number)}`)}`;
 
 /** Positions of the columns in binary log events, by name. */
-async function placesOf(
+export async function placesOf(
   session: SqlSession,
-  { database, table, at }: TablePart & { readonly at: number },
+  { database, table, at }: Pick<TablePart, 'database' | 'table'> & { readonly at: number },
 ): Promise<ReadonlyMap<string, number>> {
   const select = `SELECT COLUMN_NAME, ORDINAL_POSITION FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = ${quoteMysqlText(database)} AND TABLE_NAME = ${quoteMysqlText(table)}`;

@@ -3,6 +3,10 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import type { HostPort } from '../../../core/model.ts';
 import { sleep } from '../../../core/timing.ts';
 import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
+import type { CopyNotes } from '../../core/copy-notes.ts';
+
+/** The source has a new partition or another primary. The copy continues after it is opened again. */
+export class SourceChanged extends Error {}
 
 const branchesMs = 600_000;
 const pollMs = 200;
@@ -39,8 +43,23 @@ export class SourceShards {
     return GtidSet.parse(first?.[0] ?? '');
   }
 
+  /** The position in the binary logs from which changes must be applied to rows that are read afterwards. */
+  async beginning(
+    shards: readonly number[],
+    signal: AbortSignal,
+  ): Promise<Pick<CopyNotes, 'begun' | 'applied'>> {
+    const position: Pick<CopyNotes, 'begun' | 'applied'> = { begun: {}, applied: {} };
+    for (const shard of shards) {
+      position.applied[shard] = (await this.executed(shard)).toString();
+      // The changes of a prepared branch are in the log before this position, but become visible after it.
+      await this.#untilDecided(shard, signal);
+      position.begun[shard] = (await this.executed(shard)).toString();
+    }
+    return position;
+  }
+
   /** Waits until all branches that are prepared now have ended. */
-  async untilDecided(shard: number, signal: AbortSignal): Promise<void> {
+  async #untilDecided(shard: number, signal: AbortSignal): Promise<void> {
     const waiting = new Set(await this.#prepared(shard));
     const deadline = performance.now() + branchesMs;
     while (waiting.size > 0) {

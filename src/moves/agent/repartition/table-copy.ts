@@ -11,7 +11,7 @@ import { copyRows } from '../../core/pipeline/copy.ts';
 import { Follower } from '../../core/pipeline/follow.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
 import { SourcePart } from './source-part.ts';
-import { SourceShards } from './source-shards.ts';
+import { SourceChanged, SourceShards } from './source-shards.ts';
 import { targetOf, TargetTable, type Targets } from './target-table.ts';
 
 type TableName = Pick<TableShape, 'schema' | 'name'>;
@@ -27,9 +27,6 @@ export interface TableCopyOptions extends Pick<ClusterSource, 'logAccount' | 'un
   readonly keep: (notes: CopyNotes) => Promise<void>;
   readonly report: (doing: string, rows: number, lagMs: number | null) => void;
 }
-
-/** The source has a new partition. The copy continues after it is opened again. */
-export class PartAdded extends Error {}
 
 const keepMs = 1000;
 /** In ms, between rounds while a prepared transaction waits for its decision. */
@@ -194,7 +191,7 @@ export class TableCopy {
     for (const { from, to } of this.#tables)
       now.push(copiedTable(await require(this.#options.source, from), to));
     const { parts } = notesOf(now, this.#notes);
-    if (parts.length > this.#notes.parts.length) throw new PartAdded('a partition was added');
+    if (parts.length > this.#notes.parts.length) throw new SourceChanged('a partition was added');
   }
 
   #keep(): Promise<void> {
@@ -208,16 +205,8 @@ async function require(session: SqlSession, name: TableName): Promise<TableShape
   throw new KlusterError('copied_table_changed', `there is no table ${name.schema}.${name.name}`);
 }
 
-/** Determines the position in the binary logs from which changes must be applied. */
 async function begin(shards: SourceShards, signal: AbortSignal): Promise<CopyNotes> {
-  const notes: CopyNotes = { begun: {}, applied: {}, definitions: '', parts: [], rows: 0 };
-  for (const shard of await shards.ids()) {
-    notes.applied[shard] = (await shards.executed(shard)).toString();
-    // The changes of a prepared branch are in the log before this position, but become visible after it.
-    await shards.untilDecided(shard, signal);
-    notes.begun[shard] = (await shards.executed(shard)).toString();
-  }
-  return notes;
+  return { ...(await shards.beginning(await shards.ids(), signal)), definitions: '', parts: [], rows: 0 };
 }
 
 /**

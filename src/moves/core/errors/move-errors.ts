@@ -54,6 +54,13 @@ export const copyErrors = {
     meaning: 'The old and the new table have different rows.',
     hint: 'Let nobody write to the new table before the job is done, and send the request again.',
   },
+  table_change_failed: {
+    code: 70517,
+    status: 409,
+    meaning:
+      'The DDL statement that the job has followed has failed or was cancelled. The table is as it was.',
+    hint: 'The client of the statement and the log of its compute node have the error. Run the statement again.',
+  },
   copied_table_busy: {
     code: 70517,
     status: 409,

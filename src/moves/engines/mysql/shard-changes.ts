@@ -11,7 +11,7 @@ import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
 import type { LogPlace } from '../../../core/binary-log/log-events.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
-import { colonAddress } from '../../../core/model.ts';
+import { colonAddress, type HostPort } from '../../../core/model.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress } from '../../../engines/sql.ts';
 import { withMysql } from '../../../engines/mysql/session/connection.ts';
@@ -83,6 +83,10 @@ export class ShardChanges<Table extends TableName> implements ChangeSource<
   /** The format description event, which a server needs to apply row events. */
   get format(): Buffer {
     return this.#stream.format;
+  }
+
+  isAt(server: HostPort): boolean {
+    return colonAddress(server) === colonAddress(this.#server.address);
   }
 
   /** Includes all transactions that were passed to a writer. */

@@ -4,6 +4,7 @@ import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
 import { readTableShape, type TableShape } from '../../../engines/postgres/table-shape.ts';
 import { textArray } from '../../../engines/postgres/text-array.ts';
 import { textOf, type SqlSession } from '../../../engines/sql.ts';
+import { logsActions, logSettings } from '../../engines/postgres/log-settings.ts';
 import { violatedLogRules } from '../../engines/mysql/move-obstacles.ts';
 import type { TableName } from './prepared.ts';
 import { pairViolation, type TablePair } from './table-pairs.ts';
@@ -84,24 +85,12 @@ async function sourceRules(
   for (const shard of shards) {
     const settings = await logSettings(session, shard === 'all' ? null : shard);
     rules.push(...violatedLogRules(settings).map((rule) => `on a shard of the first, ${rule}`));
-    if (cascading.length > 0 && settings.get('innodb_native_foreign_keys') !== 'OFF')
+    if (cascading.length > 0 && !logsActions(settings))
       rules.push(
         `its foreign key ${cascading.map((row) => textOf(row, 'name')).join(', ')} must not change rows, because this version of MySQL does not log that`,
       );
   }
   return [...new Set(rules)];
-}
-
-async function logSettings(session: SqlSession, shard: number | null): Promise<ReadonlyMap<string, string>> {
-  const rows = await session.rows(
-    `SELECT found[1] AS name, found[2] AS value
-       FROM (SELECT COALESCE($1::bigint, min(id)) AS id FROM kluster.shards()) AS shard, kluster.query_on_shard(shard.id, $2) AS found`,
-    [
-      shard,
-      "SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'binlog%' OR Variable_name = 'innodb_native_foreign_keys'",
-    ],
-  );
-  return new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'value')]));
 }
 
 async function targetRules(

@@ -1,0 +1,291 @@
+/*
+ * rewrite.c: an ALTER TABLE that changes every row.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
+#include "catalog/pg_foreign_table.h"
+#include "catalog/pg_inherits.h"
+#include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "base/fault.h"
+#include "constraints/violation.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/rewrite/rewrite.h"
+#include "definitions/rewrite/rewrite_attempt.h"
+#include "definitions/rewrite/rewrite_copy.h"
+#include "definitions/rewrite/rewrite_online.h"
+#include "definitions/rewrite/rewrite_pace.h"
+#include "definitions/rewrite/rewrite_size.h"
+#include "definitions/sequences/sequence.h"
+#include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_shards.h"
+#include "definitions/tables/ddl_track.h"
+#include "remote/statements/progress.h"
+#include "table/foreign_key.h"
+#include "table/shape_foreign_key.h"
+
+#define BATCH_ROWS 2000
+
+/* The decision for the other compute nodes. */
+#define REWRITTEN "rewritten"
+
+typedef struct Batch
+{
+	const KlusterRewrite *rewrite;
+	KlusterRows rows;
+	bool is_repeated;
+	KlusterWritten written;
+} Batch;
+
+/* The copy gets only committed rows, and MySQL would wait for this transaction itself. */
+static void
+free_table(const KlusterRewrite *rewrite)
+{
+	List *tables = list_make1(rewrite->before);
+	ListCell *cell;
+	ListCell *shard;
+
+	foreach(cell, kluster_linked_tables(rewrite->after->relid))
+		tables = lappend(tables, kluster_read_place(lfirst_oid(cell)));
+	foreach(shard, kluster_shards_of(rewrite->before))
+		foreach(cell, tables)
+			kluster_free_for_ddl((uint32) lfirst_int(shard), lfirst(cell), lfirst(cell));
+}
+
+/* Those that are needed for the rows that are there. */
+static List *
+choose_rewrites(List *rewrites)
+{
+	List *chosen = NIL;
+	ListCell *cell;
+
+	if (kluster_is_online())
+		return kluster_match_online(rewrites);
+	foreach(cell, rewrites)
+	{
+		KlusterRewrite *rewrite = lfirst(cell);
+
+		kluster_refuse_if_moving(rewrite->before, rewrite->after);
+		free_table(rewrite);
+		if (rewrite->need == KLUSTER_ALWAYS ||
+			(rewrite->need == KLUSTER_IF_ROWS ? kluster_has_rows(rewrite->before)
+											  : kluster_are_large(list_make1(rewrite->before))))
+			chosen = lappend(chosen, rewrite);
+	}
+	return chosen;
+}
+
+/* After a lost connection, nobody knows which rows the copy has got. */
+static void
+copy_batch(void *argument)
+{
+	Batch *batch = argument;
+
+	if (batch->is_repeated)
+		kluster_delete_from_copy(batch->rewrite, &batch->rows);
+	else
+		batch->rows.up_to = kluster_key_ahead(batch->rewrite, batch->rows.after, BATCH_ROWS);
+	batch->is_repeated = true;
+	batch->written = (KlusterWritten){0};
+	kluster_insert_into_copy(batch->rewrite, &batch->rows, &batch->written);
+}
+
+static void
+fill_copy(const KlusterRewrite *rewrite, KlusterPace *pace)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext former = NULL;
+	const List *after = NIL;
+
+	do
+	{
+		/* The end of a range is needed until the next one is done. */
+		MemoryContext own = AllocSetContextCreate(caller, "kluster rewrite", ALLOCSET_DEFAULT_SIZES);
+		Batch batch = {.rewrite = rewrite, .rows.after = after};
+		ErrorData *error;
+
+		MemoryContextSwitchTo(own);
+		error = kluster_try_through_failover(copy_batch, &batch);
+		if (error != NULL && batch.written.is_writing)
+			kluster_raise_unfit_rows(rewrite->after->relid, error->sqlerrcode, error->message);
+		if (error != NULL)
+			ReThrowError(error);
+		kluster_fault("rewrite_batch");
+		kluster_progress_add(batch.written.rows);
+		kluster_keep_pace(pace, rewrite->shards);
+		after = batch.rows.up_to;
+		if (former != NULL)
+			MemoryContextDelete(former);
+		former = own;
+	} while (after != NIL);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(former);
+}
+
+static void
+create_copies(const List *rewrites)
+{
+	uint64 rows = 0;
+	const ListCell *cell;
+
+	kluster_progress_begin(((const KlusterRewrite *) linitial(rewrites))->after->relid, "copying rows");
+	foreach(cell, rewrites)
+	{
+		KlusterRewrite *rewrite = lfirst(cell);
+
+		rewrite->shards = kluster_shards_of(rewrite->before);
+		rows += kluster_estimated_rows(rewrite->before);
+		kluster_create_copy(rewrite);
+	}
+	kluster_progress_report("copying rows", 0, rows);
+}
+
+static bool
+is_linked(const KlusterRewrite *rewrite)
+{
+	return rewrite->before->foreign_key_count > 0 || kluster_foreign_keys_of(rewrite->after->relid, 0) != NIL;
+}
+
+static void
+lock_tables(const KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	LockRelationOid(rewrite->after->relid, AccessExclusiveLock);
+	foreach(cell, kluster_linked_tables(rewrite->after->relid))
+		LockRelationOid(lfirst_oid(cell), ShareRowExclusiveLock);
+}
+
+static void
+put_aside(KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	rewrite->aside = kluster_passing_table("kluster_dropped");
+	foreach(cell, rewrite->shards)
+		kluster_put_aside(rewrite->before, (uint32) lfirst_int(cell), &rewrite->aside, is_linked(rewrite));
+	rewrite->source = rewrite->aside.table;
+}
+
+static void
+put_in_place(const KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	foreach(cell, rewrite->shards)
+	{
+		kluster_finish_copy(rewrite, (uint32) lfirst_int(cell));
+		kluster_put_in_place(rewrite->after, (uint32) lfirst_int(cell), &rewrite->copy, &rewrite->aside,
+							 is_linked(rewrite));
+	}
+	foreach(cell, rewrite->targets)
+	{
+		const KlusterCounter *counter = ((const KlusterTarget *) lfirst(cell))->counter;
+
+		if (counter != NULL && counter->is_used)
+			kluster_sequence_used_up_to(get_relname_relid(counter->name, counter->namespace), counter->last);
+	}
+}
+
+static void
+replace_tables(const List *rewrites)
+{
+	KlusterPace *pace = kluster_begin_pace();
+	ListCell *cell;
+
+	foreach(cell, rewrites)
+		lock_tables(lfirst(cell));
+	if (!kluster_is_online())
+		create_copies(rewrites);
+	foreach(cell, rewrites)
+	{
+		/* Again, because an expression may have used the shard. */
+		if (kluster_is_online())
+			free_table(lfirst(cell));
+		put_aside(lfirst(cell));
+	}
+	kluster_fault("rewrite_aside");
+	if (kluster_is_online())
+		kluster_copy_last_changes();
+	else
+		foreach(cell, rewrites)
+			fill_copy(lfirst(cell), pace);
+	foreach(cell, rewrites)
+	{
+		free_table(lfirst(cell));
+		put_in_place(lfirst(cell));
+	}
+}
+
+/* New foreign keys are added afterwards, like those of other tables. */
+static List *
+plan_rewrites(const List *known)
+{
+	List *rewrites = NIL;
+	List *counters = NIL;
+	const ListCell *cell;
+
+	foreach(cell, known)
+	{
+		const KlusterKnown *table = lfirst(cell);
+		KlusterTableShape *before = kluster_shape_at_shards(table->relid);
+		KlusterRewrite *rewrite;
+
+		if (before == NULL)
+			continue;
+		rewrite = kluster_plan_rewrite(before,
+									   kluster_common_foreign_keys(kluster_read_shape(table->relid), before),
+									   table, &counters);
+		if (rewrite != NULL)
+			rewrites = lappend(rewrites, rewrite);
+	}
+	return rewrites;
+}
+
+/* A snapshot from before would show a copy that lacks rows. A new version of this row makes its transaction fail (isolation.h). */
+static void
+outdate_snapshots(Oid relid)
+{
+	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+	{
+		HeapTuple entry = SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		if (HeapTupleIsValid(entry))
+			CatalogTupleUpdate(catalog, &entry->t_self, entry);
+	}
+	table_close(catalog, RowExclusiveLock);
+}
+
+void
+kluster_rewrite_tables(Oid relid, const List *known)
+{
+	MemoryContext caller = MemoryContextSwitchTo(kluster_track_context());
+	List *rewrites;
+	ListCell *cell;
+
+	CommandCounterIncrement();
+	rewrites = choose_rewrites(plan_rewrites(known));
+	MemoryContextSwitchTo(caller);
+	if (rewrites != NIL && kluster_may_decide())
+		kluster_decide(REWRITTEN);
+	if (rewrites != NIL || kluster_is_decided(REWRITTEN))
+		outdate_snapshots(relid);
+	if (rewrites == NIL)
+		return;
+	foreach(cell, rewrites)
+		kluster_track_replacement(((const KlusterRewrite *) lfirst(cell))->after);
+	kluster_settle_dropped_keys();
+	replace_tables(rewrites);
+	foreach(cell, rewrites)
+		kluster_note_checked(known, lfirst(cell));
+}

@@ -1,0 +1,27 @@
+/*
+ * rewrite.h: an ALTER TABLE that changes every row, such as a new type or a new column with a volatile default.
+ *
+ * The statement fills a copy with the new definition (rewrite_copy.h), which then takes the place of the table (ddl_swap.h). The
+ * former table stays untouched until the commit, so a rollback is exact and takes a moment.
+ *
+ * 1. The copy is created.
+ * 2. The table is put aside. This also stops programs that write to the shard directly.
+ * 3. The copy is filled.
+ * 4. The copy gets the name of the table.
+ *
+ * In rewrite_online.h, the copy is created and filled before the statement locks the table. Step 3 then copies only the last changes.
+ */
+#ifndef KLUSTER_REWRITE_H
+#define KLUSTER_REWRITE_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+/*
+ * Rewrites the tables of an ALTER TABLE that need it. Call it when the catalogs are changed, and the shards not yet. `known`:
+ * their KlusterKnown, which gets what the rewrite has checked.
+ */
+extern void kluster_rewrite_tables(Oid relid, const List *known);
+
+#endif

@@ -1,0 +1,276 @@
+/*
+ * rewrite_copy.c: the copy of a table on its shards.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+
+#include "base/quote.h"
+#include "definitions/log/ddl_work.h"
+#include "definitions/rewrite/rewrite_copy.h"
+#include "definitions/rewrite/rewrite_row.h"
+#include "remote/connection.h"
+#include "remote/statements/result.h"
+#include "table/shape_foreign_key.h"
+#include "table/shape_text.h"
+
+/* A statement is sent when it has this size. */
+#define STATEMENT_BYTES (1024 * 1024)
+
+#define FORMER_KEY "kluster_former"
+
+static void *
+extended(const void *items, int count, int more, Size size)
+{
+	return memcpy(palloc0(size * (count + more)), items, size * count);
+}
+
+static KlusterKeyShape *
+add_key(KlusterTableShape *shape, char *name, int count)
+{
+	KlusterKeyShape *key = &shape->keys[shape->key_count++];
+
+	key->name = name;
+	key->column_count = count;
+	key->columns = palloc(sizeof(AttrNumber) * count);
+	key->expressions = palloc0(sizeof(char *) * count);
+	key->descending = palloc0(sizeof(bool) * count);
+	return key;
+}
+
+/* At the end of the row, where InnoDB drops columns without a copy. */
+static void
+add_former_key(KlusterTableShape *shape, const KlusterRewrite *rewrite)
+{
+	KlusterKeyShape *key = add_key(shape, FORMER_KEY, list_length(rewrite->key));
+
+	key->unique = true;
+	for (int i = 0; i < key->column_count; i++)
+	{
+		KlusterColumnShape *column = &shape->columns[shape->column_count++];
+
+		column->number = (AttrNumber) (rewrite->new_row->natts + 1 + i);
+		column->name = kluster_key_in_copy(rewrite, i);
+		column->type = ((const KlusterField *) list_nth(rewrite->key, i))->type;
+		key->columns[i] = column->number;
+	}
+}
+
+static char *
+lasting_name(int key)
+{
+	return psprintf("kluster_deferrable_%d", key);
+}
+
+/*
+ * The copy has no foreign keys until it takes the place of the table, but their indexes. A deferrable key is there twice: as the
+ * unique key that checks the rows, and as the ordinary index that stays.
+ */
+static KlusterTableShape *
+shape_of_copy(const KlusterRewrite *rewrite)
+{
+	const KlusterTableShape *after = rewrite->after;
+	KlusterTableShape *shape = extended(after, 1, 0, sizeof(KlusterTableShape));
+
+	shape->table = rewrite->copy.table;
+	shape->columns =
+		extended(after->columns, after->column_count, list_length(rewrite->key), sizeof(KlusterColumnShape));
+	shape->keys = extended(after->keys, after->key_count, after->key_count + after->foreign_key_count + 1,
+						   sizeof(KlusterKeyShape));
+	shape->foreign_key_count = 0;
+	for (int i = 0; i < after->key_count; i++)
+	{
+		if (!after->keys[i].deferrable)
+			continue;
+		shape->keys[shape->key_count] = after->keys[i];
+		shape->keys[shape->key_count++].name = lasting_name(i);
+		shape->keys[i].deferrable = false;
+	}
+	for (int i = 0; i < after->foreign_key_count; i++)
+	{
+		const KlusterForeignKeyShape *link = &after->foreign_keys[i];
+		KlusterKeyShape *key;
+
+		if (!kluster_needs_index(after, link))
+			continue;
+		key = add_key(shape, link->name, link->column_count);
+		key->columns = link->columns;
+		/* The whole columns, but with duplicates. */
+		key->unique = key->deferrable = true;
+	}
+	if (!rewrite->keeps_key)
+		add_former_key(shape, rewrite);
+	return shape;
+}
+
+void
+kluster_create_copy(KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	rewrite->copy = kluster_passing_table("kluster_copy");
+	kluster_name_foreign_keys(NULL, rewrite->after, 0, kluster_work_mark);
+	foreach(cell, rewrite->shards)
+	{
+		KlusterWork create = {.shard = (uint32) lfirst_int(cell),
+							  .sql = kluster_unless_exists(rewrite->after->database, rewrite->copy.table,
+														   kluster_create_table_text(shape_of_copy(rewrite),
+																					 rewrite->copy.mark)),
+							  .undo =
+								  psprintf(KLUSTER_DROP_TABLE " %s",
+										   kluster_table_text(rewrite->after->database, rewrite->copy.table)),
+							  .database = rewrite->after->database,
+							  .table = rewrite->copy.table,
+							  .mark = rewrite->copy.mark};
+
+		kluster_work_do(&create);
+	}
+}
+
+static void
+execute_on_shards(const KlusterRewrite *rewrite, const char *sql)
+{
+	ListCell *cell;
+
+	foreach(cell, rewrite->shards)
+		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql, NULL);
+}
+
+void
+kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows)
+{
+	execute_on_shards(rewrite, psprintf("DELETE FROM %s WHERE %s", kluster_aliased(rewrite, true),
+										kluster_rows_condition(rewrite, rows, true)));
+}
+
+static char *
+select_text(const KlusterRewrite *rewrite, const KlusterRows *rows)
+{
+	StringInfoData sql;
+	ListCell *cell;
+
+	initStringInfo(&sql);
+	foreach(cell, rewrite->fields)
+	{
+		appendStringInfoString(&sql, sql.len == 0 ? "SELECT " : ", ");
+		kluster_append_identifier(&sql, ((const KlusterField *) lfirst(cell))->name);
+	}
+	appendStringInfo(&sql, " FROM %s FORCE INDEX (PRIMARY) WHERE %s", kluster_aliased(rewrite, false),
+					 kluster_rows_condition(rewrite, rows, false));
+	return sql.data;
+}
+
+/*
+ * If the table has the same unique keys, a row of the copy that is in the way has changed since it was copied. It can be replaced,
+ * because it will be copied again.
+ */
+static void
+begin_insert(StringInfo sql, const KlusterRewrite *rewrite)
+{
+	char separator = '(';
+	ListCell *cell;
+
+	initStringInfo(sql);
+	appendStringInfo(sql, "%s INTO %s ", rewrite->keeps_unique ? "REPLACE" : "INSERT",
+					 kluster_table_text(rewrite->after->database, rewrite->copy.table));
+	for (int i = 0; kluster_has_former_key(rewrite) && i < list_length(rewrite->key); i++)
+	{
+		appendStringInfoChar(sql, separator);
+		kluster_append_identifier(sql, kluster_key_in_copy(rewrite, i));
+		separator = ',';
+	}
+	foreach(cell, rewrite->targets)
+	{
+		appendStringInfoChar(sql, separator);
+		kluster_append_identifier(sql, ((const KlusterTarget *) lfirst(cell))->column->name);
+		separator = ',';
+	}
+	appendStringInfoString(sql, ") VALUES ");
+}
+
+/* `start`: the length of the statement without rows. */
+static void
+send_rows(const KlusterRewrite *rewrite, StringInfo sql, int start, KlusterWritten *written)
+{
+	if (sql->len == start)
+		return;
+	written->bytes += sql->len - start;
+	written->is_writing = true;
+	execute_on_shards(rewrite, sql->data);
+	written->is_writing = false;
+	sql->len = start;
+	sql->data[start] = '\0';
+}
+
+void
+kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
+{
+	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rewrite->shards));
+	KlusterResult *result = kluster_query(connection, select_text(rewrite, rows));
+	KlusterComputation *computation;
+	StringInfoData sql;
+	int start;
+	char **values;
+	unsigned long *lengths;
+
+	/* The shard must not wait for slow expressions. */
+	kluster_keep_rows(connection);
+	computation = kluster_begin_computation(rewrite);
+	begin_insert(&sql, rewrite);
+	start = sql.len;
+	while (kluster_fetch(result, &values, &lengths))
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (sql.len > start)
+			appendStringInfoChar(&sql, ',');
+		kluster_append_new_row(&sql, computation, values, lengths);
+		written->rows++;
+		if (sql.len >= STATEMENT_BYTES)
+			send_rows(rewrite, &sql, start, written);
+	}
+	kluster_close(result);
+	kluster_end_computation(computation);
+	send_rows(rewrite, &sql, start, written);
+	pfree(sql.data);
+}
+
+static void
+alter_copy(const KlusterRewrite *rewrite, uint32 shard, const StringInfoData *clauses)
+{
+	KlusterWork alter = {.shard = shard};
+
+	if (clauses->len == 0)
+		return;
+	alter.sql =
+		psprintf("ALTER TABLE %s%s", kluster_table_text(rewrite->after->database, rewrite->copy.table),
+				 clauses->data + 1);
+	kluster_work_do(&alter);
+}
+
+/* In two statements, because MySQL would rebuild the table for one that drops both indexes and columns. */
+void
+kluster_finish_copy(const KlusterRewrite *rewrite, uint32 shard)
+{
+	StringInfoData keys;
+	StringInfoData columns;
+
+	initStringInfo(&keys);
+	initStringInfo(&columns);
+	for (int i = 0; i < rewrite->after->key_count; i++)
+	{
+		if (!rewrite->after->keys[i].deferrable)
+			continue;
+		appendStringInfoString(&keys, ", DROP INDEX ");
+		kluster_append_identifier(&keys, rewrite->after->keys[i].name);
+		appendStringInfo(&keys, ", RENAME INDEX %s TO ", lasting_name(i));
+		kluster_append_identifier(&keys, rewrite->after->keys[i].name);
+	}
+	if (!rewrite->keeps_key)
+		appendStringInfoString(&keys, ", DROP INDEX " FORMER_KEY);
+	for (int i = 0; !rewrite->keeps_key && i < list_length(rewrite->key); i++)
+		appendStringInfo(&columns, ", DROP COLUMN %s", kluster_key_in_copy(rewrite, i));
+	if (!rewrite->keeps_key && rewrite->after->column_count == 0)
+		appendStringInfoString(&columns, ", ADD COLUMN " KLUSTER_NO_COLUMN " TINYINT NULL");
+	alter_copy(rewrite, shard, &keys);
+	alter_copy(rewrite, shard, &columns);
+}

@@ -1,0 +1,34 @@
+/*
+ * rewrite_copy.h: the copy of a table on its shards.
+ *
+ * Its rows are written outside of the transaction, in statements that commit at once. So they need no undo log on the shard, and
+ * replicas apply them meanwhile. A rollback drops the copy.
+ */
+#ifndef KLUSTER_REWRITE_COPY_H
+#define KLUSTER_REWRITE_COPY_H
+
+#include "postgres.h"
+
+#include "definitions/rewrite/rewrite_key.h"
+#include "definitions/rewrite/rewrite_plan.h"
+
+typedef struct KlusterWritten
+{
+	uint64 rows;
+	uint64 bytes;
+	bool is_writing; /* so an error is about the rows of the copy, and does not come from an expression */
+} KlusterWritten;
+
+/* Creates the empty copy. */
+extern void kluster_create_copy(KlusterRewrite *rewrite);
+
+extern void kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows);
+
+/* Computes the rows of the copy from those that the table has now. */
+extern void
+kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written);
+
+/* Removes what the copy has needed only while it was filled. */
+extern void kluster_finish_copy(const KlusterRewrite *rewrite, uint32 shard);
+
+#endif

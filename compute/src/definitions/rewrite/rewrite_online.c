@@ -1,0 +1,527 @@
+/*
+ * rewrite_online.c: rewrites a large table while others write to it.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_inherits.h"
+#include "commands/event_trigger.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "storage/proc.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "base/compat.h"
+#include "base/ddl_settings.h"
+#include "constraints/violation.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/rewrite/rewrite_attempt.h"
+#include "definitions/rewrite/rewrite_copy.h"
+#include "definitions/rewrite/rewrite_mailbox.h"
+#include "definitions/rewrite/rewrite_online.h"
+#include "definitions/rewrite/rewrite_orders.h"
+#include "definitions/rewrite/rewrite_size.h"
+#include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_track.h"
+#include "remote/statements/progress.h"
+
+/* Time for a manager to start the job, and then for the agent to begin. */
+#define ACCEPT_MILLISECONDS 3000
+#define BEGIN_MILLISECONDS 30000
+
+/* Time without any order; as long as the job waits for a server. */
+#define SILENT_MILLISECONDS 900000
+
+/* The same while the tables are aside; enough for a restart of the agent. */
+#define CLOSED_MILLISECONDS 30000
+
+/* Others wait behind a request for the lock. It waits longer after several attempts, as transactions may be longer. */
+#define LOCK_MILLISECONDS 50
+#define LONG_LOCK_MILLISECONDS 150
+#define SHORT_ATTEMPTS 10
+#define AGAIN_MILLISECONDS 200
+
+/* With the lock, the job may take this long and find this many changed rows. Each time that is too little, both grow. */
+#define ROUND_MILLISECONDS 100
+#define ROUND_ROWS 500
+
+#define WAIT_MILLISECONDS 100
+
+typedef struct Online
+{
+	Oid relid;
+	AlterTableStmt *statement;
+	KlusterAlter alter;
+	bool is_rehearsal;
+	bool is_rehearsed;
+	List *rewrites;
+	List *texts;  /* kluster_plan_text() of each */
+	List *locked; /* exclusively, by the statement */
+	KlusterMailbox *mailbox;
+	KlusterOrders *orders;
+	int attempts;
+	TimestampTz first_attempt;
+	int slow_rounds;
+	bool explains; /* the rehearsal only raises PostgreSQL's error for refused rows */
+} Online;
+
+/* Set during steps 1 and 4. */
+static Online *current = NULL;
+
+bool
+kluster_is_online(void)
+{
+	return current != NULL;
+}
+
+/* Only these can change all rows. */
+static bool
+may_rewrite(const AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
+
+		if (command->subtype == AT_AlterColumnType || command->subtype == AT_AddColumn ||
+			command->subtype == AT_SetNotNull || command->subtype == AT_DropNotNull ||
+			(command->subtype == AT_AddConstraint &&
+			 (castNode(Constraint, command->def)->contype == CONSTR_PRIMARY ||
+			  castNode(Constraint, command->def)->contype == CONSTR_UNIQUE)))
+			return true;
+	}
+	return false;
+}
+
+static void
+unlock_all(const List *tables, LOCKMODE mode)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+		UnlockRelationOid(lfirst_oid(cell), mode);
+}
+
+/* The table and those that inherit from it. */
+static List *
+lock_all(Oid relid, LOCKMODE mode)
+{
+	LockRelationOid(relid, mode);
+	return find_all_inheritors(relid, mode, NULL);
+}
+
+/* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
+static bool
+is_large(Oid relid)
+{
+	List *tables = lock_all(relid, AccessShareLock);
+	List *places = NIL;
+	ListCell *cell;
+	bool large;
+
+	foreach(cell, tables)
+		if (kluster_is_managed(lfirst_oid(cell)))
+			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
+	large = kluster_are_large(places);
+	unlock_all(tables, AccessShareLock);
+	return large;
+}
+
+/* Until the end of the subtransaction, or AtEOXact_GUC(). */
+static void
+set_for_now(const char *name, const char *value)
+{
+	(void) set_config_option(name, value, PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+}
+
+static TimestampTz
+begin_attempt(Online *online)
+{
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (online->attempts++ == 0)
+		online->first_attempt = now;
+	return TimestampTzPlusMilliseconds(now, online->attempts > SHORT_ATTEMPTS ? LONG_LOCK_MILLISECONDS
+																			  : LOCK_MILLISECONDS);
+}
+
+static void
+wait_at_most(TimestampTz until)
+{
+	set_for_now("lock_timeout",
+				psprintf("%ld", Max(1, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until))));
+}
+
+/* Raises the error, unless the attempt has only been too early. The lock_timeout of the session counts for all attempts together. */
+static void
+accept_delay(const Online *online, ErrorData *error)
+{
+	if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE ||
+		(LockTimeout > 0 &&
+		 TimestampDifferenceExceeds(online->first_attempt, GetCurrentTimestamp(), LockTimeout)))
+		ReThrowError(error);
+	FreeErrorData(error);
+	if (online->mailbox != NULL)
+		kluster_progress_begin(online->relid, "waiting for transactions");
+	kluster_progress_beat();
+}
+
+/* The real execution sends the notices, and tells event triggers what it drops. */
+static void
+attempt_rehearsal(void *argument)
+{
+	Online *online = argument;
+	bool collects = EventTriggerBeginCompleteQuery();
+
+	(void) NewGUCNestLevel();
+	set_for_now("client_min_messages", "error");
+	wait_at_most(begin_attempt(online));
+	current = online;
+	PG_TRY();
+	{
+		online->alter(online->relid, copyObject(online->statement));
+		elog(ERROR, "the rehearsal of ALTER TABLE has not ended before the shards were changed");
+	}
+	PG_FINALLY();
+	{
+		current = NULL;
+		if (collects)
+			EventTriggerEndCompleteQuery();
+	}
+	PG_END_TRY();
+}
+
+static void
+rehearse(Online *online)
+{
+	online->is_rehearsal = true;
+	online->is_rehearsed = false;
+	online->attempts = 0;
+	for (;;)
+	{
+		ErrorData *error = kluster_try(attempt_rehearsal, online);
+
+		kluster_track_forget();
+		if (online->is_rehearsed)
+			break;
+		accept_delay(online, error);
+		kluster_pause(AGAIN_MILLISECONDS);
+	}
+	online->is_rehearsal = false;
+	online->attempts = 0;
+}
+
+static void
+end_rehearsal(Online *online, List *rewrites)
+{
+	Oid relid;
+	ListCell *cell;
+
+	if (online->explains)
+	{
+		const ErrorData *error = kluster_refused_rows(online->orders, &relid);
+
+		kluster_raise_unfit_rows(relid, error->sqlerrcode, error->message);
+		ereport(ERROR, (errcode(error->sqlerrcode), errmsg_internal("%s", error->message)));
+	}
+	online->rewrites = rewrites;
+	online->locked = kluster_tracked_tables();
+	foreach(cell, rewrites)
+		online->texts = lappend(online->texts, kluster_plan_text(lfirst(cell)));
+	online->is_rehearsed = true;
+	elog(ERROR, "end of the rehearsal");
+}
+
+List *
+kluster_match_online(List *rewrites)
+{
+	bool is_same = list_length(rewrites) == list_length(current->rewrites);
+	ListCell *cell;
+	ListCell *text;
+	ListCell *planned;
+
+	if (current->is_rehearsal)
+		end_rehearsal(current, rewrites);
+	forboth(cell, rewrites, text, current->texts)
+		is_same = is_same && strcmp(kluster_plan_text(lfirst(cell)), lfirst(text)) == 0;
+	if (!is_same)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg(
+				 "cannot change table \"%s\": a type, a function or the shards have changed while its rows were copied",
+				 get_rel_name(current->relid)),
+			 errhint("Repeat the statement.")));
+	/* Indexes and constraints have other OIDs than in the rehearsal. */
+	forboth(cell, rewrites, planned, current->rewrites)
+	{
+		const KlusterRewrite *fresh = lfirst(cell);
+		KlusterRewrite *rewrite = lfirst(planned);
+
+		for (int i = 0; i < fresh->after->foreign_key_count; i++)
+			fresh->after->foreign_keys[i].name = rewrite->after->foreign_keys[i].name;
+		rewrite->after = fresh->after;
+		rewrite->checks = fresh->checks;
+	}
+	return current->rewrites;
+}
+
+/* The message names a key and its values as the new definition has them, so it needs another rehearsal. */
+static void
+raise_refusal(Online *online)
+{
+	online->explains = true;
+	if (current != NULL)
+		end_rehearsal(online, NIL);
+	rehearse(online);
+}
+
+static void
+answer(const Online *online, const char *word)
+{
+	kluster_answer(online->mailbox, list_make1(unconstify(char *, word)));
+}
+
+static bool
+is_order(const List *order, const char *name)
+{
+	return order != NIL && strcmp(linitial(order), name) == 0;
+}
+
+/* How long the job is served. */
+typedef struct Stage
+{
+	const char *end; /* the order that ends it, and is left without an answer */
+	int milliseconds;
+	bool is_silence;  /* the time counts from the last order */
+	int most_changed; /* 0: any number */
+} Stage;
+
+static void
+obey(Online *online, const List *order)
+{
+	Oid relid;
+
+	if (is_order(order, "give up") && kluster_refused_rows(online->orders, &relid) != NULL)
+		raise_refusal(online);
+	/* These come again from an agent that was restarted. */
+	if (is_order(order, "begin"))
+		answer(online, "ok");
+	else if (is_order(order, "ready"))
+		answer(online, "closed");
+	else
+		kluster_answer(online->mailbox, kluster_obey(online->orders, order));
+}
+
+/* False if the stage has not ended in time, or if the job has failed before its beginning. */
+static bool
+serve(Online *online, const Stage *stage)
+{
+	MemoryContext own = AllocSetContextCreate(CurrentMemoryContext, "kluster order", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(own);
+	TimestampTz since = GetCurrentTimestamp();
+	bool has_ended = false;
+
+	while (!TimestampDifferenceExceeds(since, GetCurrentTimestamp(), stage->milliseconds) &&
+		   (stage->most_changed == 0 || kluster_changed_count(online->orders) <= stage->most_changed))
+	{
+		List *order = kluster_next_order(online->mailbox, Min(WAIT_MILLISECONDS, stage->milliseconds / 4));
+
+		has_ended = is_order(order, stage->end);
+		if (has_ended || (strcmp(stage->end, "begin") == 0 && kluster_progress_refusal() != NULL))
+			break;
+		if (order != NIL)
+			obey(online, order);
+		if (order != NIL && stage->is_silence)
+			since = GetCurrentTimestamp();
+		if (strcmp(stage->end, "begin") != 0)
+			kluster_progress_beat();
+		MemoryContextReset(own);
+	}
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(own);
+	return has_ended;
+}
+
+static void
+serve_or_fail(Online *online, const Stage *stage)
+{
+	if (!serve(online, stage))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("cannot change table \"%s\": its job has not answered for %d seconds",
+						get_rel_name(online->relid), stage->milliseconds / 1000),
+				 errhint(
+					 "Try again. In a transaction block the statement locks the table, and needs no job.")));
+}
+
+/* False if the statement has to do without a job. */
+static bool
+begin_job(Online *online)
+{
+	static const Stage waiting = {.end = "begin", .milliseconds = ACCEPT_MILLISECONDS};
+	static const Stage beginning = {.end = "begin", .milliseconds = BEGIN_MILLISECONDS};
+	bool is_asked;
+	const char *refusal;
+
+	kluster_progress_begin(online->relid, "waiting for the job");
+	online->mailbox = kluster_open_mailbox();
+	online->orders = kluster_begin_orders(online->rewrites);
+	kluster_address_mailbox(online->mailbox, kluster_progress_token());
+	is_asked = kluster_progress_request(kluster_mailbox_number(online->mailbox));
+	if (is_asked && (serve(online, &waiting) || (kluster_progress_job() != 0 && serve(online, &beginning))))
+		return true;
+	refusal = kluster_progress_refusal();
+	if (is_asked)
+		ereport(NOTICE,
+				(errmsg("table \"%s\" is locked while its rows are copied", get_rel_name(online->relid)),
+				 errdetail("%s", refusal != NULL ? refusal : "No manager or agent has answered.")));
+	kluster_close_mailbox(online->mailbox);
+	kluster_progress_withdraw();
+	return false;
+}
+
+static void
+create_copies(const Online *online)
+{
+	uint64 rows = 0;
+	ListCell *cell;
+
+	foreach(cell, online->rewrites)
+	{
+		kluster_create_copy(lfirst(cell));
+		rows += kluster_estimated_rows(((const KlusterRewrite *) lfirst(cell))->before);
+	}
+	kluster_progress_report("copying rows", 0, rows);
+}
+
+/* All that the statement will lock, so that it never waits with the table locked. */
+static void
+lock_tables(Online *online)
+{
+	TimestampTz until = begin_attempt(online);
+	int settings = NewGUCNestLevel();
+	List *tables = list_concat_unique_oid(find_all_inheritors(online->relid, NoLock, NULL), online->locked);
+	ListCell *cell;
+	ListCell *linked;
+
+	foreach(cell, tables)
+	{
+		wait_at_most(until);
+		LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+	}
+	foreach(cell, online->rewrites)
+		foreach(linked, kluster_linked_tables(((const KlusterRewrite *) lfirst(cell))->after->relid))
+		{
+			wait_at_most(until);
+			LockRelationOid(lfirst_oid(linked), ShareRowExclusiveLock);
+		}
+	wait_at_most(until);
+	/*SPREAD*/
+	AtEOXact_GUC(true, settings);
+}
+
+/* A large transaction may have ended just now. Its rows are better copied without the lock. */
+static void
+attempt_lock(void *argument)
+{
+	Online *online = argument;
+	Stage round = {.end = "ready",
+				   .milliseconds = ROUND_MILLISECONDS * (online->slow_rounds + 1),
+				   .most_changed = ROUND_ROWS * (online->slow_rounds + 1)};
+
+	lock_tables(online);
+	answer(online, "locked");
+	if (serve(online, &round))
+		return;
+	online->slow_rounds++;
+	ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
+}
+
+/* Ends with the tables locked, and with an order `ready` that has no answer yet. */
+static void
+copy_and_lock(Online *online)
+{
+	static const Stage copying = {.end = "ready", .milliseconds = SILENT_MILLISECONDS, .is_silence = true};
+
+	for (;;)
+	{
+		int slow_rounds = online->slow_rounds;
+		ErrorData *error;
+
+		serve_or_fail(online, &copying);
+		error = kluster_try(attempt_lock, online);
+		if (error == NULL)
+			return;
+		accept_delay(online, error);
+		/* The job waits for an answer, unless it is in the middle of its round. */
+		if (slow_rounds != online->slow_rounds)
+			serve_or_fail(online, &copying);
+		answer(online, "busy");
+	}
+}
+
+void
+kluster_copy_last_changes(void)
+{
+	static const Stage closed = {.end = "last", .milliseconds = CLOSED_MILLISECONDS, .is_silence = true};
+
+	answer(current, "closed");
+	serve_or_fail(current, &closed);
+	answer(current, "ok");
+}
+
+/* Steps 1 to 3. False if the statement needs no copy, or has to make it under its lock. */
+static bool
+prepare(Online *online)
+{
+	List *tables = lock_all(online->relid, ShareUpdateExclusiveLock);
+	ListCell *cell;
+
+	rehearse(online);
+	foreach(cell, online->rewrites)
+	{
+		KlusterRewrite *rewrite = lfirst(cell);
+
+		kluster_refuse_if_moving(rewrite->before, rewrite->after);
+		rewrite->shards = kluster_shards_of(rewrite->before);
+	}
+	if (online->rewrites == NIL || !begin_job(online))
+	{
+		unlock_all(tables, ShareUpdateExclusiveLock);
+		return false;
+	}
+	create_copies(online);
+	answer(online, "ok");
+	copy_and_lock(online);
+	return true;
+}
+
+void
+kluster_alter_online(Oid relid, AlterTableStmt *statement, bool outermost, KlusterAlter alter)
+{
+	Online online = {.relid = relid, .statement = statement, .alter = alter};
+
+	if (kluster_replaying() || !kluster_online_rewrites || IsInTransactionBlock(outermost) ||
+		!may_rewrite(statement) || !object_ownercheck(RelationRelationId, relid, GetUserId()) ||
+		!is_large(relid) || !prepare(&online))
+	{
+		alter(relid, statement);
+		return;
+	}
+	current = &online;
+	PG_TRY();
+	{
+		alter(relid, statement);
+	}
+	PG_FINALLY();
+	{
+		current = NULL;
+	}
+	PG_END_TRY();
+	kluster_close_mailbox(online.mailbox);
+}

@@ -1,0 +1,33 @@
+/*
+ * rewrite_online.h: rewrites a large table while others write to it (docs/internals/rewrites.md).
+ *
+ * 1. The statement is rehearsed: it changes the catalogs in a subtransaction, the rewrite is planned, and the subtransaction is
+ *    rolled back. From then on the lock of the table only keeps other DDL out.
+ * 2. The manager starts a job, which tells the statement which rows to copy: first all, then those that the binary log names
+ *    (rewrite_orders.h).
+ * 3. When few changes are left, the statement locks the table. It waits only for a moment, and otherwise tries again later.
+ * 4. The statement is executed as always (rewrite.h), and finds its copies nearly complete.
+ */
+#ifndef KLUSTER_REWRITE_ONLINE_H
+#define KLUSTER_REWRITE_ONLINE_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+/* Executes the statement, which it may change. */
+typedef void (*KlusterAlter)(Oid relid, AlterTableStmt *statement);
+
+/* Executes an ALTER TABLE by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
+extern void kluster_alter_online(Oid relid, AlterTableStmt *statement, bool outermost, KlusterAlter alter);
+
+/* Is this step 1 or 4? */
+extern bool kluster_is_online(void);
+
+/* Ends step 1, and does not return then. In step 4 it gives the KlusterRewrites their copies, and returns them. */
+extern List *kluster_match_online(List *rewrites);
+
+/* In step 4, when the tables are aside: completes the copies. */
+extern void kluster_copy_last_changes(void);
+
+#endif

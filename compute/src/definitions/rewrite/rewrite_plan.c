@@ -1,0 +1,408 @@
+/*
+ * rewrite_plan.c: decides whether a change needs a copy of the table, and how its rows are computed.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/relation.h"
+#include "access/sysattr.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_sequence.h"
+#include "catalog/pg_type.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "parser/parse_coerce.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+#include "utils/typcache.h"
+
+#include "definitions/rewrite/rewrite_plan.h"
+#include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_value.h"
+#include "table/shape_change.h"
+#include "table/shape_text.h"
+#include "table/shape_type.h"
+
+/* Would PostgreSQL leave the stored values as they are? */
+static bool
+is_relabeling(const Node *conversion, AttrNumber column)
+{
+	if (IsA(conversion, RelabelType))
+		return is_relabeling((const Node *) ((const RelabelType *) conversion)->arg, column);
+	if (IsA(conversion, CoerceToDomain))
+		return !DomainHasConstraints(((const CoerceToDomain *) conversion)->resulttype) &&
+			   is_relabeling((const Node *) ((const CoerceToDomain *) conversion)->arg, column);
+	return IsA(conversion, Var) && ((const Var *) conversion)->varattno == column;
+}
+
+static KlusterNeed
+need_of_column(Relation relation, const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), to->number);
+
+	if (from == NULL)
+		return kluster_differs_by_row(relation, to->number) ? KLUSTER_IF_ROWS : KLUSTER_NEVER;
+	if (retyping != NULL && (!retyping->is_cast || !kluster_shard_converts(from, to)))
+		return KLUSTER_ALWAYS;
+	if (kluster_rewrites_column(from, to) ||
+		(retyping != NULL && !is_relabeling((Node *) retyping->conversion, to->number)))
+		return KLUSTER_IF_LARGE;
+	return KLUSTER_NEVER;
+}
+
+static const KlusterKeyShape *
+primary_of(const KlusterTableShape *shape)
+{
+	for (int i = 0; i < shape->key_count; i++)
+		if (shape->keys[i].primary)
+			return &shape->keys[i];
+	return NULL;
+}
+
+static bool
+have_same_columns(const KlusterKeyShape *one, const KlusterKeyShape *other)
+{
+	if (one == NULL || other == NULL)
+		return one == other;
+	return one->column_count == other->column_count &&
+		   memcmp(one->columns, other->columns, sizeof(AttrNumber) * one->column_count) == 0;
+}
+
+static KlusterNeed
+need_of(Relation relation, const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	KlusterNeed need =
+		have_same_columns(primary_of(before), primary_of(after)) ? KLUSTER_NEVER : KLUSTER_IF_LARGE;
+
+	for (int i = 0; i < after->column_count; i++)
+	{
+		const KlusterColumnShape *to = &after->columns[i];
+		KlusterNeed own = need_of_column(relation, kluster_shape_column(before, to->number), to);
+
+		need = Max(need, own);
+	}
+	return need;
+}
+
+/* The position of the field for a column of the table; it is added if necessary. */
+static int
+field_for(KlusterRewrite *rewrite, AttrNumber number)
+{
+	const KlusterColumnShape *column = kluster_shape_column(rewrite->before, number);
+	KlusterField *field;
+	ListCell *cell;
+
+	foreach(cell, rewrite->fields)
+		if (((KlusterField *) lfirst(cell))->number == number)
+			return foreach_current_index(cell);
+	field = palloc0(sizeof(KlusterField));
+	field->number = number;
+	field->name = column == NULL ? KLUSTER_ROW_ID : column->name;
+	field->type = column == NULL ? "bigint unsigned" : column->type;
+	field->codec =
+		column == NULL ? kluster_codec(INT8OID, -1) : kluster_codec(column->base_type, column->modifier);
+	rewrite->fields = lappend(rewrite->fields, field);
+	return list_length(rewrite->fields) - 1;
+}
+
+static KlusterField *
+field_of(KlusterRewrite *rewrite, AttrNumber number)
+{
+	int position = field_for(rewrite, number);
+
+	return list_nth(rewrite->fields, position);
+}
+
+static List *
+columns_in(Expr *expression)
+{
+	Bitmapset *used = NULL;
+	List *columns = NIL;
+	int column = -1;
+
+	pull_varattnos((Node *) expression, 1, &used);
+	while ((column = bms_next_member(used, column)) >= 0)
+		columns = lappend_int(columns, column + FirstLowInvalidHeapAttributeNumber);
+	return columns;
+}
+
+/* Does the shard get the same literal for each value as before? */
+static bool
+keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
+{
+	const KlusterRetyping *retyping = kluster_retyping_of(rewrite->after->relid, number);
+	const KlusterColumnShape *from = kluster_shape_column(rewrite->before, number);
+	const KlusterColumnShape *to = kluster_shape_column(rewrite->after, number);
+
+	if (from == NULL || from->form != to->form)
+		return false;
+	return retyping == NULL || is_relabeling((Node *) retyping->conversion, number) ||
+		   (retyping->is_cast && to->form == KLUSTER_INTEGER && from->base_type != OIDOID &&
+			to->base_type != OIDOID);
+}
+
+static void
+plan_key(KlusterRewrite *rewrite)
+{
+	const KlusterKeyShape *primary = primary_of(rewrite->before);
+	const KlusterTableShape *after = rewrite->after;
+
+	rewrite->keeps_key = have_same_columns(primary, primary_of(after));
+	if (primary == NULL)
+		rewrite->key = list_make1(field_of(rewrite, 0));
+	for (int i = 0; primary != NULL && i < primary->column_count; i++)
+	{
+		rewrite->key = lappend(rewrite->key, field_of(rewrite, primary->columns[i]));
+		rewrite->keeps_key = rewrite->keeps_key && keeps_literals(rewrite, primary->columns[i]);
+	}
+	rewrite->keeps_unique = true;
+	for (int i = 0; i < after->key_count; i++)
+	{
+		/* An index with a converted column is created again, and so has another OID. */
+		bool is_kept = after->keys[i].primary && rewrite->keeps_key;
+
+		for (int k = 0; k < rewrite->before->key_count; k++)
+			is_kept = is_kept || rewrite->before->keys[k].index == after->keys[i].index;
+		rewrite->keeps_unique = rewrite->keeps_unique && (is_kept || !after->keys[i].unique);
+	}
+}
+
+/* The sequence that was created with a new column; InvalidOid if the value is anything else. */
+static Oid
+own_sequence(Oid relid, const char *column, Node *value)
+{
+	Node *call = strip_implicit_coercions(value);
+	Oid sequence = InvalidOid;
+	Oid table;
+	int32 number;
+
+	if (IsA(call, NextValueExpr))
+		return castNode(NextValueExpr, call)->seqid;
+	if (IsA(call, FuncExpr) && castNode(FuncExpr, call)->funcid == F_NEXTVAL &&
+		IsA(linitial(castNode(FuncExpr, call)->args), Const))
+		sequence = DatumGetObjectId(linitial_node(Const, castNode(FuncExpr, call)->args)->constvalue);
+	if (!OidIsValid(sequence) || !sequenceIsOwned(sequence, DEPENDENCY_AUTO, &table, &number))
+		return InvalidOid;
+	return strcmp(get_attname(table, (AttrNumber) number, false), column) == 0 &&
+				   list_member_oid(find_all_inheritors(table, NoLock, NULL), relid)
+			   ? sequence
+			   : InvalidOid;
+}
+
+static KlusterCounter *
+counter_for(Oid sequence, List **counters)
+{
+	KlusterCounter *counter;
+	HeapTuple tuple;
+	Form_pg_sequence form;
+	ListCell *cell;
+
+	foreach(cell, *counters)
+	{
+		counter = lfirst(cell);
+		if (get_relname_relid(counter->name, counter->namespace) == sequence)
+			return counter;
+	}
+	tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(sequence));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for sequence %u", sequence);
+	form = (Form_pg_sequence) GETSTRUCT(tuple);
+	counter = palloc(sizeof(KlusterCounter));
+	*counter = (KlusterCounter){.namespace = get_rel_namespace(sequence),
+								.name = get_rel_name(sequence),
+								.start = form->seqstart,
+								.increment = form->seqincrement,
+								.minimum = form->seqmin,
+								.maximum = form->seqmax,
+								.cycles = form->seqcycle};
+	ReleaseSysCache(tuple);
+	*counters = lappend(*counters, counter);
+	return counter;
+}
+
+static void
+plan_new_column(KlusterTarget *target, Relation relation, List **counters)
+{
+	const KlusterColumnShape *column = target->column;
+	Node *value = kluster_column_default(relation, column->number);
+	Oid sequence =
+		value == NULL ? InvalidOid : own_sequence(RelationGetRelid(relation), target->label, value);
+
+	if (OidIsValid(sequence))
+	{
+		target->counter = counter_for(sequence, counters);
+		return;
+	}
+	/* A domain may refuse NULL. */
+	if (value == NULL)
+		value = coerce_to_target_type(NULL,
+									  (Node *) makeNullConst(column->base_type, column->modifier, InvalidOid),
+									  column->base_type, column->pg_type, -1, COERCION_ASSIGNMENT,
+									  COERCE_IMPLICIT_CAST, -1);
+	target->value = (Expr *) value;
+	target->is_generated =
+		TupleDescAttr(RelationGetDescr(relation), column->number - 1)->attgenerated != '\0';
+}
+
+static KlusterTarget *
+plan_target(KlusterRewrite *rewrite, Relation relation, const KlusterColumnShape *column, List **counters)
+{
+	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), column->number);
+	KlusterTarget *target = palloc0(sizeof(KlusterTarget));
+	ListCell *cell;
+
+	target->column = column;
+	target->label = get_attname(RelationGetRelid(relation), column->number, false);
+	target->codec = kluster_codec(column->base_type, column->modifier);
+	target->field = -1;
+	if (kluster_shape_column(rewrite->before, column->number) == NULL)
+		plan_new_column(target, relation, counters);
+	else if (retyping == NULL)
+		target->field = field_for(rewrite, column->number);
+	else
+	{
+		target->value = copyObject(retyping->conversion);
+		rewrite->old_row = CreateTupleDescCopy(retyping->before);
+		foreach(cell, columns_in(target->value))
+			field_of(rewrite, (AttrNumber) lfirst_int(cell))->is_source = true;
+	}
+	return target;
+}
+
+/* Notes that an expression reads the new row. False if it needs more than its columns. */
+static bool
+note_sources(KlusterRewrite *rewrite, Expr *expression)
+{
+	List *columns = columns_in(expression);
+	ListCell *cell;
+
+	foreach(cell, rewrite->targets)
+	{
+		KlusterTarget *target = lfirst(cell);
+
+		target->is_source = target->is_source || list_member_int(columns, target->column->number);
+	}
+	return !list_member_int(columns, InvalidAttrNumber);
+}
+
+static void
+plan_check(KlusterRewrite *rewrite, Oid constraint)
+{
+	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
+	KlusterCheck *check = palloc(sizeof(KlusterCheck));
+	bool is_null;
+
+	check->constraint = constraint;
+	check->name = get_constraint_name(constraint);
+	check->condition = stringToNode(
+		TextDatumGetCString(SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &is_null)));
+	ReleaseSysCache(tuple);
+	/* A check of the whole row is left to kluster_check_rows(), because it needs the new type of the rows. */
+	if (note_sources(rewrite, check->condition))
+		rewrite->checks = lappend(rewrite->checks, check);
+}
+
+static void
+plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known, List **counters)
+{
+	ListCell *cell;
+
+	rewrite->schema = get_namespace_name(RelationGetNamespace(relation));
+	rewrite->new_row = CreateTupleDescCopy(RelationGetDescr(relation));
+	rewrite->old_row = rewrite->new_row;
+	plan_key(rewrite);
+	for (int i = 0; i < rewrite->after->column_count; i++)
+		rewrite->targets =
+			lappend(rewrite->targets, plan_target(rewrite, relation, &rewrite->after->columns[i], counters));
+	foreach(cell, rewrite->targets)
+		if (((KlusterTarget *) lfirst(cell))->is_generated)
+			(void) note_sources(rewrite, ((KlusterTarget *) lfirst(cell))->value);
+	foreach(cell, kluster_valid_checks(RelationGetRelid(relation), InvalidOid))
+		if (!list_member_oid(known->checks, lfirst_oid(cell)))
+			plan_check(rewrite, lfirst_oid(cell));
+}
+
+KlusterRewrite *
+kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
+					 List **counters)
+{
+	Relation relation = relation_open(after->relid, NoLock);
+	KlusterRewrite *rewrite = palloc0(sizeof(KlusterRewrite));
+
+	rewrite->need = need_of(relation, before, after);
+	rewrite->before = before;
+	rewrite->after = after;
+	rewrite->source = before->table;
+	if (rewrite->need != KLUSTER_NEVER)
+		plan_rows(rewrite, relation, known, counters);
+	relation_close(relation, NoLock);
+	return rewrite->need == KLUSTER_NEVER ? NULL : rewrite;
+}
+
+/* The lock of the table does not keep others from adding a constraint to a domain that it does not have yet. */
+static void
+append_domain(StringInfo text, Oid type)
+{
+	while (get_typtype(type) == TYPTYPE_DOMAIN)
+	{
+		HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+		Form_pg_type form = (Form_pg_type) GETSTRUCT(tuple);
+
+		appendStringInfo(text, " %d %s", form->typnotnull,
+						 nodeToString(kluster_valid_checks(InvalidOid, type)));
+		type = form->typbasetype;
+		ReleaseSysCache(tuple);
+	}
+}
+
+char *
+kluster_plan_text(const KlusterRewrite *rewrite)
+{
+	KlusterTableShape unlinked = *rewrite->after;
+	StringInfoData text;
+	ListCell *cell;
+
+	unlinked.foreign_key_count = 0;
+	initStringInfo(&text);
+	appendStringInfo(&text, "%s %s", nodeToString(kluster_shards_of(rewrite->after)),
+					 kluster_create_table_text(&unlinked, ""));
+	for (int i = 0; i < rewrite->after->foreign_key_count; i++)
+		appendStringInfo(&text, " %u", rewrite->after->foreign_keys[i].constraint);
+	foreach(cell, rewrite->targets)
+	{
+		const KlusterTarget *target = lfirst(cell);
+
+		appendStringInfo(&text, " %u %s", target->column->pg_type, nodeToString(target->value));
+		append_domain(&text, target->column->pg_type);
+	}
+	foreach(cell, rewrite->checks)
+		appendStringInfo(&text, " %s", ((const KlusterCheck *) lfirst(cell))->name);
+	return text.data;
+}
+
+void
+kluster_note_checked(const List *known, const KlusterRewrite *rewrite)
+{
+	const ListCell *cell;
+	const ListCell *check;
+
+	foreach(cell, known)
+	{
+		KlusterKnown *table = lfirst(cell);
+
+		if (table->relid != rewrite->after->relid)
+			continue;
+		foreach(check, rewrite->checks)
+			table->checks = lappend_oid(table->checks, ((const KlusterCheck *) lfirst(check))->constraint);
+		table->column_count = rewrite->new_row->natts;
+		table->types = palloc(sizeof(Oid) * (table->column_count + 1));
+		for (int i = 0; i < table->column_count; i++)
+			table->types[i] = TupleDescAttr(rewrite->new_row, i)->atttypid;
+	}
+}

@@ -1,0 +1,105 @@
+/*
+ * rewrite_plan.h: how the rows of a table become those of its copy.
+ *
+ * A plan is made while the catalogs have the new definition. It does not need them afterwards, so it also works when the change
+ * of the catalogs was only a rehearsal (rewrite_online.h).
+ */
+#ifndef KLUSTER_REWRITE_PLAN_H
+#define KLUSTER_REWRITE_PLAN_H
+
+#include "postgres.h"
+
+#include "access/tupdesc.h"
+
+#include "definitions/tables/ddl_rows.h"
+#include "definitions/tables/ddl_swap.h"
+#include "table/table_shape.h"
+#include "types/value.h"
+
+/* When a change needs a copy; in ascending order. */
+typedef enum KlusterNeed
+{
+	KLUSTER_NEVER,
+	KLUSTER_IF_LARGE, /* the shard could make the change, but in one long statement */
+	KLUSTER_IF_ROWS,
+	KLUSTER_ALWAYS
+} KlusterNeed;
+
+/* A column that is read from the table. */
+typedef struct KlusterField
+{
+	AttrNumber number; /* 0: the hidden key */
+	char *name;		   /* in MySQL */
+	char *type;
+	KlusterCodec *codec;
+	bool is_source; /* of a conversion */
+} KlusterField;
+
+/* Takes the place of the sequence of a new serial or identity column, which a rehearsal does not keep. */
+typedef struct KlusterCounter
+{
+	Oid namespace;
+	char *name;
+	int64 start;
+	int64 increment;
+	int64 minimum;
+	int64 maximum;
+	bool cycles;
+	bool is_used;
+	int64 last;
+} KlusterCounter;
+
+/* A column of the copy. It has either a field, a value or a counter. */
+typedef struct KlusterTarget
+{
+	const KlusterColumnShape *column;
+	char *label; /* the name in PostgreSQL */
+	KlusterCodec *codec;
+	int field; /* position of the field that is copied as it is; -1: none */
+	Expr *value;
+	bool is_generated; /* so `value` reads the new row */
+	KlusterCounter *counter;
+	bool is_source; /* of a generated column or a check */
+} KlusterTarget;
+
+/* A CHECK constraint that is new, or has a converted column. */
+typedef struct KlusterCheck
+{
+	Oid constraint;
+	char *name;
+	Expr *condition;
+} KlusterCheck;
+
+typedef struct KlusterRewrite
+{
+	KlusterNeed need;
+	KlusterTableShape *before;
+	KlusterTableShape *after;
+	char *schema;
+	TupleDesc old_row;
+	TupleDesc new_row;
+	List *fields;
+	List *key;		   /* the fields of the primary key in MySQL */
+	bool keeps_key;	   /* the copy has the same key; otherwise the former one is in columns of its own */
+	bool keeps_unique; /* rows that the table has at one moment satisfy the unique keys of the copy */
+	List *targets;
+	List *checks;
+
+	/* Set while the table is copied. */
+	List *shards; /* rows are read from the first */
+	char *source; /* the present name of the table */
+	KlusterMarked copy;
+	KlusterMarked aside;
+} KlusterRewrite;
+
+/* NULL if the change never needs a copy. `counters`: shared by the tables of the statement. */
+extern KlusterRewrite *kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after,
+											const KlusterKnown *known, List **counters);
+
+/* A text that is equal for plans that give the same copy. */
+extern char *kluster_plan_text(const KlusterRewrite *rewrite);
+
+/* Adds what the copy has checked to the KlusterKnown of its table. */
+extern void kluster_note_checked(const List *known, const KlusterRewrite *rewrite);
+
+#endif

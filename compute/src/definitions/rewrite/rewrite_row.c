@@ -1,0 +1,272 @@
+/*
+ * rewrite_row.c: computes the rows of a copy.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "common/int.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+
+#include "base/quote.h"
+#include "definitions/rewrite/rewrite_row.h"
+#include "definitions/tables/owner_query.h"
+
+struct KlusterComputation
+{
+	const KlusterRewrite *rewrite;
+	EState *estate;
+	TupleTableSlot *old_row;
+	TupleTableSlot *new_row;
+	List *values; /* an ExprState for each target; NULL if it has no expression */
+	List *checks;
+};
+
+/* Like all checks of existing rows, they run as the owner of the table. Planning calls functions too. */
+static void
+prepare_checks(KlusterComputation *computation)
+{
+	ListCell *cell;
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	kluster_become_owner(computation->rewrite->after->relid);
+	foreach(cell, computation->rewrite->checks)
+		computation->checks =
+			lappend(computation->checks,
+					ExecPrepareExpr(((const KlusterCheck *) lfirst(cell))->condition, computation->estate));
+	SetUserIdAndSecContext(user, context);
+}
+
+KlusterComputation *
+kluster_begin_computation(const KlusterRewrite *rewrite)
+{
+	KlusterComputation *computation = palloc0(sizeof(KlusterComputation));
+	ListCell *cell;
+
+	computation->rewrite = rewrite;
+	computation->estate = CreateExecutorState();
+	computation->old_row = MakeSingleTupleTableSlot(rewrite->old_row, &TTSOpsVirtual);
+	computation->new_row = MakeSingleTupleTableSlot(rewrite->new_row, &TTSOpsVirtual);
+	foreach(cell, rewrite->targets)
+		computation->values =
+			lappend(computation->values,
+					ExecPrepareExpr(((const KlusterTarget *) lfirst(cell))->value, computation->estate));
+	prepare_checks(computation);
+	return computation;
+}
+
+void
+kluster_end_computation(KlusterComputation *computation)
+{
+	ExecDropSingleTupleTableSlot(computation->old_row);
+	ExecDropSingleTupleTableSlot(computation->new_row);
+	FreeExecutorState(computation->estate);
+}
+
+bool
+kluster_has_former_key(const KlusterRewrite *rewrite)
+{
+	return !rewrite->keeps_key || !rewrite->after->has_primary;
+}
+
+static int64
+next_number(KlusterCounter *counter)
+{
+	bool ascends = counter->increment > 0;
+	int64 next = counter->start;
+
+	if (counter->is_used && (pg_add_s64_overflow(counter->last, counter->increment, &next) ||
+							 next > counter->maximum || next < counter->minimum))
+	{
+		if (!counter->cycles)
+			ereport(ERROR, (errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
+							errmsg("nextval: reached %s value of sequence \"%s\" (%lld)",
+								   ascends ? "maximum" : "minimum", counter->name,
+								   (long long) (ascends ? counter->maximum : counter->minimum))));
+		next = ascends ? counter->minimum : counter->maximum;
+	}
+	counter->is_used = true;
+	counter->last = next;
+	return next;
+}
+
+/* The limits of the sequence are within those of the column's type. */
+static Datum
+number_for(const KlusterTarget *target)
+{
+	int64 number = next_number(target->counter);
+
+	if (target->column->base_type == INT2OID)
+		return Int16GetDatum((int16) number);
+	return target->column->base_type == INT4OID ? Int32GetDatum((int32) number) : Int64GetDatum(number);
+}
+
+static void
+clear_row(TupleTableSlot *row, Oid relid)
+{
+	ExecClearTuple(row);
+	memset(row->tts_isnull, true, sizeof(bool) * row->tts_tupleDescriptor->natts);
+	ExecStoreVirtualTuple(row);
+	row->tts_tableOid = relid;
+}
+
+static void
+store_value(TupleTableSlot *row, AttrNumber number, KlusterCodec *codec, char *value, unsigned long length)
+{
+	row->tts_isnull[number - 1] = value == NULL;
+	if (value != NULL)
+		row->tts_values[number - 1] = kluster_read_value(codec, value, length);
+}
+
+/* Decodes only what expressions need. Nothing else can fail or change on its way to the copy. */
+static void
+read_row(const KlusterComputation *computation, char **values, unsigned long *lengths)
+{
+	ListCell *cell;
+
+	clear_row(computation->old_row, computation->rewrite->after->relid);
+	clear_row(computation->new_row, computation->rewrite->after->relid);
+	foreach(cell, computation->rewrite->fields)
+	{
+		const KlusterField *field = lfirst(cell);
+		int at = foreach_current_index(cell);
+
+		if (field->is_source)
+			store_value(computation->old_row, field->number, field->codec, values[at], lengths[at]);
+	}
+	foreach(cell, computation->rewrite->targets)
+	{
+		const KlusterTarget *target = lfirst(cell);
+
+		if (target->field >= 0 && target->is_source)
+			store_value(computation->new_row, target->column->number, target->codec, values[target->field],
+						lengths[target->field]);
+	}
+}
+
+/* `generated`: these columns, or all others. */
+static void
+compute_values(const KlusterComputation *computation, bool generated)
+{
+	ExprContext *context = GetPerTupleExprContext(computation->estate);
+	TupleTableSlot *row = computation->new_row;
+	ListCell *cell;
+	ListCell *value;
+
+	context->ecxt_scantuple = generated ? row : computation->old_row;
+	forboth(cell, computation->rewrite->targets, value, computation->values)
+	{
+		const KlusterTarget *target = lfirst(cell);
+		int at = target->column->number - 1;
+
+		if (target->field >= 0 || target->is_generated != generated)
+			continue;
+		row->tts_isnull[at] = false;
+		row->tts_values[at] = target->counter != NULL
+								  ? number_for(target)
+								  : ExecEvalExpr(lfirst(value), context, &row->tts_isnull[at]);
+	}
+}
+
+/* Within ereport(). The catalogs may not have the column or the constraint at this moment. */
+static int
+blame(const KlusterRewrite *rewrite, int field, const char *name)
+{
+	err_generic_string(PG_DIAG_SCHEMA_NAME, rewrite->schema);
+	err_generic_string(PG_DIAG_TABLE_NAME, rewrite->after->label);
+	return err_generic_string(field, name);
+}
+
+static void
+check_row(const KlusterComputation *computation)
+{
+	const KlusterRewrite *rewrite = computation->rewrite;
+	ListCell *cell;
+	ListCell *state;
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	kluster_become_owner(rewrite->after->relid);
+	forboth(cell, rewrite->checks, state, computation->checks)
+	{
+		const KlusterCheck *check = lfirst(cell);
+		bool is_null;
+		Datum holds = ExecEvalExpr(lfirst(state), GetPerTupleExprContext(computation->estate), &is_null);
+
+		if (!is_null && !DatumGetBool(holds))
+			ereport(ERROR, (errcode(ERRCODE_CHECK_VIOLATION),
+							errmsg("check constraint \"%s\" of relation \"%s\" is violated by some row",
+								   check->name, rewrite->after->label),
+							blame(rewrite, PG_DIAG_CONSTRAINT_NAME, check->name)));
+	}
+	SetUserIdAndSecContext(user, context);
+}
+
+/* A value as the shard has sent it. Floating point numbers go as text, which keeps the sign of 0. */
+static void
+append_stored(StringInfo out, KlusterForm form, const char *value, unsigned long length)
+{
+	if (form == KLUSTER_BOOLEAN || form == KLUSTER_INTEGER || form == KLUSTER_DECIMAL ||
+		form == KLUSTER_MONEY)
+		appendBinaryStringInfo(out, value, (int) length);
+	else if (form == KLUSTER_BYTES || form == KLUSTER_UUID)
+		kluster_append_bytes(out, value, length);
+	else
+		kluster_append_literal(out, value, length);
+}
+
+static void
+append_target(StringInfo out, const KlusterComputation *computation, const KlusterTarget *target,
+			  char **values, unsigned long *lengths)
+{
+	const TupleTableSlot *row = computation->new_row;
+	int at = target->column->number - 1;
+	bool is_null = target->field >= 0 ? values[target->field] == NULL : row->tts_isnull[at];
+
+	if (is_null && target->column->not_null)
+		ereport(ERROR, (errcode(ERRCODE_NOT_NULL_VIOLATION),
+						errmsg("column \"%s\" of relation \"%s\" contains null values", target->label,
+							   computation->rewrite->after->label),
+						blame(computation->rewrite, PG_DIAG_COLUMN_NAME, target->label)));
+	if (is_null)
+		appendStringInfoString(out, "NULL");
+	else if (target->field >= 0)
+		append_stored(out, target->column->form, values[target->field], lengths[target->field]);
+	else
+		kluster_append_value(out, target->codec, row->tts_values[at]);
+}
+
+void
+kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values, unsigned long *lengths)
+{
+	const KlusterRewrite *rewrite = computation->rewrite;
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(computation->estate));
+	char separator = '(';
+	ListCell *cell;
+
+	read_row(computation, values, lengths);
+	compute_values(computation, false);
+	compute_values(computation, true);
+	/* The key comes first among the fields. */
+	for (int i = 0; kluster_has_former_key(rewrite) && i < list_length(rewrite->key); i++)
+	{
+		appendStringInfoChar(out, separator);
+		append_stored(out, ((const KlusterField *) list_nth(rewrite->key, i))->codec->mapped.form, values[i],
+					  lengths[i]);
+		separator = ',';
+	}
+	foreach(cell, rewrite->targets)
+	{
+		appendStringInfoChar(out, separator);
+		append_target(out, computation, lfirst(cell), values, lengths);
+		separator = ',';
+	}
+	appendStringInfoChar(out, ')');
+	if (rewrite->checks != NIL)
+		check_row(computation);
+	MemoryContextSwitchTo(caller);
+	ResetPerTupleExprContext(computation->estate);
+}

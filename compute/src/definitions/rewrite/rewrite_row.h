@@ -1,0 +1,27 @@
+/*
+ * rewrite_row.h: computes the rows of a copy, with the role and the settings of the statement and PostgreSQL's errors.
+ */
+#ifndef KLUSTER_REWRITE_ROW_H
+#define KLUSTER_REWRITE_ROW_H
+
+#include "postgres.h"
+
+#include "definitions/rewrite/rewrite_plan.h"
+
+typedef struct KlusterComputation KlusterComputation;
+
+extern KlusterComputation *kluster_begin_computation(const KlusterRewrite *rewrite);
+
+/*
+ * Appends the literals for a row in brackets: the former key unless a column of the table has it, then the targets. `values`: those
+ * of the fields.
+ */
+extern void kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values,
+								   unsigned long *lengths);
+
+extern void kluster_end_computation(KlusterComputation *computation);
+
+/* Do the rows of the copy begin with the former key? */
+extern bool kluster_has_former_key(const KlusterRewrite *rewrite);
+
+#endif

@@ -1,0 +1,17 @@
+/*
+ * rewrite_size.h: how large tables are on their shards.
+ */
+#ifndef KLUSTER_REWRITE_SIZE_H
+#define KLUSTER_REWRITE_SIZE_H
+
+#include "postgres.h"
+
+#include "table/table_shape.h"
+
+/* Do these tables together have more than kluster.small_table_rows rows, or as much data? `places`: of KlusterTableShape. */
+extern bool kluster_are_large(const List *places);
+
+/* The estimate of the shard. */
+extern uint64 kluster_estimated_rows(const KlusterTableShape *place);
+
+#endif

@@ -1,0 +1,94 @@
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
+import { RewritingCluster, tableRows } from '../../support/clusters/rewriting-cluster.ts';
+import { TestInstallation } from '../../support/installation.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+
+/** ALTER TABLE rewrites a table while others write to it. `long/rewrites` has the cases with faults. */
+
+vi.setConfig({ testTimeout: 120_000 });
+
+let installation: TestInstallation;
+let probe: CatalogProbe;
+let cluster: RewritingCluster;
+
+beforeAll(async () => {
+  installation = await TestInstallation.start(await scratchDirectory(), { network: '127.0.91', machines: 1 });
+  probe = await CatalogProbe.open(installation.home);
+  const paras = { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '1', dbcfg: '1', max_connections: '60' };
+  const job = await installation.done('create_cluster', paras);
+  cluster = new RewritingCluster(probe, Number(job.attachment?.['cluster_id']));
+}, 240_000);
+afterEach(async () => {
+  await cluster.endSessions();
+  await eventually(async () => expect(await cluster.leftovers()).toEqual([]));
+});
+afterAll(async () => {
+  await probe?.close();
+  await installation?.close();
+});
+
+it('loses no write of any compute node, and shows its progress there and in its job', async () => {
+  await cluster.create('busy');
+  await cluster.whileWriting('busy', async () => {
+    const held =
+      await cluster.hold(`ALTER TABLE busy ALTER code TYPE int USING code::int + gate(id), ALTER id TYPE bigint,
+      ADD number serial UNIQUE, ADD twice bigint GENERATED ALWAYS AS (n * 2) STORED`);
+    const job = await cluster.job();
+    expect(await cluster.row('SELECT pid, table_name, online FROM kluster.table_changes')).toEqual({
+      pid: held.pid,
+      table_name: 'public.busy',
+      online: true,
+    });
+    await eventually(async () =>
+      expect((await installation.client.job(job)).steps[0]?.work).toMatchObject({ unit: 'rows' }),
+    );
+    await cluster.row('UPDATE busy SET n = n WHERE id IN (2, 4000)');
+    await held.open();
+    expect(await held.outcome).toBeNull();
+    expect(await installation.ended(job)).toMatchObject({ job_type: 'change_table', status: 'done' });
+  });
+  expect(await cluster.row('SELECT count(*)::int AS n FROM busy WHERE twice <> n * 2')).toEqual({ n: 0 });
+  expect(await cluster.row('SELECT * FROM kluster.table_changes')).toBeUndefined();
+});
+
+it("fails with PostgreSQL's error for a row that is written meanwhile", async () => {
+  await cluster.create('unfit');
+  await cluster.row('CREATE UNIQUE INDEX unfit_code ON unfit (code)');
+  for (const [code, error] of [
+    ['x', { code: '22P02', message: 'invalid input syntax for type integer: "x"' }],
+    ['02', { code: '23505', constraint: 'unfit_code', detail: 'Key (code)=(2) is duplicated.' }],
+  ] as const) {
+    await cluster.row("UPDATE unfit SET code = '1' WHERE id = 1");
+    const held = await cluster.hold('ALTER TABLE unfit ALTER code TYPE int USING code::int + gate(id)');
+    await cluster.row(`UPDATE unfit SET code = '${code}' WHERE id = 1`);
+    await held.open();
+    expect(await held.outcome).toMatchObject(error);
+    expect(
+      await cluster.row('SELECT count(*)::int AS n, min(code) FILTER (WHERE id = 1) AS code FROM unfit'),
+    ).toEqual({
+      n: tableRows,
+      code,
+    });
+  }
+});
+
+it('is not seen by a snapshot from the time of the copy', async () => {
+  await cluster.create('seen');
+  const held = await cluster.hold('ALTER TABLE seen ALTER code TYPE int USING code::int + gate(id)');
+  const reader = await cluster.session(0);
+  await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+  await held.open();
+  expect(await held.outcome).toBeNull();
+  await expect(reader.query('SELECT count(*) FROM seen')).rejects.toMatchObject({ code: '40001' });
+});
+
+it('ends when its job is cancelled', async () => {
+  await cluster.create('cancelled');
+  const held = await cluster.hold('ALTER TABLE cancelled ALTER code TYPE int USING code::int + gate(id)');
+  const job = await cluster.job();
+  await installation.client.cancel(job);
+  expect(await held.outcome).toMatchObject({ code: '57014' });
+  expect(await installation.ended(job)).toMatchObject({ status: 'failed' });
+  expect(await cluster.row('SELECT code FROM cancelled WHERE id = 1')).toEqual({ code: '1' });
+});

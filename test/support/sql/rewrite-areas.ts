@@ -1,0 +1,75 @@
+const rows = (count: number): string => `FROM generate_series(1, ${String(count)}) AS i`;
+const digest = (table: string): string =>
+  `SELECT count(*), sum(hashtextextended(entry::text, 0)) FROM ${table} AS entry`;
+
+/** ALTER TABLE that changes every row, in the format of sql-areas.ts. Tables with thousands of rows need several batches. */
+export const rewriteAreas: Readonly<Record<string, readonly string[]>> = {
+  'rewrites keep the values of all other columns': [
+    // No manager would answer.
+    `SET kluster.online_rewrites = off`,
+    `CREATE TABLE rw (k1 text, k2 bytea, n int, d float8, r real, u uuid, j jsonb, a text[], c char(4), t timestamptz,
+       m money, x numeric, PRIMARY KEY (k1, k2))`,
+    `INSERT INTO rw SELECT 'it''s \\' || i % 3, decode(lpad(to_hex(i), 6, '0'), 'hex'), i, CASE i WHEN 1 THEN '-0'::float8 ELSE i / 7.0 END,
+       i / 3.0, md5(i::text)::uuid, jsonb_build_object('k', i), ARRAY['"', NULL, i::text], 'c', CASE i WHEN 2 THEN 'infinity'
+       ELSE timestamptz '2020-01-01 00:00+00' + i * interval '1.000001 s' END, i, i / 9.0 ${rows(4100)}`,
+    `ALTER TABLE rw ALTER n TYPE bigint`,
+    digest('rw'),
+    `ALTER TABLE rw ALTER k1 TYPE varchar(40) USING upper(k1) || n, ADD twice bigint GENERATED ALWAYS AS (n * 2) STORED,
+       DROP m, ADD CHECK (twice > 0)`,
+    digest('rw'),
+    `ALTER TABLE rw ALTER x TYPE int USING 10 / (n - 4000)`,
+    `ALTER TABLE rw ALTER k1 TYPE text USING 'same', ALTER k2 TYPE bytea USING CASE n WHEN 3 THEN '\\x000001' ELSE k2 END`,
+    `ALTER TABLE rw ALTER x TYPE int USING nullif(n, 4000), ALTER x SET NOT NULL`,
+    `ALTER TABLE rw ALTER x TYPE int USING n, ADD CONSTRAINT few CHECK (x < 4000)`,
+    digest('rw'),
+    `DROP TABLE rw`,
+  ],
+  'rewrites number the rows': [
+    `SET kluster.online_rewrites = off`,
+    `CREATE TABLE rn (v int)`,
+    `INSERT INTO rn SELECT i ${rows(2100)}`,
+    `ALTER TABLE rn ADD small int GENERATED ALWAYS AS IDENTITY (MAXVALUE 2050)`,
+    `ALTER TABLE rn ADD id serial PRIMARY KEY, ADD down bigint GENERATED ALWAYS AS IDENTITY (START 5 MAXVALUE 5 INCREMENT -2)`,
+    `INSERT INTO rn (v) VALUES (0) RETURNING *`,
+    digest('rn'),
+    `ALTER TABLE rn DROP CONSTRAINT rn_pkey, ALTER v TYPE text USING v || 'x', ADD CONSTRAINT later UNIQUE (v) DEFERRABLE`,
+    `UPDATE rn SET v = CASE id WHEN 1 THEN '2x' ELSE '1x' END WHERE id <= 2`,
+    `ALTER TABLE rn ALTER v TYPE text USING least(v, '998x')`,
+    digest('rn'),
+    `DROP TABLE rn`,
+  ],
+  'rewrites keep foreign keys, and are rolled back': [
+    `CREATE TABLE rp (id int PRIMARY KEY, v text, up int REFERENCES rp)`,
+    `CREATE TABLE rc (id int PRIMARY KEY, p int REFERENCES rp ON DELETE CASCADE, v text)`,
+    `CREATE TABLE rg (c int REFERENCES rc)`,
+    `INSERT INTO rp VALUES (1, '1.5', NULL), (2, '2.5', 1), (3, '3', NULL)`,
+    `INSERT INTO rc VALUES (1, 1, '01'), (2, 2, '02'), (3, 3, '03')`,
+    `INSERT INTO rg VALUES (1)`,
+    `BEGIN`,
+    `ALTER TABLE rc ALTER v TYPE int USING v::int`,
+    `ALTER TABLE rp ALTER v TYPE int USING v::numeric`,
+    `ALTER TABLE rc ALTER v TYPE text USING v || '!'`,
+    `DELETE FROM rp WHERE id = 3`,
+    `SELECT * FROM rc`,
+    `ROLLBACK`,
+    ...[[], [`ALTER TABLE rc ALTER v TYPE int USING v::int`, `ALTER TABLE rp ADD s serial`]].flatMap(
+      (changes) => [
+        ...changes,
+        `INSERT INTO rc VALUES (4, 4)`,
+        `INSERT INTO rg VALUES (4)`,
+        `INSERT INTO rp VALUES (5, '', 4)`,
+        `DELETE FROM rc WHERE id = 1`,
+        `BEGIN`,
+        `DELETE FROM rp WHERE id = 3`,
+        `SELECT * FROM rc JOIN rp ON rp.id = p`,
+        `SELECT count(*) FROM rc`,
+        `ROLLBACK`,
+      ],
+    ),
+    `ALTER TABLE rc ALTER id TYPE int USING id + 10`,
+    `ALTER TABLE rc ALTER id TYPE bigint USING id + 0`,
+    `DELETE FROM rc WHERE id = 1`,
+    `ALTER TABLE rc DROP CONSTRAINT rc_p_fkey`,
+    `DROP TABLE rg, rc, rp`,
+  ],
+};
