@@ -16,13 +16,17 @@
 #include "fmgr.h"
 #include "libpq/auth.h"
 #include "optimizer/planner.h"
+#include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/resowner.h"
 
+#include "base/caught.h"
+#include "cluster/locks/table_locks.h"
 #include "constraints/deferred_key.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/sequences/sequence_support.h"
+#include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_isolation.h"
 #include "definitions/tables/ddl_track.h"
@@ -57,6 +61,9 @@ static ProcessUtility_hook_type next_utility;
 static ClientAuthentication_hook_type other_authentication;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
+
+/* Between the abort of a subtransaction and the release of its locks. */
+static bool is_rolling_back = false;
 
 static void
 authenticated(Port *port, int status)
@@ -127,6 +134,10 @@ start_executor(QueryDesc *query, int flags)
 	/* First, because it can run other queries, whose functions must not count for this one. */
 	kluster_send_before_query(query);
 
+	/* DDL reads rows to check or to convert them, so all compute nodes must have stopped writing them. */
+	if (kluster_is_defining())
+		kluster_spread_locks();
+
 	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
 	calls = kluster_calls_since((KlusterCalls){0});
 	next_start(query, flags);
@@ -169,6 +180,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	if (other_access != NULL)
 		other_access(access, class, object, column, argument);
 	kluster_track_access(access, class, object, column);
+	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
+		kluster_note_dependent(class, object, column);
 	if (access == OAT_FUNCTION_EXECUTE)
 	{
 		kluster_count_call(object);
@@ -204,7 +217,7 @@ after_commit(void)
 	kluster_forget_deferred();
 
 	/* Drops tables, which is possible now that the remote transactions have released them. */
-	kluster_work_end(true);
+	kluster_end_locks(kluster_work_end(true));
 	kluster_progress_end(1, true);
 }
 
@@ -218,8 +231,31 @@ at_abort(void)
 	/* The remote transactions end first, because their locks would block the statements that undo the DDL. */
 	kluster_end_snapshots();
 	kluster_roll_back_shards();
-	kluster_work_end(false);
+	kluster_end_locks(kluster_work_end(false));
 	kluster_progress_end(1, false);
+}
+
+/*
+ * While a session ends, PostgreSQL makes every error fatal, also one that would be caught. It would then skip the rest of the
+ * abort, and the locks of the session would never be released.
+ */
+static void
+at_last_abort(void)
+{
+	uint32 held = InterruptHoldoffCount;
+
+	proc_exit_inprogress = false;
+	PG_TRY();
+	{
+		at_abort();
+	}
+	PG_CATCH();
+	{
+		EmitErrorReport();
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+	proc_exit_inprogress = true;
 }
 
 /* PREPARE TRANSACTION is only possible for a transaction that has stayed in this PostgreSQL. */
@@ -229,6 +265,7 @@ before_prepare(void)
 	kluster_work_refuse_prepare();
 	kluster_end_snapshots();
 	kluster_refuse_prepare();
+	kluster_refuse_prepare_with_locks();
 }
 
 static void
@@ -251,7 +288,10 @@ at_transaction_event(XactEvent event, void *argument)
 			after_commit();
 			break;
 		case XACT_EVENT_ABORT:
-			at_abort();
+			if (proc_exit_inprogress)
+				at_last_abort();
+			else
+				at_abort();
 			break;
 		case XACT_EVENT_PRE_PREPARE:
 			before_prepare();
@@ -287,9 +327,16 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_work_end_subtransaction(mine, parent, false);
 
 		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */
+		if (proc_exit_inprogress)
+		{
+			/* The abort of the whole transaction follows, and does this too. */
+			kluster_pin_locks();
+			return;
+		}
 		kluster_abort_remote_level(level);
 		kluster_work_undo_cancelled();
 		kluster_progress_end(level, false);
+		is_rolling_back = true;
 	}
 }
 
@@ -298,6 +345,17 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 {
 	if (!is_commit)
 		kluster_abort_scans(CurrentResourceOwner);
+	if (phase != RESOURCE_RELEASE_AFTER_LOCKS)
+		return;
+	if (is_top_level)
+	{
+		/* Only now, because sessions of this node would wait for the other nodes, too. */
+		kluster_await_end_of_locks();
+		kluster_work_after_locks();
+	}
+	else if (is_rolling_back)
+		kluster_release_unheld_locks();
+	is_rolling_back = false;
 }
 
 void

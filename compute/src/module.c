@@ -10,14 +10,19 @@
 #include "base/ddl_settings.h"
 #include "base/settings.h"
 #include "base/update.h"
+#include "cluster/locks/holders.h"
+#include "cluster/locks/notes.h"
+#include "cluster/members/members.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/sequences/sequence_block.h"
 #include "hooks.h"
+#include "member_worker.h"
 #include "read/deparse.h"
 #include "read/row_security.h"
 #include "remote/connections/deadlock.h"
+#include "remote/connections/fence.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/silence.h"
@@ -38,7 +43,12 @@ _PG_init(void)
 						errmsg("kluster must be in shared_preload_libraries")));
 	kluster_define_settings();
 	kluster_define_ddl_settings();
+	/* Before the first background worker is registered, because it makes room for them. */
+	kluster_holders_init();
 	kluster_topology_init();
+	kluster_fence_init();
+	kluster_members_init();
+	kluster_notes_init();
 	kluster_global_transaction_init();
 	kluster_deadlock_init();
 	kluster_gate_init();
@@ -46,6 +56,7 @@ _PG_init(void)
 	kluster_ddl_shared_init();
 	kluster_ddl_failure_init();
 	kluster_replay_init();
+	kluster_member_worker_init();
 	kluster_sequence_block_init();
 	kluster_enum_label_init();
 	kluster_dump_init();

@@ -77,7 +77,18 @@ const houses: readonly House[] = [
   },
   {
     root: 'compute/src',
-    layers: ['definitions', 'write', 'constraints', 'read', 'table', 'types', 'remote', 'topology', 'base'],
+    layers: [
+      'definitions',
+      'write',
+      'constraints',
+      'read',
+      'table',
+      'types',
+      'cluster',
+      'remote',
+      'topology',
+      'base',
+    ],
     c: {
       orderedFolders: ['remote', 'base'],
       reserved: [

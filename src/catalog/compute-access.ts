@@ -24,9 +24,13 @@ const definitionTables = {
     'SELECT, INSERT (token, cluster_id, source_shard, target_shard, table_name, user_name)',
   kluster_table_changes: `SELECT, UPDATE (state, phase, rows_done, rows_total, seen_at),
     INSERT (token, cluster_id, comp_id, pid, db_name, table_name, user_name, mailbox, phase, started_at)`,
+  kluster_lockers: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_lock_answers: 'SELECT, INSERT, UPDATE, DELETE',
+  // After the other tables for locks, because compute nodes begin to use all of them when they see this one.
+  kluster_members: 'SELECT, INSERT, UPDATE',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_table_changes';
+const newestTable = 'kluster_members';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -5,11 +5,13 @@ import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import type { SqlAddress, SqlRow } from '../../src/engines/sql.ts';
 import { computeNodeSettings, joinComputeNode } from './compute-engines.ts';
 import type { ComputeNode } from './compute-node.ts';
+import type { PostgresServer } from './postgres-process.ts';
 import { startPostgresServer } from './postgres-server.ts';
 
 /** Another compute node with the same shards. */
 export interface SecondComputeNode {
   readonly address: SqlAddress;
+  readonly postgres: PostgresServer;
   /** A session that is closed after the test. Default: a superuser in database `postgres`. */
   session(settings?: { database?: string; user?: string; password?: string }): Promise<Client>;
 }
@@ -39,6 +41,7 @@ export async function startSecondComputeNode(
   await joinComputeNode(first, server.address, id);
   const node: SecondComputeNode = {
     address: server.address,
+    postgres: server,
     session: async (settings = {}) => {
       const client = await open(
         settings.database ?? 'postgres',

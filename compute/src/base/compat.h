@@ -14,6 +14,8 @@
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
+#include "catalog/pg_type.h"
+#include "catalog/pg_proc.h"
 #include "catalog/dependency.h"
 #include "commands/explain.h"
 #include "commands/trigger.h"
@@ -75,6 +77,10 @@ extern size_t strlcpy(char *destination, const char *source, size_t size);
 static inline bool
 object_ownercheck(Oid catalog, Oid object, Oid role)
 {
+	if (catalog == TypeRelationId)
+		return pg_type_ownercheck(object, role);
+	if (catalog == ProcedureRelationId)
+		return pg_proc_ownercheck(object, role);
 	KLUSTER_ASSERT(catalog == RelationRelationId || catalog == NamespaceRelationId);
 	return catalog == NamespaceRelationId ? pg_namespace_ownercheck(object, role)
 										  : pg_class_ownercheck(object, role);
@@ -368,6 +374,17 @@ kluster_owner_of_temporary_schema(int number)
 	return ProcNumberGetProc(number);
 #else
 	return BackendIdGetProc(number);
+#endif
+}
+
+/* Does this process hold a lock of exactly this mode? */
+static inline bool
+kluster_holds_tag(const LOCKTAG *tag, LOCKMODE mode)
+{
+#if PG_VERSION_NUM >= 170000
+	return LockHeldByMe(tag, mode, false);
+#else
+	return LockHeldByMe(tag, mode);
 #endif
 }
 

@@ -11,22 +11,40 @@
 #include "base/compat.h"
 #include "base/worker.h"
 
+static BackgroundWorker
+describe(const char *function, const char *what)
+{
+	BackgroundWorker worker;
+
+	memset(&worker, 0, sizeof(worker));
+	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
+	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
+	strlcpy(worker.bgw_library_name, "kluster", BGW_MAXLEN);
+	strlcpy(worker.bgw_function_name, function, BGW_MAXLEN);
+	snprintf(worker.bgw_name, BGW_MAXLEN, "kluster %s", what);
+	snprintf(worker.bgw_type, BGW_MAXLEN, "kluster %s", what);
+	return worker;
+}
+
+void
+kluster_register_worker(const char *function, const char *what)
+{
+	BackgroundWorker worker = describe(function, what);
+
+	worker.bgw_restart_time = 1;
+	RegisterBackgroundWorker(&worker);
+}
+
 /* Returns NULL if no worker is free. `notified`: the process that learns of its end; 0: none. */
 static BackgroundWorkerHandle *
 register_worker(const KlusterErrand *errand, int notified)
 {
-	BackgroundWorker worker;
+	BackgroundWorker worker = describe(errand->function, errand->what);
 	BackgroundWorkerHandle *handle;
 
 	KLUSTER_ASSERT(errand->length <= BGW_EXTRALEN);
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
 	worker.bgw_restart_time = BGW_NEVER_RESTART;
-	strlcpy(worker.bgw_library_name, "kluster", BGW_MAXLEN);
-	strlcpy(worker.bgw_function_name, errand->function, BGW_MAXLEN);
 	snprintf(worker.bgw_name, BGW_MAXLEN, "kluster %s in %s", errand->what, errand->database);
-	snprintf(worker.bgw_type, BGW_MAXLEN, "kluster %s", errand->what);
 	if (errand->length > 0)
 		memcpy(worker.bgw_extra, errand->order, errand->length);
 	worker.bgw_notify_pid = notified;

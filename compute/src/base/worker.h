@@ -27,6 +27,9 @@ extern bool kluster_run_worker(const KlusterErrand *errand);
 /* The same without waiting. */
 extern bool kluster_start_worker(const KlusterErrand *errand);
 
+/* Registers a process that runs as long as the server; called when the module is loaded. */
+extern void kluster_register_worker(const char *function, const char *what);
+
 /*
  * Connects a background process to a database as a superuser. Ignores the session settings that the
  * database's owner has chosen, such as a search_path with other operators. Also works if the database is

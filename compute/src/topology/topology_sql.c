@@ -5,13 +5,16 @@
 
 #include "access/xact.h"
 #include "catalog/pg_type.h"
+#include "catalog/namespace.h"
 #include "commands/dbcommands.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/jsonb.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "topology/topology.h"
@@ -54,8 +57,9 @@ is_news(uint64 generation)
 {
 	uint64 stored;
 
-	if (SPI_execute("LOCK TABLE kluster.topology IN EXCLUSIVE MODE", false, 0) != SPI_OK_UTILITY ||
-		SPI_execute("SELECT generation::text FROM kluster.topology", false, 1) != SPI_OK_SELECT)
+	/* Not LOCK TABLE, which needs the metadata server: this topology may be the one that names it. */
+	LockRelationOid(get_relname_relid("topology", get_namespace_oid("kluster", false)), ExclusiveLock);
+	if (SPI_execute("SELECT generation::text FROM kluster.topology", false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "cannot read kluster.topology");
 	if (SPI_processed == 0)
 		return true;

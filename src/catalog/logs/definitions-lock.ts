@@ -1,10 +1,16 @@
 import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterId } from '../../core/ids.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { numberOf, type SqlSession } from '../../engines/sql.ts';
 import type { MetadataDatabase } from '../database/database.ts';
 import { withOthers } from '../database/with-others.ts';
 
 const lockWaitSeconds = 20;
+const pauseMs = 20;
+
+const busy = (clusterName: string): KlusterError =>
+  new KlusterError('cluster_has_definitions', `another session runs DDL in ${clusterName}`);
 
 /**
  * Name of the lock that compute nodes use (`lock_name` in `compute/src/definitions/log/ddl_store.c`).
@@ -15,7 +21,7 @@ export function definitionsLock(password: string): string {
 }
 
 /**
- * Prevents schema changes on all compute nodes of the cluster until the session ends.
+ * Keeps all compute nodes of the cluster from beginning or committing DDL until the session ends.
  * @returns the id of the connection that holds the lock
  * @throws KlusterError cluster_has_definitions
  */
@@ -29,11 +35,34 @@ export async function lockDefinitions(
     lockWaitSeconds,
   ]);
   if (row?.['locked'] === 1) return numberOf(row, 'id');
-  throw new KlusterError('cluster_has_definitions', `another session runs DDL in ${clusterName}`);
+  throw busy(clusterName);
 }
 
 /**
- * Runs `work` while no compute node of the cluster can run DDL.
+ * The same, and waits for the transactions that have run DDL and are still open. They need the lock for their commit.
+ * @throws KlusterError cluster_has_definitions
+ */
+export async function lockSettledDefinitions(
+  session: SqlSession,
+  cluster: { readonly id: ClusterId; readonly name: string },
+  lock: string,
+): Promise<number> {
+  const deadline = performance.now() + lockWaitSeconds * 1000;
+  do {
+    const connection = await lockDefinitions(session, cluster.name, lock);
+    const open = await session.rows(
+      'SELECT 1 FROM kluster_all_lockers WHERE cluster_id = ? AND defines LIMIT 1',
+      [cluster.id],
+    );
+    if (open.length === 0) return connection;
+    await session.rows('SELECT RELEASE_LOCK(?)', [lock]);
+    await sleep(pauseMs);
+  } while (performance.now() < deadline);
+  throw busy(cluster.name);
+}
+
+/**
+ * Runs `work` while no compute node of the cluster can begin or commit DDL.
  * @param passwords all passwords that compute nodes may have now, because the lock depends on them
  * @throws KlusterError cluster_has_definitions
  */

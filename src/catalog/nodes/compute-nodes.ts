@@ -143,6 +143,9 @@ export class ComputeNodes {
     if (node === undefined) return;
     await sql.execute('DELETE FROM comp_nodes WHERE id = ?', [id]);
     await sql.execute('DELETE FROM kluster_all_ddl_progress WHERE comp_id = ?', [id]);
+    // The other compute nodes then end its transactions, and release their locks.
+    for (const table of ['kluster_all_members', 'kluster_all_lock_answers'])
+      await sql.execute(`DELETE FROM ${table} WHERE cluster_id = ? AND comp_id = ?`, [node.clusterId, id]);
     await topologyChanged(sql, node.clusterId);
   }
 }

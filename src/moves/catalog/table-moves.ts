@@ -6,7 +6,7 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { definitionLogTable } from '../../catalog/logs/cluster-logs.ts';
 import { metadataPurpose } from '../../catalog/compute-access.ts';
 import { clusterScope } from '../../trust/catalog/credentials.ts';
-import { definitionsLock, lockDefinitions } from '../../catalog/logs/definitions-lock.ts';
+import { definitionsLock, lockSettledDefinitions } from '../../catalog/logs/definitions-lock.ts';
 import { firstRow, numberOf, textOf, type Sql } from '../../catalog/database/sql.ts';
 import { withOthers } from '../../catalog/database/with-others.ts';
 
@@ -163,7 +163,7 @@ export async function holdingDefinitionLog<T>(
   const log = quoteIdentifier(definitionLogTable(cluster.name));
   return withOthers((others) =>
     database.administer(async (session) => {
-      const connection = await lockDefinitions(session, cluster.name, lock);
+      const connection = await lockSettledDefinitions(session, cluster, lock);
       const newest = await database.read((sql) => newestEntry(sql, log), signal);
       const append: HeldDefinitions['append'] = (entries, ready) =>
         withOthers((meanwhile) => {

@@ -42,7 +42,14 @@ const earlierTables = [
      exhausted tinyint NOT NULL DEFAULT 0, PRIMARY KEY (cluster_id, id)) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin`,
 ];
 /** Existed in no earlier version, but the grants of this version name them. */
-const laterTables = ['kluster_moving_tables', 'kluster_move_requests', 'kluster_table_changes'];
+const laterTables = [
+  'kluster_lockers',
+  'kluster_lock_answers',
+  'kluster_members',
+  'kluster_moving_tables',
+  'kluster_move_requests',
+  'kluster_table_changes',
+];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);
 const tables = ['kluster_ddl_intents', 'kluster_ddl_progress', 'kluster_shared_sequences'] as const;
@@ -224,7 +231,7 @@ it('a compute node sees the tables of its own cluster that jobs are moving', asy
   // Accounts of earlier versions get the privilege when a manager starts.
   await database.define(async (session) => {
     for (const table of laterTables)
-      await session.query(`REVOKE SELECT ON ${table} FROM 'kluster_compute_${String(own)}'@'%'`);
+      await session.query(`REVOKE ALL ON ${table} FROM 'kluster_compute_${String(own)}'@'%'`);
   });
   await giveMissingAccess(catalog, signal());
   const [one, two] = [

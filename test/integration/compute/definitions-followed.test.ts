@@ -250,18 +250,17 @@ test('rows written during a TRUNCATE of referenced tables do not refer to delete
   await one.query('INSERT INTO emptied VALUES (1), (7)');
   const [two, three] = [await other.session(), await other.session()];
   await two.query('BEGIN; SELECT id FROM emptied WHERE id = 1 FOR UPDATE');
-  // TRUNCATE has emptied the first table, and waits for a row lock in the second.
+  // TRUNCATE has the first table, and waits for the second.
   const truncated = one.query('TRUNCATE linked, emptied');
-  await someoneWaits(node, 1);
-  await three.query('INSERT INTO linked VALUES (7)');
+  await expect.poll(() => first(three, 'SELECT count(*)::int FROM pg_locks WHERE NOT granted')).toBe(1);
+  const inserted = expect(three.query('INSERT INTO linked VALUES (7)')).rejects.toThrow(
+    'insert or update on table "linked" violates foreign key constraint "linked_e_fkey"',
+  );
   await two.query('ROLLBACK');
-  await truncated;
+  await Promise.all([truncated, inserted]);
   expect(
     await first(one, 'SELECT ((SELECT count(*) FROM emptied) + (SELECT count(*) FROM linked))::int'),
   ).toBe(0);
-  await expect(three.query('INSERT INTO linked VALUES (7)')).rejects.toThrow(
-    'insert or update on table "linked" violates foreign key constraint "linked_e_fkey"',
-  );
   await two.query('DROP TABLE emptied, linked');
 });
 
@@ -339,7 +338,7 @@ test('DDL is tried again after a deadlock on the metadata server', async () => {
   await rowsAt(node, 'metadata', 'DROP TABLE weight');
 });
 
-test('DDL that loses its lock at its start waits for the next holder, and leaves its work alone', async () => {
+test('DDL that loses its lock at its start leaves the work of the next one alone', async () => {
   const [session, two] = [await node.session(), await other.session()];
   let definitions: Promise<unknown>[] = [];
   await inTheWay(node, async (blocker) => {
@@ -350,10 +349,8 @@ test('DDL that loses its lock at its start waits for the next holder, and leaves
     await sessionIn(node, 'User lock');
     await blocker.query(`KILL ${reader}`);
   });
-  await definitions[1];
-  await sessionIn(node, 'User lock');
+  await Promise.all(definitions);
   await two.query('COMMIT');
-  await definitions[0];
   await two.query('INSERT INTO running VALUES (1); INSERT INTO interrupted VALUES (1)');
   await two.query('DROP TABLE running, interrupted');
   expect(await openIntents(node)).toBe(0);
@@ -371,10 +368,11 @@ test('DDL waits for that of older compute nodes, but not for other clusters', as
     await blocker.query("DO RELEASE_LOCK('DDL')");
     await session.query('DROP TABLE quick');
     await rowsAt(node, 'metadata', 'DELETE FROM kluster_all_ddl_progress WHERE comp_id = 9');
-    // It joins while a session holds only a lock that it does not know.
+    // It joins while a transaction is open, and takes its intent for that of a dead one.
     await session.query('BEGIN; CREATE TABLE late (id int PRIMARY KEY)');
     await rowsAt(node, 'metadata', `INSERT INTO ${olderNode}`);
-    await expect(session.query('COMMIT')).rejects.toThrow('another session may have run DDL');
+    await rowsAt(node, 'metadata', 'DELETE FROM kluster_all_ddl_intents');
+    await expect(session.query('COMMIT')).rejects.toThrow('another session has undone it');
   });
   await rowsAt(node, 'metadata', 'DELETE FROM kluster_all_ddl_progress WHERE comp_id = 9');
   await session.query('CREATE TABLE late (id int PRIMARY KEY); DROP TABLE late');

@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "cluster/locks/table_locks.h"
 #include "definitions/atomic/branch_locks.h"
 #include "table/options.h"
 #include "table/shape_text.h"
@@ -155,6 +156,7 @@ void
 kluster_keep_unchanged(uint32 shard, List *tables)
 {
 	keep_unchanged(places_on(shard), tables, kluster_shard_links(shard), GetCurrentTransactionNestLevel());
+	kluster_spread_locks();
 }
 
 void
@@ -187,4 +189,5 @@ kluster_lock_for_branch(const KlusterBranchChanges *changes)
 		keep_unchanged(places, list_make1(table->text), links,
 					   IsolationUsesXactSnapshot() ? 1 : table->lock_level);
 	}
+	kluster_spread_locks();
 }

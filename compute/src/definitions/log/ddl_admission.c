@@ -15,6 +15,7 @@
 #include "definitions/log/ddl_replay.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_shared.h"
+#include "remote/connections/fence.h"
 
 static void
 refuse(void)
@@ -44,7 +45,7 @@ kluster_admit(const char *user, int status)
 		return;
 	if (superuser_arg(get_role_oid(user, true)) || !kluster_can_follow())
 		return;
-	while (!kluster_ddl_progress().following)
+	while (!kluster_ddl_progress().following || !kluster_is_in_step())
 	{
 		if (GetCurrentTimestamp() >= until)
 			refuse();

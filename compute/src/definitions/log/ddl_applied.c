@@ -9,7 +9,7 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
-#include "storage/lock.h"
+#include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
@@ -23,6 +23,7 @@
 #include "definitions/log/ddl_restored.h"
 #include "definitions/log/ddl_session.h"
 #include "base/elevation.h"
+#include "cluster/locks/lock.h"
 
 /*
  * Fields of the advisory lock for transactions that append or apply entries. Users cannot take a lock with
@@ -70,9 +71,11 @@ with_progress(const char *sql, uint64 id, bool store)
 	Datum values[1] = {Int64GetDatum((int64) id)};
 	int expected = store ? SPI_OK_INSERT : SPI_OK_SELECT;
 
-	PushActiveSnapshot(GetTransactionSnapshot());
+	/* The row changes with the DDL of others, which is no conflict for a transaction in REPEATABLE READ. */
+	PushActiveSnapshot(FirstSnapshotSet ? GetLatestSnapshot() : GetTransactionSnapshot());
 	SPI_connect();
-	if (SPI_execute_with_args(sql, store ? 1 : 0, types, values, NULL, false, 0) != expected)
+	if (SPI_execute_snapshot(SPI_prepare(sql, store ? 1 : 0, types), values, NULL, GetActiveSnapshot(),
+							 InvalidSnapshot, false, true, 0) != expected)
 		elog(ERROR, "cannot access kluster.ddl_progress");
 	if (!store && SPI_processed == 1)
 		found = strtoull(SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1), NULL, 10);
@@ -202,8 +205,23 @@ apply_now(const KlusterLoggedEntry *entry)
 	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
 }
 
+/* The shards have the state after the last entry of a transaction, so nobody may use its new tables before that. */
+static void
+keep_locks(void)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_strong_locks())
+	{
+		const KlusterHeld *held = lfirst(cell);
+		LockRelId relation = {.relId = held->relid, .dbId = MyDatabaseId};
+
+		LockRelationIdForSession(&relation, held->mode);
+	}
+}
+
 void
-kluster_apply(const KlusterLoggedEntry *entry)
+kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 {
 	StartTransactionCommand();
 	kluster_lock_applying();
@@ -221,5 +239,9 @@ kluster_apply(const KlusterLoggedEntry *entry)
 		PG_END_TRY();
 		kluster_store_applied(entry->id);
 	}
+	if (is_continued)
+		keep_locks();
 	CommitTransactionCommand();
+	if (!is_continued)
+		LockReleaseSession(DEFAULT_LOCKMETHOD);
 }

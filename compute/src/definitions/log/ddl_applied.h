@@ -35,7 +35,7 @@ extern uint32 kluster_replay_shard(void);
 /* Is an entry being applied? */
 extern bool kluster_replaying(void);
 
-/* Applies an entry in its own transaction. */
-extern void kluster_apply(const KlusterLoggedEntry *entry);
+/* Applies an entry in its own transaction. `is_continued`: the next entry was made by the same one. */
+extern void kluster_apply(const KlusterLoggedEntry *entry, bool is_continued);
 
 #endif

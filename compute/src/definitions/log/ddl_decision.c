@@ -29,7 +29,7 @@ kluster_forget_decisions(void)
 bool
 kluster_may_decide(void)
 {
-	return !kluster_replaying() && !kluster_store_has_nodes_before_1_3();
+	return !kluster_replaying() && !kluster_store_has_earlier_nodes();
 }
 
 void

@@ -3,7 +3,8 @@
  *
  * The launcher runs as long as the server and is connected to database postgres. It reads the log. For each
  * series of entries of one database it starts an applier, which is connected to this database and ends after
- * the last of them. Entries are applied in the order of the log, across all databases.
+ * the last of them. Entries are applied in the order of the log, across all databases. A transaction whose locks a holder has
+ * (cluster/locks/table_locks.h) gets an applier of its own, which shares these locks.
  */
 #include "postgres.h"
 
@@ -16,11 +17,14 @@
 #include "nodes/parsenodes.h"
 #include "base/caught.h"
 #include "base/compat.h"
+#include "cluster/locks/holders.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
+#include "storage/proc.h"
+#include "storage/procarray.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -31,6 +35,7 @@
 
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
+#include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
@@ -63,6 +68,7 @@ typedef struct Order
 	char database[NAMEDATALEN];
 	uint64 after;
 	uint64 up_to;
+	int holder; /* its process id; 0: none */
 } Order;
 
 /* Records why an entry cannot be applied, and raises the error again. */
@@ -88,6 +94,26 @@ kluster_needs_no_replay(Node *statement)
 	return false;
 }
 
+/* If the holder has ended, so have its locks. */
+static void
+join_holder(int pid)
+{
+	PGPROC *holder = BackendPidGetProc(pid);
+
+	if (holder != NULL)
+		(void) BecomeLockGroupMember(holder, pid);
+}
+
+/* Does the transaction of the entry have another one after it? */
+static bool
+is_continued(List *entries, ListCell *cell)
+{
+	ListCell *next = lnext(entries, cell);
+
+	return next != NULL &&
+		   ((KlusterLoggedEntry *) lfirst(next))->token == ((KlusterLoggedEntry *) lfirst(cell))->token;
+}
+
 void
 kluster_ddl_applier_main(Datum argument)
 {
@@ -100,6 +126,10 @@ kluster_ddl_applier_main(Datum argument)
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
 	kluster_connect_worker(order.database);
+	join_holder(order.holder);
+	kluster_ddl_register_applier();
+	/* Writers wait for this process. An entry that a crash loses is applied again. */
+	SetConfigOption("synchronous_commit", "off", PGC_SUSET, PGC_S_OVERRIDE);
 	context = AllocSetContextCreate(TopMemoryContext, "kluster applier", ALLOCSET_DEFAULT_SIZES);
 	MemoryContextSwitchTo(context);
 	StartTransactionCommand();
@@ -120,7 +150,7 @@ kluster_ddl_applier_main(Datum argument)
 		debug_query_string = entry->source;
 		PG_TRY();
 		{
-			kluster_apply(entry);
+			kluster_apply(entry, is_continued(entries, cell));
 		}
 		PG_CATCH();
 		{
@@ -164,6 +194,14 @@ store_position(uint64 id)
 	CommitTransactionCommand();
 }
 
+static int
+holder_of(const KlusterLoggedEntry *entry)
+{
+	KlusterHolder holder;
+
+	return kluster_find_holder(entry->token, &holder) ? holder.pid : 0;
+}
+
 /* Applies the entries of the list; false if one failed. */
 static bool
 apply_entries(List *entries)
@@ -173,14 +211,15 @@ apply_entries(List *entries)
 	while (i < list_length(entries))
 	{
 		const KlusterLoggedEntry *first = list_nth(entries, i);
-		Order order = {.after = first->id - 1};
+		Order order = {.after = first->id - 1, .holder = holder_of(first)};
 
 		strlcpy(order.database, first->database, NAMEDATALEN);
 		for (; i < list_length(entries); i++)
 		{
 			const KlusterLoggedEntry *entry = list_nth(entries, i);
 
-			if (strcmp(entry->database, first->database) != 0)
+			if (strcmp(entry->database, first->database) != 0 ||
+				(entry->token != first->token && (order.holder != 0 || holder_of(entry) != 0)))
 				break;
 			order.up_to = entry->id;
 		}
@@ -196,6 +235,18 @@ apply_entries(List *entries)
 			return false;
 	}
 	return true;
+}
+
+/* A restored cluster has the intents of the DDL that was running at its moment. */
+static void
+admit_clients(void)
+{
+	if (kluster_ddl_progress().following)
+		return;
+	StartTransactionCommand();
+	kluster_end_any_left_behind();
+	CommitTransactionCommand();
+	kluster_ddl_note_following();
 }
 
 /* Reads the log once and applies its new entries; false if one failed. */
@@ -242,7 +293,7 @@ look_at_log(void)
 	}
 	stored = applied;
 	if (good && applied >= newest)
-		kluster_ddl_note_following();
+		admit_clients();
 	return good;
 }
 
@@ -324,15 +375,5 @@ kluster_ddl_launcher_main(Datum argument)
 void
 kluster_replay_init(void)
 {
-	BackgroundWorker worker;
-
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	worker.bgw_restart_time = 1;
-	strlcpy(worker.bgw_library_name, "kluster", BGW_MAXLEN);
-	strlcpy(worker.bgw_function_name, "kluster_ddl_launcher_main", BGW_MAXLEN);
-	strlcpy(worker.bgw_name, "kluster definitions launcher", BGW_MAXLEN);
-	strlcpy(worker.bgw_type, "kluster definitions launcher", BGW_MAXLEN);
-	RegisterBackgroundWorker(&worker);
+	kluster_register_worker("kluster_ddl_launcher_main", "definitions launcher");
 }

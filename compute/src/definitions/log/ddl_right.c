@@ -62,6 +62,13 @@ kluster_right_keep(int intents)
 }
 
 void
+kluster_fail_without_right(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_CONNECTION_FAILURE), errmsg("the connection to the metadata server was lost")));
+}
+
+void
 kluster_right_give_back(void)
 {
 	right.session = 0;

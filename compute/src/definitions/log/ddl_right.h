@@ -1,5 +1,6 @@
 /*
- * ddl_right.h: the definitions lock. Only one transaction of the cluster at a time can change definitions.
+ * ddl_right.h: the definitions lock. Only one transaction of the cluster at a time can append to the DDL log. While a compute
+ * node has a version before 1.3, a transaction holds it from its first DDL on.
  *
  * It is a MySQL user lock. It exists only in the memory of one metadata server and ends with the session. If
  * that server is replaced or the connection breaks, the transaction takes the lock again. This is safe if no
@@ -31,7 +32,10 @@ extern bool kluster_right_keep(int intents);
 /* Was the session lost since then? If so, the failed work can be repeated. */
 extern bool kluster_right_is_lost(void);
 
-/* Releases the lock at the end of the transaction. */
+/* Raises the error that makes kluster_insist() take the lock again. */
+extern void kluster_fail_without_right(void);
+
+/* Releases the lock. */
 extern void kluster_right_give_back(void);
 
 #endif

@@ -10,6 +10,8 @@
 #include "storage/ipc.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
+#include "utils/array.h"
+#include "utils/fmgrprotos.h"
 #include "utils/timestamp.h"
 
 #include "definitions/log/ddl_failure.h"
@@ -21,6 +23,7 @@ typedef struct Shared
 	slock_t mutex;
 	KlusterDdlProgress progress;
 	Latch *launcher; /* NULL: not running */
+	int applier;	 /* its process id; 0: none has run */
 	ConditionVariable changed;
 } Shared;
 
@@ -129,6 +132,27 @@ kluster_ddl_await(uint64 id, int milliseconds)
 	}
 	ConditionVariableCancelSleep();
 	return reached;
+}
+
+void
+kluster_ddl_register_applier(void)
+{
+	shared->applier = MyProcPid;
+}
+
+void
+kluster_require_free_applier(void)
+{
+	ArrayType *blockers =
+		DatumGetArrayTypeP(DirectFunctionCall1(pg_blocking_pids, Int32GetDatum(shared->applier)));
+
+	for (int i = 0; i < ArrayGetNItems(ARR_NDIM(blockers), ARR_DIMS(blockers)); i++)
+		if (((int32 *) ARR_DATA_PTR(blockers))[i] == MyProcPid)
+			ereport(ERROR,
+					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					 errmsg("could not serialize access due to concurrent DDL on another compute node"),
+					 errdetail("It has changed an object that this transaction uses."),
+					 errhint("Run the transaction again.")));
 }
 
 void

@@ -38,6 +38,10 @@ extern void kluster_ddl_note_restoring(void);
 /* Waits until the entry is applied on this node; false after the timeout. Can be interrupted. */
 extern bool kluster_ddl_await(uint64 id, int milliseconds);
 
+/* Raises 40001 if the applier waits for a lock of this process, which therefore cannot wait for the applier. */
+extern void kluster_require_free_applier(void);
+extern void kluster_ddl_register_applier(void);
+
 /* Makes the launcher check the log now. */
 extern void kluster_ddl_wake_launcher(void);
 extern void kluster_ddl_register_launcher(void);

@@ -14,6 +14,11 @@
 #include "base/caught.h"
 #include "remote/connection.h"
 #include "remote/statements/contention.h"
+#include "remote/statements/metadata.h"
+#include "remote/connections/fence.h"
+#include "cluster/locks/lockers.h"
+#include "cluster/members/members.h"
+#include "cluster/locks/table_locks.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_store.h"
 #include "base/quote.h"
@@ -32,72 +37,6 @@
 /* The only lock that compute nodes of version 1.0 know. All clusters on the metadata server share it. */
 #define OLDER_LOCK "DDL"
 
-/* The quoted name of a table in the metadata database. */
-static char *
-table(const char *name)
-{
-	StringInfoData out;
-
-	initStringInfo(&out);
-	kluster_append_identifier(&out, kluster_topology()->metadata_database);
-	appendStringInfoChar(&out, '.');
-	kluster_append_identifier(&out, name);
-	return out.data;
-}
-
-static char *
-log_name(void)
-{
-	return psprintf("ddl_ops_log_%s", kluster_topology()->cluster_name);
-}
-
-static char *
-literal(const char *value)
-{
-	StringInfoData out;
-
-	if (value == NULL)
-		return pstrdup("NULL");
-	initStringInfo(&out);
-	kluster_append_literal(&out, value, strlen(value));
-	return out.data;
-}
-
-static void
-attempt_statement(void *argument)
-{
-	kluster_execute(kluster_metadata_connection(), argument, NULL);
-}
-
-/*
- * Must not be used within a MySQL transaction, because it may use a new session and may execute the statement
- * several times.
- */
-static void
-execute(char *sql)
-{
-	kluster_insist(attempt_statement, sql);
-}
-
-/*
- * The only value of a query's only row; NULL without a row. Reads the whole result, so that the connection
- * can be used for the commit.
- */
-static char *
-query_value(KlusterConnection *connection, const char *sql)
-{
-	KlusterResult *result = kluster_query(connection, sql);
-	char **values;
-	unsigned long *lengths;
-	char *value = NULL;
-
-	while (kluster_fetch(result, &values, &lengths))
-		if (values[0] != NULL)
-			value = pstrdup(values[0]);
-	kluster_close(result);
-	return value;
-}
-
 /* A query for the current metadata server. */
 typedef struct Question
 {
@@ -113,59 +52,39 @@ attempt_question(void *argument)
 	KlusterConnection *connection = kluster_metadata_connection();
 
 	question->session = kluster_connection_number(connection);
-	question->answer = query_value(connection, question->sql);
-}
-
-static char *
-ask(const char *sql)
-{
-	Question question = {.sql = sql};
-
-	kluster_insist(attempt_question, &question);
-	return question.answer;
-}
-
-static uint64
-number_of(const char *value)
-{
-	return value == NULL ? 0 : strtoull(value, NULL, 10);
-}
-
-static uint64
-query_number(const char *sql)
-{
-	return number_of(ask(sql));
+	question->answer = kluster_value(connection, question->sql);
 }
 
 /* Checked first, because the account may not have the privilege to create tables. */
 static bool
 has_private_tables(void)
 {
-	return query_number(psprintf("SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s"
-								 " AND TABLE_NAME IN ('" INTENTS "', '" PROGRESS "', '" SEQUENCES "')",
-								 literal(kluster_topology()->metadata_database))) == 3;
+	return kluster_metadata_number(
+			   psprintf("SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s"
+						" AND TABLE_NAME IN ('" INTENTS "', '" PROGRESS "', '" SEQUENCES "')",
+						kluster_literal(kluster_topology()->metadata_database))) == 3;
 }
 
 static void
 create_private_tables(void)
 {
-	execute(psprintf(
+	(void) kluster_metadata_execute(psprintf(
 		"CREATE TABLE IF NOT EXISTS %s (id bigint unsigned NOT NULL AUTO_INCREMENT PRIMARY KEY,"
 		" cluster_id int unsigned NOT NULL, comp_id int unsigned NOT NULL, token bigint unsigned NOT NULL,"
 		" shard_id int unsigned NOT NULL, take_back mediumtext NULL, guard_database varchar(64) NULL,"
 		" guard_table varchar(64) NULL, mark varchar(128) NULL, at_commit mediumtext NULL,"
 		" when_made timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP, KEY cluster_id (cluster_id))",
-		table(INTENTS)));
-	execute(psprintf(
+		kluster_metadata_table(INTENTS)));
+	(void) kluster_metadata_execute(psprintf(
 		"CREATE TABLE IF NOT EXISTS %s (cluster_id int unsigned NOT NULL, comp_id int unsigned NOT NULL,"
 		" op_id bigint unsigned NOT NULL, seen timestamp(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),"
 		" PRIMARY KEY (cluster_id, comp_id))",
-		table(PROGRESS)));
-	execute(psprintf(
+		kluster_metadata_table(PROGRESS)));
+	(void) kluster_metadata_execute(psprintf(
 		"CREATE TABLE IF NOT EXISTS %s (cluster_id int unsigned NOT NULL, id varchar(255) NOT NULL,"
 		" next_value bigint NOT NULL, exhausted tinyint NOT NULL DEFAULT 0, PRIMARY KEY (cluster_id, id))"
 		" CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin",
-		table(SEQUENCES)));
+		kluster_metadata_table(SEQUENCES)));
 }
 
 /* The jobs of pg_restore take turns, and one index can need hours. */
@@ -181,17 +100,17 @@ lock_seconds(void)
 static uint64
 lock_or_fail(const char *name)
 {
-	Question question = {.sql = psprintf("SELECT GET_LOCK(%s, %d)", literal(name), lock_seconds())};
+	Question question = {.sql = psprintf("SELECT GET_LOCK(%s, %d)", kluster_literal(name), lock_seconds())};
 
 	kluster_insist(attempt_question, &question);
-	if (number_of(question.answer) != 1)
+	if (kluster_number_of(question.answer) != 1)
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 			 errmsg("another session of the cluster has been running DDL for more than %d seconds",
 					lock_seconds()),
 			 errhint(
-				 "Only one transaction of the cluster can run DDL at a time. Try again, or raise kluster.ddl_lock_timeout.")));
+				 "DDL takes turns while a job switches tables, and while a compute node has an earlier version. Try again, or raise kluster.ddl_lock_timeout.")));
 	return question.session;
 }
 
@@ -215,8 +134,8 @@ kluster_store_prepare(void)
 		}
 		PG_FINALLY();
 		{
-			(void) query_value(kluster_metadata_connection(),
-							   psprintf("SELECT RELEASE_LOCK(%s)", literal(TABLES_LOCK)));
+			(void) kluster_value(kluster_metadata_connection(),
+								 psprintf("SELECT RELEASE_LOCK(%s)", kluster_literal(TABLES_LOCK)));
 		}
 		PG_END_TRY();
 	}
@@ -230,10 +149,10 @@ has_versions(void)
 	static bool found = false;
 
 	if (!found)
-		found =
-			query_number(psprintf("SELECT COUNT(*) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s"
-								  " AND TABLE_NAME = '" PROGRESS "' AND COLUMN_NAME = 'extension_version'",
-								  literal(kluster_topology()->metadata_database))) > 0;
+		found = kluster_metadata_number(
+					psprintf("SELECT COUNT(*) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s"
+							 " AND TABLE_NAME = '" PROGRESS "' AND COLUMN_NAME = 'extension_version'",
+							 kluster_literal(kluster_topology()->metadata_database))) > 0;
 	return found;
 }
 
@@ -244,16 +163,7 @@ has_older_nodes(void)
 	if (!has_versions())
 		return pstrdup("TRUE");
 	return psprintf("EXISTS (SELECT 1 FROM %s WHERE cluster_id = %u AND extension_version IS NULL)",
-					table(PROGRESS), kluster_topology()->cluster_id);
-}
-
-bool
-kluster_store_has_nodes_before_1_3(void)
-{
-	return !has_versions() ||
-		   query_number(psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u"
-								 " AND COALESCE(extension_version, '1.0') IN ('1.0', '1.1', '1.2')",
-								 table(PROGRESS), kluster_topology()->cluster_id)) > 0;
+					kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id);
 }
 
 /*
@@ -270,6 +180,28 @@ lock_name(void)
 	return psprintf("DDL %.40s", TextDatumGetCString(hash));
 }
 
+bool
+kluster_store_has_earlier_nodes(void)
+{
+	return !has_versions() || kluster_metadata_number(
+								  psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
+										   " AND COALESCE(extension_version, '1.0') IN ('1.0', '1.1', '1.2')",
+										   kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
+										   kluster_topology()->comp_id)) > 0;
+}
+
+bool
+kluster_store_lock_is_free(void)
+{
+	return kluster_metadata_number(psprintf("SELECT IS_FREE_LOCK(%s)", kluster_literal(lock_name()))) == 1;
+}
+
+bool
+kluster_store_lock_work_of(uint64 token)
+{
+	return kluster_metadata_number(psprintf("SELECT GET_LOCK('DDL work " UINT64_FORMAT "', 0)", token)) == 1;
+}
+
 uint64
 kluster_store_lock(void)
 {
@@ -279,7 +211,7 @@ kluster_store_lock(void)
 void
 kluster_store_lock_older(void)
 {
-	if (query_number(psprintf("SELECT %s", has_older_nodes())) > 0)
+	if (kluster_metadata_number(psprintf("SELECT %s", has_older_nodes())) > 0)
 		(void) lock_or_fail(OLDER_LOCK);
 	kluster_store_prepare();
 }
@@ -292,7 +224,11 @@ kluster_store_unlock(void)
 
 	PG_TRY();
 	{
-		(void) query_value(kluster_metadata_connection(), "SELECT RELEASE_ALL_LOCKS()");
+		KlusterConnection *connection = kluster_metadata_connection();
+
+		/* The mark of the session is such a lock too. */
+		kluster_execute(connection, psprintf("DO RELEASE_ALL_LOCKS(); %s", kluster_greeting_text(connection)),
+						NULL);
 	}
 	PG_CATCH();
 	{
@@ -306,54 +242,58 @@ kluster_store_unlock(void)
 uint64
 kluster_store_new_token(void)
 {
-	return query_number("SELECT UUID_SHORT()");
+	return kluster_metadata_number("SELECT UUID_SHORT()");
 }
 
 uint64
 kluster_store_newest(void)
 {
-	return query_number(psprintf("SELECT COALESCE(MAX(id), 0) FROM %s", table(log_name())));
+	return kluster_metadata_number(psprintf("SELECT COALESCE(MAX(id), 0) FROM %s", kluster_ddl_log_table()));
 }
 
 uint64
-kluster_store_intent(const KlusterIntent *intent)
+kluster_store_intent(const KlusterIntent *intent, bool needs_lock)
 {
 	const KlusterTopology *topology = kluster_topology();
 	KlusterConnection *connection = kluster_metadata_connection();
+	char *source = needs_lock ? psprintf("FROM DUAL WHERE IS_USED_LOCK(%s) = CONNECTION_ID()",
+										 kluster_literal(lock_name()))
+							  : kluster_while_locker_lives(intent->token);
 	uint64 inserted;
 
 	kluster_execute(
 		connection,
 		psprintf(
 			"INSERT INTO %s (cluster_id, comp_id, token, shard_id, take_back, guard_database, guard_table, mark, at_commit)"
-			" SELECT %u, %u, " UINT64_FORMAT
-			", %u, %s, %s, %s, %s, %s FROM DUAL WHERE IS_USED_LOCK(%s) = CONNECTION_ID()",
-			table(INTENTS), topology->cluster_id, topology->comp_id, intent->token, intent->shard,
-			literal(intent->undo), literal(intent->guard_database), literal(intent->guard_table),
-			literal(intent->mark), literal(intent->at_commit), literal(lock_name())),
+			" SELECT %u, %u, " UINT64_FORMAT ", %u, %s, %s, %s, %s, %s %s",
+			kluster_metadata_table(INTENTS), topology->cluster_id, topology->comp_id, intent->token,
+			intent->shard, kluster_literal(intent->undo), kluster_literal(intent->guard_database),
+			kluster_literal(intent->guard_table), kluster_literal(intent->mark),
+			kluster_literal(intent->at_commit), source),
 		&inserted);
-	return inserted == 0 ? 0 : number_of(query_value(connection, "SELECT LAST_INSERT_ID()"));
+	return inserted == 0 ? 0 : kluster_number_of(kluster_value(connection, "SELECT LAST_INSERT_ID()"));
 }
 
 int
 kluster_store_count_intents(uint64 token)
 {
-	return (int) query_number(
-		psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND token = " UINT64_FORMAT, table(INTENTS),
-				 kluster_topology()->cluster_id, token));
+	return (int) kluster_metadata_number(
+		psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND token = " UINT64_FORMAT,
+				 kluster_metadata_table(INTENTS), kluster_topology()->cluster_id, token));
 }
 
 char *
 kluster_store_put_off_text(uint64 id, const char *at_commit)
 {
-	return psprintf("UPDATE %s SET at_commit = %s WHERE id = " UINT64_FORMAT, table(INTENTS),
-					literal(at_commit), id);
+	return psprintf("UPDATE %s SET at_commit = %s WHERE id = " UINT64_FORMAT, kluster_metadata_table(INTENTS),
+					kluster_literal(at_commit), id);
 }
 
 void
 kluster_store_forget_intent(uint64 id)
 {
-	execute(psprintf("DELETE FROM %s WHERE id = " UINT64_FORMAT, table(INTENTS), id));
+	(void) kluster_metadata_execute(
+		psprintf("DELETE FROM %s WHERE id = " UINT64_FORMAT, kluster_metadata_table(INTENTS), id));
 }
 
 static char *
@@ -363,8 +303,11 @@ copied(const char *value)
 }
 
 List *
-kluster_store_intents(void)
+kluster_store_intents(uint64 token)
 {
+	const char *whose = token != 0				? psprintf("token = " UINT64_FORMAT, token)
+						: kluster_has_members() ? psprintf("NOT %s", kluster_locker_exists("i.token"))
+												: "TRUE";
 	KlusterResult *result;
 	char **values;
 	unsigned long *lengths;
@@ -374,8 +317,8 @@ kluster_store_intents(void)
 		kluster_metadata_connection(),
 		psprintf(
 			"SELECT id, token, shard_id, take_back, guard_database, guard_table, mark, at_commit,"
-			" EXISTS (SELECT 1 FROM %s l WHERE l.txn_id = i.token) FROM %s i WHERE cluster_id = %u ORDER BY id",
-			table(log_name()), table(INTENTS), kluster_topology()->cluster_id));
+			" EXISTS (SELECT 1 FROM %s l WHERE l.txn_id = i.token) FROM %s i WHERE cluster_id = %u AND %s ORDER BY id",
+			kluster_ddl_log_table(), kluster_metadata_table(INTENTS), kluster_topology()->cluster_id, whose));
 	while (kluster_fetch(result, &values, &lengths))
 	{
 		KlusterIntent *intent = palloc(sizeof(KlusterIntent));
@@ -410,7 +353,7 @@ source_with_settings(const KlusterLogEntry *entry)
 static char *
 append_text(uint64 token, uint64 seen, const KlusterLogEntry *entry)
 {
-	char *database = literal(get_database_name(MyDatabaseId));
+	char *database = kluster_literal(get_database_name(MyDatabaseId));
 	uint32 node = kluster_topology()->comp_id;
 
 	return psprintf(
@@ -421,10 +364,12 @@ append_text(uint64 token, uint64 seen, const KlusterLogEntry *entry)
 		"') = CONNECTION_ID() OR NOT %s)"
 		" AND NOT EXISTS (SELECT 1 FROM %s WHERE id > " UINT64_FORMAT
 		" AND db_name = %s AND initiator <> %u)",
-		table(log_name()), literal(entry->object_name), database, literal(entry->schema),
-		literal(entry->user), literal(entry->role), literal(entry->search_path), literal(entry->operation),
-		literal(entry->object_type), literal(source_with_settings(entry)), entry->shard, node, token,
-		literal(lock_name()), has_older_nodes(), table(log_name()), seen, database, node);
+		kluster_ddl_log_table(), kluster_literal(entry->object_name), database,
+		kluster_literal(entry->schema), kluster_literal(entry->user), kluster_literal(entry->role),
+		kluster_literal(entry->search_path), kluster_literal(entry->operation),
+		kluster_literal(entry->object_type), kluster_literal(source_with_settings(entry)), entry->shard, node,
+		token, kluster_literal(lock_name()), has_older_nodes(), kluster_ddl_log_table(), seen, database,
+		node);
 }
 
 uint64
@@ -441,6 +386,9 @@ kluster_store_append(uint64 token, uint64 seen, List *entries, List *statements)
 	/* Ends the transaction of an earlier attempt. */
 	kluster_execute(connection, "ROLLBACK", NULL);
 	kluster_execute(connection, "START TRANSACTION", NULL);
+	if (kluster_is_locker() &&
+		kluster_value(connection, psprintf("SELECT 1 %s", kluster_while_locker_lives(token))) == NULL)
+		kluster_fail_abandoned();
 	foreach(cell, entries)
 	{
 		uint64 inserted;
@@ -449,14 +397,14 @@ kluster_store_append(uint64 token, uint64 seen, List *entries, List *statements)
 		if (inserted == 0)
 			return 0;
 	}
-	id = number_of(query_value(connection, "SELECT LAST_INSERT_ID()"));
+	id = kluster_number_of(kluster_value(connection, "SELECT LAST_INSERT_ID()"));
 	foreach(cell, statements)
 		kluster_execute(connection, lfirst(cell), NULL);
 	/* Uses the key with the cluster's id, so that it does not wait for rows of other clusters. */
 	kluster_execute(connection,
 					psprintf("DELETE FROM %s WHERE cluster_id = %u AND token = " UINT64_FORMAT
 							 " AND at_commit IS NULL",
-							 table(INTENTS), kluster_topology()->cluster_id, token),
+							 kluster_metadata_table(INTENTS), kluster_topology()->cluster_id, token),
 					NULL);
 	return id;
 }
@@ -464,8 +412,16 @@ kluster_store_append(uint64 token, uint64 seen, List *entries, List *statements)
 bool
 kluster_store_has(uint64 token)
 {
-	return query_number(psprintf("SELECT COUNT(*) FROM %s WHERE txn_id = " UINT64_FORMAT, table(log_name()),
-								 token)) > 0;
+	return kluster_metadata_number(psprintf("SELECT COUNT(*) FROM %s WHERE txn_id = " UINT64_FORMAT,
+											kluster_ddl_log_table(), token)) > 0;
+}
+
+uint64
+kluster_store_last_entry(uint64 token, uint64 after)
+{
+	return kluster_metadata_number(psprintf("SELECT MAX(id) FROM %s WHERE id > " UINT64_FORMAT
+											" AND txn_id = " UINT64_FORMAT,
+											kluster_ddl_log_table(), after, token));
 }
 
 static List *
@@ -481,7 +437,7 @@ read_entries(const char *condition)
 		psprintf(
 			"SELECT id, txn_id, initiator, target_shard_id, db_name, user_name, role_name, search_path, optype, sql_src"
 			" FROM %s WHERE %s",
-			table(log_name()), condition));
+			kluster_ddl_log_table(), condition));
 	while (kluster_fetch(result, &values, &lengths))
 	{
 		KlusterLoggedEntry *entry = palloc(sizeof(KlusterLoggedEntry));
@@ -507,7 +463,7 @@ kluster_store_entries(uint64 after, uint64 up_to, const char *database, int limi
 {
 	return read_entries(
 		psprintf("id > " UINT64_FORMAT " AND id <= " UINT64_FORMAT "%s ORDER BY id LIMIT %d", after, up_to,
-				 database == NULL ? "" : psprintf(" AND db_name = %s", literal(database)), limit));
+				 database == NULL ? "" : psprintf(" AND db_name = %s", kluster_literal(database)), limit));
 }
 
 List *
@@ -524,12 +480,13 @@ kluster_store_report(uint64 applied)
 
 	kluster_store_prepare();
 	versions = has_versions();
-	execute(psprintf("INSERT INTO %s (cluster_id, comp_id, op_id, seen%s) VALUES (%u, %u, " UINT64_FORMAT
-					 ", CURRENT_TIMESTAMP(3)%s)"
-					 " ON DUPLICATE KEY UPDATE op_id = VALUES(op_id), seen = VALUES(seen)%s",
-					 table(PROGRESS), versions ? ", extension_version" : "", topology->cluster_id,
-					 topology->comp_id, applied, versions ? ", '" KLUSTER_VERSION "'" : "",
-					 versions ? ", extension_version = VALUES(extension_version)" : ""));
+	(void) kluster_metadata_execute(
+		psprintf("INSERT INTO %s (cluster_id, comp_id, op_id, seen%s) VALUES (%u, %u, " UINT64_FORMAT
+				 ", CURRENT_TIMESTAMP(3)%s)"
+				 " ON DUPLICATE KEY UPDATE op_id = VALUES(op_id), seen = VALUES(seen)%s",
+				 kluster_metadata_table(PROGRESS), versions ? ", extension_version" : "",
+				 topology->cluster_id, topology->comp_id, applied, versions ? ", '" KLUSTER_VERSION "'" : "",
+				 versions ? ", extension_version = VALUES(extension_version)" : ""));
 }
 
 char *
@@ -537,21 +494,13 @@ kluster_store_behind(uint64 id)
 {
 	const KlusterTopology *topology = kluster_topology();
 
-	return query_value(
+	return kluster_value(
 		kluster_metadata_connection(),
 		psprintf("SELECT GROUP_CONCAT(comp_id ORDER BY comp_id SEPARATOR ', ') FROM %s WHERE cluster_id = %u"
 				 " AND comp_id <> %u AND op_id < " UINT64_FORMAT
 				 " AND seen > CURRENT_TIMESTAMP(3) - INTERVAL %d SECOND",
-				 table(PROGRESS), topology->cluster_id, topology->comp_id, id, SILENT_SECONDS));
-}
-
-/* Only a manager creates this view, and gives compute nodes access to it. */
-static bool
-has_view(const char *name)
-{
-	return query_number(psprintf("SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s"
-								 " AND TABLE_NAME = %s",
-								 literal(kluster_topology()->metadata_database), literal(name))) > 0;
+				 kluster_metadata_table(PROGRESS), topology->cluster_id, topology->comp_id, id,
+				 SILENT_SECONDS));
 }
 
 static bool
@@ -559,7 +508,7 @@ knows_moves(void)
 {
 	static bool found = false;
 
-	found = found || has_view(MOVING);
+	found = found || kluster_metadata_has(MOVING);
 	return found;
 }
 
@@ -570,8 +519,9 @@ kluster_store_find_move(const char *condition, KlusterMove *move)
 
 	if (!knows_moves())
 		return false;
-	answer = ask(psprintf("SELECT CONCAT(job_id, ' ', table_name) FROM %s WHERE %s LIMIT 1", table(MOVING),
-						  condition));
+	answer =
+		kluster_metadata_value(psprintf("SELECT CONCAT(job_id, ' ', table_name) FROM %s WHERE %s LIMIT 1",
+										kluster_metadata_table(MOVING), condition));
 	if (answer == NULL)
 		return false;
 	move->table = strchr(answer, ' ') + 1;
@@ -582,27 +532,28 @@ kluster_store_find_move(const char *condition, KlusterMove *move)
 bool
 kluster_store_accepts_moves(void)
 {
-	return has_view(MOVE_REQUESTS);
+	return kluster_metadata_has(MOVE_REQUESTS);
 }
 
 void
 kluster_store_request_move(uint64 token, uint32 from, const char *to, const char *table_name)
 {
 	/* May be executed again after a lost answer. */
-	execute(psprintf(
+	(void) kluster_metadata_execute(psprintf(
 		"INSERT IGNORE INTO %s (token, cluster_id, source_shard, target_shard, table_name, user_name) VALUES (" UINT64_FORMAT
 		", %u, %u, %s, %s, %s)",
-		table(MOVE_REQUESTS), token, kluster_topology()->cluster_id, from, literal(to), literal(table_name),
-		literal(GetUserNameFromId(GetUserId(), false))));
+		kluster_metadata_table(MOVE_REQUESTS), token, kluster_topology()->cluster_id, from,
+		kluster_literal(to), kluster_literal(table_name),
+		kluster_literal(GetUserNameFromId(GetUserId(), false))));
 }
 
 KlusterMoveState
 kluster_store_requested_move(uint64 token)
 {
 	KlusterMoveState state = {0};
-	char *answer = ask(psprintf(
+	char *answer = kluster_metadata_value(psprintf(
 		"SELECT CONCAT(state, ' ', COALESCE(job_id, 0), ' ', message) FROM %s WHERE token = " UINT64_FORMAT,
-		table(MOVE_REQUESTS), token));
+		kluster_metadata_table(MOVE_REQUESTS), token));
 	char *job = answer == NULL ? NULL : strchr(answer, ' ') + 1;
 	char *message = job == NULL ? NULL : strchr(job, ' ') + 1;
 
@@ -629,7 +580,7 @@ kluster_store_databases_like(uint32 shard, const char *prefix)
 		kluster_ddl_connection(shard),
 		psprintf(
 			"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE LEFT(SCHEMA_NAME, CHAR_LENGTH(%s)) = %s",
-			literal(prefix), literal(prefix)));
+			kluster_literal(prefix), kluster_literal(prefix)));
 	while (kluster_fetch(result, &values, &lengths))
 		names = lappend(names, pstrdup(values[0]));
 	kluster_close(result);

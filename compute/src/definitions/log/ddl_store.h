@@ -23,10 +23,18 @@ extern uint64 kluster_store_lock(void);
  */
 extern void kluster_store_lock_older(void);
 
+/* Has the cluster compute nodes that hold the definitions lock for a whole transaction, and take no locks of others? */
+extern bool kluster_store_has_earlier_nodes(void);
+
+extern bool kluster_store_lock_is_free(void);
+
+/* Lets only one process end the work of a dead transaction; false if another one does. */
+extern bool kluster_store_lock_work_of(uint64 token);
+
 /* Creates missing private tables. Must not be called within a MySQL transaction. */
 extern void kluster_store_prepare(void);
 
-/* Releases the lock; never fails. */
+/* Releases these locks; never fails. */
 extern void kluster_store_unlock(void);
 
 /* A number that is unique among the transactions of all compute nodes. */
@@ -48,15 +56,21 @@ typedef struct KlusterIntent
 	bool committed;	 /* the log has entries of the token */
 } KlusterIntent;
 
-/* Stores an intent and returns its id; 0 if this session does not hold the definitions lock. */
-extern uint64 kluster_store_intent(const KlusterIntent *intent);
+/*
+ * Stores an intent and returns its id. With `needs_lock`, returns 0 if this session does not hold the definitions lock; without it, if
+ * the transaction was abandoned.
+ */
+extern uint64 kluster_store_intent(const KlusterIntent *intent, bool needs_lock);
 extern int kluster_store_count_intents(uint64 token);
 /* Returns a statement for kluster_store_append() that changes the deferred work of an intent. */
 extern char *kluster_store_put_off_text(uint64 id, const char *at_commit);
 extern void kluster_store_forget_intent(uint64 id);
 
-/* All intents of this cluster, oldest first. It is not repeated after a lost connection. */
-extern List *kluster_store_intents(void);
+/*
+ * The intents of a transaction, oldest first. 0: of all transactions without a row in kluster_lockers. It is not repeated after a
+ * lost connection.
+ */
+extern List *kluster_store_intents(uint64 token);
 
 /*
  * Appends entries to the log in a MySQL transaction that stays open. The same transaction deletes the token's
@@ -70,6 +84,9 @@ extern uint64 kluster_store_append(uint64 token, uint64 seen, List *entries, Lis
 
 /* Does the log have entries with this token? */
 extern bool kluster_store_has(uint64 token);
+
+/* The id of the last of them, which is higher than `after`; 0: none. */
+extern uint64 kluster_store_last_entry(uint64 token, uint64 after);
 
 typedef struct KlusterLoggedEntry
 {
@@ -93,9 +110,6 @@ extern List *kluster_store_role_entries(uint64 up_to);
 
 /* Reports the position of this node to the other compute nodes. */
 extern void kluster_store_report(uint64 applied);
-
-/* Has a compute node of the cluster last reported an earlier version of the extension? */
-extern bool kluster_store_has_nodes_before_1_3(void);
 
 /* Names of running compute nodes that have not applied `id`, separated by commas; NULL if there are none. */
 extern char *kluster_store_behind(uint64 id);

@@ -6,8 +6,6 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
-#include "pgstat.h"
-#include "storage/latch.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
@@ -20,6 +18,9 @@
 #include "remote/statements/contention.h"
 #include "remote/statements/script.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_leftover.h"
+#include "definitions/log/ddl_turn.h"
+#include "cluster/locks/table_locks.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_right.h"
 #include "definitions/log/ddl_savepoint.h"
@@ -60,9 +61,10 @@ typedef struct Appending
 static struct
 {
 	MemoryContext context;
-	bool locked;
-	bool begun; /* ... and this compute node is up to date */
 	uint64 token;
+	bool begun;		   /* it has the locks that all DDL needs */
+	bool locked;	   /* it has the definitions lock */
+	bool is_exclusive; /* ... until its end, as earlier versions expect */
 	int marks;
 	List *steps;	  /* of KlusterStep */
 	List *entries;	  /* of Entry */
@@ -71,6 +73,8 @@ static struct
 	Appending append; /* data for the log, set before the commit */
 	uint64 appended;  /* id of the last entry sent to the log; 0: not yet */
 	bool open;		  /* ... and not committed yet */
+	bool is_committed;
+	bool is_clean; /* at its end: the shards have the definitions of this node */
 } work;
 
 static uint64
@@ -79,20 +83,11 @@ number_before_work(void)
 	return kluster_ddl_progress().applied;
 }
 
-/* Refuses further statements on this shard, because pending work there could affect their results. */
-static void
-block_shard(uint32 shard)
-{
-	MemoryContext caller = MemoryContextSwitchTo(work.context);
-
-	work.blocked = list_append_unique_int(work.blocked, (int) shard);
-	MemoryContextSwitchTo(caller);
-}
-
+/* Pending work there could affect the results of further statements. */
 static void
 refuse_blocked(uint32 shard)
 {
-	if (list_member_int(work.blocked, (int) shard))
+	if (list_member_oid(work.blocked, shard))
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -101,107 +96,63 @@ refuse_blocked(uint32 shard)
 			 errhint("Try again when the shard is available.")));
 }
 
-/* The lock was lost between two statements; the next attempt takes it again. */
 static void
-fail_without_right(void)
+take_right(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_CONNECTION_FAILURE), errmsg("the connection to the metadata server was lost")));
-}
-
-/* Without the lock, the intents could be those of a running transaction, whose work must not be undone. */
-static void
-attempt_left_behind(void *argument)
-{
-	List **intents = argument;
-
-	if (kluster_right_is_lost())
-	{
+	/* An earlier attempt may have failed after this, if the transaction has continued from a savepoint. */
+	if (!work.locked)
 		kluster_right_take();
-		kluster_store_lock_older();
-	}
-	*intents = kluster_store_intents();
-	if (kluster_right_is_lost())
-		fail_without_right();
+	work.locked = true;
+	kluster_store_lock_older();
 }
 
-/*
- * Completes or undoes the work of a dead lock holder. The intents of unreachable shards are kept for later.
- */
 static void
-end_left_behind(void)
+give_right_back(void)
 {
-	List *intents;
-	ListCell *cell;
-
-	kluster_insist(attempt_left_behind, &intents);
-	/* In reverse order. */
-	for (int i = list_length(intents) - 1; i >= 0; i--)
-	{
-		KlusterIntent *intent = list_nth(intents, i);
-
-		if (intent->committed || list_member_int(work.blocked, (int) intent->shard))
-			continue;
-		if (kluster_end_statement(intent) && kluster_take_back(intent))
-			kluster_store_forget_intent(intent->id);
-		else
-			block_shard(intent->shard);
-	}
-	foreach(cell, intents)
-	{
-		KlusterIntent *intent = lfirst(cell);
-
-		if (!intent->committed)
-			continue;
-		if (kluster_finish(intent))
-			kluster_store_forget_intent(intent->id);
-		else
-			block_shard(intent->shard);
-	}
+	if (work.locked)
+		kluster_right_give_back();
+	work.locked = false;
 }
 
-/* Waits until this compute node has applied the definitions of others. */
+/* Passes the definitions lock, with which a job keeps new DDL out. */
 static void
-catch_up(uint64 newest)
+enter(void)
 {
-	kluster_ddl_note_newest(newest);
-	kluster_ddl_wake_launcher();
-	if (!kluster_ddl_await(newest, kluster_ddl_lock_timeout * 1000))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			 errmsg("this compute node has not applied the DDL of other compute nodes within %d seconds",
-					kluster_ddl_lock_timeout),
-			 errdetail("Entry " UINT64_FORMAT " of the log is the newest, " UINT64_FORMAT
-					   " the last applied.",
-					   newest, kluster_ddl_progress().applied),
-			 errhint(
-				 "The cause may be a lock of an open transaction, or a statement that fails: see the server's log.")));
+	List *blocked;
+	MemoryContext caller;
+
+	take_right();
+	blocked = kluster_end_left_behind();
+	caller = MemoryContextSwitchTo(work.context);
+	work.blocked = list_copy(blocked);
+	MemoryContextSwitchTo(caller);
+	work.is_exclusive = !kluster_is_locker() || kluster_store_has_earlier_nodes();
+	if (work.is_exclusive)
+		kluster_right_begin(work.token, kluster_catch_up());
+	else
+		give_right_back();
+	work.begun = true;
+}
+
+void
+kluster_work_begin_with(KlusterLock *scope)
+{
+	if (work.context == NULL)
+		work.context = AllocSetContextCreate(TopMemoryContext, "kluster definitions", ALLOCSET_SMALL_SIZES);
+	work.token = kluster_begin_defining();
+	(void) kluster_take_locks(kluster_scope_locks(scope), false);
+	if (!work.begun)
+		enter();
 }
 
 void
 kluster_work_begin(void)
 {
-	uint64 newest;
+	bool is_first = !work.begun;
 
-	if (work.begun)
-		return;
-	if (work.context == NULL)
-		work.context = AllocSetContextCreate(TopMemoryContext, "kluster definitions", ALLOCSET_SMALL_SIZES);
-	/*
-	 * If an earlier attempt has failed after taking the lock and the transaction continues from a savepoint,
-	 * the next definition continues here.
-	 */
-	if (!work.locked)
-		kluster_right_take();
-	work.locked = true;
-	kluster_store_lock_older();
-	work.token = kluster_store_new_token();
-	end_left_behind();
-	newest = kluster_store_newest();
-	catch_up(newest);
-	kluster_right_begin(work.token, newest);
-	work.begun = true;
+	kluster_work_begin_with(NULL);
+	if (is_first)
+		(void) kluster_catch_up();
 }
 
 uint64
@@ -230,6 +181,8 @@ static bool
 take_back_steps(bool only_cancelled)
 {
 	List *stuck = NIL;
+	List *undone = NIL;
+	ListCell *cell;
 
 	for (int i = list_length(work.steps) - 1; i >= 0; i--)
 	{
@@ -242,9 +195,13 @@ take_back_steps(bool only_cancelled)
 			stuck = lappend_int(stuck, (int) step->intent.shard);
 			continue;
 		}
-		kluster_store_forget_intent(step->intent.id);
+		undone = lappend(undone, step);
 		work.steps = list_delete_nth_cell(work.steps, i);
 	}
+	/* The shards come first, because they do not need the metadata server. */
+	work.is_clean = work.steps == NIL;
+	foreach(cell, undone)
+		kluster_store_forget_intent(((KlusterStep *) lfirst(cell))->intent.id);
 	return stuck == NIL;
 }
 
@@ -253,6 +210,7 @@ kluster_work_undo_cancelled(void)
 {
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
+	ListCell *cell;
 
 	if (work.steps == NIL)
 		return;
@@ -269,6 +227,10 @@ kluster_work_undo_cancelled(void)
 		kluster_set_incomplete(true);
 	}
 	PG_END_TRY();
+	/* The shard still has such a change, so nobody else may use its table. */
+	foreach(cell, work.steps)
+		if (((KlusterStep *) lfirst(cell))->cancelled)
+			kluster_pin_locks();
 }
 
 List *
@@ -282,13 +244,16 @@ attempt_intent(void *argument)
 {
 	KlusterStep *step = argument;
 
-	(void) kluster_right_keep(list_length(work.steps));
-	step->intent.id = kluster_store_intent(&step->intent);
+	if (work.is_exclusive)
+		(void) kluster_right_keep(list_length(work.steps));
+	step->intent.id = kluster_store_intent(&step->intent, work.is_exclusive);
 	if (step->intent.id != 0)
 		return;
+	if (!work.is_exclusive)
+		kluster_fail_abandoned();
 	/* The next session takes the lock again. */
 	kluster_drop(kluster_metadata_connection());
-	fail_without_right();
+	kluster_fail_without_right();
 }
 
 static void
@@ -307,6 +272,7 @@ kluster_work_do(const KlusterWork *todo)
 {
 	kluster_work_begin();
 	refuse_blocked(todo->shard);
+	kluster_spread_locks();
 	if (todo->undo != NULL || todo->put_off != NULL || todo->at_commit != NULL)
 		remember_step(todo);
 	kluster_fault("ddl_intent");
@@ -470,7 +436,7 @@ attempt_append(void *argument)
 	if (work.open)
 		return;
 	if (kluster_right_is_lost())
-		fail_without_right();
+		kluster_fail_without_right();
 	ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("the DDL was not executed: another session may have run DDL meanwhile"),
 					errdetail("An older compute node has joined the cluster."), errhint("Try again.")));
@@ -488,6 +454,24 @@ gather_append(void)
 		work.append.entries = lappend(work.append.entries, &((Entry *) lfirst(cell))->entry);
 	work.append.statements = list_concat(positions_of_restarts(), renamed_put_off());
 	MemoryContextSwitchTo(caller);
+}
+
+/*
+ * The log has the order of the commits. So this node first applies what others have committed meanwhile, which fails if that
+ * conflicts with this transaction.
+ */
+static void
+take_turn(void)
+{
+	/* Also before the lock, which all others would wait for. */
+	(void) kluster_catch_up();
+	take_right();
+	kluster_right_begin(work.token, kluster_catch_up());
+	/* A compute node of an earlier version takes them for those of a dead transaction. */
+	if (work.steps != NIL && kluster_store_count_intents(work.token) < list_length(work.steps))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("the DDL was not executed: another session has undone it meanwhile"),
+						errhint("Try again.")));
 }
 
 /* Appends the definitions to the log, in a MySQL transaction that stays open. */
@@ -508,8 +492,10 @@ append_to_log(void)
 	if (work.entries == NIL)
 		return;
 	gather_append();
-	kluster_lock_applying();
 	kluster_fault("ddl_before_log");
+	if (!work.is_exclusive)
+		take_turn();
+	kluster_lock_applying();
 	kluster_insist(attempt_append, &work.append);
 	kluster_store_applied(work.appended);
 }
@@ -537,7 +523,7 @@ attempt_commit(void *argument)
 		return;
 	kluster_store_applied(work.appended);
 	if (!commit_log(0))
-		fail_without_right();
+		kluster_fail_without_right();
 }
 
 static void
@@ -552,7 +538,7 @@ kluster_work_append(void)
 {
 	static const KlusterLogTransaction transaction = {commit_log, commit_alone};
 
-	if (work.locked)
+	if (work.begun)
 		append_to_log();
 	return work.open ? &transaction : NULL;
 }
@@ -560,14 +546,22 @@ kluster_work_append(void)
 void
 kluster_work_refuse_prepare(void)
 {
-	if (work.locked)
+	if (work.token != 0)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot PREPARE a transaction that has executed DDL")));
 }
 
-/* Executes deferred work. The next lock holder repeats what has failed. */
+/* Dropping a large table takes long. Nobody waits for that if the table has a name that only this transaction knows. */
+static bool
+can_wait(const KlusterStep *step)
+{
+	return !step->cancelled && step->put_off != NULL && strcmp(step->put_off, KLUSTER_DROP_TABLE) == 0 &&
+		   strstr(step->intent.at_commit, psprintf(UINT64_FORMAT, work.token)) != NULL;
+}
+
+/* Executes deferred work. The next DDL repeats what has failed. */
 static void
-finish_steps(void)
+finish_steps(bool late)
 {
 	ListCell *cell;
 
@@ -575,89 +569,95 @@ finish_steps(void)
 	{
 		KlusterStep *step = lfirst(cell);
 
-		if (step->intent.at_commit != NULL && kluster_finish(&step->intent))
+		if (step->intent.at_commit != NULL && can_wait(step) == late && kluster_finish(&step->intent))
 			kluster_store_forget_intent(step->intent.id);
 	}
 }
 
-/* Waits for the other compute nodes, so that e.g. an INSERT on another compute node finds the new table. */
 static void
-await_others(uint64 id)
+end_rolled_back(void)
 {
-	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_ddl_follow_timeout);
-	char *behind;
-
-	while ((behind = kluster_store_behind(id)) != NULL)
-	{
-		if (QueryCancelPending || ProcDiePending || GetCurrentTimestamp() >= until)
-		{
-			ereport(WARNING,
-					(errmsg("the DDL is committed, but some compute nodes have not applied it yet: %s",
-							behind)));
-			return;
-		}
-		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 10, PG_WAIT_EXTENSION);
-	}
+	if (work.locked)
+		kluster_execute(kluster_metadata_connection(), "ROLLBACK", NULL);
+	/* The answer to COMMIT may have been lost. A holder then keeps the locks until this node has applied the entries. */
+	if (work.appended != 0 && kluster_store_has(work.token))
+		return;
+	kluster_fault("ddl_before_finish");
+	(void) take_back_steps(false);
 }
 
 static void
-forget_work(void)
+end_committed(void)
 {
-	MemoryContext context = work.context;
+	work.is_clean = true;
+	kluster_fault("ddl_before_finish");
+	if (work.appended == 0)
+	{
+		end_rolled_back();
+		return;
+	}
+	work.is_committed = true;
+	kluster_ddl_note_applied(work.appended);
+	if (!work.is_exclusive)
+		give_right_back();
+	finish_steps(false);
+}
 
-	memset(&work, 0, sizeof(work));
-	work.context = context;
-	if (context != NULL)
-		MemoryContextReset(context);
+static void
+end_late(void)
+{
+	finish_steps(true);
+	kluster_await_others(work.appended);
 }
 
 /* Called after the end of the transaction, so it must not raise errors. */
 static void
-end_work(bool committed)
+end_safely(void (*end)(void))
 {
 	uint32 held = InterruptHoldoffCount;
-	MemoryContext caller = CurrentMemoryContext;
-	volatile uint64 appended = work.appended;
+	MemoryContext caller = MemoryContextSwitchTo(work.context);
 
 	PG_TRY();
 	{
-		if (!committed)
-			kluster_execute(kluster_metadata_connection(), "ROLLBACK", NULL);
-		/* The answer to COMMIT may have been lost, so the log is checked. */
-		if (!committed && appended != 0 && !kluster_store_has(work.token))
-			appended = 0;
-		kluster_fault("ddl_before_finish");
-		if (appended != 0)
-			finish_steps();
-		else
-			(void) take_back_steps(false);
-		if (committed && appended != 0)
-			kluster_ddl_note_applied(appended);
-		kluster_right_give_back();
-		kluster_ddl_wake_launcher();
-		if (committed && appended != 0)
-			await_others(appended);
+		end();
 	}
 	PG_CATCH();
 	{
 		ErrorData *error;
 
-		MemoryContextSwitchTo(caller);
+		MemoryContextSwitchTo(work.context);
 		error = CopyErrorData();
 		kluster_dismiss_error(held);
-		ereport(WARNING, (errmsg("the rest of this DDL on the shards is done with the next DDL statement: %s",
-								 error->message)));
-		kluster_right_give_back();
+		ereport(WARNING, (errmsg("the rest of this DDL on the shards is done later: %s", error->message)));
 	}
 	PG_END_TRY();
-	forget_work();
+	MemoryContextSwitchTo(caller);
+}
+
+bool
+kluster_work_end(bool committed)
+{
+	if (work.token == 0)
+		return true;
+	work.is_clean = work.steps == NIL && work.appended == 0;
+	end_safely(committed ? end_committed : end_rolled_back);
+	give_right_back();
+	kluster_ddl_wake_launcher();
+	return work.is_clean;
 }
 
 void
-kluster_work_end(bool committed)
+kluster_work_after_locks(void)
 {
-	if (work.locked)
-		end_work(committed);
+	MemoryContext context = work.context;
+
+	if (work.token == 0)
+		return;
+	if (work.is_committed)
+		end_safely(end_late);
+	memset(&work, 0, sizeof(work));
+	work.context = context;
+	MemoryContextReset(context);
 }
 
 void
@@ -666,7 +666,7 @@ kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, 
 	ListCell *cell;
 	bool abort = !committed;
 
-	if (!work.locked)
+	if (work.token == 0)
 		return;
 	kluster_end_steps_level(work.steps, GetCurrentTransactionNestLevel(), committed);
 	foreach(cell, work.entries)

@@ -5,35 +5,34 @@
  * MySQL commits every DDL statement at once, PostgreSQL only at the end of the transaction. The log and the
  * intents keep both consistent:
  *
- * 1. The first schema change of a transaction takes the definitions lock, a user lock on the metadata server.
- *    So only one transaction of the cluster changes definitions at a time. It first ends the work of a dead
- *    lock holder (see 5), and waits until this compute node has applied the whole log.
+ * 1. A schema change takes its locks on all compute nodes (cluster/locks/table_locks.h), and waits until this node has
+ *    applied the whole log. Transactions with other locks run at the same time (ddl_turn.h).
  * 2. Before a statement is sent to a shard, an intent is stored in the metadata database. It says how to undo
  *    the statement and which work is deferred to the commit. Then the statement is executed. Destructive
  *    statements are only stored as deferred work.
- * 3. Before PostgreSQL commits, one MySQL transaction appends the log entries and deletes the intents without
+ * 3. Before PostgreSQL commits, it takes the definitions lock, a user lock on the metadata server.
+ *    Then one MySQL transaction appends the log entries and deletes the intents without
  *    deferred work. Its COMMIT is the commit of the schema change. If the transaction has also written rows,
  *    its commit decision (commit_log.h) is part of the same MySQL transaction. The number of the log entry is
  *    stored in the PostgreSQL transaction together with the definition.
  * 4. After the commit the deferred work (DROP TABLE) is executed, and the remaining intents are deleted.
  *    After a rollback the executed statements are undone.
- * 5. A new lock holder finds the intents of a dead one. If the log has entries with their token, it executes
+ * 5. The locks of a dead transaction stay until a holder has ended its intents. If the log has their token, it executes
  *    the deferred work; otherwise it undoes the statements. Both can be repeated, because each statement
  *    writes the intent's mark into the comment of its table, and only a table with this mark is changed back.
  *
  * If the process dies:
  *
  * - before 2, or between the intent and its statement: the mark does not exist, so nothing is undone.
- * - between 2 and 3: the next lock holder undoes the statements. PostgreSQL has rolled back by itself.
+ * - between 2 and 3: a holder undoes the statements. PostgreSQL has rolled back by itself.
  * - between 3 and PostgreSQL's commit: the log has the definition. This compute node applies its own entry
  *   like the entries of others, because its stored number is lower. The client got no answer, or an error
  *   that says so.
- * - during 4: the next lock holder does the rest.
+ * - during 4: a holder does the rest.
  *
- * If the metadata server is replaced or its connection breaks before 3, the transaction takes the lock again
- * and continues. It fails if another transaction has had the lock meanwhile (ddl_right.h). If this happens
- * during the COMMIT of 3, the log shows whether it succeeded; if not, it is repeated. A new lock holder first
- * ends the statement that a former one may still be executing on a shard.
+ * Locks and intents are rows, which survive a failover of the metadata server. If it happens during 3, the transaction takes the
+ * definitions lock again (ddl_right.h), and the log shows whether its COMMIT succeeded; if not, it is repeated. A holder first
+ * ends the statement that the dead transaction may still be executing on a shard.
  */
 #ifndef KLUSTER_DDL_WORK_H
 #define KLUSTER_DDL_WORK_H
@@ -42,14 +41,17 @@
 
 #include "datatype/timestamp.h"
 
+#include "cluster/locks/lock.h"
 #include "remote/transactions/commit_log.h"
 #include "table/table_shape.h"
 
 /*
- * Takes the definitions lock and applies the log on this compute node. Has no effect if the transaction
- * already holds the lock.
+ * Takes the locks that all DDL needs, and applies the log on this compute node. Has no effect if the transaction has them.
  */
 extern void kluster_work_begin(void);
+
+/* The same with a `scope` that keeps other DDL out (ddl_turn.h; NULL: none). The caller applies the log. */
+extern void kluster_work_begin_with(KlusterLock *scope);
 
 /* Returns a mark for the comment of the next table that is created or altered. */
 extern char *kluster_work_mark(void);
@@ -153,8 +155,11 @@ extern uint64 kluster_work_token(void);
 /* Step 3 up to its COMMIT. Returns the open MySQL transaction; NULL if there is nothing for the log. */
 extern const KlusterLogTransaction *kluster_work_append(void);
 
-/* Step 4, which also releases the lock. Raises no error. */
-extern void kluster_work_end(bool committed);
+/* Step 4. Returns false if the tables must stay locked for a holder. Raises no error. */
+extern bool kluster_work_end(bool committed);
+
+/* The part of step 4 that needs no locks. Waits until the other compute nodes have applied the entries. Raises no error. */
+extern void kluster_work_after_locks(void);
 
 /* Gives the work of a subtransaction to its parent, or cancels it. */
 extern void kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, bool committed);

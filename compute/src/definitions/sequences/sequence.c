@@ -35,7 +35,9 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_replay.h"
 #include "base/ddl_settings.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
+#include "cluster/locks/table_locks.h"
 #include "base/elevation.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_block.h"
@@ -182,6 +184,16 @@ log_restart(Oid relid, const char *clause)
 	kluster_work_log(&entry);
 }
 
+/* Another compute node could not apply the restart while a transaction there has one of its own. */
+static void
+claim_sequence(Oid relid)
+{
+	kluster_work_begin();
+	if (kluster_take_locks(
+			list_make1(kluster_relation_name_lock(get_rel_namespace(relid), get_rel_name(relid))), false))
+		(void) kluster_catch_up();
+}
+
 static void
 set_value(Oid relid, int64 value, bool called)
 {
@@ -196,7 +208,7 @@ set_value(Oid relid, int64 value, bool called)
 		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 						errmsg("permission denied for sequence %s", get_rel_name(relid))));
 	PreventCommandIfReadOnly("setval()");
-	kluster_work_begin();
+	claim_sequence(relid);
 	lock_sequence(relid, ExclusiveLock);
 	sequence = kluster_read_sequence(relid);
 	/* The block is discarded first, so that no value can be used twice after an error below. */

@@ -134,7 +134,8 @@ kluster_forbid_cache(Oid relid)
 void
 kluster_note_creation(Oid relid)
 {
-	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	/* CREATE INDEX CONCURRENTLY has several transactions. */
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
 
 	noted = lappend_oid(noted, relid);
 	MemoryContextSwitchTo(caller);
@@ -143,16 +144,17 @@ kluster_note_creation(Oid relid)
 void
 kluster_forget_creations(void)
 {
+	list_free(noted);
 	noted = NIL;
 }
 
 void
 kluster_sequences_defined(void)
 {
-	List *created = noted;
+	List *created = list_copy(noted);
 	ListCell *cell;
 
-	noted = NIL;
+	kluster_forget_creations();
 	if (created == NIL)
 		return;
 	CommandCounterIncrement();

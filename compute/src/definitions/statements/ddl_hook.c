@@ -10,6 +10,7 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "commands/defrem.h"
 #include "commands/extension.h"
 #include "foreign/foreign.h"
@@ -17,23 +18,26 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/plannodes.h"
+#include "storage/lmgr.h"
 #include "tcop/cmdtag.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "cluster/locks/table_locks.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/statements/ddl_matview.h"
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_create.h"
+#include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_database.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_drop.h"
@@ -170,9 +174,14 @@ track_schema(const char *schema)
 	Oid namespace = get_namespace_oid(schema, true);
 	ListCell *cell;
 
-	if (OidIsValid(namespace))
-		foreach(cell, kluster_sharded_tables_of(namespace))
-			kluster_track_change(lfirst_oid(cell));
+	if (!OidIsValid(namespace) || !object_ownercheck(NamespaceRelationId, namespace, GetUserId()))
+		return;
+	foreach(cell, kluster_sharded_tables_of(namespace))
+	{
+		/* PostgreSQL needs no such lock, but the table gets another name on its shard. */
+		LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+		kluster_track_change(lfirst_oid(cell));
+	}
 }
 
 static void define_policy(const Call *call, const RangeVar *table);
@@ -683,7 +692,7 @@ log_entry(KlusterLogEntry *entry, const PlannedStmt *written, const char *source
 	kluster_work_log(entry);
 }
 
-/* Executes the statement; the outermost one takes the definitions lock before and is logged afterwards. */
+/* Executes the statement; the outermost one takes its locks in the cluster before and is logged afterwards. */
 static void
 define_and_log(const Call *call)
 {
@@ -708,16 +717,12 @@ define_and_log(const Call *call)
 		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
-		kluster_work_begin();
-		/*
-		 * While this transaction waited for the previous definition, objects may have been renamed and
-		 * permissions may have changed. The previous transaction releases this lock last, after the
-		 * definitions lock.
-		 */
-		kluster_lock_applying();
-		AcceptInvalidationMessages();
+		kluster_claim(call->planned->utilityStmt);
+		/* Permissions may have changed while it has waited. */
 		check_rights(call);
 	}
+	if (outermost)
+		kluster_begin_dependencies(call->planned->utilityStmt);
 	kluster_track_begin();
 	depth++;
 	current = call;
@@ -725,12 +730,17 @@ define_and_log(const Call *call)
 	{
 		define(call, &entry);
 		kluster_sequences_defined();
+		if (outermost)
+			kluster_lock_dependencies();
+		kluster_spread_locks();
 	}
 	PG_CATCH();
 	{
 		depth--;
 		current = outer;
 		kluster_track_end(true);
+		if (outermost)
+			kluster_forget_dependents();
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -764,20 +774,33 @@ define_for_events(const void *call)
 	return defined;
 }
 
+bool
+kluster_is_defining(void)
+{
+	return depth > 0;
+}
+
 static void
 lock_tables(Call *call)
 {
-	LockStmt *rest = kluster_lock_tables(castNode(LockStmt, call->planned->utilityStmt),
-										 call->context == PROCESS_UTILITY_TOPLEVEL);
+	LockStmt *statement = castNode(LockStmt, call->planned->utilityStmt);
+	LockStmt *rest = kluster_lock_tables(statement, call->context == PROCESS_UTILITY_TOPLEVEL);
 
 	if (rest == NULL)
-	{
 		complete(call, CMDTAG_LOCK_TABLE, 0);
-		return;
+	else
+	{
+		call->planned = copyObject(call->planned);
+		call->planned->utilityStmt = (Node *) rest;
+		pass_on(call);
 	}
-	call->planned = copyObject(call->planned);
-	call->planned->utilityStmt = (Node *) rest;
-	pass_on(call);
+	/* The relations that PostgreSQL has locked itself. */
+	if (statement->mode < ShareUpdateExclusiveLock)
+		return;
+	if (statement->nowait)
+		kluster_spread_locks_at_once();
+	else
+		kluster_spread_locks();
 }
 
 static void
@@ -815,6 +838,7 @@ handle_rows(Call *call)
 	if (IsA(statement, TruncateStmt))
 	{
 		kluster_check_truncate(castNode(TruncateStmt, statement));
+		kluster_claim_truncated(castNode(TruncateStmt, statement));
 		pass_on(call);
 		if (castNode(TruncateStmt, statement)->restart_seqs)
 			kluster_identities_restarted(castNode(TruncateStmt, statement)->relations);

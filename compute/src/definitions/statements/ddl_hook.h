@@ -14,4 +14,7 @@ extern void kluster_process_utility(PlannedStmt *planned, const char *source, bo
 									QueryEnvironment *environment, DestReceiver *destination,
 									QueryCompletion *completion, ProcessUtility_hook_type next);
 
+/* Is a statement running that concerns the whole cluster? */
+extern bool kluster_is_defining(void);
+
 #endif

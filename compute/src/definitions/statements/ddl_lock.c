@@ -16,6 +16,10 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/ddl_settings.h"
+#include "cluster/locks/table_locks.h"
+#include "cluster/members/members.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/statements/ddl_lock.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
@@ -28,19 +32,17 @@ typedef struct Locking
 	List *views; /* around the table */
 } Locking;
 
+/* During an update of the cluster. */
 static void
-check_mode(Oid relid, LOCKMODE mode)
+check_mode(LOCKMODE mode)
 {
-	if (mode < ShareUpdateExclusiveLock || kluster_topology()->comp_count <= 1)
+	if (mode < ShareUpdateExclusiveLock || kluster_topology()->comp_count <= 1 ||
+		(kluster_has_members() && !kluster_store_has_earlier_nodes()))
 		return;
-	ereport(
-		ERROR,
-		(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-		 errmsg(
-			 "LOCK TABLE is not supported for sharded table \"%s\" in a cluster with several compute nodes",
-			 get_rel_name(relid)),
-		 errdetail("Sessions of other compute nodes would not wait for this lock."),
-		 errhint("Lock rows with SELECT ... FOR UPDATE, or use the isolation level SERIALIZABLE.")));
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("LOCK TABLE in this mode is not supported until the whole cluster is updated"),
+					errdetail("Sessions of other compute nodes would not wait for this lock."),
+					errhint("Update the manager, and restart all compute nodes.")));
 }
 
 static void
@@ -73,13 +75,18 @@ lock_one(Oid relid, const Locking *locking)
 static void
 lock_table(Oid relid, bool inherits, const Locking *locking)
 {
+	List *tables;
+	List *locks = NIL;
 	ListCell *cell;
 
 	check_allowed(relid, locking);
-	lock_one(relid, locking);
-	foreach(cell, inherits ? find_all_inheritors(relid, NoLock, NULL) : NIL)
-		if (lfirst_oid(cell) != relid)
-			lock_one(lfirst_oid(cell), locking);
+	tables = inherits ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid);
+	if (locking->mode >= ShareUpdateExclusiveLock && !kluster_local_ddl)
+		foreach(cell, tables)
+			locks = lappend(locks, kluster_relation_lock(lfirst_oid(cell), locking->mode));
+	(void) kluster_take_locks(locks, locking->nowait);
+	foreach(cell, tables)
+		lock_one(lfirst_oid(cell), locking);
 }
 
 static void lock_view(Oid relid, const Locking *around);
@@ -102,10 +109,7 @@ lock_tables_in(Node *node, void *locking)
 		if (entry->relkind == RELKIND_VIEW)
 			lock_view(entry->relid, locking);
 		else if (entry->relkind == RELKIND_FOREIGN_TABLE && kluster_is_sharded(entry->relid))
-		{
-			check_mode(entry->relid, ((Locking *) locking)->mode);
 			lock_table(entry->relid, entry->inh, locking);
-		}
 	}
 	return query_tree_walker(castNode(Query, node), lock_tables_in, locking, QTW_IGNORE_JOINALIASES);
 }
@@ -128,15 +132,20 @@ lock_view(Oid relid, const Locking *around)
 	table_close(view, NoLock);
 }
 
-/* A partitioned table is locked by PostgreSQL, together with its partitions. */
-static void
-check_partitions(Oid relid, LOCKMODE mode)
+/* The name may belong to another table after the wait. Returns false if it is not that of a table on shards. */
+static bool
+lock_by_name(const RangeVar *name, const Locking *locking)
 {
-	ListCell *cell;
+	Oid locked = InvalidOid;
 
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
-		if (kluster_is_sharded(lfirst_oid(cell)))
-			check_mode(lfirst_oid(cell), mode);
+	for (Oid relid; (relid = RangeVarGetRelid(name, NoLock, true)) != locked; locked = relid)
+	{
+		if (!OidIsValid(relid) ||
+			!(kluster_is_sharded(relid) || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE))
+			return false;
+		lock_table(relid, name->inh, locking);
+	}
+	return OidIsValid(locked);
 }
 
 LockStmt *
@@ -147,23 +156,19 @@ kluster_lock_tables(LockStmt *statement, bool is_top_level)
 	ListCell *cell;
 
 	RequireTransactionBlock(is_top_level, "LOCK TABLE");
+	check_mode(statement->mode);
 	rest->relations = NIL;
 	foreach(cell, statement->relations)
 	{
 		RangeVar *name = lfirst_node(RangeVar, cell);
-		Oid relid = RangeVarGetRelid(name, NoLock, true);
+		Oid relid;
 
-		if (OidIsValid(relid) && kluster_is_sharded(relid))
-		{
-			check_mode(relid, statement->mode);
-			lock_table(relid, name->inh, &locking);
+		if (lock_by_name(name, &locking))
 			continue;
-		}
 		rest->relations = lappend(rest->relations, name);
+		relid = RangeVarGetRelid(name, NoLock, true);
 		if (OidIsValid(relid) && get_rel_relkind(relid) == RELKIND_VIEW)
 			lock_view(relid, &locking);
-		else if (OidIsValid(relid))
-			check_partitions(relid, statement->mode);
 	}
 	return rest->relations == NIL ? NULL : rest;
 }

@@ -57,7 +57,8 @@ kluster_track_begin(void)
 	if (depth++ > 0)
 		return;
 	kluster_track_forget();
-	context = AllocSetContextCreate(TopTransactionContext, "kluster statement", ALLOCSET_SMALL_SIZES);
+	/* Not below the transaction, because CREATE INDEX CONCURRENTLY has several. */
+	context = AllocSetContextCreate(CurrentMemoryContext, "kluster statement", ALLOCSET_SMALL_SIZES);
 }
 
 static bool

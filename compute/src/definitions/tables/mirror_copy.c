@@ -14,7 +14,11 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "cluster/members/members.h"
+#include "definitions/log/ddl_store.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
+#include "storage/lmgr.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "base/quote.h"
@@ -63,7 +67,8 @@ Datum
 kluster_hold_definitions(PG_FUNCTION_ARGS)
 {
 	require_superuser();
-	kluster_work_begin();
+	kluster_work_begin_with(kluster_cluster_scope());
+	(void) kluster_catch_up();
 	PG_RETURN_VOID();
 }
 
@@ -346,7 +351,10 @@ kluster_copy_mirrored(PG_FUNCTION_ARGS)
 		PG_RETURN_NULL();
 	relation = PG_GETARG_OID(0);
 	to = (uint32) PG_GETARG_INT64(1);
-	kluster_work_begin();
+	/* Only for compute nodes of earlier versions, whose DDL does not wait for the lock on the table. */
+	if (!kluster_has_members() || kluster_store_has_earlier_nodes())
+		kluster_work_begin();
+	LockRelationOid(relation, RowExclusiveLock);
 	/* The table was dropped in the meantime. */
 	if (get_rel_relkind(relation) != RELKIND_FOREIGN_TABLE)
 		PG_RETURN_NULL();

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include <mysqld_error.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -16,6 +17,7 @@
 #include "base/settings.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/fence.h"
 #include "remote/connections/tls.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -205,6 +207,42 @@ connect_now(KlusterConnection *connection)
 	connection->number = ++connections_made;
 }
 
+/* Reads the fence from the answer to the greeting. Returns false after an error. */
+static bool
+read_fence(KlusterConnection *connection)
+{
+	KlusterOutcome outcome = {connection->query_failed, NULL};
+
+	if (connection->mysql == NULL ||
+		!kluster_finish_step(connection, kluster_suspended_step(connection), &outcome, 0) ||
+		!kluster_advance_to_rows(connection, &outcome, 0))
+		return false;
+	if (connection->rows == NULL)
+		return true;
+	kluster_start_step(connection, KLUSTER_STEP_FETCH, &outcome);
+	if (!kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0))
+		return false;
+	if (outcome.row != NULL)
+		connection->fence = strtoull(outcome.row[0], NULL, 10);
+	else
+		kluster_release_rows(connection);
+	return kluster_skip_reply(connection, 0);
+}
+
+static void
+greet(KlusterConnection *connection)
+{
+	char *sql = connection->key.purpose == KLUSTER_ANY
+					? SESSION_SETTINGS
+					: psprintf(SESSION_SETTINGS "; %s", kluster_greeting_text(connection));
+
+	connection->fence = 0;
+	kluster_send(connection, sql, 0);
+	if (!read_fence(connection) && kluster_error_code(connection) != ER_NO_SUCH_TABLE &&
+		kluster_error_code(connection) != ER_BAD_DB_ERROR)
+		kluster_raise(connection, sql);
+}
+
 static void
 open_connection(KlusterConnection *connection)
 {
@@ -213,8 +251,7 @@ open_connection(KlusterConnection *connection)
 	PG_TRY();
 	{
 		connect_now(connection);
-		if (!kluster_try_execute(connection, SESSION_SETTINGS, 0))
-			kluster_raise(connection, SESSION_SETTINGS);
+		greet(connection);
 	}
 	PG_CATCH();
 	{
@@ -259,8 +296,8 @@ try_reopen(KlusterConnection *connection)
 	return failure;
 }
 
-void
-kluster_make_ready(KlusterConnection *connection)
+static void
+make_open(KlusterConnection *connection)
 {
 	TimestampTz until;
 
@@ -287,13 +324,21 @@ kluster_make_ready(KlusterConnection *connection)
 	}
 }
 
+void
+kluster_make_ready(KlusterConnection *connection)
+{
+	make_open(connection);
+	kluster_pass_fence(connection);
+}
+
 KlusterConnection *
 kluster_reach(KlusterPurpose purpose, uint32 shard)
 {
 	KlusterConnection *connection = kluster_cached_connection(purpose, shard);
 
 	if (!connection->begun)
-		kluster_make_ready(connection);
+		make_open(connection);
+	kluster_pass_fence(connection);
 	return connection;
 }
 

@@ -63,6 +63,7 @@ struct KlusterConnection
 	int wait_events;		/* what wait_set waits for at the socket */
 	uint64 number;			/* of the connections that this backend has made; 0: none yet */
 	uint64 version;			/* of the topology when it was last compared */
+	uint64 fence;			/* of this compute node on the shard, when it was opened (fence.h) */
 	int lock_seconds;		/* the lock_timeout that the session on the server has; 0: none */
 	int patience;  /* in ms; if not 0, a longer wait or any failure ends the attempt to use the server */
 	bool given_up; /* dropped because the server was replaced, and did not answer */

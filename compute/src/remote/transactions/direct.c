@@ -10,6 +10,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 
+#include "remote/connections/fence.h"
 #include "remote/connections/footprint.h"
 #include "remote/transactions/isolation.h"
 
@@ -105,8 +106,18 @@ Datum
 kluster_direct_query(PG_FUNCTION_ARGS)
 {
 	require_superuser();
-	return_rows(fcinfo, kluster_connection(shard_argument(PG_GETARG_INT64(0)), KLUSTER_READ),
-				PG_GETARG_TEXT_PP(1));
+	/* It needs no definitions, and shows why a compute node cannot catch up. */
+	kluster_ignores_fence = true;
+	PG_TRY();
+	{
+		return_rows(fcinfo, kluster_connection(shard_argument(PG_GETARG_INT64(0)), KLUSTER_READ),
+					PG_GETARG_TEXT_PP(1));
+	}
+	PG_FINALLY();
+	{
+		kluster_ignores_fence = false;
+	}
+	PG_END_TRY();
 	return (Datum) 0;
 }
 

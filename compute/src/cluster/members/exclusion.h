@@ -1,0 +1,12 @@
+/*
+ * exclusion.h: takes the shards away from another compute node.
+ */
+#ifndef KLUSTER_MEMBER_EXCLUSION_H
+#define KLUSTER_MEMBER_EXCLUSION_H
+
+#include "postgres.h"
+
+/* Raises the node's fence on every shard, ends its connections, and waits until its transactions have ended. */
+extern void kluster_exclude(uint32 comp_id, uint64 fence);
+
+#endif

@@ -1,0 +1,179 @@
+/*
+ * ddl_dependencies.c: locks the objects on which new definitions depend (see ddl_dependencies.h).
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/transam.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/objectaddress.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_depend.h"
+#include "commands/extension.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "storage/lmgr.h"
+#include "utils/fmgroids.h"
+#include "utils/memutils.h"
+
+#include "base/compat.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/statements/ddl_dependencies.h"
+
+/* Of ObjectAddress, in `context`; that is NULL outside of a statement. */
+static List *dependents = NIL;
+static MemoryContext context = NULL;
+
+static void
+lock_exclusively(ObjectType type, Node *object)
+{
+	Relation relation;
+	ObjectAddress address = get_object_address(type, object, &relation, AccessShareLock, true);
+
+	/* Otherwise PostgreSQL is going to refuse the statement. */
+	if (OidIsValid(address.objectId) && object_ownercheck(address.classId, address.objectId, GetUserId()))
+		LockDatabaseObject(address.classId, address.objectId, 0, AccessExclusiveLock);
+}
+
+static void
+lock_type(Node *names)
+{
+	lock_exclusively(OBJECT_TYPE, (Node *) makeTypeNameFromNameList(castNode(List, names)));
+}
+
+static bool
+is_type(ObjectType type)
+{
+	return type == OBJECT_TYPE || type == OBJECT_DOMAIN;
+}
+
+static void
+lock_revoked(const GrantStmt *statement)
+{
+	ObjectType type = statement->objtype;
+	ListCell *cell;
+
+	if (statement->is_grant || statement->targtype != ACL_TARGET_OBJECT)
+		return;
+	foreach(cell, statement->objects)
+		if (is_type(type))
+			lock_type(lfirst(cell));
+		else if (type == OBJECT_FUNCTION || type == OBJECT_PROCEDURE || type == OBJECT_ROUTINE)
+			lock_exclusively(type, lfirst(cell));
+}
+
+void
+kluster_begin_dependencies(Node *statement)
+{
+	if (IsA(statement, RenameStmt) && is_type(castNode(RenameStmt, statement)->renameType))
+		lock_type(castNode(RenameStmt, statement)->object);
+	else if (IsA(statement, AlterObjectSchemaStmt) &&
+			 is_type(castNode(AlterObjectSchemaStmt, statement)->objectType))
+		lock_type(castNode(AlterObjectSchemaStmt, statement)->object);
+	else if (IsA(statement, AlterDomainStmt))
+		lock_type((Node *) castNode(AlterDomainStmt, statement)->typeName);
+	else if (IsA(statement, AlterEnumStmt) && castNode(AlterEnumStmt, statement)->oldVal != NULL)
+		lock_type((Node *) castNode(AlterEnumStmt, statement)->typeName);
+	else if (IsA(statement, GrantStmt))
+		lock_revoked(castNode(GrantStmt, statement));
+	/* Not below the transaction, because CREATE INDEX CONCURRENTLY has several. */
+	kluster_forget_dependents();
+	context = AllocSetContextCreate(TopMemoryContext, "kluster dependents", ALLOCSET_SMALL_SIZES);
+}
+
+void
+kluster_forget_dependents(void)
+{
+	if (context != NULL)
+		MemoryContextDelete(context);
+	context = NULL;
+	dependents = NIL;
+}
+
+void
+kluster_note_dependent(Oid class, Oid object, int column)
+{
+	MemoryContext caller;
+	ObjectAddress *address;
+
+	/* The objects of an extension depend on each other. */
+	if (context == NULL || creating_extension)
+		return;
+	caller = MemoryContextSwitchTo(context);
+	address = palloc(sizeof(ObjectAddress));
+	ObjectAddressSubSet(*address, class, object, column);
+	dependents = lappend(dependents, address);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+lock_referenced(Oid class, Oid object)
+{
+	ObjectAddress address = {.classId = class, .objectId = object};
+	LOCKTAG tag;
+	char *before;
+	char *after;
+
+	if (class == RelationRelationId)
+		SET_LOCKTAG_RELATION(tag, MyDatabaseId, object);
+	else
+		SET_LOCKTAG_OBJECT(tag, MyDatabaseId, class, object, 0);
+	if (kluster_holds_tag(&tag, AccessShareLock) || kluster_holds_tag(&tag, AccessExclusiveLock))
+		return;
+	before = getObjectIdentity(&address, true);
+	if (class == RelationRelationId)
+		LockRelationOid(object, AccessShareLock);
+	else
+		LockDatabaseObject(class, object, 0, AccessShareLock);
+	after = getObjectIdentity(&address, true);
+	if (!kluster_replaying() && (before == NULL || after == NULL || strcmp(before, after) != 0))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access due to concurrent DDL"),
+						errdetail("Another transaction has dropped or renamed %s.",
+								  before != NULL ? before : "an object"),
+						errhint("Run the transaction again.")));
+}
+
+static void
+lock_for(Relation catalog, const ObjectAddress *dependent)
+{
+	/* PostgreSQL reports a default by its column. */
+	Oid object = dependent->classId == AttrDefaultRelationId
+					 ? GetAttrDefaultOid(dependent->objectId, (AttrNumber) dependent->objectSubId)
+					 : dependent->objectId;
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple row;
+
+	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(dependent->classId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object));
+	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, lengthof(keys), keys);
+	while ((row = systable_getnext(scan)) != NULL)
+	{
+		Form_pg_depend dependency = (Form_pg_depend) GETSTRUCT(row);
+
+		if (dependency->deptype == DEPENDENCY_NORMAL && dependency->refobjid >= FirstNormalObjectId &&
+			TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
+			lock_referenced(dependency->refclassid, dependency->refobjid);
+	}
+	systable_endscan(scan);
+}
+
+void
+kluster_lock_dependencies(void)
+{
+	Relation catalog;
+	ListCell *cell;
+
+	CommandCounterIncrement();
+	catalog = table_open(DependRelationId, AccessShareLock);
+	foreach(cell, dependents)
+		lock_for(catalog, lfirst(cell));
+	table_close(catalog, AccessShareLock);
+	kluster_forget_dependents();
+}

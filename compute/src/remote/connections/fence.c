@@ -1,0 +1,223 @@
+/*
+ * fence.c: keeps a compute node away from the shards until it is in step (see fence.h).
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "port/atomics.h"
+#include "storage/ipc.h"
+#include "storage/shmem.h"
+#include "utils/timestamp.h"
+
+#include "base/settings.h"
+#include "base/shared_memory.h"
+#include "remote/connections/fence.h"
+#include "topology/topology.h"
+
+#define FENCES "kunlun_sysdb.kluster_fences"
+
+/* In ms, between checks while a session waits. */
+#define PAUSE_MILLISECONDS 5
+
+/* In ms; a node needs this time to catch up even if sessions do not wait for failovers. */
+#define LEAST_MILLISECONDS 5000
+
+typedef struct Shared
+{
+	pg_atomic_uint64 requests;
+	pg_atomic_uint64 served; /* requests; 0: never in step since the start */
+	pg_atomic_uint64 met;	 /* fences */
+	pg_atomic_uint64 cleared;
+	volatile bool is_cut_off;
+	Latch *volatile worker; /* NULL: not running */
+} Shared;
+
+bool kluster_ignores_fence = false;
+
+static Shared *shared = NULL;
+
+static void
+begin(void)
+{
+	bool found;
+
+	shared = ShmemInitStruct("kluster fence", sizeof(Shared), &found);
+	if (found)
+		return;
+	memset(shared, 0, sizeof(Shared));
+	pg_atomic_init_u64(&shared->requests, 1);
+	pg_atomic_init_u64(&shared->served, 0);
+	pg_atomic_init_u64(&shared->met, 0);
+	pg_atomic_init_u64(&shared->cleared, 0);
+}
+
+void
+kluster_fence_init(void)
+{
+	kluster_share(sizeof(Shared), NULL, begin);
+}
+
+char *
+kluster_session_mark(uint32 comp_id, const char *session)
+{
+	return psprintf("CONCAT('kluster node %u session ', %s)", comp_id, session);
+}
+
+char *
+kluster_fence_text(uint32 comp_id, uint64 fence)
+{
+	return psprintf("CREATE TABLE IF NOT EXISTS " FENCES
+					" (comp_id int unsigned NOT NULL PRIMARY KEY, fence bigint unsigned NOT NULL);"
+					" INSERT INTO " FENCES " VALUES (%u, " UINT64_FORMAT
+					") ON DUPLICATE KEY UPDATE fence = GREATEST(fence, " UINT64_FORMAT ")",
+					comp_id, fence, fence);
+}
+
+static bool
+leads_to_shard(const KlusterConnection *connection)
+{
+	return connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_DDL;
+}
+
+char *
+kluster_greeting_text(const KlusterConnection *connection)
+{
+	uint32 own = kluster_topology()->comp_id;
+	char *mark = psprintf("DO GET_LOCK(%s, 0)", kluster_session_mark(own, "CONNECTION_ID()"));
+
+	return leads_to_shard(connection)
+			   ? psprintf("%s; SELECT fence FROM " FENCES " WHERE comp_id = %u", mark, own)
+			   : mark;
+}
+
+bool
+kluster_is_in_step(void)
+{
+	return pg_atomic_read_u64(&shared->served) == pg_atomic_read_u64(&shared->requests);
+}
+
+void
+kluster_wake_member_worker(void)
+{
+	Latch *worker = shared->worker;
+
+	if (worker != NULL)
+		SetLatch(worker);
+}
+
+void
+kluster_fall_behind(void)
+{
+	(void) pg_atomic_fetch_add_u64(&shared->requests, 1);
+	kluster_wake_member_worker();
+}
+
+static void
+raise_to(pg_atomic_uint64 *number, uint64 value)
+{
+	uint64 before = pg_atomic_read_u64(number);
+
+	while (before < value && !pg_atomic_compare_exchange_u64(number, &before, value))
+		;
+}
+
+static bool
+is_fenced(const KlusterConnection *connection)
+{
+	return connection->fence > pg_atomic_read_u64(&shared->cleared);
+}
+
+/* The only compute node lets its superusers work if it starts while the metadata server is down. */
+static bool
+needs_nobody(void)
+{
+	const KlusterTopology *topology = kluster_topology();
+
+	return topology->metadata_host == NULL ||
+		   (shared->is_cut_off && topology->comp_count <= 1 && pg_atomic_read_u64(&shared->served) == 0);
+}
+
+static void
+refuse(void)
+{
+	ereport(ERROR, (errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					errmsg("this compute node cannot use tables until it has caught up with the cluster"),
+					shared->is_cut_off
+						? errdetail("It cannot reach the metadata server.")
+						: errdetail("It lacks DDL or locks of other sessions. See kluster.ddl_failure()."),
+					errhint("Try again later, or connect to another compute node.")));
+}
+
+void
+kluster_pass_fence(const KlusterConnection *connection)
+{
+	TimestampTz since;
+
+	if (likely(kluster_is_in_step() && !is_fenced(connection)) || !leads_to_shard(connection))
+		return;
+	/* The background workers are those who catch up. */
+	if (MyProcPort == NULL || kluster_ignores_fence)
+		return;
+	if (is_fenced(connection))
+	{
+		raise_to(&shared->met, connection->fence);
+		kluster_fall_behind();
+	}
+	/* An ending transaction cannot wait. Others undo its DDL if they have gone on without this node. */
+	if (!IsTransactionState() || !INTERRUPTS_CAN_BE_PROCESSED())
+	{
+		if (connection->key.purpose == KLUSTER_DDL && is_fenced(connection))
+			refuse();
+		return;
+	}
+	since = GetCurrentTimestamp();
+	while ((!kluster_is_in_step() || is_fenced(connection)) && !needs_nobody())
+	{
+		if (TimestampDifferenceExceeds(since, GetCurrentTimestamp(),
+									   Max(kluster_failover_timeout * 1000, LEAST_MILLISECONDS)))
+			refuse();
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PAUSE_MILLISECONDS,
+						 PG_WAIT_EXTENSION);
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+KlusterArrears
+kluster_arrears(void)
+{
+	KlusterArrears arrears = {.requests = pg_atomic_read_u64(&shared->requests)};
+
+	/* A session raises the fence before it makes its request. */
+	pg_read_barrier();
+	arrears.fence = pg_atomic_read_u64(&shared->met);
+	return arrears;
+}
+
+void
+kluster_note_caught_up(KlusterArrears arrears)
+{
+	raise_to(&shared->cleared, arrears.fence);
+	raise_to(&shared->served, arrears.requests);
+}
+
+void
+kluster_note_contact(bool has_contact)
+{
+	shared->is_cut_off = !has_contact;
+}
+
+static void
+forget_worker(int code, Datum argument)
+{
+	shared->worker = NULL;
+}
+
+void
+kluster_register_member_worker(void)
+{
+	before_shmem_exit(forget_worker, (Datum) 0);
+	shared->worker = MyLatch;
+}
