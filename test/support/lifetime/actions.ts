@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../src/core/json.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import type { Life } from './life.ts';
+import { migrateBesideWrites } from './migration.ts';
 import { layouts, nameOf, type Table } from './tables.ts';
 
 /** Something that happens to a cluster while the writer runs. It returns at once if it is not possible now. */
@@ -177,9 +178,12 @@ const ddl: Action = async (life) => {
     await life.writer.between(() => change(life, life.random.pick(life.tables)));
 };
 
+const migration: Action = (life) => life.writer.between(() => migrateBesideWrites(life));
+
 /** A new feature joins the lifetime test with a line here. */
 export const actions = {
   ddl,
+  migration,
   move,
   moveBack,
   split,

@@ -152,6 +152,13 @@ export class Life {
     if (typeof pid === 'number') process.kill(pid, 'SIGKILL');
   }
 
+  /** The process id of a compute node, by its place in the cluster. */
+  async computeProcess(index: number): Promise<number> {
+    const id = (await this.#probe.cluster(this.cluster)).comps[index]?.id;
+    const { comps } = await this.#installation.client.cluster(String(this.cluster));
+    return comps.find((comp) => comp.comp_id === id)?.pid ?? expect.fail('the compute node does not run');
+  }
+
   /** Waits until nothing is left to repair, compares the cluster with PostgreSQL, and remembers this moment. */
   async check(name: string): Promise<void> {
     await expectHealthy(this.#installation.client, healMs, isIdle);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Client } from 'pg';
+import type { Client, ClientConfig } from 'pg';
 import { expect } from 'vitest';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
@@ -27,6 +27,7 @@ const firstTables = 5;
 const columnsOfEach = 12;
 /** The number of shards does not change while these run, so a moment in their middle can be restored too. */
 const withMiddle: ReadonlySet<ActionName> = new Set(['move', 'backup', 'switchover']);
+const withoutJob: ReadonlySet<ActionName> = new Set(['ddl', 'migration', 'failover']);
 
 /** An installation and a plain PostgreSQL, in which clusters live one after the other. */
 export class Lifetimes {
@@ -59,9 +60,10 @@ export class Lifetimes {
     const { haMode, seed } = lifetime;
     const nodes = haMode === 'no_rep' ? '1' : '3';
     const cluster = await this.#createCluster({ ha_mode: haMode, nodes, shards: '2', comps: '2' });
-    const twins = new Twins(await this.#plainDatabase(`seed_${String(seed)}`), await this.#sessions(cluster));
+    const twins = new Twins(await this.#plainDatabase(`seed_${String(seed)}`), await this.#addresses(cluster));
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
     try {
+      await twins.reconnect();
       await begin(life);
       for (const name of actionsOf(life, lifetime)) await act(life, name);
     } finally {
@@ -82,7 +84,8 @@ export class Lifetimes {
     const target = await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards, comps: '1' });
     const paras = { src_cluster_id: cluster, dst_cluster_id: target, restore_time: time };
     await runJob(this.#installation, { jobType: 'cluster_restore', paras });
-    for (const session of await this.#sessions(target)) {
+    for (const address of await this.#addresses(target)) {
+      const session = await connect(address);
       try {
         expect(await contentOf(session), `the restore to the moment ${name}`).toEqual(content);
         for (const table of tables) await expectNewSerial(session, nameOf(table));
@@ -105,12 +108,10 @@ export class Lifetimes {
   }
 
   /** One for each compute node. */
-  async #sessions(cluster: number): Promise<readonly Client[]> {
+  async #addresses(cluster: number): Promise<readonly ClientConfig[]> {
     const account = await this.#probe.account(cluster, 'compute_superuser');
     const { comps } = await this.#probe.cluster(cluster);
-    return Promise.all(
-      comps.map(({ hostaddr: host, port }) => connect({ host, port, ...account, database: 'postgres' })),
-    );
+    return comps.map(({ hostaddr: host, port }) => ({ host, port, ...account, database: 'postgres' }));
   }
 
   async #plainDatabase(database: string): Promise<Client> {
@@ -166,7 +167,7 @@ async function act(life: Life, name: ActionName): Promise<void> {
   } finally {
     clearTimeout(middle);
   }
-  if (life.jobs > before || name === 'ddl' || name === 'failover') await life.check(name);
+  if (life.jobs > before || withoutJob.has(name)) await life.check(name);
 }
 
 /** A restored sequence returns no value twice. */

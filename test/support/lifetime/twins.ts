@@ -46,13 +46,25 @@ const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P)/.test
 /** A cluster, and a plain PostgreSQL that gets the same statements. Its methods must not run at the same time. */
 export class Twins {
   readonly plain: Client;
-  readonly #nodes: readonly Client[];
+  readonly #addresses: readonly ClientConfig[];
+  #nodes: readonly Client[] = [];
   #turn = 0;
   #transactions = 0;
 
-  constructor(plain: Client, nodes: readonly Client[]) {
+  /** Call `reconnect` before anything else. */
+  constructor(plain: Client, addresses: readonly ClientConfig[]) {
     this.plain = plain;
-    this.#nodes = nodes;
+    this.#addresses = addresses;
+  }
+
+  /** A further session on a compute node, which the caller closes. */
+  connect(node: number): Promise<Client> {
+    return connect(this.#addresses[node] ?? expect.fail('there is no such compute node'));
+  }
+
+  async reconnect(): Promise<void> {
+    await Promise.allSettled(this.#nodes.map((session) => session.end()));
+    this.#nodes = await Promise.all(this.#addresses.map((address) => connect(address)));
   }
 
   /** The compute nodes take turns. */
