@@ -34,10 +34,6 @@ const differences: readonly Difference[] = [
     sign: /foreign key .* is of type double precision/u,
   },
   { text: 'The `CACHE` of a sequence is always 1.', sign: /IdentityReflectionTest::test_reflect_identity$/u },
-  {
-    text: 'Only one transaction of a cluster can run DDL or `setval()` at a time, also in different databases. Django does this when a test loads fixtures into two databases.',
-    sign: /^multiple_database\.tests\.FixtureTestCase$/u,
-  },
 ];
 
 /** Undefined if no known difference explains the failure. */

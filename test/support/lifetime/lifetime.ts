@@ -60,7 +60,10 @@ export class Lifetimes {
     const { haMode, seed } = lifetime;
     const nodes = haMode === 'no_rep' ? '1' : '3';
     const cluster = await this.#createCluster({ ha_mode: haMode, nodes, shards: '2', comps: '2' });
-    const twins = new Twins(await this.#plainDatabase(`seed_${String(seed)}`), await this.#addresses(cluster));
+    const twins = new Twins(
+      await this.#plainDatabase(`seed_${String(seed)}`),
+      await this.#addresses(cluster),
+    );
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
     try {
       await twins.reconnect();

@@ -93,7 +93,8 @@ export async function migrateBesideWrites(life: Life): Promise<void> {
   const definer = random.between(0, 1);
   const migrator = new Application(() => twins.connect(definer));
   const writer = new Application(() => twins.connect(1 - definer));
-  await twins.node().query(`CREATE SCHEMA migrating; CREATE TABLE ${table} (id int PRIMARY KEY, n int, mark int);
+  await twins.node()
+    .query(`CREATE SCHEMA migrating; CREATE TABLE ${table} (id int PRIMARY KEY, n int, mark int);
     INSERT INTO ${table} SELECT i, 0, i % 7 FROM generate_series(1, ${String(rows)}) i`);
   const ended = new AbortController();
   const migrate = async (): Promise<void> => {
