@@ -126,7 +126,7 @@ kluster_all_lockers(void)
 }
 
 void
-kluster_answer(uint64 token, int serial, int sqlstate)
+kluster_answer_locker(uint64 token, int serial, int sqlstate)
 {
 	(void) kluster_metadata_execute(
 		psprintf("INSERT INTO %s (cluster_id, token, comp_id, serial, `sqlstate`) VALUES (%u, " UINT64_FORMAT

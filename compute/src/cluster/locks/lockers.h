@@ -60,7 +60,7 @@ typedef struct KlusterAnswer
 /* The answer of a node that cannot apply the DDL log, and so does not know the tables. */
 #define KLUSTER_CANNOT_FOLLOW ERRCODE_CANNOT_CONNECT_NOW
 
-extern void kluster_answer(uint64 token, int serial, int sqlstate);
+extern void kluster_answer_locker(uint64 token, int serial, int sqlstate);
 extern List *kluster_answers(uint64 token);
 
 /* Removes the answers of this node to transactions that have ended. `token`: only this one; 0: all. */

@@ -249,7 +249,7 @@ take_locks(void)
 static void
 send_answer(void)
 {
-	kluster_answer(self.token, locker->serial, refusal);
+	kluster_answer_locker(self.token, locker->serial, refusal);
 	answered = locker->serial;
 }
 
