@@ -17,6 +17,7 @@ export const benches: Readonly<Record<string, (options: BenchOptions) => Promise
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
   machine: async (options) => (await import('./machine.ts')).benchMachine(options),
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
+  migrations: async (options) => (await import('./migrations.ts')).benchMigrations(options),
   move: async (options) => (await import('./move.ts')).benchMove(options),
   oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
   orders: async (options) => (await import('./orders.ts')).benchOrders(options),

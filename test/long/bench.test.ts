@@ -102,6 +102,16 @@ describe('npm run bench', () => {
     });
   });
 
+  it('migrations: changes a table beside writers, and loses no write', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('migrations')).toMatchObject({
+      figures: {
+        'Kluster, 3,000 rows: drop a column, wait': positive,
+        'PostgreSQL, 3,000 rows: drop a column, time': positive,
+        'Kluster, 3,000 rows: lost writes': 0,
+      },
+    });
+  });
+
   it('consistent-reads: compares the ways to read two shards', { timeout: 240_000 }, async () => {
     expect(await benchFigures('consistent-reads')).toMatchObject({
       figures: {

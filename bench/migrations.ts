@@ -1,0 +1,160 @@
+import { chown, mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Client } from 'pg';
+import { engineUser } from '../src/engines/installation/installation.ts';
+import { startPostgresIn } from '../test/support/postgres-process.ts';
+import { changes, inBlock, kinds, tables, truncation } from './migrations/changes.ts';
+import { Writers } from './migrations/writers.ts';
+import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
+import { connectTo } from './support/application.ts';
+import { BenchInstallation } from './support/installation.ts';
+import { medians } from './support/statistics.ts';
+import { report, type Figures, type Targets } from './support/targets.ts';
+import { withWorkspace } from './support/workspace.ts';
+
+/** How long changes of a large table take, and how long they make writes wait, beside PostgreSQL. */
+const network = '127.0.68';
+const machine = `${network}.11`;
+const addresses = { manager: `${network}.1`, machines: [machine] };
+const plainPort = 46_000;
+const sizes = { full: [200_000, 2_000_000], quick: [3000] } as const;
+const rowsAtOnce = 100_000;
+const all = [...changes, truncation];
+const copyRatio = 'in a block ÷ copy by MySQL';
+
+const nameOf = (subject: string, rows: number, figure: string): string =>
+  `${subject}, ${shown(rows)} rows: ${figure}`;
+
+export async function benchMigrations(options: BenchOptions): Promise<Result> {
+  const counts = options.quick ? sizes.quick : sizes.full;
+  return withWorkspace(addresses.machines, async (directory) => {
+    const installation = await BenchInstallation.start(directory, addresses);
+    await installation.run('create_cluster', { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '2' });
+    const [nodes, plain] = [await computeNodes(installation), await startPlain(join(directory, 'plain'))];
+    const superuser = await connectTo(await installation.urlOf());
+    const seen: Figures[] = [];
+    for (let round = 1; round <= (options.rounds ?? 1); round += 1) {
+      const figures: Record<string, number> = {};
+      for (const rows of counts) {
+        const subjects = {
+          Kluster: await measure(nodes, rows, () => copyAtShard(superuser)),
+          PostgreSQL: await measure([plain, plain], rows),
+        };
+        for (const [subject, measured] of Object.entries(subjects))
+          for (const [figure, value] of Object.entries(measured))
+            figures[nameOf(subject, rows, figure)] = value;
+      }
+      seen.push(figures);
+    }
+    await superuser.end();
+    report('migrations', medians(seen), targetsOf(counts));
+    return { table: tableOf(medians(seen), counts), method: methodOf(seen, counts) };
+  });
+}
+
+async function computeNodes(installation: BenchInstallation): Promise<readonly URL[]> {
+  const url = await installation.urlOf('--application');
+  const { clusters } = await installation.client.status();
+  return (clusters[0]?.comps ?? []).map(({ port }) => Object.assign(new URL(url), { port: String(port) }));
+}
+
+/** It ends with the workspace. */
+async function startPlain(directory: string): Promise<URL> {
+  const { uid, gid } = await engineUser();
+  await mkdir(directory);
+  await chown(directory, uid, gid);
+  const at = { hostaddr: machine, port: plainPort };
+  const { address } = await startPostgresIn(directory, at, { parameters: ['fsync=on'] });
+  return new URL(
+    `postgres://${address.user}:${encodeURIComponent(address.password)}@${machine}:${String(plainPort)}`,
+  );
+}
+
+/** The first server gets the statements, and each has a writer. */
+async function measure(
+  servers: readonly URL[],
+  rows: number,
+  copy?: () => Promise<number>,
+): Promise<Figures> {
+  const [session, ...others] = await Promise.all(
+    [...servers.slice(0, 1), ...servers].map((url) => connectTo(url)),
+  );
+  if (session === undefined || others.length < 2) throw new Error('the cluster lacks a compute node');
+  await session.query(tables);
+  for (let first = 1; first <= rows; first += rowsAtOnce)
+    await session.query(
+      `INSERT INTO item SELECT id, 0, 1 + id % $3, id, id, 'item ' || id FROM generate_series($1::int, $2::int) AS id`,
+      [first, Math.min(first + rowsAtOnce - 1, rows), kinds],
+    );
+  const writers = new Writers(others, rows);
+  const figures: Record<string, number> = {};
+  for (const change of all) {
+    if (change === truncation) {
+      figures['lost writes'] = await writers.lost(session);
+      if (copy !== undefined)
+        figures[copyRatio] = (figures[`${inBlock.title}, time`] ?? Number.NaN) / (await copy());
+    }
+    const { time, wait } = await writers.during(() => session.query(change.statement));
+    figures[`${change.title}, time`] = time;
+    figures[`${change.title}, wait`] = wait;
+  }
+  await session.query('DROP TABLE item, kind');
+  await Promise.all([session, ...others].map((client) => client.end()));
+  return { ...figures, 'failed writes': writers.failed };
+}
+
+/** In ms. */
+async function copyAtShard(superuser: Client): Promise<number> {
+  const begun = performance.now();
+  await superuser.query('SELECT kluster.execute_on_shard(id, $1) FROM kluster.shards()', [
+    'ALTER TABLE `postgres_$$_public`.item FORCE, ALGORITHM = COPY',
+  ]);
+  return performance.now() - begun;
+}
+
+function targetsOf(counts: readonly number[]): Targets {
+  const bounds = [
+    ...all.flatMap(({ title, bounds: of }) =>
+      Object.entries(of).map(([kind, ms]) => [`${title}, ${kind}`, ms] as const),
+    ),
+    [copyRatio, 5] as const,
+    ['lost writes', 0] as const,
+  ];
+  return Object.fromEntries(
+    counts.flatMap((rows) =>
+      bounds.map(([figure, atMost]) => [nameOf('Kluster', rows, figure), { atMost }] as const),
+    ),
+  );
+}
+
+function tableOf(figures: Figures, counts: readonly number[]): Result['table'] {
+  const columns = counts.flatMap((rows) => ['Kluster', 'PostgreSQL'].map((subject) => ({ subject, rows })));
+  return [
+    [
+      'ms: longest wait of a write (the statement)',
+      ...columns.map(({ subject, rows }) => `${subject}, ${shown(rows)} rows`),
+    ],
+    ...all.map(({ title }) => [
+      title,
+      ...columns.map(({ subject, rows }) => {
+        const cell = (kind: string): string => shown(figures[nameOf(subject, rows, `${title}, ${kind}`)]);
+        return `${cell('wait')} (${cell('time')})`;
+      }),
+    ]),
+  ];
+}
+
+function methodOf(seen: readonly Figures[], counts: readonly number[]): string {
+  const total = (figure: string): string =>
+    shown(
+      seen
+        .flatMap((round) => counts.map((rows) => round[nameOf('Kluster', rows, figure)] ?? Number.NaN))
+        .reduce((a, b) => a + b),
+    );
+  const ratios = counts.map((rows) => shown(medians(seen)[nameOf('Kluster', rows, copyRatio)]));
+  return (
+    `${roundsOf(seen.length)}; ${total('lost writes')} acknowledged writes lost, ${total('failed writes')} writes failed. ` +
+    `The change in a transaction block takes ${ratios.join(' and ')} times as long as MySQL needs to copy the table.`
+  );
+}
