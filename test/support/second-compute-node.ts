@@ -138,7 +138,7 @@ export async function misplacedTables(node: ComputeNode, session: Client): Promi
         node,
         id,
         `SELECT CONCAT(${String(id)}, ':', TABLE_SCHEMA, '.', TABLE_NAME) AS place,
-                IFNULL(GROUP_CONCAT(IF(COLUMN_NAME IN ('kluster_row_id', 'kluster_no_column'), NULL, COLUMN_NAME) ORDER BY BINARY COLUMN_NAME), '') AS columns
+                IFNULL(GROUP_CONCAT(IF(COLUMN_NAME IN ('kluster_row_id', 'kluster_no_column') OR COLUMN_NAME LIKE 'kluster$%', NULL, COLUMN_NAME) ORDER BY BINARY COLUMN_NAME), '') AS columns
            FROM information_schema.COLUMNS WHERE LOCATE('_$$_', TABLE_SCHEMA) > 0 GROUP BY TABLE_SCHEMA, TABLE_NAME`,
       ),
     ),

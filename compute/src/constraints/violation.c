@@ -21,7 +21,7 @@
 
 #include "base/compat.h"
 #include "constraints/foreign_key_violation.h"
-#include "table/options.h"
+#include "table/layer.h"
 #include "table/table_shape.h"
 #include "types/value.h"
 #include "constraints/index_values.h"
@@ -273,7 +273,7 @@ named_column(Relation relation, const char *message)
 
 	for (int i = 0; name != NULL && i < RelationGetDescr(relation)->natts; i++)
 		if (!TupleDescAttr(RelationGetDescr(relation), i)->attisdropped &&
-			strcmp(kluster_column_name(RelationGetRelid(relation), (AttrNumber) (i + 1)), name) == 0)
+			strcmp(kluster_written_name(RelationGetRelid(relation), (AttrNumber) (i + 1)), name) == 0)
 			return (AttrNumber) (i + 1);
 	return 0;
 }

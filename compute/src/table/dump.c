@@ -34,6 +34,7 @@
 
 #include "base/sibling_column.h"
 #include "table/dump.h"
+#include "table/layer.h"
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
 
@@ -180,6 +181,15 @@ hide_extension(Query *query)
 	}
 }
 
+static Node *
+without_element(Node *texts, const char *text)
+{
+	Const *element = makeConst(TEXTOID, -1, C_COLLATION_OID, -1, CStringGetTextDatum(text), false, false);
+
+	return (Node *) makeFuncExpr(F_ARRAY_REMOVE, TEXTARRAYOID, list_make2(texts, element), C_COLLATION_OID,
+								 C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+}
+
 typedef struct Hiding
 {
 	const Query *query;
@@ -199,13 +209,9 @@ without_parameters(Node *node, void *argument)
 	foreach(cell, kluster_partition_shards())
 	{
 		const char *shard = strVal(lfirst(cell));
-		Const *parameter =
-			makeConst(TEXTOID, -1, C_COLLATION_OID, -1,
-					  CStringGetTextDatum(psprintf(KLUSTER_SHARD_PARAMETER "%s", shard)), false, false);
 
 		if (!hiding->keeps_shards || (strcmp(shard, "all") != 0 && kluster_shard_with_id(shard) == NULL))
-			node = (Node *) makeFuncExpr(F_ARRAY_REMOVE, TEXTARRAYOID, list_make2(node, parameter),
-										 C_COLLATION_OID, C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+			node = without_element(node, psprintf(KLUSTER_SHARD_PARAMETER "%s", shard));
 	}
 	return node;
 }
@@ -218,6 +224,41 @@ hide_partition_shards(Query *query)
 
 	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
 		query->targetList = (List *) without_parameters((Node *) query->targetList, &hiding);
+}
+
+typedef struct Nesting
+{
+	const Query *outermost;
+	Index depth;
+} Nesting;
+
+/* pg_dump reads the options of columns in a subquery. */
+static Node *
+without_layers(Node *node, void *argument)
+{
+	Nesting *nesting = argument;
+	Var *column = node != NULL && IsA(node, Var) ? (Var *) node : NULL;
+
+	if (node != NULL && IsA(node, Query))
+	{
+		Nesting inner = {nesting->outermost, nesting->depth + 1};
+
+		return (Node *) query_tree_mutator((Query *) node, without_layers, &inner, 0);
+	}
+	if (column == NULL || column->varlevelsup != nesting->depth ||
+		column->varattno != Anum_pg_attribute_attfdwoptions ||
+		rt_fetch(column->varno, nesting->outermost->rtable)->relid != AttributeRelationId)
+		return expression_tree_mutator(node, without_layers, argument);
+	return without_element(node, KLUSTER_LAYERED_OPTION);
+}
+
+static void
+hide_layers(Query *query)
+{
+	Nesting nesting = {query, 0};
+
+	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
+		query->targetList = (List *) without_layers((Node *) query->targetList, &nesting);
 }
 
 /* Does the query read one sharded table, and none that inherits from it? Reading it runs no code of others as this role. */
@@ -240,6 +281,8 @@ kluster_begin_dump_plan(Query *query, const char *text)
 		check_options(text);
 	if (strstr(text, "reloptions") != NULL)
 		hide_partition_shards(query);
+	if (strstr(text, "attfdwoptions") != NULL)
+		hide_layers(query);
 	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
 		return 0;
 	hide_extension(query);

@@ -7,7 +7,9 @@
 
 #include "lib/stringinfo.h"
 
+#include "base/assertion.h"
 #include "base/quote.h"
+#include "table/layer.h"
 #include "table/shape_change.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -27,6 +29,8 @@ typedef enum Stage
 	RENAME_COLUMNS,
 	ADD_COLUMNS,
 	ADD_KEYS,
+	RENAME_FOR_LAYERS,
+	ADD_LAYERS,
 	STAGES
 } Stage;
 
@@ -47,10 +51,11 @@ typedef struct Change
 	StringInfoData at_commit;
 } Change;
 
+/* MySQL would copy the table for a virtual column together with most other clauses. */
 static Clauses *
 clauses_of(Change *change, Stage stage)
 {
-	return &change->stages[change->is_one_step ? 0 : stage];
+	return &change->stages[change->is_one_step && stage < RENAME_FOR_LAYERS ? 0 : stage];
 }
 
 /* Begins the next clause with `words`. */
@@ -95,12 +100,14 @@ widens_in_place(const KlusterColumnShape *from, const KlusterColumnShape *to)
 	int old = varchar_length(from->type);
 	int new = varchar_length(to->type);
 
-	return old >= 0 && new > old && (old >= LONG_VARCHAR) == (new >= LONG_VARCHAR);
+	return !to->has_layer && old >= 0 && new > old && (old >= LONG_VARCHAR) == (new >= LONG_VARCHAR);
 }
 
 bool
 kluster_rewrites_column(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
+	if (to->has_layer)
+		return false;
 	return from->not_null != to->not_null ||
 		   (strcmp(from->type, to->type) != 0 && !widens_in_place(from, to));
 }
@@ -124,7 +131,7 @@ is_implicit(const KlusterColumnShape *column)
 bool
 kluster_rewrites_for_column(const KlusterColumnShape *added)
 {
-	return takes_no_literal(added->type) && !is_implicit(added);
+	return !added->has_layer && takes_no_literal(added->type) && !is_implicit(added);
 }
 
 static void
@@ -140,7 +147,8 @@ change_column(Change *change, const KlusterColumnShape *from, const KlusterColum
 {
 	Clauses *clauses = clauses_of(change, WIDEN_COLUMNS);
 
-	if (strcmp(from->type, to->type) == 0 && from->not_null == to->not_null)
+	KLUSTER_ASSERT(from->has_layer == to->has_layer);
+	if (to->has_layer || (strcmp(from->type, to->type) == 0 && from->not_null == to->not_null))
 	{
 		if (strcmp(from->name, to->name) != 0)
 			rename_both_ways(clauses_of(change, RENAME_COLUMNS), "RENAME COLUMN ", from->name, to->name);
@@ -166,28 +174,66 @@ any_default(const KlusterColumnShape *column)
 	return column->form == KLUSTER_LABEL ? "''" : kluster_any_literal(column->form, column->base_type);
 }
 
-/*
- * A dropped column is removed at the commit. Until then it must not affect rows without it, or another column with the same
- * name. A default does this without the rebuild that NULL needs.
- */
+/* The column gets no values any more. A default allows this without the rebuild that NULL needs. */
+static void
+put_out_of_use(Clauses *clauses, const KlusterColumnShape *column, char *name, bool is_rebuilt)
+{
+	KlusterColumnShape unused = *column;
+
+	if (!column->not_null || column->has_layer)
+	{
+		rename_both_ways(clauses, "RENAME COLUMN ", column->name, name);
+		return;
+	}
+	unused.name = name;
+	unused.not_null = !is_rebuilt;
+	redefine_column(&clauses->now, column->name, &unused);
+	if (unused.not_null)
+		appendStringInfo(&clauses->now, " DEFAULT %s", any_default(column));
+	redefine_column(&clauses->back, name, column);
+}
+
+static void
+drop_layer(StringInfo out, AttrNumber number, bool with_old)
+{
+	named_clause(out, "DROP COLUMN ", kluster_layer_part(number, "new"));
+	named_clause(out, "DROP COLUMN ", kluster_layer_part(number, "set"));
+	if (with_old)
+		named_clause(out, "DROP COLUMN ", kluster_layer_part(number, "old"));
+}
+
+/* A dropped column is removed at the commit. Until then it must not affect new rows, or another column with its name. */
 static void
 retire_column(Change *change, const KlusterColumnShape *column)
 {
-	Clauses *clauses = clauses_of(change, RENAME_COLUMNS);
-	KlusterColumnShape retired = *column;
+	char *name = kluster_retired_name(change->after, column);
 
-	retired.name = kluster_retired_name(change->after, column);
-	retired.not_null = column->not_null && !change->is_one_step;
-	named_clause(&change->at_commit, "DROP COLUMN ", retired.name);
-	if (!column->not_null)
-	{
-		rename_both_ways(clauses, "RENAME COLUMN ", column->name, retired.name);
+	put_out_of_use(clauses_of(change, RENAME_COLUMNS), column, name, change->is_one_step);
+	named_clause(&change->at_commit, "DROP COLUMN ", name);
+	if (column->has_layer)
+		drop_layer(&change->at_commit, column->number, true);
+}
+
+/* `from`: NULL for a new column. */
+static void
+add_layer(Change *change, const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	Clauses *clauses = clauses_of(change, ADD_LAYERS);
+	char *old = kluster_layer_part(to->number, "old");
+
+	kluster_append_layer(clause(&clauses->now, ""), "ADD COLUMN ", to,
+						 from == NULL ? kluster_for_definition(to->initial) : NULL, false);
+	named_clause(&clauses->then, "ALTER COLUMN ", kluster_layer_part(to->number, "set"));
+	appendStringInfoString(&clauses->then, " SET DEFAULT 1");
+	named_clause(&clauses->back, "DROP COLUMN ", to->name);
+	drop_layer(&clauses->back, to->number, from == NULL);
+	if (from == NULL)
 		return;
-	}
-	redefine_column(&clauses->now, column->name, &retired);
-	if (retired.not_null)
-		appendStringInfo(&clauses->now, " DEFAULT %s", any_default(column));
-	redefine_column(&clauses->back, retired.name, column);
+	put_out_of_use(clauses_of(change, RENAME_FOR_LAYERS), from, old, false);
+	named_clause(&clauses->then, "ALTER COLUMN ", old);
+	appendStringInfoString(&clauses->then, " SET INVISIBLE");
+	named_clause(&clauses->back, "ALTER COLUMN ", old);
+	appendStringInfoString(&clauses->back, " SET VISIBLE");
 }
 
 /* Jobs create tables from the text of SHOW CREATE TABLE, which does not show every literal as it was. */
@@ -214,6 +260,11 @@ add_column(Change *change, const KlusterColumnShape *column)
 	Clauses *clauses = clauses_of(change, ADD_COLUMNS);
 	bool is_literal = !takes_no_literal(column->type);
 
+	if (column->has_layer)
+	{
+		add_layer(change, NULL, column);
+		return;
+	}
 	kluster_append_column_definition(clause(&clauses->now, "ADD COLUMN "), column, column->not_null);
 	named_clause(&clauses->back, "DROP COLUMN ", column->name);
 	if (is_implicit(column))
@@ -240,6 +291,8 @@ compare_columns(Change *change)
 
 		if (new == NULL)
 			retire_column(change, &before->columns[i]);
+		else if (new->has_layer && !before->columns[i].has_layer)
+			add_layer(change, &before->columns[i], new);
 		else
 			change_column(change, &before->columns[i], new);
 	}
@@ -319,8 +372,9 @@ can_keep(const Change *change, const KlusterKeyShape *old, const KlusterKeyShape
 			old->descending[i] != new->descending[i] || kluster_rewrites_column(from, to))
 			return false;
 		is_widened = is_widened || widens_in_place(from, to);
-		characters += takes_no_literal(to->type) ? kluster_key_prefix(new, to->type)
-												 : Max(varchar_length(to->type), SMALL_CHARACTERS);
+		characters += takes_no_literal(kluster_stored_type(to))
+						  ? kluster_key_prefix(new, kluster_stored_type(to))
+						  : Max(varchar_length(to->type), SMALL_CHARACTERS);
 	}
 	return !is_widened || characters <= KEY_CHARACTERS;
 }
@@ -348,6 +402,21 @@ find_successors(Change *change)
 				change->successors[i] = new;
 		}
 	}
+}
+
+bool
+kluster_rewrites_for_keys(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	Change change = {.before = before, .after = after};
+
+	find_successors(&change);
+	for (int i = 0; i < before->key_count; i++)
+		if (change.successors[i] == NULL && kluster_is_computed_key(&before->keys[i]))
+			return true;
+	for (int i = 0; i < after->key_count; i++)
+		if (predecessor_of(&change, &after->keys[i]) == NULL && kluster_is_computed_key(&after->keys[i]))
+			return true;
+	return false;
 }
 
 static void
@@ -543,6 +612,9 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 			continue;
 		step = palloc(sizeof(KlusterShapeStep));
 		step->now = change.stages[i].now.data;
+		step->adds_key = i == ADD_KEYS;
+		step->changes_row =
+			i == ADD_COLUMNS || i == ADD_LAYERS || (i == RENAME_COLUMNS && change.at_commit.len > 0);
 		step->then = text_or_null(&change.stages[i].then);
 		step->back = text_or_null(&change.stages[i].back);
 		result.steps = lappend(result.steps, step);

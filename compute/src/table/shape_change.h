@@ -16,6 +16,8 @@ typedef struct KlusterShapeStep
 	char *now;
 	char *then; /* for a second statement, which can be repeated; NULL: none */
 	char *back; /* takes both back, or only the first; NULL: the table can stay as it is */
+	bool adds_key;
+	bool changes_row; /* adds a column, or drops one at the commit */
 } KlusterShapeStep;
 
 typedef struct KlusterShapeChange
@@ -39,5 +41,8 @@ extern bool kluster_rewrites_column(const KlusterColumnShape *from, const Kluste
 
 /* The same for a new column, with the value that the existing rows get. */
 extern bool kluster_rewrites_for_column(const KlusterColumnShape *added);
+
+/* The same for the keys: MySQL copies the table to add or drop a unique index with an expression or a condition. */
+extern bool kluster_rewrites_for_keys(const KlusterTableShape *before, const KlusterTableShape *after);
 
 #endif

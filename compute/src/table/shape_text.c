@@ -9,6 +9,7 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
+#include "table/layer.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -55,6 +56,36 @@ kluster_append_column_definition(StringInfo out, const KlusterColumnShape *colum
 	appendStringInfo(out, " %s %s", column->type, not_null ? "NOT NULL" : "NULL");
 }
 
+const char *
+kluster_stored_type(const KlusterColumnShape *column)
+{
+	if (!column->has_layer)
+		return column->type;
+	if (column->form == KLUSTER_DECIMAL)
+		return psprintf("decimal(65%s", strchr(column->type, ','));
+	return column->form == KLUSTER_TEXT	   ? "longtext"
+		   : column->form == KLUSTER_BYTES ? "longblob"
+										   : column->type;
+}
+
+void
+kluster_append_layer(StringInfo out, const char *beginning, const KlusterColumnShape *column, const char *old,
+					 bool is_set)
+{
+	const char *type = kluster_stored_type(column);
+	const char *old_name = kluster_layer_part(column->number, "old");
+	const char *new_name = kluster_layer_part(column->number, "new");
+	const char *set_name = kluster_layer_part(column->number, "set");
+
+	appendStringInfo(out, "%s`%s` %s NULL INVISIBLE, ", beginning, new_name, type);
+	appendStringInfo(out, "%s`%s` TINYINT NOT NULL DEFAULT %d INVISIBLE, ", beginning, set_name, is_set);
+	if (old != NULL)
+		appendStringInfo(out, "%s`%s` %s AS (%s) VIRTUAL INVISIBLE, ", beginning, old_name, type, old);
+	appendStringInfoString(out, beginning);
+	kluster_append_identifier(out, column->name);
+	appendStringInfo(out, " %s AS (IF(`%s`, `%s`, `%s`)) VIRTUAL", type, set_name, new_name, old_name);
+}
+
 int
 kluster_key_prefix(const KlusterKeyShape *key, const char *type)
 {
@@ -75,7 +106,7 @@ append_key_column(StringInfo out, const KlusterTableShape *shape, const KlusterK
 {
 	const KlusterColumnShape *column = kluster_shape_column(shape, key->columns[i]);
 	bool is_expression = key->condition != NULL || column == NULL;
-	int prefix = column == NULL ? 0 : kluster_key_prefix(key, column->type);
+	int prefix = column == NULL ? 0 : kluster_key_prefix(key, kluster_stored_type(column));
 
 	if (is_expression)
 		appendStringInfoChar(out, '(');
@@ -153,7 +184,10 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 	for (int i = 0; i < shape->column_count; i++)
 	{
 		appendStringInfoString(&out, separator);
-		kluster_append_column_definition(&out, &shape->columns[i], shape->columns[i].not_null);
+		if (shape->columns[i].has_layer)
+			kluster_append_layer(&out, "", &shape->columns[i], "NULL", true);
+		else
+			kluster_append_column_definition(&out, &shape->columns[i], shape->columns[i].not_null);
 		separator = ", ";
 	}
 	if (shape->column_count == 0)

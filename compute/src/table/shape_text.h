@@ -31,6 +31,16 @@ kluster_append_key_definition(StringInfo out, const KlusterTableShape *shape, co
 extern void
 kluster_append_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
 
+/* The type that the column has on the shard. */
+extern const char *kluster_stored_type(const KlusterColumnShape *column);
+
+/*
+ * The columns of a layer (layer.h), each after `beginning`. `old`: the expression for old rows; NULL if there is a column for them.
+ * `is_set`: do the rows that exist count as written?
+ */
+extern void kluster_append_layer(StringInfo out, const char *beginning, const KlusterColumnShape *column,
+								 const char *old, bool is_set);
+
 /* The separate index of a foreign key (kluster_needs_index()). */
 extern void
 kluster_append_own_index(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);

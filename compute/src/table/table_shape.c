@@ -29,6 +29,7 @@
 #include "base/index_parts.h"
 #include "base/quote.h"
 #include "table/exclusion.h"
+#include "table/layer.h"
 #include "table/mirrors.h"
 #include "table/shape_foreign_key.h"
 #include "table/table_shape.h"
@@ -206,8 +207,10 @@ read_column(KlusterTableShape *shape, Form_pg_attribute attribute)
 	column->modifier = attribute->atttypmod;
 	(void) getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
 	column->not_null = attribute->attnotnull;
+	column->has_layer = kluster_has_layer(shape->relid, attribute->attnum);
 	if (pg_strcasecmp(column->name, KLUSTER_ROW_ID) == 0 ||
-		pg_strcasecmp(column->name, KLUSTER_NO_COLUMN) == 0)
+		pg_strcasecmp(column->name, KLUSTER_NO_COLUMN) == 0 ||
+		pg_strncasecmp(column->name, KLUSTER_LAYER_PREFIX, strlen(KLUSTER_LAYER_PREFIX)) == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_RESERVED_NAME), errmsg("column name \"%s\" is reserved", column->name)));
 	shape->column_count++;
@@ -551,9 +554,8 @@ bound_columns(KlusterTableShape *shape, TupleDesc descriptor, const AttrNumber *
 	}
 }
 
-/* Is the key an index on expressions in MySQL? A partial unique index is one, too. */
-static bool
-is_computed(const KlusterKeyShape *key)
+bool
+kluster_is_computed_key(const KlusterKeyShape *key)
 {
 	for (int i = 0; i < key->column_count; i++)
 		if (key->expressions[i] != NULL)
@@ -596,13 +598,13 @@ bound_key_columns(KlusterTableShape *shape, TupleDesc descriptor)
 
 		if (key->unique)
 			bound_columns(shape, descriptor, key->sources, key->source_count,
-						  is_computed(key) ? EXPRESSION_LENGTH : 0);
+						  kluster_is_computed_key(key) ? EXPRESSION_LENGTH : 0);
 	}
 	for (int k = 0; k < shape->foreign_key_count; k++)
 		bound_columns(shape, descriptor, shape->foreign_keys[k].columns, shape->foreign_keys[k].column_count,
 					  0);
 	for (int k = 0; k < shape->key_count; k++)
-		if (shape->keys[k].unique && is_computed(&shape->keys[k]))
+		if (shape->keys[k].unique && kluster_is_computed_key(&shape->keys[k]))
 			shorten_columns(shape, descriptor, &shape->keys[k]);
 }
 
@@ -611,8 +613,8 @@ check_computed_column(const KlusterKeyShape *key, const KlusterColumnShape *colu
 {
 	int length;
 
-	if (!is_computed(key) || (sscanf(column->type, "varchar(%d)", &length) != 1 &&
-							  sscanf(column->type, "varbinary(%d)", &length) != 1))
+	if (!kluster_is_computed_key(key) || (sscanf(column->type, "varchar(%d)", &length) != 1 &&
+										  sscanf(column->type, "varbinary(%d)", &length) != 1))
 		return;
 	if (length > EXPRESSION_LENGTH)
 		ereport(

@@ -36,7 +36,8 @@ typedef struct KlusterColumnShape
 	int32 modifier; /* of that type, such as a length; -1: none */
 	KlusterForm form;
 	bool not_null;
-	char *initial; /* MySQL literal for the rows that are there already; NULL: none */
+	bool has_layer; /* then `type` and `not_null` are only what it would have without one (layer.h) */
+	char *initial;	/* MySQL literal for the rows that are there already; NULL: none */
 } KlusterColumnShape;
 
 typedef struct KlusterKeyShape
@@ -147,6 +148,9 @@ extern void kluster_check_names(const KlusterTableShape *shape);
 
 /* The MySQL database of a schema of the current database. */
 extern char *kluster_remote_database(const char *schema);
+
+/* Is the key an index on expressions in MySQL? A partial unique index is one, too. */
+extern bool kluster_is_computed_key(const KlusterKeyShape *key);
 
 /* The ids of the shards with the table. */
 extern List *kluster_shards_of(const KlusterTableShape *shape);

@@ -29,6 +29,7 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/shippable.h"
+#include "table/layer.h"
 #include "table/watched_action.h"
 #include "table/deferrable_key.h"
 #include "write/modify_state.h"
@@ -174,6 +175,17 @@ is_unchecked(Relation relation, AttrNumber attribute, Expr *expression)
 		   (!is_null || !TupleDescAttr(RelationGetDescr(relation), attribute - 1)->attnotnull);
 }
 
+/* The shard knows neither NOT NULL nor the precision of a column with a layer. */
+static bool
+fits_layer(Relation relation, AttrNumber attribute, Expr *expression)
+{
+	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), attribute - 1);
+
+	if (IsA(expression, Const) || !kluster_has_layer(RelationGetRelid(relation), attribute))
+		return true;
+	return !column->attnotnull && getBaseType(column->atttypid) != NUMERICOID;
+}
+
 static bool
 all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets, List *attributes)
 {
@@ -189,7 +201,8 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 		AttrNumber number = (AttrNumber) lfirst_int(attribute);
 
 		if (number <= 0 || !is_assignable(own, expression, column_var(relation, table, number)) ||
-			!is_unchecked(relation, number, expression) || sees_assigned(expression, table, assigned))
+			!is_unchecked(relation, number, expression) || !fits_layer(relation, number, expression) ||
+			sees_assigned(expression, table, assigned))
 			return false;
 		assigned = bms_add_member(assigned, number - FirstLowInvalidHeapAttributeNumber);
 		columns = bms_add_member(columns, number);
@@ -228,11 +241,16 @@ deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, Lis
 	forboth(target, targets, attribute, attributes)
 	{
 		AttrNumber number = (AttrNumber) lfirst_int(attribute);
+		const char *written = kluster_written_name(RelationGetRelid(relation), number);
 
 		appendStringInfoString(&deparse->out->sql, foreach_current_index(target) == 0 ? " SET " : ", ");
-		kluster_deparse_column(deparse, table, number);
+		if (kluster_has_layer(RelationGetRelid(relation), number))
+			kluster_append_identifier(&deparse->out->sql, written);
+		else
+			kluster_deparse_column(deparse, table, number);
 		appendStringInfoString(&deparse->out->sql, " = ");
 		deparse_value(deparse, lfirst_node(TargetEntry, target)->expr, column_var(relation, table, number));
+		kluster_end_assignment(&deparse->out->sql, written);
 	}
 }
 

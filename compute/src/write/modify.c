@@ -23,6 +23,7 @@
 #include "write/deferral.h"
 #include "constraints/deferred_trigger.h"
 #include "read/deparse.h"
+#include "table/layer.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
@@ -98,7 +99,7 @@ take_columns(KlusterModify *modify, List *columns)
 		kluster_require_type(column->atttypid, column->atttypmod, NameStr(column->attname), &mapped);
 		modify->attributes[modify->count] = column->attnum;
 		modify->names[modify->count] =
-			kluster_column_name(RelationGetRelid(modify->relation), column->attnum);
+			kluster_written_name(RelationGetRelid(modify->relation), column->attnum);
 		modify->codecs[modify->count] = kluster_codec(column->atttypid, column->atttypmod);
 		modify->count++;
 	}
@@ -218,6 +219,7 @@ append_assignments(KlusterModify *modify, TupleTableSlot *slot)
 			appendStringInfoString(out, "NULL");
 		else
 			kluster_append_value(out, modify->codecs[i], value);
+		kluster_end_assignment(out, modify->names[i]);
 	}
 }
 

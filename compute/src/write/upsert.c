@@ -27,6 +27,7 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
+#include "table/layer.h"
 #include "write/arbiter.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -140,6 +141,7 @@ update_text(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *before
 			appendStringInfoString(&sql, "NULL");
 		else
 			kluster_append_value(&sql, modify->codecs[i], value);
+		kluster_end_assignment(&sql, modify->names[i]);
 	}
 	appendBinaryStringInfo(&sql, upsert->arbiter->key.data, upsert->arbiter->key.len);
 	return changes ? sql.data : NULL;

@@ -74,7 +74,10 @@ const instantChanges = [
   'RENAME a TO b',
   'ALTER b SET DEFAULT 1',
   'ALTER flag DROP DEFAULT, DROP flag, DROP empty, ADD flag int',
-  'ALTER label TYPE varchar(40)',
+  'ALTER code TYPE varchar(40)',
+  "ADD note text DEFAULT 'x', ADD extra jsonb NOT NULL DEFAULT '{}', ADD tags text[] DEFAULT '{a}'",
+  'ALTER label TYPE varchar(100), ALTER price TYPE numeric(12,2), ALTER n DROP NOT NULL',
+  'ALTER label TYPE text, DROP tags',
   'RENAME CONSTRAINT item_code_key TO one_code',
   'ADD CHECK (n < 0 OR id > 2000) NOT VALID',
   'ADD FOREIGN KEY (kind) REFERENCES kind NOT VALID',
@@ -93,8 +96,8 @@ test('what PostgreSQL does without reading the table reads no shard, nor does it
     }
   await one.query('ALTER TABLE items RENAME TO item');
   expect(costly.slice(0, 1)).toEqual([]);
-  // Two of the changes read up to kluster.small_table_rows, to learn whether the table is large.
-  expect((await rowsRead()) - read).toBeLessThan(4 * rows);
+  // Some of the changes read up to kluster.small_table_rows, to learn whether the table is large.
+  expect((await rowsRead()) - read).toBeLessThan(instantChanges.length * rows);
   const two = await other.session();
   await two.query("INSERT INTO item (id, n, label, body, kind, maker) VALUES (9001, 1, '', '', 1, 1)");
   for (const values of ['2, 1', '1, 2'])
@@ -102,6 +105,10 @@ test('what PostgreSQL does without reading the table reads no shard, nor does it
       two.query(`INSERT INTO item (id, n, label, body, kind, maker) VALUES (9002, 1, '', '', ${values})`),
     ).rejects.toMatchObject({ code: '23503' });
   expect(await column(two, "SELECT count(*)::int FROM item WHERE word = 'it''s'")).toEqual([rows + 1]);
+  await two.query("UPDATE item SET note = NULL, label = repeat('y', 200) WHERE id = 9001");
+  expect(await column(one, "SELECT count(note) || ' ' || max(length(label)) FROM item")).toEqual([
+    `${String(rows)} 200`,
+  ]);
   expect(await openIntents(node)).toBe(0);
 });
 
@@ -125,6 +132,30 @@ test('writers go on while an index waits for a running transaction', async () =>
   await running.query('COMMIT');
   await created;
   expect(await column(running, "SELECT count(*)::int FROM pg_indexes WHERE indexname = 'by_n'")).toEqual([1]);
+});
+
+test('writers go on while DROP INDEX CONCURRENTLY waits for a running transaction', async () => {
+  await createItems();
+  const [running, writers] = [await node.session(), [await node.session(), await other.session()]];
+  await running.query('BEGIN; UPDATE item SET n = 0 WHERE id = 1');
+  const dropped = one.query('DROP INDEX CONCURRENTLY item_kind_idx');
+  const waits = 'SELECT count(*)::int FROM pg_locks WHERE NOT granted';
+  await expect.poll(() => column(running, waits), { ...patiently, interval: 10 }).toEqual([1]);
+  for (const writer of writers) await writer.query('UPDATE item SET n = n + 1 WHERE id = 2');
+  await running.query('COMMIT');
+  await dropped;
+  expect(await builtIndexes()).toHaveLength(2);
+});
+
+test('a dump with foreign tables has no layers', async () => {
+  await createItems();
+  await one.query("ALTER TABLE item ADD note text DEFAULT 'x'");
+  const options = `SELECT ARRAY(SELECT option_name FROM pg_options_to_table(attfdwoptions))::text
+    FROM pg_attribute WHERE attrelid = 'item'::regclass AND attname = 'note'`;
+  const session = await other.session();
+  expect(await column(session, options)).toEqual(['{layered}']);
+  await session.query("SET application_name = 'pg_dump'");
+  expect(await column(session, options)).toEqual(['{}']);
 });
 
 test.each([
@@ -157,7 +188,7 @@ test('VALIDATE CONSTRAINT does not wait for writers, and they do not wait for it
   expect(await column(running, validated)).toEqual([true]);
 });
 
-test('an index is built again when its shard ends the session', async () => {
+test('an index shows its progress, and is built again when its shard ends the session', async () => {
   await createItems();
   const running = await other.session();
   await running.query('BEGIN; UPDATE item SET n = 0 WHERE id = 1');
@@ -170,6 +201,9 @@ test('an index is built again when its shard ends the session', async () => {
       return found.length;
     }, patiently)
     .toBe(1);
+  await expect
+    .poll(() => column(running, 'SELECT phase FROM kluster.table_changes'), patiently)
+    .toEqual(['building an index']);
   await running.query('COMMIT');
   await created;
   expect(

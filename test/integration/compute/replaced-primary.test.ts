@@ -161,28 +161,25 @@ describe.each([
   });
 });
 
-it('a connection that is killed during DDL is opened again for the next DDL', async () => {
+it('an index is built on the new primary if the old one stops answering', async () => {
+  const shard = await shardThatFreezes();
   const session = await connectedSession();
   const waiting =
-    "SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = 'compute' AND STATE LIKE 'Waiting for table metadata%'";
-  const [server] = node.shards;
-  if (server === undefined) throw new Error('no such shard');
+    "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table metadata%'";
+  const server = node.shards[1] ?? expect.fail('no such shard');
   const { hostaddr, port, user, password } = server.options('mysql');
-  const altered = await withMysql(
-    { hostaddr, port, user, password },
-    AbortSignal.timeout(30_000),
-    async (mysql) => {
-      await mysql.query('LOCK TABLES `postgres_$$_public`.one READ');
-      const altering = session.query('ALTER TABLE one ADD COLUMN more int').then(() => 'done', String);
-      const blocked = (): Promise<unknown> => mysql.query(waiting).then(([row]) => row?.['id']);
-      await expect.poll(blocked, { timeout: 10_000 }).toBeDefined();
-      await mysql.query(`KILL ${String(await blocked())}`);
-      await mysql.query('UNLOCK TABLES');
-      return altering;
-    },
-  );
-  expect(altered).toContain('Lost connection');
-  await session.query('CREATE TABLE later (id int) WITH (shard = 1)');
+  await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), async (mysql) => {
+    await mysql.query('LOCK TABLES `postgres_$$_public`.parts_2 READ');
+    const created = session.query('CREATE INDEX CONCURRENTLY backwards ON parts_2 (id DESC)');
+    created.catch(() => undefined);
+    await expect.poll(() => mysql.query(waiting), { timeout: 10_000, interval: 10 }).toHaveLength(1);
+    shard.freeze();
+    await mysql.query('UNLOCK TABLES');
+    await moveShard(server);
+    await created;
+    const index = "SELECT 1 FROM information_schema.STATISTICS WHERE INDEX_NAME = 'backwards'";
+    expect(await mysql.query(index)).toHaveLength(1);
+  });
 });
 
 it('a statement can be cancelled while the shard accepts no further encrypted connection', async () => {

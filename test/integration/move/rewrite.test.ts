@@ -52,6 +52,28 @@ it('loses no write of any compute node, and shows its progress there and in its 
   expect(await cluster.row('SELECT * FROM kluster.table_changes')).toBeUndefined();
 });
 
+it('copies the table for a concurrent index that MySQL could only build with a lock', async () => {
+  await cluster.create('indexed');
+  const jobs = async (): Promise<number> =>
+    (await installation.client.jobs()).jobs.filter(({ job_type: type }) => type === 'change_table').length;
+  const [before, client] = [await jobs(), await cluster.session()];
+  await cluster.whileWriting('indexed', async () => {
+    await client.query("ALTER TABLE indexed ADD note text DEFAULT 'x'");
+    await client.query('CREATE UNIQUE INDEX CONCURRENTLY one_code ON indexed (code) WHERE id > 0');
+    await expect(
+      client.query('INSERT INTO indexed SELECT 9999, code FROM indexed LIMIT 1'),
+    ).rejects.toMatchObject({
+      constraint: 'one_code',
+    });
+    await client.query('DROP INDEX CONCURRENTLY one_code');
+    await expect(client.query('CREATE UNIQUE INDEX CONCURRENTLY ON indexed (note)')).rejects.toMatchObject({
+      code: '23505',
+    });
+  });
+  expect((await jobs()) - before).toBe(3);
+  expect(await cluster.row("SELECT bool_and(note = 'x') AS kept FROM indexed")).toEqual({ kept: true });
+});
+
 it("fails with PostgreSQL's error for a row that is written meanwhile", async () => {
   await cluster.create('unfit');
   await cluster.row('CREATE UNIQUE INDEX unfit_code ON unfit (code)');

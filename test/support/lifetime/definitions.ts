@@ -9,7 +9,16 @@ export async function createTable(life: Life, layout: Layout, columns: number): 
   await addSome(life, table);
   life.tables.push(table);
   await life.writer.fill(table);
+  await addLayeredColumn(life, table);
   return table;
+}
+
+/** As in a large table, where the shard computes such a column from invisible ones. */
+async function addLayeredColumn({ twins }: Life, table: Table): Promise<void> {
+  await twins.define([
+    `SET LOCAL kluster.small_table_rows = 0; ALTER TABLE ${nameOf(table)} ADD layered text DEFAULT 'it''s \\ 😀'`,
+  ]);
+  table.columns.push({ name: 'layered', type: text });
 }
 
 /** Adds some indexes, constraints and triggers, and perhaps a foreign key. */

@@ -15,6 +15,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/compute_key.h"
@@ -58,12 +59,17 @@ kluster_are_on_one_shard(Relation relation, Relation referenced)
 								kluster_read_place(RelationGetRelid(relation))->shard == other->shard);
 }
 
+/* InnoDB cannot use the index of a column with a layer. */
 static bool
 lacks_index(Oid relid, Oid constraint)
 {
 	const KlusterTableShape *shape = kluster_read_shape(relid);
+	const KlusterForeignKeyShape *key = kluster_shape_foreign_key(shape, constraint);
 
-	return kluster_needs_index(shape, kluster_shape_foreign_key(shape, constraint));
+	for (int i = 0; i < key->column_count; i++)
+		if (kluster_shape_column(shape, key->columns[i])->has_layer)
+			return true;
+	return kluster_needs_index(shape, key);
 }
 
 bool

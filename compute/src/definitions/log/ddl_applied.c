@@ -18,6 +18,7 @@
 #include "utils/snapmgr.h"
 
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
@@ -203,6 +204,7 @@ apply_now(const KlusterLoggedEntry *entry)
 	execute_source(source);
 	SetUserIdAndSecContext(user, context);
 	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
+	kluster_apply_decisions();
 }
 
 /* The shards have the state after the last entry of a transaction, so nobody may use its new tables before that. */

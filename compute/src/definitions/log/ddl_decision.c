@@ -3,14 +3,29 @@
  */
 #include "postgres.h"
 
-#include "lib/stringinfo.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_foreign_table.h"
+#include "nodes/makefuncs.h"
 #include "nodes/value.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/syscache.h"
+#include "utils/varlena.h"
 
+#include "base/relation_facts.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_store.h"
+#include "table/layer.h"
+
+/* Each is followed by the qualified name of a table or a column. */
+#define REWRITTEN "rewritten "
+#define WITH_LAYER "layer for "
+#define WITHOUT_LAYER "no layer for "
 
 static MemoryContext context = NULL;
 
@@ -37,7 +52,7 @@ kluster_decide(const char *decision)
 {
 	MemoryContext caller = MemoryContextSwitchTo(context);
 
-	decisions = list_append_unique(decisions, makeString(pstrdup(decision)));
+	decisions = lappend(decisions, makeString(pstrdup(decision)));
 	MemoryContextSwitchTo(caller);
 }
 
@@ -51,11 +66,9 @@ kluster_is_decided(const char *decision)
 const char *
 kluster_with_decisions(const char *settings)
 {
-	ListCell *cell;
-
-	foreach(cell, decisions)
+	for (int i = list_length(decisions) - 1; i >= 0; i--)
 	{
-		const char *decision = strVal(lfirst(cell));
+		const char *decision = strVal(list_nth(decisions, i));
 		char *digits = palloc0(2 * strlen(decision) + 1);
 
 		hex_encode(decision, strlen(decision), digits);
@@ -71,4 +84,65 @@ kluster_read_decision(const char *value)
 
 	hex_decode(value, strlen(value), decision);
 	kluster_decide(decision);
+}
+
+void
+kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer)
+{
+	kluster_set_layer(relid, number, has_layer);
+	kluster_decide(psprintf("%s%s.%s", has_layer ? WITH_LAYER : WITHOUT_LAYER, kluster_quoted_name(relid),
+							quote_identifier(get_attname(relid, number, false))));
+}
+
+/* A snapshot from before would show a copy that lacks rows. A new version of this row makes its transaction fail (isolation.h). */
+static void
+outdate_snapshots(Oid relid)
+{
+	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
+	HeapTuple entry = SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(relid));
+
+	if (!HeapTupleIsValid(entry))
+		elog(ERROR, "cache lookup failed for foreign table %u", relid);
+	CatalogTupleUpdate(catalog, &entry->t_self, entry);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_decide_rewritten(Oid relid)
+{
+	outdate_snapshots(relid);
+	if (kluster_may_decide())
+		kluster_decide(psprintf(REWRITTEN "%s", kluster_quoted_name(relid)));
+}
+
+/* The table that a decision with this beginning names, or InvalidOid. `names`: of its schema, itself and perhaps a column. */
+static Oid
+decided_table(const char *decision, const char *beginning, List **names)
+{
+	if (strncmp(decision, beginning, strlen(beginning)) != 0)
+		return InvalidOid;
+	if (!SplitIdentifierString(pstrdup(decision + strlen(beginning)), '.', names) || list_length(*names) < 2)
+		elog(ERROR, "an entry of the DDL log has the decision \"%s\"", decision);
+	return RangeVarGetRelid(makeRangeVar(linitial(*names), lsecond(*names), -1), AccessExclusiveLock, false);
+}
+
+void
+kluster_apply_decisions(void)
+{
+	ListCell *cell;
+
+	foreach(cell, decisions)
+	{
+		const char *decision = strVal(lfirst(cell));
+		List *names;
+		Oid relid;
+
+		if (OidIsValid(relid = decided_table(decision, REWRITTEN, &names)))
+			outdate_snapshots(relid);
+		else if (OidIsValid(relid = decided_table(decision, WITH_LAYER, &names)))
+			kluster_set_layer(relid, get_attnum(relid, llast(names)), true);
+		else if (OidIsValid(relid = decided_table(decision, WITHOUT_LAYER, &names)))
+			kluster_set_layer(relid, get_attnum(relid, llast(names)), false);
+	}
 }

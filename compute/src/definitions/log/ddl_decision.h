@@ -9,6 +9,8 @@
 
 #include "postgres.h"
 
+#include "access/attnum.h"
+
 /* The name among the settings of an entry (ddl_session.h). */
 #define KLUSTER_DECIDED "decided"
 
@@ -29,5 +31,14 @@ extern const char *kluster_with_decisions(const char *settings);
 
 /* Reads one of them from an entry. */
 extern void kluster_read_decision(const char *value);
+
+/* Adds or removes the layer of a column (table/layer.h): on this compute node now, and on the others with the entry. */
+extern void kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer);
+
+/* The same for a table whose rows are in another MySQL table now: older snapshots cannot read it any more. */
+extern void kluster_decide_rewritten(Oid relid);
+
+/* Call it after the statement of an entry. */
+extern void kluster_apply_decisions(void);
 
 #endif

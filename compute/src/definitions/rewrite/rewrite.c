@@ -3,15 +3,10 @@
  */
 #include "postgres.h"
 
-#include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
-#include "catalog/pg_foreign_table.h"
-#include "catalog/pg_inherits.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/syscache.h"
 
 #include "base/fault.h"
 #include "constraints/violation.h"
@@ -21,9 +16,10 @@
 #include "definitions/rewrite/rewrite_copy.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_pace.h"
-#include "definitions/rewrite/rewrite_size.h"
+#include "definitions/tables/table_size.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
@@ -32,9 +28,6 @@
 #include "table/shape_foreign_key.h"
 
 #define BATCH_ROWS 2000
-
-/* The decision for the other compute nodes. */
-#define REWRITTEN "rewritten"
 
 typedef struct Batch
 {
@@ -249,25 +242,8 @@ plan_rewrites(const List *known)
 	return rewrites;
 }
 
-/* A snapshot from before would show a copy that lacks rows. A new version of this row makes its transaction fail (isolation.h). */
-static void
-outdate_snapshots(Oid relid)
-{
-	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
-	ListCell *cell;
-
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
-	{
-		HeapTuple entry = SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(lfirst_oid(cell)));
-
-		if (HeapTupleIsValid(entry))
-			CatalogTupleUpdate(catalog, &entry->t_self, entry);
-	}
-	table_close(catalog, RowExclusiveLock);
-}
-
 void
-kluster_rewrite_tables(Oid relid, const List *known)
+kluster_rewrite_tables(const List *known)
 {
 	MemoryContext caller = MemoryContextSwitchTo(kluster_track_context());
 	List *rewrites;
@@ -276,10 +252,6 @@ kluster_rewrite_tables(Oid relid, const List *known)
 	CommandCounterIncrement();
 	rewrites = choose_rewrites(plan_rewrites(known));
 	MemoryContextSwitchTo(caller);
-	if (rewrites != NIL && kluster_may_decide())
-		kluster_decide(REWRITTEN);
-	if (rewrites != NIL || kluster_is_decided(REWRITTEN))
-		outdate_snapshots(relid);
 	if (rewrites == NIL)
 		return;
 	foreach(cell, rewrites)
@@ -287,5 +259,28 @@ kluster_rewrite_tables(Oid relid, const List *known)
 	kluster_settle_dropped_keys();
 	replace_tables(rewrites);
 	foreach(cell, rewrites)
+	{
 		kluster_note_checked(known, lfirst(cell));
+		kluster_decide_rewritten(((const KlusterRewrite *) lfirst(cell))->after->relid);
+		kluster_remove_layers(((const KlusterRewrite *) lfirst(cell))->before);
+	}
+}
+
+void
+kluster_rewrite_outgrown_tables(void)
+{
+	List *known = NIL;
+	ListCell *cell;
+
+	CommandCounterIncrement();
+	foreach(cell, kluster_tracked_tables())
+	{
+		const KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(cell));
+
+		if (before != NULL && kluster_has_layers(before) && get_rel_name(before->relid) != NULL &&
+			kluster_outgrows_layers(before, kluster_read_shape(before->relid)))
+			known = lappend(known, linitial(kluster_known_of_rows(before->relid)));
+	}
+	if (known != NIL)
+		kluster_rewrite_tables(known);
 }

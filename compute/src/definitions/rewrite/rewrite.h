@@ -22,6 +22,9 @@
  * Rewrites the tables of an ALTER TABLE that need it. Call it when the catalogs are changed, and the shards not yet. `known`:
  * their KlusterKnown, which gets what the rewrite has checked.
  */
-extern void kluster_rewrite_tables(Oid relid, const List *known);
+extern void kluster_rewrite_tables(const List *known);
+
+/* The same for all changed tables that cannot keep their layers (ddl_layer.h), as after CREATE UNIQUE INDEX. */
+extern void kluster_rewrite_outgrown_tables(void);
 
 #endif

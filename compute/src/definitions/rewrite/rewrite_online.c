@@ -23,7 +23,7 @@
 #include "definitions/rewrite/rewrite_mailbox.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_orders.h"
-#include "definitions/rewrite/rewrite_size.h"
+#include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_track.h"
 #include "remote/statements/progress.h"
@@ -53,7 +53,7 @@
 typedef struct Online
 {
 	Oid relid;
-	AlterTableStmt *statement;
+	Node *statement;
 	KlusterAlter alter;
 	bool is_rehearsal;
 	bool is_rehearsed;
@@ -77,17 +77,28 @@ kluster_is_online(void)
 	return current != NULL;
 }
 
-/* Only these can change all rows. */
+bool
+kluster_is_rehearsal(void)
+{
+	return current != NULL && current->is_rehearsal;
+}
+
+/* Only these can change all rows, or make MySQL copy them. */
 static bool
-may_rewrite(const AlterTableStmt *statement)
+may_rewrite(const Node *statement)
 {
 	ListCell *cell;
 
-	foreach(cell, statement->cmds)
+	if (IsA(statement, IndexStmt))
+		return ((const IndexStmt *) statement)->concurrent && ((const IndexStmt *) statement)->unique;
+	if (IsA(statement, DropStmt))
+		return true;
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 	{
 		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
 
 		if (command->subtype == AT_AlterColumnType || command->subtype == AT_AddColumn ||
+			command->subtype == AT_DropColumn || command->subtype == AT_DropConstraint ||
 			command->subtype == AT_SetNotNull || command->subtype == AT_DropNotNull ||
 			(command->subtype == AT_AddConstraint &&
 			 (castNode(Constraint, command->def)->contype == CONSTR_PRIMARY ||
@@ -501,8 +512,31 @@ prepare(Online *online)
 	return true;
 }
 
+static void
+attempt_only_lock(void *argument)
+{
+	lock_tables(argument);
+}
+
+/*
+ * Every statement on a table opens its indexes, so none can be dropped while the table is in use. PostgreSQL needs three transactions
+ * to get around this. Here the statement takes the lock for a moment, and lets nobody queue up behind it.
+ */
+static void
+lock_without_queue(Oid relid)
+{
+	Online online = {.relid = relid};
+	ErrorData *error;
+
+	while ((error = kluster_try(attempt_only_lock, &online)) != NULL)
+	{
+		accept_delay(&online, error);
+		kluster_pause(AGAIN_MILLISECONDS);
+	}
+}
+
 void
-kluster_alter_online(Oid relid, AlterTableStmt *statement, bool outermost, KlusterAlter alter)
+kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
 {
 	Online online = {.relid = relid, .statement = statement, .alter = alter};
 
@@ -510,6 +544,8 @@ kluster_alter_online(Oid relid, AlterTableStmt *statement, bool outermost, Klust
 		!may_rewrite(statement) || !object_ownercheck(RelationRelationId, relid, GetUserId()) ||
 		!is_large(relid) || !prepare(&online))
 	{
+		if (IsA(statement, DropStmt) && object_ownercheck(RelationRelationId, relid, GetUserId()))
+			lock_without_queue(relid);
 		alter(relid, statement);
 		return;
 	}

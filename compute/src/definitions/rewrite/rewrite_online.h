@@ -16,13 +16,16 @@
 #include "nodes/parsenodes.h"
 
 /* Executes the statement, which it may change. */
-typedef void (*KlusterAlter)(Oid relid, AlterTableStmt *statement);
+typedef void (*KlusterAlter)(Oid relid, Node *statement);
 
-/* Executes an ALTER TABLE by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
-extern void kluster_alter_online(Oid relid, AlterTableStmt *statement, bool outermost, KlusterAlter alter);
+/* Executes an ALTER TABLE, a CREATE INDEX or a DROP INDEX CONCURRENTLY by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
+extern void kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter);
 
 /* Is this step 1 or 4? */
 extern bool kluster_is_online(void);
+
+/* Is this step 1? */
+extern bool kluster_is_rehearsal(void);
 
 /* Ends step 1, and does not return then. In step 4 it gives the KlusterRewrites their copies, and returns them. */
 extern List *kluster_match_online(List *rewrites);

@@ -22,7 +22,10 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_plan.h"
+#include "definitions/tables/ddl_alter_step.h"
+#include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
 #include "table/shape_change.h"
@@ -42,7 +45,8 @@ is_relabeling(const Node *conversion, AttrNumber column)
 }
 
 static KlusterNeed
-need_of_column(Relation relation, const KlusterColumnShape *from, const KlusterColumnShape *to)
+need_of_column(Relation relation, const KlusterTableShape *after, const KlusterColumnShape *from,
+			   const KlusterColumnShape *to)
 {
 	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), to->number);
 
@@ -50,7 +54,7 @@ need_of_column(Relation relation, const KlusterColumnShape *from, const KlusterC
 		return kluster_differs_by_row(relation, to->number) ? KLUSTER_IF_ROWS : KLUSTER_NEVER;
 	if (retyping != NULL && (!retyping->is_cast || !kluster_shard_converts(from, to)))
 		return KLUSTER_ALWAYS;
-	if (kluster_rewrites_column(from, to) ||
+	if ((kluster_rewrites_column(from, to) && !kluster_fits_layer(after, from, to)) ||
 		(retyping != NULL && !is_relabeling((Node *) retyping->conversion, to->number)))
 		return KLUSTER_IF_LARGE;
 	return KLUSTER_NEVER;
@@ -74,16 +78,31 @@ have_same_columns(const KlusterKeyShape *one, const KlusterKeyShape *other)
 		   memcmp(one->columns, other->columns, sizeof(AttrNumber) * one->column_count) == 0;
 }
 
+/* Online, a copy is better than the rebuild that MySQL would soon make under the lock of a statement. */
+static bool
+lacks_row_versions(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	bool changes_row = before->column_count != after->column_count;
+
+	for (int i = 0; i < after->column_count; i++)
+		changes_row = changes_row || kluster_shape_column(before, after->columns[i].number) == NULL;
+	return changes_row && kluster_is_online() && kluster_has_last_row_version(before);
+}
+
 static KlusterNeed
 need_of(Relation relation, const KlusterTableShape *before, const KlusterTableShape *after)
 {
-	KlusterNeed need =
-		have_same_columns(primary_of(before), primary_of(after)) ? KLUSTER_NEVER : KLUSTER_IF_LARGE;
+	KlusterNeed need = KLUSTER_NEVER;
 
+	if (kluster_outgrows_layers(before, after))
+		return KLUSTER_ALWAYS;
+	if (!have_same_columns(primary_of(before), primary_of(after)) ||
+		kluster_rewrites_for_keys(before, after) || lacks_row_versions(before, after))
+		need = KLUSTER_IF_LARGE;
 	for (int i = 0; i < after->column_count; i++)
 	{
 		const KlusterColumnShape *to = &after->columns[i];
-		KlusterNeed own = need_of_column(relation, kluster_shape_column(before, to->number), to);
+		KlusterNeed own = need_of_column(relation, after, kluster_shape_column(before, to->number), to);
 
 		need = Max(need, own);
 	}
@@ -339,6 +358,8 @@ kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const 
 	rewrite->before = before;
 	rewrite->after = after;
 	rewrite->source = before->table;
+	for (int i = 0; i < after->column_count; i++)
+		after->columns[i].has_layer = false;
 	if (rewrite->need != KLUSTER_NEVER)
 		plan_rows(rewrite, relation, known, counters);
 	relation_close(relation, NoLock);

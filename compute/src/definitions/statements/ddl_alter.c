@@ -654,7 +654,8 @@ finish(const Alteration *alteration)
 								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
 															alteration->name->inh));
 	review_keys(alteration->relid);
-	kluster_rewrite_tables(alteration->relid, alteration->known);
+	kluster_rewrite_tables(alteration->known);
+	kluster_rewrite_outgrown_tables();
 	/*
 	 * New columns must exist on the shards before rows are checked. Later they could not be added in some
 	 * isolation levels, because the table was read.

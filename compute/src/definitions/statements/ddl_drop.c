@@ -84,16 +84,17 @@ kluster_drop_tables(const DropStmt *statement)
 	free_object_addresses(objects);
 }
 
-bool
-kluster_drops_own_index_concurrently(const DropStmt *statement)
+Oid
+kluster_table_of_concurrent_drop(const DropStmt *statement)
 {
 	Oid index;
 
 	/* PostgreSQL refuses several indexes, and CASCADE. */
 	if (statement->removeType != OBJECT_INDEX || !statement->concurrent ||
 		list_length(statement->objects) != 1 || statement->behavior != DROP_RESTRICT)
-		return false;
+		return InvalidOid;
 	index = RangeVarGetRelid(makeRangeVarFromNameList(linitial(statement->objects)), NoLock, true);
-	return OidIsValid(index) && get_rel_relkind(index) == RELKIND_PARTITIONED_INDEX &&
-		   kluster_is_sharded(kluster_table_of_index(index));
+	if (!OidIsValid(index) || get_rel_relkind(index) != RELKIND_PARTITIONED_INDEX)
+		return InvalidOid;
+	return kluster_is_sharded(kluster_table_of_index(index)) ? kluster_table_of_index(index) : InvalidOid;
 }

@@ -14,7 +14,7 @@ extern bool kluster_names_sharded(const DropStmt *statement);
 /* Executes DROP TABLE for sharded and ordinary tables together. */
 extern void kluster_drop_tables(const DropStmt *statement);
 
-/* Is it DROP INDEX CONCURRENTLY of a sharded table's index? */
-extern bool kluster_drops_own_index_concurrently(const DropStmt *statement);
+/* The sharded table of the index, if it is a DROP INDEX CONCURRENTLY; otherwise InvalidOid. */
+extern Oid kluster_table_of_concurrent_drop(const DropStmt *statement);
 
 #endif

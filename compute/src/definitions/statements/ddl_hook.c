@@ -55,7 +55,9 @@
 #include "definitions/tables/ddl_policy.h"
 #include "definitions/statements/ddl_publication.h"
 #include "definitions/log/ddl_replay.h"
+#include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
+#include "definitions/tables/ddl_rows.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "base/ddl_settings.h"
 #include "definitions/tables/ddl_shards.h"
@@ -227,6 +229,16 @@ require_unused(Oid relid, const char *statement)
 }
 
 static void
+define_sharded_index(Oid relid, Node *statement)
+{
+	List *known = kluster_is_online() ? kluster_known_of_rows(relid) : NIL;
+
+	defined = kluster_define_index(relid, castNode(IndexStmt, statement));
+	if (kluster_is_online())
+		kluster_rewrite_tables(known);
+}
+
+static void
 define_index(const Call *call, IndexStmt *statement)
 {
 	Oid relid = named_relation(statement->relation);
@@ -239,7 +251,8 @@ define_index(const Call *call, IndexStmt *statement)
 	if (statement->concurrent && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CREATE INDEX CONCURRENTLY");
 	require_unused(relid, "CREATE INDEX");
-	defined = kluster_define_index(relid, statement);
+	kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+						 define_sharded_index);
 	complete(call, CMDTAG_CREATE_INDEX, 0);
 }
 
@@ -291,9 +304,9 @@ detach_at_once(const Call *call, Oid relid, AlterTableStmt *statement)
 }
 
 static void
-alter_sharded_table(Oid relid, AlterTableStmt *statement)
+alter_sharded_table(Oid relid, Node *statement)
 {
-	kluster_alter_table(relid, statement, current->source, execute_part);
+	kluster_alter_table(relid, castNode(AlterTableStmt, statement), current->source, execute_part);
 }
 
 static void
@@ -315,7 +328,7 @@ alter_table(const Call *call, AlterTableStmt *statement)
 		kluster_has_own_indexes(relid))
 	{
 		require_unused(relid, "ALTER TABLE");
-		kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+		kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
 							 alter_sharded_table);
 		defined = relid;
 	}
@@ -323,20 +336,38 @@ alter_table(const Call *call, AlterTableStmt *statement)
 		pass_on(call);
 }
 
-/* The indexes of sharded tables are created and dropped without blocking others anyway. */
+static void execute_instead(Node *statement);
+
+/* A rehearsal fires no event triggers. */
+static void
+drop_sharded_index(Oid relid, Node *statement)
+{
+	List *known = kluster_is_online() ? kluster_known_of_rows(relid) : NIL;
+
+	castNode(DropStmt, statement)->concurrent = false;
+	if (kluster_is_rehearsal())
+		RemoveRelations(castNode(DropStmt, statement));
+	else
+		execute_instead(statement);
+	if (kluster_is_online())
+		kluster_rewrite_tables(known);
+}
+
 static void
 drop_objects(const Call *call, DropStmt *statement)
 {
+	Oid table = kluster_table_of_concurrent_drop(statement);
+
 	if (kluster_names_sharded(statement))
 	{
 		kluster_drop_tables(statement);
 		return;
 	}
-	if (kluster_drops_own_index_concurrently(statement))
+	if (OidIsValid(table) && !kluster_replaying())
 	{
-		if (!kluster_replaying())
-			PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "DROP INDEX CONCURRENTLY");
-		statement->concurrent = false;
+		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "DROP INDEX CONCURRENTLY");
+		kluster_alter_online(table, (Node *) statement, true, drop_sharded_index);
+		return;
 	}
 	/* An entry is applied in one transaction. */
 	statement->concurrent = statement->concurrent && !kluster_replaying();
@@ -733,6 +764,8 @@ define_and_log(const Call *call)
 		if (outermost)
 			kluster_lock_dependencies();
 		kluster_spread_locks();
+		if (outermost)
+			kluster_rewrite_outgrown_tables();
 	}
 	PG_CATCH();
 	{

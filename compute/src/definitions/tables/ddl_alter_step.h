@@ -17,4 +17,10 @@
 extern KlusterWork
 kluster_alter_step(const KlusterTableShape *place, uint32 shard, const KlusterShapeStep *step);
 
+/*
+ * InnoDB keeps a version of the table's rows for each statement that has added or dropped columns without a rebuild, and rebuilds the
+ * table when it has too many. Would the next change do this?
+ */
+extern bool kluster_has_last_row_version(const KlusterTableShape *place);
+
 #endif

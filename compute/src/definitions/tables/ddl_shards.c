@@ -12,10 +12,13 @@
 
 #include "base/caught.h"
 #include "remote/connection.h"
+#include "remote/statements/progress.h"
 #include "remote/statements/script.h"
 #include "definitions/atomic/branch_locks.h"
 #include "definitions/tables/ddl_alter_step.h"
 #include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/table_size.h"
+#include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_shards.h"
 #include "base/ddl_settings.h"
@@ -253,15 +256,6 @@ kluster_has_rows(const KlusterTableShape *place)
 	return has_rows(place, place->mirrored ? kluster_first_mirror() : place->shard);
 }
 
-bool
-kluster_is_large(const KlusterTableShape *place)
-{
-	return kluster_has_row(kluster_ddl_connection(place->mirrored ? kluster_first_mirror() : place->shard),
-						   psprintf("SELECT 1 FROM %s LIMIT 1 OFFSET %d",
-									kluster_table_text(place->database, place->table),
-									kluster_small_table_rows));
-}
-
 static void
 check_new_not_null(const KlusterTableShape *before, const KlusterTableShape *after,
 				   const KlusterColumnShape *from, const KlusterColumnShape *to, uint32 shard)
@@ -352,6 +346,14 @@ rename_at_shard(const KlusterTableShape *before, const KlusterTableShape *after,
 	kluster_work_do(&rename);
 }
 
+/* A dropped table still loses its foreign keys. */
+static void
+report(const KlusterTableShape *shape, const char *phase)
+{
+	if (get_rel_name(shape->relid) != NULL)
+		kluster_progress_begin(shape->relid, phase);
+}
+
 /* The keys that are new in `after`. */
 static List *
 added_foreign_keys(const KlusterTableShape *before, const KlusterTableShape *after)
@@ -393,7 +395,10 @@ alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, 
 		rename_at_shard(before, after, shard);
 	foreach(cell, change.steps)
 	{
-		alter = kluster_alter_step(after, shard, lfirst(cell));
+		const KlusterShapeStep *step = lfirst(cell);
+
+		report(after, step->adds_key ? "building an index" : "changing the table");
+		alter = kluster_alter_step(after, shard, step);
 		/* MySQL would copy the table to check its rows. */
 		if (foreign_keys != NIL)
 			alter.sql = psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1",
@@ -409,13 +414,26 @@ alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, 
 }
 
 static bool
-changes_types(const KlusterTableShape *before, const KlusterTableShape *after)
+changes_type(const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	return strcmp(from->type, to->type) != 0;
+}
+
+static bool
+sets_not_null(const KlusterColumnShape *from, const KlusterColumnShape *to)
+{
+	return to->not_null && !from->not_null;
+}
+
+static bool
+any_column(const KlusterTableShape *before, const KlusterTableShape *after,
+		   bool (*test)(const KlusterColumnShape *from, const KlusterColumnShape *to))
 {
 	for (int i = 0; i < after->column_count; i++)
 	{
 		const KlusterColumnShape *from = kluster_shape_column(before, after->columns[i].number);
 
-		if (from != NULL && strcmp(from->type, after->columns[i].type) != 0)
+		if (from != NULL && test(from, &after->columns[i]))
 			return true;
 	}
 	return false;
@@ -432,13 +450,19 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 		uint32 shard = (uint32) lfirst_int(cell);
 
 		kluster_name_foreign_keys(before, after, shard, kluster_work_mark);
-		if (kluster_shape_change(before, after).steps == NIL && !is_renamed(before, after))
+		/* NOT NULL changes no column with a layer, but its rows must be checked. */
+		if (kluster_shape_change(before, after).steps == NIL && !is_renamed(before, after) &&
+			!any_column(before, after, sets_not_null))
 			continue;
 		kluster_refuse_if_moving(before, after);
 		kluster_free_for_ddl(shard, before, after);
-		if (foreach_current_index(cell) == 0)
-			after->is_large = changes_types(before, after) && kluster_is_large(before);
+		report(after, "checking rows");
 		check_columns(before, after, shard);
+		if (foreach_current_index(cell) == 0)
+		{
+			after->is_large = any_column(before, after, changes_type) && kluster_is_large(before);
+			kluster_add_layers(before, after);
+		}
 		alter_at_shard(before, after, shard);
 	}
 }

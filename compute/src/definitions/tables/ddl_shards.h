@@ -20,9 +20,6 @@ extern bool kluster_is_shard_in_use(const KlusterTableShape *shape);
 /* Does the table have committed rows? */
 extern bool kluster_has_rows(const KlusterTableShape *place);
 
-/* Does it have more than kluster.small_table_rows of them? */
-extern bool kluster_is_large(const KlusterTableShape *place);
-
 /*
  * Waits for all transactions that have written to the table, and blocks new ones until
  * kluster_let_writers_in(). Must not be used for a shard that this transaction uses.

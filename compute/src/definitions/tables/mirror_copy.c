@@ -17,6 +17,7 @@
 #include "cluster/members/members.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/ddl_turn.h"
+#include "definitions/atomic/shard_tables.h"
 #include "definitions/log/ddl_work.h"
 #include "storage/lmgr.h"
 #include "table/mirrors.h"
@@ -157,7 +158,10 @@ select_text(const Copy *copy, const char *after, int rows)
 	ListCell *cell;
 
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "SELECT * FROM %s", copy->table);
+	foreach(cell, kluster_stored_columns(kluster_first_mirror(), copy->table))
+		appendStringInfo(&sql, "%s%s", sql.len == 0 ? "SELECT " : ", ",
+						 ((const KlusterStoredColumn *) lfirst(cell))->name);
+	appendStringInfo(&sql, " FROM %s", copy->table);
 	if (after != NULL)
 		appendStringInfo(&sql, " WHERE %s", after);
 	foreach(cell, copy->key)

@@ -17,11 +17,15 @@
 #include "remote/connections/failure.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "remote/statements/progress.h"
 #include "remote/statements/script.h"
 #include "topology/topology.h"
 
 /* All in ms. Between two questions for the state of a statement. */
 #define LOOK_MILLISECONDS 20
+
+/* For the answer. A failover is not noticed meanwhile. */
+#define ANSWER_MILLISECONDS 1000
 
 /* How long a statement may be seen waiting for a metadata lock. lock_wait_timeout cannot be less than a second. */
 #define PATIENCE_MILLISECONDS 60
@@ -109,7 +113,7 @@ static bool
 about_session(Run *run, const char *beginning)
 {
 	KlusterConnection *watcher = &run->watcher;
-	TimestampTz until = kluster_cleanup_end();
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ANSWER_MILLISECONDS);
 	char *sql = psprintf("%s %lu", beginning, mysql_thread_id(run->connection->mysql));
 	bool done;
 
@@ -159,6 +163,8 @@ note_work(Run *run)
 static void
 look_at_statement(Run *run)
 {
+	if ((run->options & KLUSTER_SCRIPT_CLEANUP) == 0)
+		kluster_progress_beat();
 	if (run->is_interrupted)
 		return;
 	if (!waits_for_lock(run))

@@ -1,8 +1,8 @@
 /*
- * rewrite_size.h: how large tables are on their shards.
+ * table_size.h: how large tables are on their shards.
  */
-#ifndef KLUSTER_REWRITE_SIZE_H
-#define KLUSTER_REWRITE_SIZE_H
+#ifndef KLUSTER_TABLE_SIZE_H
+#define KLUSTER_TABLE_SIZE_H
 
 #include "postgres.h"
 
@@ -10,6 +10,9 @@
 
 /* Do these tables together have more than kluster.small_table_rows rows, or as much data? `places`: of KlusterTableShape. */
 extern bool kluster_are_large(const List *places);
+
+/* The same for one table. */
+extern bool kluster_is_large(const KlusterTableShape *place);
 
 /* The estimate of the shard. */
 extern uint64 kluster_estimated_rows(const KlusterTableShape *place);

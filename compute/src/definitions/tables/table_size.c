@@ -1,11 +1,11 @@
 /*
- * rewrite_size.c: how large tables are on their shards.
+ * table_size.c: how large tables are on their shards.
  */
 #include "postgres.h"
 
 #include "base/ddl_settings.h"
 #include "base/quote.h"
-#include "definitions/rewrite/rewrite_size.h"
+#include "definitions/tables/table_size.h"
 #include "remote/connection.h"
 #include "table/mirrors.h"
 #include "table/shape_text.h"
@@ -64,6 +64,12 @@ kluster_are_large(const List *places)
 			return true;
 	}
 	return false;
+}
+
+bool
+kluster_is_large(const KlusterTableShape *place)
+{
+	return kluster_are_large(list_make1(unconstify(KlusterTableShape *, place)));
 }
 
 uint64
