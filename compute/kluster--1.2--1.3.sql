@@ -12,3 +12,22 @@ GRANT SELECT ON kluster.table_changes TO PUBLIC;
 CREATE FUNCTION kluster.order_rewrite(mailbox bigint, token bigint, words text[]) RETURNS SETOF text
 	AS 'MODULE_PATHNAME', 'kluster_order_rewrite' LANGUAGE C STRICT VOLATILE;
 REVOKE ALL ON FUNCTION kluster.order_rewrite(bigint, bigint, text[]) FROM PUBLIC;
+
+-- Advisory locks and notifications of the whole cluster: src/cluster/calls/replaced_calls.h.
+CREATE FUNCTION kluster.cluster_support(internal) RETURNS internal
+	AS 'MODULE_PATHNAME', 'kluster_cluster_support' LANGUAGE C STRICT;
+DO $$
+DECLARE
+	f record;
+BEGIN
+	FOR f IN SELECT proname, pg_get_function_identity_arguments(oid) AS arguments, prorettype::regtype AS result FROM pg_catalog.pg_proc
+		WHERE pronamespace = 'pg_catalog'::regnamespace AND proname ~ '^pg_(try_)?advisory_'
+	LOOP
+		EXECUTE format('CREATE FUNCTION kluster.%I(%s) RETURNS %s AS %L, %L LANGUAGE C STRICT VOLATILE PARALLEL RESTRICTED',
+			f.proname, f.arguments, f.result, 'MODULE_PATHNAME', 'kluster_advisory_call');
+		EXECUTE format('ALTER FUNCTION pg_catalog.%I(%s) SUPPORT kluster.cluster_support', f.proname, f.arguments);
+	END LOOP;
+END $$;
+CREATE FUNCTION kluster.pg_notify(text, text) RETURNS void
+	AS 'MODULE_PATHNAME', 'kluster_notify_call' LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+ALTER FUNCTION pg_catalog.pg_notify(text, text) SUPPORT kluster.cluster_support;

@@ -22,6 +22,9 @@
 
 #include "base/caught.h"
 #include "cluster/locks/table_locks.h"
+#include "cluster/advisory/advisory.h"
+#include "cluster/calls/replaced_calls.h"
+#include "cluster/notify/notify.h"
 #include "constraints/deferred_key.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
@@ -131,6 +134,8 @@ start_executor(QueryDesc *query, int flags)
 		next_start(query, flags);
 		return;
 	}
+	kluster_check_advisory_locks();
+
 	/* First, because it can run other queries, whose functions must not count for this one. */
 	kluster_send_before_query(query);
 
@@ -168,9 +173,15 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 				ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
 				QueryCompletion *completion)
 {
-	kluster_isolate_utility(planned->utilityStmt);
+	Node *statement = planned->utilityStmt;
+	KlusterSessionChange change = kluster_session_change(statement);
+
+	if (kluster_execute_notify(statement))
+		return;
+	kluster_isolate_utility(statement);
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
+	kluster_follow_session_change(change);
 }
 
 static void
@@ -204,8 +215,13 @@ before_commit(void)
 	/* Before the rows, because the decision about them is a part of the MySQL transaction that writes the DDL log. */
 	ddl = kluster_work_append();
 
-	/* Last, because this decides the transaction. Nothing that can fail may follow. */
+	/* As late as possible, because the notifications of all later transactions wait for this one. */
+	kluster_announce_notifications();
+	kluster_check_advisory_locks();
+
+	/* This decides the transaction. Nothing that can fail may follow. */
 	kluster_commit_shards(ddl);
+	kluster_send_notifications(ddl != NULL);
 }
 
 /* PostgreSQL has committed, so no step may raise an error. */
@@ -227,6 +243,7 @@ at_abort(void)
 {
 	kluster_end_topology_change(false);
 	kluster_forget_deferred();
+	kluster_end_notifications(false);
 
 	/* The remote transactions end first, because their locks would block the statements that undo the DDL. */
 	kluster_end_snapshots();
@@ -266,6 +283,8 @@ before_prepare(void)
 	kluster_end_snapshots();
 	kluster_refuse_prepare();
 	kluster_refuse_prepare_with_locks();
+	kluster_refuse_prepared_locks();
+	kluster_refuse_prepared_notifications();
 }
 
 static void
@@ -324,6 +343,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	{
 		kluster_end_changes_level(level, false);
 		kluster_abort_deferred_level(level);
+		kluster_abort_notifications(mine);
 		kluster_work_end_subtransaction(mine, parent, false);
 
 		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */
@@ -351,11 +371,17 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 	{
 		/* Only now, because sessions of this node would wait for the other nodes, too. */
 		kluster_await_end_of_locks();
+
+		/* After the other nodes have applied the DDL, which listeners and the next holders rely on. */
+		kluster_end_notifications(is_commit);
+		kluster_follow_transaction_locks(true);
 		kluster_work_after_locks();
 	}
 	else if (is_rolling_back)
 		kluster_release_unheld_locks();
 	is_rolling_back = false;
+	if (!is_top_level && !is_commit)
+		kluster_follow_transaction_locks(false);
 }
 
 void

@@ -20,6 +20,7 @@
 #include "base/caught.h"
 #include "base/ddl_settings.h"
 #include "base/worker.h"
+#include "cluster/advisory/advisory_holders.h"
 #include "cluster/locks/lockers.h"
 #include "cluster/locks/notes.h"
 #include "cluster/members/members.h"
@@ -105,7 +106,8 @@ follow_company(const KlusterMember *self, List *members)
 	{
 		kluster_stop_being_alone();
 		kluster_publish_notes();
-		kluster_confirm_published();
+		if (kluster_are_advisory_locks_published())
+			kluster_confirm_published();
 	}
 }
 
@@ -113,7 +115,10 @@ follow_company(const KlusterMember *self, List *members)
 static bool
 end_sessions_with_locks(void)
 {
-	return kluster_end_locking_sessions();
+	/* Advisory locks with rows have a lease instead. */
+	bool has_no_unclaimed = kluster_end_unclaimed_holders();
+
+	return kluster_end_locking_sessions() && has_no_unclaimed;
 }
 
 static bool

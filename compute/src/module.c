@@ -13,6 +13,9 @@
 #include "cluster/locks/holders.h"
 #include "cluster/locks/notes.h"
 #include "cluster/members/members.h"
+#include "cluster/calls/replaced_calls.h"
+#include "cluster/messenger/messenger.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
@@ -53,6 +56,7 @@ _PG_init(void)
 	kluster_deadlock_init();
 	kluster_gate_init();
 	kluster_silence_init();
+	kluster_messenger_init();
 	kluster_ddl_shared_init();
 	kluster_ddl_failure_init();
 	kluster_replay_init();
@@ -63,6 +67,7 @@ _PG_init(void)
 	kluster_row_security_init();
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
+	kluster_repeats_statement = kluster_replaying;
 	kluster_update_init();
 	kluster_install_hooks();
 	/* All parameters are defined now, so any other name with this prefix is an error. */

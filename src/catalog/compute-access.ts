@@ -19,6 +19,11 @@ const definitionTables = {
     INSERT (cluster_id, comp_id, token, shard_id, take_back, guard_database, guard_table, mark, at_commit)`,
   kluster_ddl_progress: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_shared_sequences: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_leases: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_turns: 'SELECT, INSERT, UPDATE',
+  kluster_advisory_locks: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_notifications: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_waits: 'SELECT, INSERT, UPDATE',
   kluster_moving_tables: 'SELECT',
   kluster_move_requests:
     'SELECT, INSERT (token, cluster_id, source_shard, target_shard, table_name, user_name)',

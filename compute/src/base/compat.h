@@ -388,6 +388,21 @@ kluster_holds_tag(const LOCKTAG *tag, LOCKMODE mode)
 #endif
 }
 
+/* What this session knows about a lock that it holds. */
+static inline const LOCALLOCK *
+kluster_local_lock(const LOCKTAG *tag, LOCKMODE mode)
+{
+	LOCALLOCK *lock;
+
+#if PG_VERSION_NUM >= 180000
+	(void) LockAcquireExtended(tag, mode, false, true, true, &lock, false);
+#else
+	(void) LockAcquireExtended(tag, mode, false, true, true, &lock);
+#endif
+	(void) LockRelease(tag, mode, false);
+	return lock;
+}
+
 /* The name and the new timing in an ALTER CONSTRAINT; NULL if it changes something else. */
 static inline const Constraint *
 kluster_altered_timing(const AlterTableCmd *command)

@@ -13,4 +13,16 @@
  */
 extern void kluster_share(Size size, const char *tranche, void (*begin)(void));
 
+/*
+ * Reserves a slot of `size` bytes, all zero at first, for each process that can run transactions. `*slots` gets the address of
+ * the array, which has MaxBackends slots in the order of PostgreSQL's array of processes.
+ */
+extern void kluster_share_slots(const char *name, Size size, void **slots);
+
+/* The index of this process in such an array. */
+extern int kluster_own_slot(void);
+
+/* The process of a slot; 0: none. */
+extern int kluster_pid_of_slot(int slot);
+
 #endif

@@ -146,8 +146,21 @@ export class ComputeNodes {
     // The other compute nodes then end its transactions, and release their locks.
     for (const table of ['kluster_all_members', 'kluster_all_lock_answers'])
       await sql.execute(`DELETE FROM ${table} WHERE cluster_id = ? AND comp_id = ?`, [node.clusterId, id]);
+    await forgetLease(sql, node.clusterId, id);
     await topologyChanged(sql, node.clusterId);
   }
+}
+
+/** Releases the advisory locks of a compute node, and lets no listener wait for its commits. */
+async function forgetLease(sql: Sql, cluster: ClusterId, node: ComputeNodeId): Promise<void> {
+  const its = 'WHERE cluster_id = ? AND comp_id = ?';
+  for (const statement of [
+    `DELETE FROM kluster_all_leases ${its}`,
+    `DELETE FROM kluster_all_advisory_locks ${its}`,
+    `DELETE FROM kluster_all_waits ${its}`,
+    `UPDATE kluster_all_notifications SET state = 'aborted' ${its} AND state = 'pending'`,
+  ])
+    await sql.execute(statement, [cluster, node]);
 }
 
 /**

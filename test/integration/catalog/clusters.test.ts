@@ -327,6 +327,24 @@ describe('nodes', () => {
     });
   });
 
+  it('take their advisory locks with them, and keep no notification pending', async () => {
+    await database.write(async (sql) => {
+      const [comp] = await catalog.computeNodes.list(sql, { clusterId: cluster.id });
+      if (comp === undefined) throw new Error('no compute node');
+      for (const statement of [
+        "kluster_all_advisory_locks VALUES (?, 'postgres', 0, 7, 1, ?, 1, 1, 1, 1, 0, NOW())",
+        "kluster_all_notifications VALUES (?, 1, ?, 1, 'pending', 'postgres', '', NOW())",
+      ])
+        await sql.execute(`INSERT INTO ${statement}`, [cluster.id, comp.id]);
+      await catalog.computeNodes.remove(sql, comp.id);
+    });
+    const left = `SELECT (SELECT COUNT(*) FROM kluster_all_advisory_locks) AS locks,
+      (SELECT MAX(state) FROM kluster_all_notifications) AS state`;
+    expect(await look(left)).toEqual({ locks: 0, state: 'aborted' });
+    await catalog.clusters.removeByName(cluster.name);
+    expect(await look(left)).toEqual({ locks: 0, state: null });
+  });
+
   it('of a group have no node map, because the group itself knows its primary', async () => {
     await catalog.clusters.removeByName(cluster.name);
     const group = await makeCluster(catalog, { host, haMode: 'mgr', name: 'cluster_6_000001' });

@@ -15,6 +15,7 @@
 
 #include "cluster/locks/table_locks.h"
 #include "definitions/atomic/branch_locks.h"
+#include "remote/connections/deadlock.h"
 #include "table/options.h"
 #include "table/shape_text.h"
 
@@ -159,8 +160,8 @@ kluster_keep_unchanged(uint32 shard, List *tables)
 	kluster_spread_locks();
 }
 
-void
-kluster_lock_for_branch(const KlusterBranchChanges *changes)
+static void
+lock_for_branch(const KlusterBranchChanges *changes)
 {
 	List *places = places_on(changes->shard);
 	List *links = changes->links;
@@ -190,4 +191,19 @@ kluster_lock_for_branch(const KlusterBranchChanges *changes)
 					   IsolationUsesXactSnapshot() ? 1 : table->lock_level);
 	}
 	kluster_spread_locks();
+}
+
+void
+kluster_lock_for_branch(const KlusterBranchChanges *changes)
+{
+	kluster_show_precedence(true);
+	PG_TRY();
+	{
+		lock_for_branch(changes);
+	}
+	PG_FINALLY();
+	{
+		kluster_show_precedence(false);
+	}
+	PG_END_TRY();
 }

@@ -273,6 +273,8 @@ kluster_lost(KlusterConnection *connection)
 {
 	if (connection->begun)
 		connection->doomed = true;
+	if (connection->gives_way)
+		kluster_raise_deadlock(connection);
 	ereport(ERROR, (errcode(ERRCODE_CONNECTION_FAILURE),
 					errmsg("%s: %s", connection->label, kluster_loss(connection)),
 					connection->given_up ? errhint("Run the transaction again.") : 0));

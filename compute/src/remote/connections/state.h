@@ -103,6 +103,7 @@ struct KlusterConnection
 	bool has_read_locks; /* on rows that it has read from the snapshot (read_set.h) */
 	bool
 		in_new_tables; /* it has written only to tables that this transaction has created, and locked nothing */
+	bool gives_way;	   /* dropped to end a deadlock; its statement may be sent again (giving_way.h) */
 	bool doomed;	   /* the server lost it: the whole transaction must roll back */
 	ErrorData *failure; /* of a statement of an outer level, raised in a subtransaction; NULL: none */
 	int failure_level;	/* which has to be rolled back because of it */

@@ -102,8 +102,8 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 
 		CHECK_FOR_INTERRUPTS();
 		/* Waits with a deadline belong to cleanups, which must not fail. */
-		if (has_waited && until == 0)
-			kluster_check_deadlock(connection);
+		if (has_waited && until == 0 && !kluster_check_deadlock(connection))
+			return MYSQL_WAIT_TIMEOUT;
 		if (until != 0)
 			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
 		/* Data that has already arrived is still used. */

@@ -23,6 +23,7 @@
 #include "base/assertion.h"
 #include "base/quote.h"
 #include "remote/connections/footprint.h"
+#include "remote/connections/deadlock.h"
 #include "remote/connections/level.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
@@ -72,6 +73,7 @@ kluster_end_global_transaction(void)
 	kluster_each_connection(assert_ended, NULL);
 	current.name[0] = '\0';
 	is_incomplete = false;
+	kluster_show_transaction(current.name);
 }
 
 static void
@@ -79,6 +81,7 @@ name_branch(KlusterConnection *connection)
 {
 	if (current.name[0] == '\0')
 		kluster_name_transaction(&current);
+	kluster_show_transaction(current.name);
 	strlcpy(connection->xid, current.name, sizeof(connection->xid));
 }
 
@@ -208,6 +211,7 @@ kluster_forget_transaction(KlusterConnection *connection)
 	connection->has_read_locks = false;
 	connection->patience = 0;
 	connection->doomed = false;
+	connection->gives_way = false;
 	kluster_forget_failure(connection);
 	kluster_journal_close(connection);
 	kluster_forget_footprint(connection);

@@ -5,15 +5,18 @@
 
 #include <mysqld_error.h>
 
+#include "access/xact.h"
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
 #include "base/settings.h"
 #include "remote/connections/connect.h"
+#include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
+#include "remote/statements/giving_way.h"
 #include "remote/statements/repetition.h"
 #include "topology/topology.h"
 
@@ -91,13 +94,27 @@ is_passing(unsigned int code)
 }
 
 static bool
+gives_way(KlusterConnection *connection, bool first)
+{
+	if (!first || IsolationUsesXactSnapshot() || kluster_has_several_branches())
+		return false;
+	/* Until the locks are back: after an error, the transaction must not continue without them. */
+	connection->doomed = true;
+	if (!kluster_give_way())
+		return false;
+	connection->doomed = false;
+	connection->gives_way = false;
+	return true;
+}
+
+static bool
 prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since)
 {
 	unsigned int code = kluster_error_code(connection);
 	TimestampTz now = GetCurrentTimestamp();
 	uint64 version = connection->version;
 
-	if (connection->key.purpose != KLUSTER_DATA)
+	if (connection->key.purpose != KLUSTER_DATA || (connection->gives_way && !gives_way(connection, first)))
 		return false;
 	if (kluster_repeat_inserts(connection, since))
 		return true;

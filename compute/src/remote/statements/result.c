@@ -293,8 +293,8 @@ kluster_check_source(KlusterResult *result)
 		return;
 	if (kluster_has_moved(result->connection))
 		kluster_give_up(result->connection);
-	else
-		kluster_check_deadlock(result->connection);
+	else if (!kluster_check_deadlock(result->connection))
+		kluster_drop(result->connection);
 }
 
 void

@@ -49,52 +49,58 @@ typedef struct ShardWaits
 	List *waits;
 } ShardWaits;
 
-static List *
-read_pairs(uint32 shard, const char *sql, MemoryContext lasting)
+typedef struct Question
 {
-	KlusterResult *result = kluster_query(kluster_ddl_connection(shard), sql);
+	uint32 shard;
+	const char *sql;
+	List *pairs;
+} Question;
+
+static void
+read_pairs(void *argument)
+{
+	Question *question = argument;
+	KlusterResult *result = kluster_query(kluster_ddl_connection(question->shard), question->sql);
 	List *pairs = NIL;
 	char **values;
 	unsigned long *lengths;
 
 	while (kluster_fetch(result, &values, &lengths))
 	{
-		MemoryContext caller = MemoryContextSwitchTo(lasting);
 		Pair *pair = palloc(sizeof(Pair));
 
 		strlcpy(pair->first, values[0] == NULL ? "" : values[0], sizeof(pair->first));
 		strlcpy(pair->second, values[1] == NULL ? "" : values[1], sizeof(pair->second));
 		pairs = lappend(pairs, pair);
-		MemoryContextSwitchTo(caller);
 	}
 	kluster_close(result);
-	return pairs;
+	question->pairs = pairs;
 }
 
 /* The search is repeated several times a second, so the same error is logged only once. */
 static void
-log_failure(uint32 shard, const ErrorData *failure)
+log_failure(const char *whom, const ErrorData *failure)
 {
 	static char last[256] = "";
 
 	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
-		ereport(LOG, (errmsg("deadlocks with shard %u cannot be found: %s", shard, failure->message)));
+		ereport(LOG, (errmsg("deadlocks with %s cannot be found: %s", whom, failure->message)));
 	strlcpy(last, failure->message, sizeof(last));
 }
 
-/* NIL after an error. The transaction releases what the error has left. */
-static List *
-ask(uint32 shard, const char *sql)
+/* The transaction releases what an error has left. */
+void
+kluster_ask_in_time(const char *whom, void (*question)(void *argument), void *argument)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	uint32 held = InterruptHoldoffCount;
-	List *volatile pairs = NIL;
 
 	StartTransactionCommand();
+	MemoryContextSwitchTo(caller);
 	PG_TRY();
 	{
 		enable_timeout_after(STATEMENT_TIMEOUT, ANSWER_MILLISECONDS);
-		pairs = read_pairs(shard, sql, caller);
+		question(argument);
 		disable_timeout(STATEMENT_TIMEOUT, false);
 	}
 	PG_CATCH();
@@ -105,13 +111,22 @@ ask(uint32 shard, const char *sql)
 		MemoryContextSwitchTo(caller);
 		failure = CopyErrorData();
 		kluster_dismiss_error(held);
-		log_failure(shard, failure);
+		log_failure(whom, failure);
 	}
 	PG_END_TRY();
 	QueryCancelPending = false;
 	AbortCurrentTransaction();
 	MemoryContextSwitchTo(caller);
-	return pairs;
+}
+
+/* NIL after an error. */
+static List *
+ask(uint32 shard, const char *sql)
+{
+	Question question = {shard, sql, NIL};
+
+	kluster_ask_in_time(psprintf("shard %u", shard), read_pairs, &question);
+	return question.pairs;
 }
 
 static HTAB *
@@ -166,10 +181,9 @@ shard_ids(void)
 	return ids;
 }
 
-KlusterWaitGraph *
-kluster_read_lock_waits(void)
+void
+kluster_read_lock_waits(KlusterWaitGraph *graph, bool has_others)
 {
-	KlusterWaitGraph *graph = kluster_new_wait_graph();
 	List *waiting = NIL;
 	ListCell *cell;
 
@@ -183,9 +197,8 @@ kluster_read_lock_waits(void)
 			waiting = lappend(waiting, found);
 	}
 	/* For the names a shard reads all its locks, so they are read only if a cycle is possible. */
-	if (list_length(waiting) < 2)
-		return graph;
+	if (list_length(waiting) < 2 && !has_others)
+		return;
 	foreach(cell, waiting)
 		add_waits(graph, lfirst(cell));
-	return graph;
 }

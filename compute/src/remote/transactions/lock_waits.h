@@ -7,9 +7,15 @@
 #include "remote/transactions/wait_graph.h"
 
 /*
- * The present waits, as far as they can be part of a cycle over several shards. Shards that do not answer soon are left out,
- * with a message in the server's log. Only for a background worker outside of transactions.
+ * Adds the present waits, as far as they can be part of a cycle over several places. `has_others`: the graph has waits elsewhere.
+ * Shards that do not answer soon are left out.
  */
-extern KlusterWaitGraph *kluster_read_lock_waits(void);
+extern void kluster_read_lock_waits(KlusterWaitGraph *graph, bool has_others);
+
+/*
+ * Calls `question`, and ends it if it takes too long. An error only gets a message about `whom` in the server's log. Only for a
+ * background worker outside of transactions.
+ */
+extern void kluster_ask_in_time(const char *whom, void (*question)(void *argument), void *argument);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * wait_graph.c: finds cycles of waiting transactions that no single shard can see.
+ * wait_graph.c: finds cycles of waiting transactions that no single server can see.
  */
 #include "postgres.h"
 
@@ -13,8 +13,8 @@
 typedef struct Transaction
 {
 	char name[KLUSTER_XID_ROOM];			/* key */
-	uint32 shard;							/* where it was seen first */
-	bool is_spanning;						/* it waits or holds locks on another shard too */
+	uint64 place;							/* where it was seen first */
+	bool is_spanning;						/* it waits or holds locks at another place too */
 	List *holders;							/* the transactions that it waits for */
 	const struct Transaction *reached_from; /* the start of the last search that came here */
 } Transaction;
@@ -23,6 +23,7 @@ struct KlusterWaitGraph
 {
 	HTAB *by_name;
 	List *transactions;
+	List *preceding; /* names */
 };
 
 KlusterWaitGraph *
@@ -38,34 +39,72 @@ kluster_new_wait_graph(void)
 }
 
 static Transaction *
-seen_on(KlusterWaitGraph *graph, uint32 shard, const char *name)
+seen_on(KlusterWaitGraph *graph, uint64 place, const char *name)
 {
 	bool found;
 	Transaction *transaction = hash_search(graph->by_name, name, HASH_ENTER, &found);
 
 	if (!found)
 	{
-		transaction->shard = shard;
+		transaction->place = place;
 		transaction->is_spanning = false;
 		transaction->holders = NIL;
 		transaction->reached_from = NULL;
 		graph->transactions = lappend(graph->transactions, transaction);
 	}
-	transaction->is_spanning |= transaction->shard != shard;
+	transaction->is_spanning |= transaction->place != place || place == KLUSTER_BETWEEN_COMPUTE_NODES;
 	return transaction;
 }
 
 void
-kluster_add_wait(KlusterWaitGraph *graph, uint32 shard, const char *waiter, const char *holder)
+kluster_add_wait(KlusterWaitGraph *graph, uint64 place, const char *waiter, const char *holder)
 {
-	Transaction *waiting = seen_on(graph, shard, waiter);
+	Transaction *waiting = seen_on(graph, place, waiter);
 
-	waiting->holders = lappend(waiting->holders, seen_on(graph, shard, holder));
+	waiting->holders = lappend(waiting->holders, seen_on(graph, place, holder));
+}
+
+void
+kluster_give_precedence(KlusterWaitGraph *graph, const char *name)
+{
+	graph->preceding = lappend(graph->preceding, makeString(pstrdup(name)));
+}
+
+static bool
+precedes(const KlusterWaitGraph *graph, const Transaction *transaction)
+{
+	const ListCell *cell;
+
+	foreach(cell, graph->preceding)
+		if (strcmp(strVal(lfirst(cell)), transaction->name) == 0)
+			return true;
+	return false;
+}
+
+List *
+kluster_yielding_transactions(KlusterWaitGraph *graph)
+{
+	List *names = NIL;
+	ListCell *cell;
+	ListCell *holder;
+
+	foreach(cell, graph->transactions)
+		foreach(holder, ((Transaction *) lfirst(cell))->holders)
+			if (precedes(graph, lfirst(holder)))
+				names = lappend(names, makeString(((Transaction *) lfirst(cell))->name));
+	return names;
+}
+
+static bool
+is_younger(const KlusterWaitGraph *graph, const Transaction *one, const Transaction *other)
+{
+	return precedes(graph, one) != precedes(graph, other) ? precedes(graph, other)
+														  : kluster_is_younger(one->name, other->name);
 }
 
 /* Is there a cycle through `start` without a younger transaction that could end instead? */
 static bool
-is_youngest_of_cycle(const Transaction *start)
+is_youngest_of_cycle(const KlusterWaitGraph *graph, const Transaction *start)
 {
 	List *open = list_copy(start->holders);
 
@@ -80,8 +119,7 @@ is_youngest_of_cycle(const Transaction *start)
 			list_free(open);
 			return true;
 		}
-		if (next->reached_from != start &&
-			!(next->is_spanning && kluster_is_younger(next->name, start->name)))
+		if (next->reached_from != start && !(next->is_spanning && is_younger(graph, next, start)))
 			open = list_concat(open, next->holders);
 		next->reached_from = start;
 	}
@@ -98,7 +136,7 @@ kluster_deadlock_victims(KlusterWaitGraph *graph)
 	{
 		Transaction *transaction = lfirst(cell);
 
-		if (transaction->is_spanning && is_youngest_of_cycle(transaction))
+		if (transaction->is_spanning && is_youngest_of_cycle(graph, transaction))
 			victims = lappend(victims, makeString(transaction->name));
 	}
 	return victims;

@@ -1,5 +1,5 @@
 /*
- * deadlock_worker.c: the background worker that searches for deadlocks over several shards (deadlock.c).
+ * deadlock_worker.c: the background worker that searches for deadlocks that no single server can see (deadlock.c).
  */
 #include "postgres.h"
 
@@ -14,9 +14,9 @@
 #include "utils/timestamp.h"
 
 #include "base/worker.h"
+#include "cluster/deadlocks/session_waits.h"
 #include "remote/connections/deadlock.h"
 #include "remote/transactions/lock_waits.h"
-#include "topology/topology.h"
 
 /* In ms; the shortest pause between two searches. */
 #define PAUSE_MILLISECONDS 250
@@ -30,22 +30,60 @@
 /* In ms; the worker ends when nobody has waited for this time. */
 #define IDLE_MILLISECONDS 5000
 
+/* In ms; how old the waits of other compute nodes may be, and how long a suspicion waits for newer ones. */
+#define PATIENCE_MILLISECONDS 3000
+
 extern PGDLLEXPORT void kluster_deadlock_worker_main(Datum argument);
 
-/* The shards are not read at the same moment, so one reading can show a cycle that never existed. A deadlock is in both. */
-static List *
-find_victims(void)
-{
-	char *own = psprintf("%u-", kluster_topology()->comp_id);
-	List *first = kluster_deadlock_victims(kluster_read_lock_waits());
-	List *victims = NIL;
-	ListCell *cell;
+/* The victims of the first reading, and when it has ended. */
+static List *suspects = NIL;
+static TimestampTz suspected_at = 0;
 
-	if (first == NIL)
+static List *
+read_victims(KlusterWaitGraph *graph, TimestampTz since, KlusterSessionWaits *waits)
+{
+	bool may_lead_to_shards;
+
+	*waits = kluster_read_session_waits(graph, since);
+	may_lead_to_shards = waits->has_waits && waits->has_transactions;
+	if (may_lead_to_shards || kluster_has_waited_on_shards(2 * KLUSTER_LOOK_MILLISECONDS))
+		kluster_read_lock_waits(graph, may_lead_to_shards);
+	return kluster_deadlock_victims(graph);
+}
+
+static void
+suspect(List *names)
+{
+	static MemoryContext context = NULL;
+	MemoryContext caller;
+
+	if (context == NULL)
+		context = AllocSetContextCreate(TopMemoryContext, "kluster suspects", ALLOCSET_SMALL_SIZES);
+	MemoryContextReset(context);
+	caller = MemoryContextSwitchTo(context);
+	suspects = copyObject(names);
+	MemoryContextSwitchTo(caller);
+	suspected_at = GetCurrentTimestamp();
+}
+
+/* The servers are not read at the same moment, so one reading can show a cycle that never existed. A deadlock is in both. */
+static List *
+find_victims(KlusterWaitGraph *graph)
+{
+	KlusterSessionWaits waits;
+	List *victims;
+
+	if (suspects == NIL)
+		suspect(read_victims(kluster_new_wait_graph(),
+							 TimestampTzPlusMilliseconds(GetCurrentTimestamp(), -PATIENCE_MILLISECONDS),
+							 &waits));
+	if (suspects == NIL)
 		return NIL;
-	foreach(cell, kluster_deadlock_victims(kluster_read_lock_waits()))
-		if (strncmp(strVal(lfirst(cell)), own, strlen(own)) == 0 && list_member(first, lfirst(cell)))
-			victims = lappend(victims, lfirst(cell));
+	victims = list_intersection(read_victims(graph, suspected_at, &waits), suspects);
+	kluster_end_local_waits(&waits, victims);
+	if (victims != NIL || waits.is_complete ||
+		TimestampDifferenceExceeds(suspected_at, GetCurrentTimestamp(), PATIENCE_MILLISECONDS))
+		suspect(NIL);
 	return victims;
 }
 
@@ -54,10 +92,11 @@ static long
 search(void)
 {
 	TimestampTz begun = GetCurrentTimestamp();
-	List *victims = find_victims();
+	KlusterWaitGraph *graph = kluster_new_wait_graph();
+	List *victims = find_victims(graph);
 	long pause;
 
-	kluster_list_victims(victims, begun);
+	kluster_list_victims(victims, kluster_yielding_transactions(graph), begun);
 	pause = PAUSE_FACTOR * TimestampDifferenceMilliseconds(begun, GetCurrentTimestamp());
 	return Min(Max(pause, PAUSE_MILLISECONDS), LONGEST_PAUSE_MILLISECONDS);
 }

@@ -1,0 +1,34 @@
+/*
+ * session_waits.h: which sessions of the cluster wait for table locks, advisory locks and other locks of PostgreSQL.
+ *
+ * While there are such waits, the detector of each compute node writes to the metadata server those that it sees, and the names
+ * that the transactions of its sessions have on the shards. A session is called "<compute node>.<pid>", unless it has such a name.
+ */
+#ifndef KLUSTER_SESSION_WAITS_H
+#define KLUSTER_SESSION_WAITS_H
+
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+#include "nodes/pg_list.h"
+
+#include "remote/transactions/wait_graph.h"
+
+typedef struct KlusterSessionWaits
+{
+	List *local;		   /* the processes that wait here */
+	bool has_waits;		   /* on any compute node */
+	bool has_transactions; /* a cycle may lead through the shards */
+	bool is_complete;	   /* no wait was left out because it was not seen recently enough */
+} KlusterSessionWaits;
+
+/* For the messenger: should the detector of this compute node run? */
+extern bool kluster_may_be_deadlocked(void);
+
+/* Adds the waits that were seen after `since` to the graph. For a background worker outside of transactions. */
+extern KlusterSessionWaits kluster_read_session_waits(KlusterWaitGraph *graph, TimestampTz since);
+
+/* Those of the victims (String nodes) that still wait for a lock of this PostgreSQL get its error about a deadlock. */
+extern void kluster_end_local_waits(const KlusterSessionWaits *waits, List *victims);
+
+#endif
