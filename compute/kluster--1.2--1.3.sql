@@ -31,3 +31,12 @@ END $$;
 CREATE FUNCTION kluster.pg_notify(text, text) RETURNS void
 	AS 'MODULE_PATHNAME', 'kluster_notify_call' LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 ALTER FUNCTION pg_catalog.pg_notify(text, text) SUPPORT kluster.cluster_support;
+
+-- Which materialized view has which stored rows: src/definitions/views/view_rows.h.
+CREATE TABLE kluster.view_contents (
+	content bigint PRIMARY KEY,
+	relid oid UNIQUE
+);
+REVOKE ALL ON kluster.view_contents FROM PUBLIC;
+CREATE FUNCTION kluster.stored_view_rows(anyelement) RETURNS SETOF anyelement
+	AS 'MODULE_PATHNAME', 'kluster_stored_view_rows' LANGUAGE C VOLATILE;

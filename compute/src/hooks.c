@@ -33,6 +33,8 @@
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_isolation.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/views/view_load.h"
+#include "definitions/views/view_rows.h"
 #include "hooks.h"
 #include "read/calls.h"
 #include "read/cursor.h"
@@ -84,6 +86,8 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	bool outer_plans_cursor = kluster_plans_cursor;
 	int dump_level;
 	PlannedStmt *planned;
+
+	query = kluster_loading_query(query);
 
 	/* First, because policies add expressions and subqueries, which the other steps must see. */
 	depends_on_role = kluster_apply_policies(query);
@@ -193,6 +197,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	kluster_track_access(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
 		kluster_note_dependent(class, object, column);
+	if (access == OAT_DROP && class == RelationRelationId && column == 0)
+		kluster_note_dropped_view(object);
 	if (access == OAT_FUNCTION_EXECUTE)
 	{
 		kluster_count_call(object);
@@ -208,6 +214,7 @@ before_commit(void)
 
 	/* First, because deferred triggers can change more rows and run more DDL. */
 	kluster_check_deferred();
+	kluster_store_view_rows();
 
 	/* After the last read and the last change. */
 	kluster_finish_isolation();

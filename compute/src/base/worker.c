@@ -82,6 +82,9 @@ kluster_connect_worker(const char *database)
 		{"default_transaction_isolation", "read committed"},
 		{"statement_timeout", "0"},
 		{"lock_timeout", "0"},
+		/* A member of a lock group, such as an applier, cannot lead parallel workers. */
+		{"max_parallel_workers_per_gather", "0"},
+		{"max_parallel_maintenance_workers", "0"},
 		{"idle_in_transaction_session_timeout", "0"},
 	};
 

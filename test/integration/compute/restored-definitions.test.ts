@@ -81,6 +81,8 @@ async function define(one: Client): Promise<void> {
     "INSERT INTO mirrored VALUES (1, 'everywhere')",
     "INSERT INTO log VALUES ('2020-05-05', 'first'), ('2021-05-05', 'second')",
     'CREATE TABLE copied AS SELECT * FROM here',
+    'CREATE MATERIALIZED VIEW drawn AS SELECT id, random() FROM here',
+    'REFRESH MATERIALIZED VIEW drawn',
     "CREATE FOREIGN TABLE raw (id int, v text) SERVER kluster OPTIONS (shard '2', remote_table 'there')",
     // The former names of two columns must not be used with the current rows.
     'CREATE TABLE swapped (a int, b int) WITH (shard = 2)',
@@ -116,6 +118,7 @@ async function everything(open: (database: string) => Promise<Client>): Promise<
     'spread',
     'good',
     'copied',
+    'drawn',
     'raw',
     'swapped',
     'child',

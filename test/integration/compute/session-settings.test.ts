@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { applyTopology } from '../../../src/engines/postgres/topology.ts';
+import { heardOn, patiently } from '../../support/clusters/cluster-messages.ts';
 import { simpleTextSearch } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
@@ -120,6 +121,53 @@ test('sessions of another compute node keep neither a role nor a database', asyn
   expect(await first(await other.session(), found)).toEqual(['next']);
 });
 
+test('only the present rows of materialized views are stored', async () => {
+  const contents = 'SELECT array_agg(DISTINCT content ORDER BY content) FROM kluster.';
+  const populated = "SELECT count(*)::int FROM pg_class WHERE relkind = 'm' AND relispopulated";
+  const session = await node.session(database);
+  const stored = await first(session, `${contents}view_rows`);
+  expect(stored).toHaveLength(Number(await first(session, populated)));
+  expect(await first(await other.session({ database }), `${contents}view_contents`)).toEqual(stored);
+});
+
+const events = "SELECT string_agg(what, ', ' ORDER BY id) FROM audit.event";
+const expectedEvents = [
+  'CREATE VIEW public.seen, COMMENT public.seen, CREATE MATERIALIZED VIEW public.kept',
+  'CREATE INDEX public.kept_a_idx, REFRESH MATERIALIZED VIEW public.kept, CREATE SEQUENCE public.counter',
+  'ALTER SEQUENCE public.numbers, dropped public.numbers',
+].join(', ');
+const commentOfView = "SELECT obj_description('seen'::regclass)";
+
+test('an event trigger fires once in the cluster, and its DDL reaches all compute nodes', async () => {
+  await one.query('CREATE DATABASE audited');
+  const [session, two] = [await node.session('audited'), await other.session({ database: 'audited' })];
+  await session.query(`CREATE SCHEMA audit; CREATE TABLE audit.event (id serial PRIMARY KEY, what text);
+    CREATE FUNCTION audit.note() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+      IF tg_event = 'sql_drop' THEN
+        INSERT INTO audit.event (what) SELECT 'dropped ' || object_identity FROM pg_event_trigger_dropped_objects()
+          WHERE original AND NOT is_temporary;
+        RETURN;
+      END IF;
+      INSERT INTO audit.event (what) SELECT command_tag || ' ' || object_identity FROM pg_event_trigger_ddl_commands();
+      IF tg_tag = 'CREATE VIEW' THEN COMMENT ON VIEW seen IS 'noted'; NOTIFY changed; END IF;
+    END $$;
+    CREATE EVENT TRIGGER ends ON ddl_command_end EXECUTE FUNCTION audit.note();
+    CREATE EVENT TRIGGER drops ON sql_drop EXECUTE FUNCTION audit.note()`);
+  const heard = await heardOn(two, 'changed');
+  for (const statement of [
+    'CREATE VIEW seen AS SELECT 1',
+    'CREATE MATERIALIZED VIEW kept AS SELECT 1 AS a',
+    'CREATE UNIQUE INDEX CONCURRENTLY ON kept (a)',
+    'REFRESH MATERIALIZED VIEW CONCURRENTLY kept',
+    'GRANT TEMPORARY ON DATABASE audited TO shop',
+    'CREATE SEQUENCE counter; ALTER SEQUENCE counter RENAME TO numbers; DROP SEQUENCE numbers',
+  ])
+    await session.query(statement);
+  await caughtUp(other);
+  expect([await first(two, events), await first(two, commentOfView)]).toEqual([expectedEvents, 'noted']);
+  await expect.poll(() => heard, patiently).toEqual(['']);
+});
+
 const words = "SELECT to_tsvector('The cats')::text";
 
 test('new databases search text in English, and earlier ones as before', async () => {
@@ -149,7 +197,7 @@ test('a partitioned table names the shard of its new partitions', async () => {
   await two.query('INSERT INTO pa VALUES (3), (5); INSERT INTO pb VALUES (1)');
   for (const asked of [session, two]) expect(await first(asked, places)).toBe(expectedPlaces);
   const misplaced = await misplacedTables(node, session);
-  expect(misplaced.filter((table) => !table.includes(database))).toEqual([]);
+  expect(misplaced.filter((table) => !table.includes(database) && !table.includes('audited'))).toEqual([]);
 });
 
 test('partitions go elsewhere when the shard of their table was deleted', async () => {
@@ -185,4 +233,9 @@ test('a compute node that is added later applies all of this', async () => {
   }
   expect(await first(await added.session({ database }), words)).toBe("'cat':2");
   expect(await first(await added.session(), places)).toBe(expectedPlaces);
+  const audited = await added.session({ database: 'audited' });
+  expect([await first(audited, events), await first(audited, commentOfView)]).toEqual([
+    expectedEvents,
+    'noted',
+  ]);
 });

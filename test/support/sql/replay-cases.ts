@@ -105,16 +105,37 @@ export const replayCases: Readonly<Record<string, ReplayCase>> = {
     question: 'SELECT n::text FROM total',
     answer: '1',
   },
-  'a materialized view may fail on other compute nodes': {
+  'a materialized view is not computed again': {
     statements: [
-      `SET app.tenant = 7; CREATE MATERIALIZED VIEW own AS SELECT current_setting('app.tenant')`,
-      `REFRESH MATERIALIZED VIEW own`,
-      `CREATE MATERIALIZED VIEW twice AS SELECT coalesce(g * nullif(current_setting('app.tenant', true), '')::int, 0) AS n
-        FROM generate_series(1, 2) g; CREATE UNIQUE INDEX ON twice (n)`,
+      `SET app.tenant = 7; CREATE MATERIALIZED VIEW own AS SELECT current_setting('app.tenant') AS tenant`,
+      `SET app.tenant = 8; REFRESH MATERIALIZED VIEW own`,
+      `CREATE MATERIALIZED VIEW IF NOT EXISTS own AS SELECT '9'`,
+      `CREATE TABLE hit (id int PRIMARY KEY); CREATE MATERIALIZED VIEW hits AS SELECT count(*) AS n FROM hit`,
+      `BEGIN; INSERT INTO hit VALUES (1); REFRESH MATERIALIZED VIEW hits; INSERT INTO hit VALUES (2); COMMIT`,
+      `BEGIN; SAVEPOINT s; REFRESH MATERIALIZED VIEW hits; ROLLBACK TO s; DROP MATERIALIZED VIEW own; ROLLBACK TO s;
+        ALTER MATERIALIZED VIEW hits RENAME TO counted; COMMIT`,
+      `BEGIN ISOLATION LEVEL REPEATABLE READ; REFRESH MATERIALIZED VIEW own; COMMIT`,
+      `CREATE MATERIALIZED VIEW emptied AS SELECT 1; REFRESH MATERIALIZED VIEW emptied WITH NO DATA`,
       `CREATE TABLE gone (id int); CREATE MATERIALIZED VIEW of_gone AS TABLE gone; DROP TABLE gone CASCADE`,
     ],
-    question: relations,
-    answer: 'own twice',
+    question: `SELECT concat_ws(' ', tenant, n, relispopulated) FROM own, counted, pg_class WHERE oid = 'emptied'::regclass`,
+    answer: '8 1 f',
+  },
+  'random rows of a materialized view are the same everywhere': {
+    statements: [
+      `CREATE TYPE mood AS ENUM ('good'); CREATE DOMAIN needed AS int NOT NULL; CREATE TABLE none (n needed)`,
+      `SET extra_float_digits = -9; SET DateStyle = German; CREATE MATERIALIZED VIEW drawn AS
+        SELECT g, random() AS r, clock_timestamp() AS at, ARRAY['good'::mood] AS moods, n, 'none'::regclass AS t,
+               repeat(md5(random()::text) || E'\\\\\\n', CASE g WHEN 2 THEN 30000 ELSE g % 3 END) AS long
+          FROM generate_series(1, 2000) g LEFT JOIN none ON true; CREATE UNIQUE INDEX ON drawn (g)`,
+      `REFRESH MATERIALIZED VIEW CONCURRENTLY drawn; REFRESH MATERIALIZED VIEW CONCURRENTLY drawn`,
+      `ALTER TYPE mood RENAME VALUE 'good' TO 'fine'; CREATE MATERIALIZED VIEW nothing AS SELECT FROM none`,
+      `RESET extra_float_digits; RESET DateStyle;
+        CREATE TABLE expected AS SELECT md5(string_agg(drawn::text, '' ORDER BY g)) AS digest FROM drawn`,
+    ],
+    question: `SELECT (SELECT md5(string_agg(drawn::text, '' ORDER BY g)) = digest FROM drawn)::text || (SELECT count(*) FROM nothing)
+      FROM expected`,
+    answer: 'true0',
   },
   'nothing is created on one compute node alone': {
     statements: [

@@ -46,6 +46,9 @@ static const Setting settings[] = {
 	{"quote_all_identifiers", "off", OPTIONAL},
 };
 
+/* Names and values of the entry that is being applied, in turns. They are in the memory of its transaction. */
+static List *notes = NIL;
+
 /*
  * Names of time zones and of configurations may contain any characters. They must not end the list of settings, add to
  * it, or turn an optional setting into a required one.
@@ -77,6 +80,21 @@ kluster_session_settings(void)
 	}
 	appendStringInfoString(&out, USUAL);
 	return out.data;
+}
+
+char *
+kluster_with_note(const char *others, const char *name, const char *value)
+{
+	return psprintf("%s%c%s;%s", name, OPTIONAL, value, others);
+}
+
+const char *
+kluster_entry_note(const char *name)
+{
+	for (int i = 0; i < list_length(notes); i += 2)
+		if (strcmp(list_nth(notes, i), name) == 0)
+			return list_nth(notes, i + 1);
+	return NULL;
 }
 
 static const Setting *
@@ -124,6 +142,8 @@ apply_pair(char *pair)
 		kluster_read_decision(value);
 	else if (is_required)
 		elog(ERROR, "an entry of the DDL log sets \"%s\"", pair);
+	else
+		notes = lappend(lappend(notes, pair), value);
 }
 
 const char *
@@ -136,6 +156,7 @@ kluster_apply_settings(const char *source)
 
 	kluster_set_restored_shards(NULL);
 	kluster_forget_decisions();
+	notes = NIL;
 	if (strncmp(source, OPENING, strlen(OPENING)) != 0 ||
 		(end = strstr(source + strlen(OPENING), CLOSING)) == NULL)
 		return source;

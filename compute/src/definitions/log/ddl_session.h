@@ -21,4 +21,10 @@ extern char *kluster_session_settings(void);
  */
 extern const char *kluster_apply_settings(const char *source);
 
+/* Adds a note to the settings of an entry. Earlier versions ignore it. */
+extern char *kluster_with_note(const char *settings, const char *name, const char *value);
+
+/* A note of the entry that is being applied; NULL: it has none with this name. */
+extern const char *kluster_entry_note(const char *name);
+
 #endif

@@ -6,10 +6,17 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "commands/event_trigger.h"
+#include "utils/evtcache.h"
 
+#include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_session.h"
 #include "definitions/statements/ddl_drop.h"
 #include "definitions/statements/ddl_event.h"
 #include "definitions/keys/ddl_index.h"
+
+#define NOTE "events"
+
+static bool is_own_ddl = false;
 
 void
 kluster_check_event_trigger(const CreateEventTrigStmt *statement)
@@ -51,11 +58,72 @@ kluster_fires_own_events(Node *statement)
 	}
 }
 
+static bool
+has_triggers(void)
+{
+	return EventCacheLookup(EVT_DDLCommandStart) != NIL || EventCacheLookup(EVT_DDLCommandEnd) != NIL ||
+		   EventCacheLookup(EVT_SQLDrop) != NIL;
+}
+
+/* The tags of some statements do not tell whether their object belongs to a database. */
+static bool
+can_fire(Node *statement)
+{
+	if (IsA(statement, GrantStmt))
+		return EventTriggerSupportsObjectType(castNode(GrantStmt, statement)->objtype);
+	if (IsA(statement, CommentStmt))
+		return EventTriggerSupportsObjectType(castNode(CommentStmt, statement)->objtype);
+	if (IsA(statement, SecLabelStmt))
+		return EventTriggerSupportsObjectType(castNode(SecLabelStmt, statement)->objtype);
+	return command_tag_event_trigger_ok(CreateCommandTag(statement));
+}
+
+bool
+kluster_has_events(Node *statement)
+{
+	return can_fire(statement) && has_triggers();
+}
+
+void
+kluster_note_events(KlusterLogEntry *entry)
+{
+	if (entry->settings != NULL && has_triggers())
+		entry->settings = kluster_with_note(entry->settings, NOTE, "fired");
+}
+
+bool
+kluster_are_events_off(void)
+{
+	return is_own_ddl || (kluster_replaying() && kluster_entry_note(NOTE) != NULL);
+}
+
+void
+kluster_without_events(void (*define)(void))
+{
+	is_own_ddl = true;
+	PG_TRY();
+	{
+		define();
+	}
+	PG_FINALLY();
+	{
+		is_own_ddl = false;
+	}
+	PG_END_TRY();
+}
+
+ProcessUtilityContext
+kluster_silent_context(Node *statement, ProcessUtilityContext context)
+{
+	return can_fire(statement) ? PROCESS_UTILITY_SUBCOMMAND : context;
+}
+
 void
 kluster_with_events(Node *statement, Oid (*execute)(const void *argument), const void *argument)
 {
 	/* The execution changes the statement. */
 	Node *original = copyObject(statement);
+	bool is_own = kluster_fires_own_events(statement);
 	bool collects = EventTriggerBeginCompleteQuery();
 
 	PG_TRY();
@@ -64,10 +132,11 @@ kluster_with_events(Node *statement, Oid (*execute)(const void *argument), const
 
 		EventTriggerDDLCommandStart(original);
 		/* Triggers get the user's command, and not the parts that it consists of here. */
-		EventTriggerInhibitCommandCollection();
+		if (is_own)
+			EventTriggerInhibitCommandCollection();
 		defined.objectId = execute(argument);
 		EventTriggerUndoInhibitCommandCollection();
-		if (OidIsValid(defined.objectId))
+		if (is_own && OidIsValid(defined.objectId))
 			EventTriggerCollectSimpleCommand(defined, InvalidObjectAddress, original);
 		EventTriggerSQLDrop(original);
 		EventTriggerDDLCommandEnd(original);

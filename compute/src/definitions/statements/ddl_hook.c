@@ -64,6 +64,7 @@
 #include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/views/view_rows.h"
 #include "types/enum_label.h"
 #include "definitions/statements/remote_rights.h"
 #include "definitions/roles/role_rights.h"
@@ -87,6 +88,7 @@ typedef struct Call
 	DestReceiver *destination;
 	QueryCompletion *completion;
 	ProcessUtility_hook_type next;
+	bool has_own_events; /* PostgreSQL must not fire its event triggers again */
 } Call;
 
 /* Nesting depth of statements. Only the outermost one is logged. */
@@ -119,8 +121,13 @@ pass_on(const Call *call)
 {
 	KlusterRoleStatement role;
 	PlannedStmt *planned = kluster_begin_role_statement(&role, call->planned, was_permitted(call));
+	ProcessUtilityContext context = call->has_own_events || kluster_are_events_off()
+										? kluster_silent_context(planned->utilityStmt, call->context)
+										: call->context;
 
-	call->next(planned, call->source, call->read_only, call->context, call->parameters, call->environment,
+	if (depth > 0 && !call->read_only)
+		kluster_index_at_once(planned->utilityStmt, call->context == PROCESS_UTILITY_TOPLEVEL);
+	call->next(planned, call->source, call->read_only, context, call->parameters, call->environment,
 			   call->destination, call->completion);
 	kluster_end_role_statement(&role);
 }
@@ -609,6 +616,14 @@ define(const Call *call, KlusterLogEntry *entry)
 
 	if (was_permitted(call) && kluster_apply_to_materialized_view(statement, execute_instead))
 		return;
+	kluster_note_events(entry);
+	if (entry->source != NULL && kluster_fills_view(statement))
+	{
+		/* The other compute nodes do not run its query. */
+		computes_rows = true;
+		kluster_fill_materialized_view(statement, execute_instead, entry);
+		return;
+	}
 	switch (nodeTag(statement))
 	{
 		case T_CreateStmt:
@@ -703,9 +718,12 @@ static void
 check_nesting(const Call *call)
 {
 	if (depth > 0 && call->context == PROCESS_UTILITY_QUERY && computes_rows)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("a function cannot run DDL while CREATE TABLE AS or ALTER TABLE calls it"),
-						errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg(
+				 "a function cannot run DDL while CREATE TABLE AS, ALTER TABLE or a materialized view calls it"),
+			 errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
 }
 
 static void
@@ -795,8 +813,10 @@ static bool
 fires_events(const Call *call)
 {
 	bool is_own = depth == 0 ? !kluster_replaying() : call->context == PROCESS_UTILITY_QUERY;
+	Node *statement = call->planned->utilityStmt;
 
-	return is_own && kluster_fires_own_events(call->planned->utilityStmt);
+	return is_own && !kluster_are_events_off() &&
+		   (kluster_fires_own_events(statement) || (depth == 0 && kluster_has_events(statement)));
 }
 
 static Oid
@@ -947,7 +967,10 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		call.read_only = false;
 	}
 	PreventCommandIfReadOnly(GetCommandTagName(CreateCommandTag(planned->utilityStmt)));
-	if (fires_events(&call))
+	if (depth == 0 && !kluster_replaying() && kluster_fills_view(planned->utilityStmt))
+		kluster_without_events(kluster_provide_view_rows);
+	call.has_own_events = fires_events(&call);
+	if (call.has_own_events)
 		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);
 	else
 		define_and_log(&call);

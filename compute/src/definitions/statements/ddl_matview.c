@@ -3,15 +3,19 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/resowner.h"
 
 #include "base/caught.h"
 #include "definitions/statements/ddl_matview.h"
+#include "definitions/views/view_load.h"
+#include "definitions/views/view_rows.h"
 
 /* Can the next attempt succeed with the same rows? Then the entry fails, and is repeated. */
 static bool
@@ -67,21 +71,50 @@ succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
 	return done;
 }
 
-static Node *
+static RefreshMatViewStmt *
 refresh(RangeVar *view, bool with_data)
 {
 	RefreshMatViewStmt *statement = makeNode(RefreshMatViewStmt);
 
 	statement->relation = view;
 	statement->skipData = !with_data;
-	return (Node *) statement;
+	return statement;
 }
 
 static void
 empty(RangeVar *view, KlusterExecute execute)
 {
-	execute(refresh(view, false));
+	execute((Node *) refresh(view, false));
 	CommandCounterIncrement();
+}
+
+static Oid
+relid_of(const RangeVar *view)
+{
+	return RangeVarGetRelid(view, NoLock, false);
+}
+
+/* Executes REFRESH with the view's content, if it has one. A content that is gone changes nothing. */
+static bool
+fills(RefreshMatViewStmt *statement, KlusterExecute execute)
+{
+	Oid view = relid_of(statement->relation);
+	int64 content = kluster_view_content(view);
+	volatile bool done = false;
+
+	if (content != 0 && !kluster_has_view_content(content))
+		return true;
+	kluster_load_view_next(view, content);
+	PG_TRY();
+	{
+		done = succeeds((Node *) statement, statement->relation, execute);
+	}
+	PG_FINALLY();
+	{
+		kluster_load_view_next(view, 0);
+	}
+	PG_END_TRY();
+	return done;
 }
 
 static void
@@ -95,8 +128,10 @@ create(CreateTableAsStmt *statement, KlusterExecute execute)
 	execute((Node *) statement);
 	CommandCounterIncrement();
 	view->schemaname = get_namespace_name(schema);
-	if (is_filled)
-		(void) succeeds(refresh(view, true), view, execute);
+	if (!is_filled)
+		return;
+	kluster_follow_view_content(relid_of(view));
+	(void) fills(refresh(view, true), execute);
 }
 
 /*
@@ -112,9 +147,19 @@ succeeds_concurrently(RefreshMatViewStmt *statement, KlusterExecute execute)
 
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, SECURITY_LOCAL_USERID_CHANGE);
-	done = succeeds((Node *) statement, statement->relation, execute);
+	done = fills(statement, execute);
 	SetUserIdAndSecContext(user, context);
 	return done;
+}
+
+static bool
+is_populated(Oid view)
+{
+	Relation relation = table_open(view, AccessShareLock);
+	bool populated = RelationIsPopulated(relation);
+
+	table_close(relation, AccessShareLock);
+	return populated;
 }
 
 static void
@@ -122,9 +167,11 @@ refill(RefreshMatViewStmt *statement, KlusterExecute execute)
 {
 	RangeVar *view = statement->relation;
 
-	if (statement->concurrent && succeeds_concurrently(statement, execute))
+	kluster_follow_view_content(relid_of(view));
+	/* It is not populated if its former content was gone. */
+	if (statement->concurrent && is_populated(relid_of(view)) && succeeds_concurrently(statement, execute))
 		return;
-	if (statement->skipData || !succeeds(refresh(view, true), view, execute))
+	if (statement->skipData || !fills(refresh(view, true), execute))
 		empty(view, execute);
 }
 
@@ -140,7 +187,43 @@ create_index(IndexStmt *statement, KlusterExecute execute)
 	empty(view, execute);
 	execute((Node *) statement);
 	CommandCounterIncrement();
-	(void) succeeds(refresh(view, true), view, execute);
+	(void) fills(refresh(view, true), execute);
+}
+
+void
+kluster_fill_materialized_view(Node *statement, KlusterExecute execute, KlusterLogEntry *entry)
+{
+	bool is_new = IsA(statement, CreateTableAsStmt);
+	RangeVar *view = copyObject(is_new ? castNode(CreateTableAsStmt, statement)->into->rel
+									   : castNode(RefreshMatViewStmt, statement)->relation);
+	bool is_skipped = false;
+
+	if (is_new)
+	{
+		view->schemaname = get_namespace_name(RangeVarGetCreationNamespace(view));
+		is_skipped = OidIsValid(RangeVarGetRelid(view, NoLock, true));
+	}
+	execute(statement);
+	CommandCounterIncrement();
+	if (!is_skipped)
+		kluster_keep_view_rows(relid_of(view), entry);
+}
+
+static void
+do_at_once(bool *concurrent, bool is_top_level, const char *command)
+{
+	if (*concurrent)
+		PreventInTransactionBlock(is_top_level, command);
+	*concurrent = false;
+}
+
+void
+kluster_index_at_once(Node *statement, bool is_top_level)
+{
+	if (IsA(statement, IndexStmt))
+		do_at_once(&castNode(IndexStmt, statement)->concurrent, is_top_level, "CREATE INDEX CONCURRENTLY");
+	else if (IsA(statement, DropStmt))
+		do_at_once(&castNode(DropStmt, statement)->concurrent, is_top_level, "DROP INDEX CONCURRENTLY");
 }
 
 bool

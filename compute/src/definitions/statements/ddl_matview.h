@@ -1,18 +1,28 @@
 /*
- * ddl_matview.h: applies entries of the log that fill or index materialized views.
+ * ddl_matview.h: statements that fill or index materialized views.
  *
- * Each compute node runs the query itself, later than the first one; a new node perhaps years later. The rows may have changed
- * so that the query or a unique index fails, and a table may be gone. Such a view stays unpopulated on this node, so that
- * queries of it fail until the next REFRESH, and the following entries are applied.
+ * A compute node that applies such an entry loads the stored rows (view_rows.h). For an entry of an earlier version it runs the
+ * query itself; a new node perhaps years later. If the query or a unique index fails then, the view stays unpopulated on this node
+ * until the next REFRESH, and the following entries are applied.
  */
 #ifndef KLUSTER_DDL_MATVIEW_H
 #define KLUSTER_DDL_MATVIEW_H
 
 #include "postgres.h"
 
+#include "definitions/log/ddl_work.h"
 #include "definitions/statements/ddl_create.h"
 
-/* Executes the statement if it is of this kind, and returns true then. */
+/* For the client's compute node: executes CREATE or REFRESH of a materialized view, and keeps its rows for the others. */
+extern void kluster_fill_materialized_view(Node *statement, KlusterExecute execute, KlusterLogEntry *entry);
+
+/*
+ * Call it before PostgreSQL executes a logged statement. It would create or drop an index CONCURRENTLY in several transactions, and
+ * the locks in the cluster end with the first one. Nobody writes to a materialized view, so one transaction does.
+ */
+extern void kluster_index_at_once(Node *statement, bool is_top_level);
+
+/* For the others: executes the statement if it is of this kind, and returns true then. */
 extern bool kluster_apply_to_materialized_view(Node *statement, KlusterExecute execute);
 
 #endif

@@ -1,0 +1,245 @@
+/*
+ * view_format.c: writes and reads the rows of a materialized view (see view_format.h).
+ */
+#include "postgres.h"
+
+#include "access/tableam.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "definitions/views/view_format.h"
+
+#define PART_BYTES (256 * 1024)
+
+#define ROW 'R'
+#define END 'E'
+#define NO_VALUE 'N'
+#define VALUE 'V'
+
+/* Returns the level for AtEOXact_GUC(). */
+static int
+fix_settings(void)
+{
+	static const char *const settings[][2] = {
+		{"DateStyle", "ISO, MDY"}, {"IntervalStyle", "postgres"}, {"extra_float_digits", "3"},
+		{"bytea_output", "hex"},   {"lc_monetary", "C"},		  {"xmloption", "content"},
+		{"array_nulls", "on"},	   {"TimeZone", "UTC"},			  {"search_path", "pg_catalog, pg_temp"},
+	};
+	int level = NewGUCNestLevel();
+
+	for (size_t i = 0; i < lengthof(settings); i++)
+		(void) set_config_option(settings[i][0], settings[i][1], PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
+								 true, 0, false);
+	return level;
+}
+
+TupleDesc
+kluster_view_part_columns(void)
+{
+	TupleDesc columns = CreateTemplateTupleDesc(1);
+
+	TupleDescInitEntry(columns, 1, NULL, BYTEAOID, -1, 0);
+	return columns;
+}
+
+typedef struct Writer
+{
+	StringInfoData part;
+	Tuplestorestate *parts;
+} Writer;
+
+static void
+end_part(Writer *writer)
+{
+	Datum bytes = PointerGetDatum(cstring_to_text_with_len(writer->part.data, writer->part.len));
+	bool is_null = false;
+
+	tuplestore_putvalues(writer->parts, kluster_view_part_columns(), &bytes, &is_null);
+	pfree(DatumGetPointer(bytes));
+	resetStringInfo(&writer->part);
+}
+
+static void
+put(Writer *writer, const char *bytes, Size length)
+{
+	while (length > 0)
+	{
+		Size taken;
+
+		if (writer->part.len == PART_BYTES)
+			end_part(writer);
+		taken = Min(length, PART_BYTES - writer->part.len);
+		appendBinaryStringInfo(&writer->part, bytes, (int) taken);
+		bytes += taken;
+		length -= taken;
+	}
+}
+
+static void
+put_mark(Writer *writer, char mark)
+{
+	put(writer, &mark, 1);
+}
+
+static void
+put_row(Writer *writer, TupleTableSlot *slot, FmgrInfo *outputs)
+{
+	slot_getallattrs(slot);
+	put_mark(writer, ROW);
+	for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++)
+	{
+		char *value = slot->tts_isnull[i] ? NULL : OutputFunctionCall(&outputs[i], slot->tts_values[i]);
+
+		put_mark(writer, value == NULL ? NO_VALUE : VALUE);
+		if (value != NULL)
+			put(writer, value, strlen(value) + 1);
+	}
+}
+
+void
+kluster_write_view_parts(Relation view, Tuplestorestate *parts)
+{
+	TupleDesc columns = RelationGetDescr(view);
+	FmgrInfo *outputs = palloc(columns->natts * sizeof(FmgrInfo));
+	MemoryContext scratch =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster row", ALLOCSET_DEFAULT_SIZES);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	/* From the first page, so that the copies have the order of this one. */
+	TableScanDesc scan = table_beginscan_strat(view, snapshot, 0, NULL, true, false);
+	TupleTableSlot *slot = table_slot_create(view, NULL);
+	Writer writer = {.parts = parts};
+	int level = fix_settings();
+
+	initStringInfo(&writer.part);
+	for (int i = 0; i < columns->natts; i++)
+	{
+		Oid function;
+		bool is_varlena;
+
+		getTypeOutputInfo(TupleDescAttr(columns, i)->atttypid, &function, &is_varlena);
+		fmgr_info(function, &outputs[i]);
+	}
+	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	{
+		MemoryContext caller = MemoryContextSwitchTo(scratch);
+
+		CHECK_FOR_INTERRUPTS();
+		put_row(&writer, slot, outputs);
+		MemoryContextSwitchTo(caller);
+		MemoryContextReset(scratch);
+	}
+	put_mark(&writer, END);
+	end_part(&writer);
+	AtEOXact_GUC(false, level);
+	ExecDropSingleTupleTableSlot(slot);
+	table_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	MemoryContextDelete(scratch);
+	pfree(writer.part.data);
+}
+
+typedef struct Reader
+{
+	KlusterResult *parts;
+	const char *next; /* the rest of the current part */
+	const char *end;
+} Reader;
+
+typedef struct Input
+{
+	FmgrInfo function;
+	Oid parameter;
+} Input;
+
+static void
+need_bytes(Reader *reader)
+{
+	char **values;
+	unsigned long *lengths;
+
+	if (reader->next < reader->end)
+		return;
+	if (!kluster_fetch(reader->parts, &values, &lengths) || lengths[0] == 0)
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("the stored rows of a materialized view are not complete")));
+	reader->next = values[0];
+	reader->end = values[0] + lengths[0];
+}
+
+static char
+take_mark(Reader *reader)
+{
+	need_bytes(reader);
+	return *reader->next++;
+}
+
+static char *
+take_text(Reader *reader)
+{
+	StringInfoData value;
+	const char *zero = NULL;
+
+	initStringInfo(&value);
+	while (zero == NULL)
+	{
+		need_bytes(reader);
+		zero = memchr(reader->next, '\0', reader->end - reader->next);
+		appendBinaryStringInfo(&value, reader->next,
+							   (int) ((zero != NULL ? zero : reader->end) - reader->next));
+		reader->next = zero != NULL ? zero + 1 : reader->end;
+	}
+	return value.data;
+}
+
+static void
+take_row(Reader *reader, TupleDesc columns, Input *inputs, Tuplestorestate *rows)
+{
+	Datum *values = palloc0(columns->natts * sizeof(Datum));
+	bool *nulls = palloc(columns->natts * sizeof(bool));
+
+	for (int i = 0; i < columns->natts; i++)
+	{
+		nulls[i] = take_mark(reader) == NO_VALUE;
+		if (!nulls[i])
+			values[i] = InputFunctionCall(&inputs[i].function, take_text(reader), inputs[i].parameter, -1);
+	}
+	tuplestore_putvalues(rows, columns, values, nulls);
+}
+
+void
+kluster_read_view_parts(KlusterResult *parts, TupleDesc columns, Tuplestorestate *rows)
+{
+	Input *inputs = palloc(columns->natts * sizeof(Input));
+	MemoryContext scratch =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster row", ALLOCSET_DEFAULT_SIZES);
+	Reader reader = {.parts = parts};
+	int level = fix_settings();
+
+	for (int i = 0; i < columns->natts; i++)
+	{
+		/* The constraints of a domain need not hold for the rows of a view. */
+		Oid type = getBaseType(TupleDescAttr(columns, i)->atttypid);
+		Oid function;
+
+		/* The expressions in the catalogs are text, but have no input function. */
+		getTypeInputInfo(type == PG_NODE_TREEOID ? TEXTOID : type, &function, &inputs[i].parameter);
+		fmgr_info(function, &inputs[i].function);
+	}
+	while (take_mark(&reader) == ROW)
+	{
+		MemoryContext caller = MemoryContextSwitchTo(scratch);
+
+		CHECK_FOR_INTERRUPTS();
+		take_row(&reader, columns, inputs, rows);
+		MemoryContextSwitchTo(caller);
+		MemoryContextReset(scratch);
+	}
+	AtEOXact_GUC(false, level);
+	MemoryContextDelete(scratch);
+}

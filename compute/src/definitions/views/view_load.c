@@ -1,0 +1,91 @@
+/*
+ * view_load.c: reads the stored rows of a materialized view (see view_load.h).
+ */
+#include "postgres.h"
+
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "parser/analyze.h"
+#include "tcop/tcopprot.h"
+#include "utils/lsyscache.h"
+
+#include "definitions/views/view_format.h"
+#include "definitions/views/view_load.h"
+#include "definitions/views/view_rows.h"
+#include "remote/statements/metadata.h"
+#include "table/mirrors.h"
+#include "table/shape_text.h"
+#include "table/table_shape.h"
+
+PG_FUNCTION_INFO_V1(kluster_stored_view_rows);
+
+static int64 loaded_content = 0;
+
+/* InvalidOid when the query has been planned. */
+static Oid unplanned_view = InvalidOid;
+
+/* Not through the foreign table, because a compute node that catches up cannot use tables yet. */
+static char *
+parts_of(int64 content)
+{
+	return psprintf("%s WHERE content = " INT64_FORMAT,
+					kluster_table_text(kluster_remote_database("kluster"), KLUSTER_VIEW_ROWS), content);
+}
+
+bool
+kluster_has_view_content(int64 content)
+{
+	KlusterConnection *connection = kluster_ddl_connection(kluster_first_mirror());
+	/* A later entry may drop the database. */
+	char *table = psprintf(
+		"SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = '" KLUSTER_VIEW_ROWS
+		"'",
+		kluster_literal(kluster_remote_database("kluster")));
+
+	return kluster_value(connection, table) != NULL &&
+		   kluster_value(connection,
+						 psprintf("SELECT 1 FROM %s AND part = 0 FOR SHARE", parts_of(content))) != NULL;
+}
+
+void
+kluster_load_view_next(Oid view, int64 content)
+{
+	loaded_content = content;
+	unplanned_view = content == 0 ? InvalidOid : view;
+}
+
+Query *
+kluster_loading_query(Query *query)
+{
+	const char *text = "SELECT * FROM kluster.stored_view_rows($1)";
+	const RangeTblFunction *source;
+	Oid type;
+
+	if (!OidIsValid(unplanned_view))
+		return query;
+	type = get_rel_type_id(unplanned_view);
+	unplanned_view = InvalidOid;
+	query = parse_analyze_fixedparams(linitial_node(RawStmt, pg_parse_query(text)), text, &type, 1, NULL);
+	source = linitial_node(RangeTblFunction, linitial_node(RangeTblEntry, query->rtable)->functions);
+	castNode(FuncExpr, source->funcexpr)->args = list_make1(makeNullConst(type, -1, InvalidOid));
+	return query;
+}
+
+Datum
+kluster_stored_view_rows(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	KlusterResult *parts;
+
+	if (loaded_content == 0)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("only the process that applies the DDL log can call this function")));
+	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
+	parts = kluster_query(kluster_ddl_connection(kluster_first_mirror()),
+						  psprintf("SELECT bytes FROM %s ORDER BY part", parts_of(loaded_content)));
+	loaded_content = 0;
+	kluster_read_view_parts(parts, result->setDesc, result->setResult);
+	kluster_close(parts);
+	return (Datum) 0;
+}
