@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
+import { runApplications } from './applications/run.ts';
 import { runIsolation } from './isolation/run.ts';
 import { runMappers } from './mappers/run.ts';
 import { runRegression } from './regression.ts';
@@ -17,6 +18,8 @@ const suites = [django, sqlalchemy];
  * on one compute node and on two; `--nodes 1` or `--nodes 2` runs only one of these.
  *
  * `npm run compat -- --suite mappers [<mapper>…]`: small applications with TypeORM, Sequelize and Drizzle.
+ *
+ * `npm run compat -- --suite applications [graphile-worker|flyway]`: these over two compute nodes.
  *
  * `npm run compat -- --suite django|sqlalchemy [--details <directory>] [<part>…]`: fails when a test fails only on the
  * compute node, for a reason that `suites/differences.ts` does not have.
@@ -37,10 +40,11 @@ async function main(): Promise<void> {
   if (values.suite === undefined) return runRegression(order);
   if (values.suite === 'isolation') return runIsolation(order, values.nodes);
   if (values.suite === 'mappers') return runMappers(chosen);
+  if (values.suite === 'applications') return runApplications(chosen);
   const suite = suites.find(({ name }) => name === values.suite);
   if (suite === undefined)
     throw new Error(
-      `--suite ${values.suite} is none of isolation, mappers, ${suites.map(({ name }) => name).join(', ')}`,
+      `--suite ${values.suite} is none of isolation, mappers, applications, ${suites.map(({ name }) => name).join(', ')}`,
     );
   return runSuite(suite, { chosen, details });
 }

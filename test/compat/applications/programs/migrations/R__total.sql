@@ -1,0 +1,2 @@
+DROP MATERIALIZED VIEW IF EXISTS total;
+CREATE MATERIALIZED VIEW total AS SELECT currency, sum(balance) FROM account GROUP BY currency;

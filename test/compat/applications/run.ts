@@ -1,0 +1,90 @@
+import { existsSync } from 'node:fs';
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { enginesDirectory } from '../../../src/engines/installation/installation.ts';
+import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { runOrFail, runProgram } from '../../../src/setup/run-program.ts';
+import { runStatements, withSecondComputeNode, withServers } from '../servers.ts';
+
+type Command = readonly [file: string, ...args: string[]];
+
+interface Application {
+  readonly name: string;
+  /** The file that names its libraries. */
+  readonly libraries: string;
+  readonly install: Command;
+  readonly command: Command;
+}
+
+const applications: readonly Application[] = [
+  {
+    name: 'graphile-worker',
+    libraries: 'package.json',
+    install: ['npm', 'install', '--ignore-scripts', '--no-audit'],
+    command: [process.execPath, 'graphile-worker.mjs'],
+  },
+  {
+    name: 'flyway',
+    libraries: 'pom.xml',
+    install: ['mvn', '--batch-mode', '--quiet', 'dependency:copy-dependencies', '-DoutputDirectory=jars'],
+    command: ['java', '--class-path', 'jars/*', 'Migrate.java'],
+  },
+];
+const deadlineMs = 600_000;
+
+/**
+ * Runs applications that rely on advisory locks and notifications, each with two addresses: twice that of PostgreSQL, then those
+ * of two compute nodes. Sets the exit code if one fails, or prints other results on the compute nodes.
+ */
+export async function runApplications(names: readonly string[]): Promise<void> {
+  const known = applications.map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
+  const chosen = applications.filter(({ name }) => names.length === 0 || names.includes(name));
+  // Outside of the project, which does not depend on them.
+  const directory = join(enginesDirectory(), 'test-tools', 'applications');
+  await cp(join('test', 'compat', 'applications', 'programs'), directory, { recursive: true });
+  for (const application of chosen) await install(application, directory);
+  await withServers(({ plain, compute }, workspace, engines) =>
+    withSecondComputeNode(engines, workspace, async (second) => {
+      for (const application of chosen) {
+        const expected = await resultsOn([plain, plain], application, directory);
+        const found = await resultsOn([compute, second], application, directory);
+        const isSame = expected.isDone && found.isDone && found.text === expected.text;
+        const difference = `different\n--- PostgreSQL\n${expected.text}\n--- two compute nodes`;
+        console.log(`${application.name}: ${isSame ? 'the same' : difference}\n${found.text}`);
+        if (!isSame) process.exitCode = 1;
+      }
+    }),
+  );
+}
+
+/** Needs the network only when the libraries have changed. */
+async function install({ name, libraries, install: command }: Application, directory: string): Promise<void> {
+  const wanted = await readFile(join(directory, libraries), 'utf8');
+  const stamp = join(directory, `${name}.installed`);
+  if (existsSync(stamp) && (await readFile(stamp, 'utf8')) === wanted) return;
+  await runOrFail(command, `It needs the program ${command[0]} and its registry.`, {
+    directory,
+    deadlineMs,
+  });
+  await writeFile(stamp, wanted);
+}
+
+async function resultsOn(
+  servers: readonly [SqlAddress, SqlAddress],
+  { name, command }: Application,
+  directory: string,
+): Promise<{ readonly isDone: boolean; readonly text: string }> {
+  const database = name.replace('-', '_');
+  await runStatements(servers[0], 'postgres', [`CREATE DATABASE ${database}`]);
+  const environment = {
+    DATABASES: servers.map(({ hostaddr, port }) => `${hostaddr}:${String(port)}/${database}`).join(' '),
+    PGUSER: servers[0].user,
+    PGPASSWORD: servers[0].password,
+  };
+  const { status, stdout, stderr } = await runProgram(command, { directory, environment, deadlineMs });
+  const results = stdout.split('\n').filter((line) => line.startsWith('result '));
+  const text = results.map((line) => line.replace('result', ' ')).join('\n');
+  return { isDone: status === 0, text: status === 0 ? text : `${text}\n${stderr}` };
+}
