@@ -85,6 +85,7 @@ lock_referenced(const ReferenceCheck *check, char **values, int count)
 	if (check->deleted || !kluster_uses_snapshots())
 		return find_referenced(check, values, count, true);
 	left = find_referenced(check, values, count, false);
+	kluster_note_key_share(check->shard);
 	if (left < count && find_referenced(check, values + left, count - left, true) > 0)
 		kluster_raise_concurrent_update();
 	return left;

@@ -321,6 +321,8 @@ kluster_lock_unchanged(const KlusterRows *rows, KlusterLocking locking, const ch
 	KlusterRowSum sums[2] = {{0, 0}, {0, 0}};
 
 	kluster_require_table_in_snapshot(rows->relid);
+	if (locking == KLUSTER_LOCK_KEY)
+		kluster_note_key_share(rows->shard);
 	read_sums(connection,
 			  psprintf("(SELECT %s0%s) UNION ALL (SELECT %s1%s%s)", hint, compared, hint, compared, clause),
 			  sums);

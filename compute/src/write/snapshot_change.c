@@ -197,8 +197,14 @@ execute_with_references(const KlusterChange *change, const List *references,
 	const ListCell *cell;
 
 	foreach(cell, references)
-		if (!kluster_lock_referenced_in_snapshot(lfirst(cell)))
-			doubtful = lappend(doubtful, lfirst(cell));
+	{
+		KlusterKeyValues *values = lfirst(cell);
+		const KlusterForeignKey *key = values->key;
+
+		if ((key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)) ||
+			!kluster_lock_referenced_in_snapshot(values))
+			doubtful = lappend(doubtful, values);
+	}
 	affected = execute(change);
 	foreach(cell, doubtful)
 		kluster_check_values(lfirst(cell), change->estate);

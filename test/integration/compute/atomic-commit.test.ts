@@ -57,21 +57,16 @@ async function sums(): Promise<{ readonly query: string; readonly transaction: s
   };
 }
 
-async function consistentReader(): Promise<Client> {
-  const session = await bank.session();
-  await session.query('SET kluster.consistent_reads = on');
-  return session;
-}
-
 const totalOf = async (session: Client, query: string): Promise<number | undefined> =>
   (await session.query<{ total: number }>(query)).rows[0]?.total;
 
-describe('kluster.consistent_reads', { timeout: testMs }, () => {
+describe('a reader of several shards', { timeout: testMs }, () => {
   const total = 2 * accounts * 1000;
 
-  it('waits for a transaction that only one shard has committed, and lets other writers go on', async () => {
+  it('finishes a transaction that only one shard has committed, and lets other writers go on', async () => {
     const { query } = await sums();
-    const [reader, other] = [await consistentReader(), await bank.session()];
+    const [reader, other] = [await bank.session(), await bank.session()];
+    await other.query('SET kluster.consistent_reads = off');
     const writer = await commitAt('during_commit:pause', 37, 'half visible');
     const committing = writer.query('COMMIT');
     await expect.poll(() => totalOf(other, query), { timeout: 3000 }).not.toBe(total);
@@ -80,8 +75,8 @@ describe('kluster.consistent_reads', { timeout: testMs }, () => {
     await other.query('BEGIN');
     await bank.transfer(other, 38, 'meanwhile');
     await other.query('COMMIT');
-    expect(await totalOf(other, query)).not.toBe(total);
     expect(await reading).toBe(total);
+    expect(await totalOf(other, query)).toBe(total);
     await committing;
     await Promise.all([reader, other, writer].map((session) => session.end()));
   });
@@ -106,8 +101,8 @@ describe('kluster.consistent_reads', { timeout: testMs }, () => {
       });
     await Promise.all([
       ...[37, 38, 39, 40].map(write),
-      repeat(consistentReader(), async (session) => seen.add(await totalOf(session, query))),
-      repeat(consistentReader(), async (session) => {
+      repeat(bank.session(), async (session) => seen.add(await totalOf(session, query))),
+      repeat(bank.session(), async (session) => {
         await session.query(transaction);
         seen.add(await totalOf(session, "SELECT current_setting('a.sum')::int AS total"));
       }),

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { applyTopology } from '../../../src/engines/postgres/topology.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { someoneWaits } from '../../support/clusters/lock-waits.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
@@ -148,6 +150,20 @@ describe('snapshot isolation', () => {
     },
   );
 
+  it.each(['near_child', 'far_child'])(
+    'of two that add a row to %s and update its parent, one gets 40001',
+    async (child) => {
+      for (const [id, session] of [a, b].entries())
+        await session.query(`${begin}; INSERT INTO ${child} VALUES (${String(id)}, 1)`);
+      const update = async (session: Client): Promise<string> => {
+        const outcome = await outcomeOf(session, 'UPDATE parent SET n = n + 1 WHERE id = 1');
+        await session.query('COMMIT');
+        return outcome;
+      };
+      expect((await Promise.all([a, b].map(update))).toSorted()).toEqual(['1', 'error 40001']);
+    },
+  );
+
   it('loses no update when sessions write what they have read', async () => {
     const add = async (session: Client): Promise<void> => {
       for (let done = 0; done < 10;) {
@@ -196,7 +212,7 @@ describe('snapshot isolation', () => {
     expect(await outcomeOf(a, `ROLLBACK; ${begin}; SELECT FROM seat; SELECT n FROM far`)).toBe('0');
   });
 
-  // Last, because the compute node then does without this server for some seconds.
+  // After the others, because the compute node then does without this server for some seconds.
   it('goes on while the metadata server is frozen', async () => {
     await freeze('metadata');
     for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']) {
@@ -205,5 +221,23 @@ describe('snapshot isolation', () => {
       );
     }
     expect(await outcomeOf(a, 'SELECT sum(n) FROM seat')).toBe('9');
+  });
+
+  it('with one shard, the first statement brings the snapshot along', async () => {
+    const topology = { ...node.topology, generation: 2, shards: node.topology.shards.slice(0, 1) };
+    await withPostgres(node.address, AbortSignal.timeout(30_000), (session) =>
+      applyTopology(session, topology),
+    );
+    for (const first of [
+      'SELECT 1',
+      'INSERT INTO heap VALUES (3)',
+      'SAVEPOINT s; SELECT FROM heap; ROLLBACK TO s',
+    ]) {
+      await a.query(`${begin}; ${first}`);
+      await b.query('UPDATE seat SET n = 1');
+      expect(await outcomeOf(a, 'SELECT sum(n) FROM seat')).toBe('0');
+      expect(await outcomeOf(a, 'DELETE FROM seat')).toBe('error 40001');
+      await a.query('ROLLBACK; UPDATE seat SET n = 0');
+    }
   });
 });

@@ -193,6 +193,11 @@ export const isolationCases: Readonly<Record<string, readonly string[]>> = {
   ],
   'unlike in PostgreSQL, a table that is newer than the snapshot is a conflict': [
     begin,
+    'B: ALTER TABLE heap ALTER n TYPE bigint; ALTER TABLE pair ADD added int',
+    'SAVEPOINT s; SELECT FROM heap => error 40001',
+    'ROLLBACK TO s; SELECT FROM pair => error 40001',
+    'ROLLBACK; ALTER TABLE pair DROP added',
+    begin,
     'B: CREATE TABLE newer AS SELECT 1 AS id',
     'SELECT FROM newer => error 40001',
     'ROLLBACK; DROP TABLE newer',

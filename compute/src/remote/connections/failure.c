@@ -196,6 +196,8 @@ hint_of(unsigned int code)
 	{
 		case ER_CON_COUNT_ERROR:
 			return "All connections of this server are in use: end sessions of compute nodes, or raise max_connections there.";
+		case ER_TABLE_DEF_CHANGED:
+			return "The table was altered after this transaction took its snapshot. Run the transaction again.";
 		case GROUP_REFUSES_COMMIT:
 			return "Repeat the transaction. If it fails again, it is larger than group_replication_transaction_size_limit: set this variable to 0 with set_variable.";
 		default:

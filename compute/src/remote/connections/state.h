@@ -100,7 +100,7 @@ struct KlusterConnection
 	bool has_snapshot;	 /* reads without locks see the rows of its begin (snapshot.h) */
 	bool used;			 /* a statement has asked for this snapshot (isolation.h) */
 	bool has_changed;	 /* rows, and not only locked them; known only with a snapshot */
-	bool has_read_locks; /* on rows that it has read from the snapshot (read_set.h) */
+	bool has_read_locks; /* that PostgreSQL would not take: on rows that it has only read (isolation.h) */
 	bool
 		in_new_tables; /* it has written only to tables that this transaction has created, and locked nothing */
 	bool gives_way;	   /* dropped to end a deadlock; its statement may be sent again (giving_way.h) */

@@ -239,6 +239,12 @@ kluster_before_read(const KlusterRead *read)
 		prove(is_summary, NULL);
 }
 
+void
+kluster_note_key_share(uint32 shard)
+{
+	kluster_cached_connection(KLUSTER_DATA, shard)->has_read_locks = true;
+}
+
 /*
  * Could the write hide a change of others from a later proof? It can for a summary: max() is the same with and without their
  * row when this transaction has added a larger one. It also can if it stores a row with the key of one that they have deleted.

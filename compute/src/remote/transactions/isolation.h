@@ -42,6 +42,12 @@ extern void kluster_require_table_in_snapshot(Oid relid);
 /* Call it before a query is sent to a snapshot. */
 extern void kluster_before_read(const KlusterRead *read);
 
+/*
+ * The transaction locks a row against all changes, where PostgreSQL would only protect its keys. Two that then update this row
+ * are a deadlock here, and a serialization failure there. So a deadlock is reported as the latter.
+ */
+extern void kluster_note_key_share(uint32 shard);
+
 /* A change of rows; `relid` is InvalidOid if anything may change. */
 typedef struct KlusterWrite
 {

@@ -24,6 +24,7 @@
 #include "base/caught.h"
 #include "base/settings.h"
 #include "remote/connections/connect.h"
+#include "remote/connections/failure.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
@@ -46,6 +47,9 @@
 /* In seconds, added to kluster.failover_timeout; the time in which the manager finishes a transaction. */
 #define MANAGER_SECONDS 30
 
+/* In ms; after this time a statement that needs no shard goes on without snapshots. */
+#define UNNEEDED_MILLISECONDS 5000
+
 /* The column of XA RECOVER with the name of a branch. */
 #define NAME_COLUMN 3
 
@@ -59,6 +63,7 @@ typedef struct Taking
 	uint32 asked; /* the server that an error is about (silence.h) */
 	TimestampTz asked_at;
 	TimestampTz begun_at;
+	uint32 holder;	  /* the shard on which a prepared transaction was last found */
 	List *unfinished; /* the transactions that the last attempt could not wait for */
 } Taking;
 
@@ -122,7 +127,10 @@ prepared_on(Taking *taking, List *among, bool then_begins)
 
 			if (kluster_parse_transaction(name, transaction) && !has_transaction(prepared, name) &&
 				(among == NIL || has_transaction(among, name)))
+			{
 				prepared = lappend(prepared, transaction);
+				taking->holder = taking->asked;
+			}
 		}
 		kluster_close(lfirst(result));
 	}
@@ -144,7 +152,10 @@ await_commits(Taking *taking, List *decided, long pause, int milliseconds)
 	return decided;
 }
 
-/* Does what the manager would do later. Most shards answer that they do not know the transaction. */
+/*
+ * Does what the manager would do later. Most shards answer that they do not know the transaction. One that cannot commit, for
+ * example without its replicas, is left out if it is optional.
+ */
 static void
 finish_commits(Taking *taking, List *decided)
 {
@@ -156,8 +167,20 @@ finish_commits(Taking *taking, List *decided)
 		const char *name = ((KlusterGlobalTransaction *) lfirst(transaction))->name;
 
 		foreach(cell, taking->connections)
-			if (kluster_mysql(lfirst(cell)) != NULL)
-				(void) kluster_try_execute(lfirst(cell), kluster_ending_if_writable(name, "COMMIT"), 0);
+		{
+			KlusterConnection *connection = lfirst(cell);
+
+			turn_to(taking, connection->key.shard);
+			(void) kluster_try_execute(connection, kluster_ending_if_writable(name, "COMMIT"), 0);
+			if (connection->mysql == NULL)
+				kluster_lost(connection);
+		}
+	}
+	if (decided != NIL && prepared_on(taking, decided, false) != NIL &&
+		list_member_oid(taking->optional, taking->holder))
+	{
+		kluster_note_silence(taking->holder);
+		taking->optional = list_delete_oid(taking->optional, taking->holder);
 	}
 }
 
@@ -402,9 +425,14 @@ kluster_take_snapshots(List *needed, List *optional)
 		if (!kluster_is_silent(lfirst_oid(cell)) && !list_member_oid(needed, lfirst_oid(cell)))
 			taking->optional = lappend_oid(taking->optional, lfirst_oid(cell));
 	while (!attempt(taking))
-		if (TimestampDifferenceExceeds(taking->begun_at, GetCurrentTimestamp(),
-									   (kluster_failover_timeout + MANAGER_SECONDS) * 1000))
+	{
+		long waited = TimestampDifferenceMilliseconds(taking->begun_at, GetCurrentTimestamp());
+
+		if (needed == NIL && waited > UNNEEDED_MILLISECONDS)
+			break;
+		if (waited > (kluster_failover_timeout + MANAGER_SECONDS) * 1000L)
 			raise_timeout(taking);
+	}
 	foreach(cell, needed)
 		kluster_end_silence(lfirst_oid(cell));
 	has_gate = taking->has_gate;

@@ -10,7 +10,7 @@
 
 /*
  * Begins remote transactions with snapshots. Both lists have ids of shards, as OIDs. It waits for a `needed` shard like any
- * statement, and leaves out an `optional` one that does not answer. Returns false if the metadata server did not answer,
+ * statement, and leaves out an `optional` one that does not answer or commit. If none is needed, it may leave out all. Returns false if the metadata server did not answer,
  * so that commits could not be held up.
  */
 extern bool kluster_take_snapshots(List *needed, List *optional);
