@@ -46,6 +46,7 @@ typedef struct Change
 	const KlusterTableShape *before;
 	const KlusterTableShape *after;
 	const KlusterKeyShape **successors; /* for each key of `before`, the same one in `after`; NULL: none */
+	List *passed; /* keys that become the own index of a foreign key, or have been one */
 	bool is_one_step;
 	Clauses stages[STAGES];
 	StringInfoData at_commit;
@@ -455,6 +456,8 @@ compare_keys(Change *change)
 		const KlusterKeyShape *old = &change->before->keys[i];
 		const KlusterKeyShape *new = change->successors[i];
 
+		if (list_member_ptr(change->passed, old))
+			continue;
 		if (new == NULL)
 		{
 			drop_key(&clauses->now, old);
@@ -464,7 +467,8 @@ compare_keys(Change *change)
 			rename_both_ways(clauses, "RENAME INDEX ", old->name, new->name);
 	}
 	for (int i = 0; i < change->after->key_count; i++)
-		if (predecessor_of(change, &change->after->keys[i]) == NULL)
+		if (predecessor_of(change, &change->after->keys[i]) == NULL &&
+			!list_member_ptr(change->passed, &change->after->keys[i]))
 			add_key(change, &change->after->keys[i]);
 }
 
@@ -517,6 +521,30 @@ compare_own_index(Change *change, const KlusterForeignKeyShape *key)
 							 had ? change->before : change->after, key);
 }
 
+/* Adds or drops a foreign key whose own index the other shape has as a key. False if it has none. */
+static bool
+pass_index(Change *change, const KlusterForeignKeyShape *key, bool adds)
+{
+	const KlusterTableShape *linked = adds ? change->after : change->before;
+	const KlusterTableShape *keyed = adds ? change->before : change->after;
+	Clauses *clauses = clauses_of(change, adds ? ADD_KEYS : DROP_KEYS);
+
+	for (int i = 0; i < keyed->key_count; i++)
+	{
+		KlusterKeyShape *index = &keyed->keys[i];
+
+		if ((adds ? change->successors[i] : predecessor_of(change, index)) != NULL ||
+			list_member_ptr(change->passed, index) || !kluster_equals_own_index(keyed, index, linked, key))
+			continue;
+		change->passed = lappend(change->passed, index);
+		named_clause(adds ? &clauses->back : &clauses->now, "DROP FOREIGN KEY ", key->name);
+		kluster_append_foreign_key(clause(adds ? &clauses->now : &clauses->back, "ADD "), linked, key);
+		rename_both_ways(clauses, "RENAME INDEX ", adds ? index->name : key->name, adds ? key->name : index->name);
+		return true;
+	}
+	return false;
+}
+
 static void
 compare_foreign_keys(Change *change)
 {
@@ -530,7 +558,7 @@ compare_foreign_keys(Change *change)
 		/* If the foreign key has no name, somebody has dropped it in MySQL, and there is nothing to do. */
 		if (kluster_shape_foreign_key(after, old->constraint) != NULL)
 			compare_own_index(change, old);
-		else if (old->name != NULL)
+		else if (old->name != NULL && !pass_index(change, old, false))
 		{
 			drop_foreign_key(&clauses_of(change, DROP_KEYS)->now, before, old);
 			add_foreign_key(&clauses_of(change, DROP_KEYS)->back, before, old);
@@ -540,7 +568,7 @@ compare_foreign_keys(Change *change)
 	{
 		const KlusterForeignKeyShape *new = &after->foreign_keys[i];
 
-		if (kluster_shape_foreign_key(before, new->constraint) != NULL)
+		if (kluster_shape_foreign_key(before, new->constraint) != NULL || pass_index(change, new, true))
 			continue;
 		add_foreign_key(&clauses_of(change, ADD_KEYS)->now, after, new);
 		drop_foreign_key(&clauses_of(change, ADD_KEYS)->back, after, new);
@@ -599,8 +627,8 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 	initStringInfo(&change.at_commit);
 	find_successors(&change);
 	change.is_one_step = needs_one_step(&change);
-	compare_keys(&change);
 	compare_foreign_keys(&change);
+	compare_keys(&change);
 	compare_hidden_key(&change);
 	compare_columns(&change);
 	compare_emptiness(&change);

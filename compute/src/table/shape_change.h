@@ -33,7 +33,7 @@ typedef struct KlusterShapeChange
 extern KlusterShapeChange
 kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *after);
 
-/* The name that a dropped or replaced column has until the commit. */
+/* The name that a dropped column has until the commit. */
 extern char *kluster_retired_name(const KlusterTableShape *after, const KlusterColumnShape *column);
 
 /* Can MySQL make this change of a column only by writing all rows? */

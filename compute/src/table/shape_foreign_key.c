@@ -173,6 +173,37 @@ kluster_shape_foreign_key(const KlusterTableShape *shape, Oid constraint)
 	return NULL;
 }
 
+bool
+kluster_equals_own_index(const KlusterTableShape *keyed, const KlusterKeyShape *index,
+						 const KlusterTableShape *linked, const KlusterForeignKeyShape *key)
+{
+	return !index->unique && index->column_count == key->column_count && kluster_needs_index(linked, key) &&
+		   serves(keyed, index, key) && serves(linked, index, key);
+}
+
+static bool
+has_key(const KlusterTableShape *shape, Oid index)
+{
+	for (int i = 0; i < shape->key_count; i++)
+		if (shape->keys[i].index == index)
+			return true;
+	return false;
+}
+
+void
+kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed, const KlusterTableShape *linked)
+{
+	KlusterKeyShape *keys = palloc(sizeof(KlusterKeyShape) * (between->key_count + keyed->key_count + 1));
+
+	between->keys = memcpy(keys, between->keys, sizeof(KlusterKeyShape) * between->key_count);
+	for (int i = 0; i < linked->foreign_key_count; i++)
+		for (int k = 0; k < keyed->key_count; k++)
+			if (kluster_shape_foreign_key(between, linked->foreign_keys[i].constraint) == NULL &&
+				!has_key(between, keyed->keys[k].index) &&
+				kluster_equals_own_index(keyed, &keyed->keys[k], linked, &linked->foreign_keys[i]))
+				keys[between->key_count++] = keyed->keys[k];
+}
+
 /* A copy of the shape with space for its foreign keys. */
 static KlusterTableShape *
 without_foreign_keys(const KlusterTableShape *shape)

@@ -24,6 +24,17 @@ extern bool kluster_needs_index(const KlusterTableShape *shape, const KlusterFor
 
 extern KlusterForeignKeyShape *kluster_shape_foreign_key(const KlusterTableShape *shape, Oid constraint);
 
+/* Does a foreign key of the shape `linked` have an own index that equals an index of the shape `keyed`? */
+extern bool kluster_equals_own_index(const KlusterTableShape *keyed, const KlusterKeyShape *index,
+									 const KlusterTableShape *linked, const KlusterForeignKeyShape *key);
+
+/*
+ * When a foreign key passes between the shard and the compute nodes, its index only needs another name. This adds such indexes to a
+ * shape between `keyed` and `linked` that lacks the foreign key.
+ */
+extern void
+kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed, const KlusterTableShape *linked);
+
 /* The shape without the foreign keys that are missing in `other`; it shares the other parts. */
 extern KlusterTableShape *
 kluster_common_foreign_keys(const KlusterTableShape *shape, const KlusterTableShape *other);

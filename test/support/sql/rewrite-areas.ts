@@ -38,6 +38,31 @@ export const rewriteAreas: Readonly<Record<string, readonly string[]>> = {
     digest('rn'),
     `DROP TABLE rn`,
   ],
+  'wider keys keep their foreign keys, in either order': [
+    `SET kluster.online_rewrites = off`,
+    ...[
+      ['wp ALTER id', 'wc ALTER p', 'wp ALTER up'],
+      ['wc ALTER p', 'wp ALTER id TYPE bigint, ALTER up'],
+    ].flatMap((columns) => [
+      `CREATE TABLE wp (id int PRIMARY KEY, up int REFERENCES wp)`,
+      `CREATE TABLE wc (p int REFERENCES wp)`,
+      `INSERT INTO wp SELECT i, nullif(i - 1, 0) ${rows(1100)}`,
+      `INSERT INTO wc SELECT id FROM wp`,
+      ...columns.flatMap((column) => [
+        `BEGIN`,
+        `ALTER TABLE ${column} TYPE bigint`,
+        `ROLLBACK`,
+        `INSERT INTO wc VALUES (0)`,
+        `ALTER TABLE ${column} TYPE bigint`,
+        `INSERT INTO wc VALUES (0)`,
+        `INSERT INTO wp VALUES (-1, 0)`,
+        `DELETE FROM wp WHERE id = 1100`,
+      ]),
+      `ALTER TABLE wc ALTER p TYPE bigint USING p + 1`,
+      `ALTER TABLE wc DROP CONSTRAINT wc_p_fkey`,
+      `DROP TABLE wc, wp`,
+    ]),
+  ],
   'rewrites keep foreign keys, and are rolled back': [
     `CREATE TABLE rp (id int PRIMARY KEY, v text, up int REFERENCES rp)`,
     `CREATE TABLE rc (id int PRIMARY KEY, p int REFERENCES rp ON DELETE CASCADE, v text)`,

@@ -13,6 +13,7 @@
 #include "base/compat.h"
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_foreign_key_aside.h"
+#include "definitions/tables/ddl_retype.h"
 #include "table/foreign_key.h"
 
 typedef struct Aside
@@ -70,5 +71,6 @@ kluster_restore_foreign_keys(const List *aside)
 			CreateComments(linitial_oid(created), ConstraintRelationId, 0, key->comment);
 		entries = list_concat(entries, created);
 	}
+	kluster_note_restored_keys(entries);
 	return entries;
 }

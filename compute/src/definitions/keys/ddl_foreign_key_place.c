@@ -16,6 +16,7 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/table_size.h"
+#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/compute_key.h"
@@ -186,7 +187,7 @@ kluster_check_references(const List *constraints)
 	{
 		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
 
-		if (!key->not_valid && kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
+		if (!key->not_valid && !kluster_is_kept_key(key->constraint) && kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
 			check_table(key);
 	}
 }

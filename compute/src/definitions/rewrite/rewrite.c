@@ -21,6 +21,7 @@
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "remote/statements/progress.h"
@@ -217,7 +218,25 @@ replace_tables(const List *rewrites)
 	}
 }
 
-/* New foreign keys are added afterwards, like those of other tables. */
+/* The copy gets the foreign keys that need no check. New ones are added afterwards, like those of other tables. */
+static KlusterTableShape *
+shape_for_copy(const KlusterTableShape *before)
+{
+	KlusterTableShape *after = kluster_read_shape(before->relid);
+	KlusterTableShape *shape = kluster_common_foreign_keys(after, before);
+
+	for (int i = 0; i < after->foreign_key_count; i++)
+	{
+		const KlusterForeignKeyShape *key = &after->foreign_keys[i];
+
+		/* Another table of this statement may not have its new type yet. */
+		if (kluster_is_kept_key(key->constraint) &&
+			(key->refers_to == after->relid || kluster_shape_at_shards(key->refers_to) == NULL))
+			shape->foreign_keys[shape->foreign_key_count++] = *key;
+	}
+	return shape;
+}
+
 static List *
 plan_rewrites(const List *known)
 {
@@ -233,9 +252,7 @@ plan_rewrites(const List *known)
 
 		if (before == NULL)
 			continue;
-		rewrite = kluster_plan_rewrite(before,
-									   kluster_common_foreign_keys(kluster_read_shape(table->relid), before),
-									   table, &counters);
+		rewrite = kluster_plan_rewrite(before, shape_for_copy(before), table, &counters);
 		if (rewrite != NULL)
 			rewrites = lappend(rewrites, rewrite);
 	}

@@ -20,7 +20,6 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
-#include "utils/typcache.h"
 
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_plan.h"
@@ -31,18 +30,6 @@
 #include "table/shape_change.h"
 #include "table/shape_text.h"
 #include "table/shape_type.h"
-
-/* Would PostgreSQL leave the stored values as they are? */
-static bool
-is_relabeling(const Node *conversion, AttrNumber column)
-{
-	if (IsA(conversion, RelabelType))
-		return is_relabeling((const Node *) ((const RelabelType *) conversion)->arg, column);
-	if (IsA(conversion, CoerceToDomain))
-		return !DomainHasConstraints(((const CoerceToDomain *) conversion)->resulttype) &&
-			   is_relabeling((const Node *) ((const CoerceToDomain *) conversion)->arg, column);
-	return IsA(conversion, Var) && ((const Var *) conversion)->varattno == column;
-}
 
 static KlusterNeed
 need_of_column(Relation relation, const KlusterTableShape *after, const KlusterColumnShape *from,
@@ -55,7 +42,7 @@ need_of_column(Relation relation, const KlusterTableShape *after, const KlusterC
 	if (retyping != NULL && (!retyping->is_cast || !kluster_shard_converts(from, to)))
 		return KLUSTER_ALWAYS;
 	if ((kluster_rewrites_column(from, to) && !kluster_fits_layer(after, from, to)) ||
-		(retyping != NULL && !is_relabeling((Node *) retyping->conversion, to->number)))
+		(retyping != NULL && !kluster_only_relabels(retyping)))
 		return KLUSTER_IF_LARGE;
 	return KLUSTER_NEVER;
 }
@@ -161,9 +148,7 @@ keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
 
 	if (from == NULL || from->form != to->form)
 		return false;
-	return retyping == NULL || is_relabeling((Node *) retyping->conversion, number) ||
-		   (retyping->is_cast && to->form == KLUSTER_INTEGER && from->base_type != OIDOID &&
-			to->base_type != OIDOID);
+	return retyping == NULL || kluster_keeps_values(retyping);
 }
 
 static void
@@ -394,7 +379,7 @@ kluster_plan_text(const KlusterRewrite *rewrite)
 	appendStringInfo(&text, "%s %s", nodeToString(kluster_shards_of(rewrite->after)),
 					 kluster_create_table_text(&unlinked, ""));
 	for (int i = 0; i < rewrite->after->foreign_key_count; i++)
-		appendStringInfo(&text, " %u", rewrite->after->foreign_keys[i].constraint);
+		appendStringInfo(&text, " %s", rewrite->after->foreign_keys[i].label);
 	foreach(cell, rewrite->targets)
 	{
 		const KlusterTarget *target = lfirst(cell);

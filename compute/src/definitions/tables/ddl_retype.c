@@ -5,6 +5,7 @@
 
 #include "access/relation.h"
 #include "access/sysattr.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -16,16 +17,21 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/typcache.h"
 
 #include "definitions/tables/ddl_retype.h"
 #include "table/table_shape.h"
 
 static List *retypings = NIL;
 
+/* OIDs of foreign keys that were defined again, and still hold. */
+static List *kept_keys = NIL;
+
 void
 kluster_forget_retypings(void)
 {
 	retypings = NIL;
+	kept_keys = NIL;
 }
 
 void
@@ -140,4 +146,55 @@ kluster_retyping_of(Oid relid, AttrNumber column)
 			return retyping;
 	}
 	return NULL;
+}
+
+static bool
+is_relabeling(const Node *conversion, AttrNumber column)
+{
+	if (IsA(conversion, RelabelType))
+		return is_relabeling((const Node *) ((const RelabelType *) conversion)->arg, column);
+	if (IsA(conversion, CoerceToDomain))
+		return !DomainHasConstraints(((const CoerceToDomain *) conversion)->resulttype) &&
+			   is_relabeling((const Node *) ((const CoerceToDomain *) conversion)->arg, column);
+	return IsA(conversion, Var) && ((const Var *) conversion)->varattno == column;
+}
+
+bool
+kluster_only_relabels(const KlusterRetyping *retyping)
+{
+	return is_relabeling((Node *) retyping->conversion, retyping->column);
+}
+
+static bool
+is_integer(Oid type)
+{
+	Oid base = getBaseType(type);
+
+	return base == INT2OID || base == INT4OID || base == INT8OID;
+}
+
+bool
+kluster_keeps_values(const KlusterRetyping *retyping)
+{
+	return kluster_only_relabels(retyping) ||
+		   (retyping->is_cast && is_integer(TupleDescAttr(retyping->before, retyping->column - 1)->atttypid) &&
+			is_integer(exprType((Node *) retyping->conversion)));
+}
+
+void
+kluster_note_restored_keys(const List *constraints)
+{
+	ListCell *cell;
+
+	foreach(cell, retypings)
+		if (!kluster_keeps_values(lfirst(cell)))
+			return;
+	if (retypings != NIL)
+		kept_keys = list_concat(kept_keys, constraints);
+}
+
+bool
+kluster_is_kept_key(Oid constraint)
+{
+	return list_member_oid(kept_keys, constraint);
 }

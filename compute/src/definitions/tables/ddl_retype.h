@@ -35,4 +35,16 @@ pg_noreturn extern void kluster_refuse_conversion(const AlterTableCmd *command, 
 /* NULL if this statement does not change the type of the column. */
 extern const KlusterRetyping *kluster_retyping_of(Oid relid, AttrNumber column);
 
+/* Would PostgreSQL leave the stored values as they are? */
+extern bool kluster_only_relabels(const KlusterRetyping *retyping);
+
+/* Is each new value equal to the former one, unless the conversion fails? */
+extern bool kluster_keeps_values(const KlusterRetyping *retyping);
+
+/* Records the foreign keys that were defined again because a column has got another type. */
+extern void kluster_note_restored_keys(const List *constraints);
+
+/* Is it one of them that needs no check, because all conversions of the statement keep their values? */
+extern bool kluster_is_kept_key(Oid constraint);
+
 #endif

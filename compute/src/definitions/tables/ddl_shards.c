@@ -20,6 +20,7 @@
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_store.h"
@@ -376,7 +377,7 @@ check_foreign_keys(const KlusterTableShape *after, const List *keys, uint32 shar
 	{
 		const KlusterForeignKeyShape *key = lfirst(cell);
 
-		if (!key->not_valid &&
+		if (!key->not_valid && !kluster_is_kept_key(key->constraint) &&
 			kluster_has_row(kluster_ddl_connection(shard),
 							psprintf("%s /* %s */", kluster_orphans_text(after, key), mark)))
 			kluster_check_all_references(key->constraint);

@@ -147,7 +147,12 @@ drop_foreign_keys(Tracked *entry)
 	if (entry->before == NULL || entry->before->foreign_key_count == 0)
 		return;
 	if (exists(entry))
-		rest = kluster_common_foreign_keys(entry->before, kluster_read_shape(entry->relid));
+	{
+		const KlusterTableShape *after = kluster_read_shape(entry->relid);
+
+		rest = kluster_common_foreign_keys(entry->before, after);
+		kluster_keep_own_indexes(rest, after, entry->before);
+	}
 	else if (kluster_can_free_for_ddl(entry->before))
 		rest = kluster_without_references(entry->before);
 	else
@@ -174,6 +179,7 @@ settle_table(const Tracked *entry)
 		return;
 	}
 	between = kluster_common_foreign_keys(after, entry->before);
+	kluster_keep_own_indexes(between, entry->before, after);
 	kluster_alter_at_shards(entry->before, between);
 	kluster_alter_at_shards(between, after);
 }
