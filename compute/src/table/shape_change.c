@@ -539,7 +539,8 @@ pass_index(Change *change, const KlusterForeignKeyShape *key, bool adds)
 		change->passed = lappend(change->passed, index);
 		named_clause(adds ? &clauses->back : &clauses->now, "DROP FOREIGN KEY ", key->name);
 		kluster_append_foreign_key(clause(adds ? &clauses->now : &clauses->back, "ADD "), linked, key);
-		rename_both_ways(clauses, "RENAME INDEX ", adds ? index->name : key->name, adds ? key->name : index->name);
+		rename_both_ways(clauses, "RENAME INDEX ", adds ? index->name : key->name,
+						 adds ? key->name : index->name);
 		return true;
 	}
 	return false;

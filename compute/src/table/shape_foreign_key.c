@@ -191,7 +191,8 @@ has_key(const KlusterTableShape *shape, Oid index)
 }
 
 void
-kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed, const KlusterTableShape *linked)
+kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed,
+						 const KlusterTableShape *linked)
 {
 	KlusterKeyShape *keys = palloc(sizeof(KlusterKeyShape) * (between->key_count + keyed->key_count + 1));
 

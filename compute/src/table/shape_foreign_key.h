@@ -32,8 +32,8 @@ extern bool kluster_equals_own_index(const KlusterTableShape *keyed, const Klust
  * When a foreign key passes between the shard and the compute nodes, its index only needs another name. This adds such indexes to a
  * shape between `keyed` and `linked` that lacks the foreign key.
  */
-extern void
-kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed, const KlusterTableShape *linked);
+extern void kluster_keep_own_indexes(KlusterTableShape *between, const KlusterTableShape *keyed,
+									 const KlusterTableShape *linked);
 
 /* The shape without the foreign keys that are missing in `other`; it shares the other parts. */
 extern KlusterTableShape *

@@ -187,7 +187,8 @@ kluster_check_references(const List *constraints)
 	{
 		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
 
-		if (!key->not_valid && !kluster_is_kept_key(key->constraint) && kluster_is_sharded(key->relid) && kluster_is_compute_key(key->constraint))
+		if (!key->not_valid && !kluster_is_kept_key(key->constraint) && kluster_is_sharded(key->relid) &&
+			kluster_is_compute_key(key->constraint))
 			check_table(key);
 	}
 }

@@ -696,6 +696,30 @@ drop_foreign_keys_first(Oid relid, AlterTableStmt *statement, KlusterExecute exe
 	CommandCounterIncrement();
 }
 
+/* Removes SET DEFAULT for new columns, and returns a statement with them. Existing rows get the default of ADD COLUMN. */
+static AlterTableStmt *
+take_later_defaults(AlterTableStmt *statement)
+{
+	AlterTableStmt *later = copyObject(statement);
+	List *added = NIL;
+	ListCell *cell;
+
+	later->cmds = NIL;
+	foreach(cell, statement->cmds)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddColumn)
+			added = lappend(added, makeString(castNode(ColumnDef, lfirst_node(AlterTableCmd, cell)->def)->colname));
+	foreach(cell, statement->cmds)
+	{
+		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
+
+		if (command->subtype != AT_ColumnDefault || command->def == NULL || !list_member(added, makeString(command->name)))
+			continue;
+		later->cmds = lappend(later->cmds, command);
+		statement->cmds = foreach_delete_current(statement->cmds, cell);
+	}
+	return later;
+}
+
 /* As in PostgreSQL, except for partitions: their keys and indexes change in one transaction. */
 static LOCKMODE
 lock_for(const AlterTableStmt *statement)
@@ -716,6 +740,7 @@ void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
 {
 	Alteration alteration = {.relid = relid, .name = statement->relation};
+	AlterTableStmt *later;
 	List *commands = NIL;
 	ListCell *cell;
 
@@ -726,6 +751,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	kluster_track_change_of_all(relid);
 	alteration.known = kluster_known_of_rows(relid);
 	drop_foreign_keys_first(relid, statement, execute);
+	later = take_later_defaults(statement);
 	foreach(cell, statement->cmds)
 	{
 		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
@@ -738,4 +764,6 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 		execute((Node *) statement);
 	CommandCounterIncrement();
 	finish(&alteration);
+	if (later->cmds != NIL)
+		execute((Node *) later);
 }

@@ -177,7 +177,8 @@ bool
 kluster_keeps_values(const KlusterRetyping *retyping)
 {
 	return kluster_only_relabels(retyping) ||
-		   (retyping->is_cast && is_integer(TupleDescAttr(retyping->before, retyping->column - 1)->atttypid) &&
+		   (retyping->is_cast &&
+			is_integer(TupleDescAttr(retyping->before, retyping->column - 1)->atttypid) &&
 			is_integer(exprType((Node *) retyping->conversion)));
 }
 

@@ -1,3 +1,4 @@
+import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
 import { chunks, WorkerPool } from '../../../core/worker-pool.ts';
 import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
 import { changedKeys, keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
@@ -22,13 +23,13 @@ const rowsAtOnce = 200;
  */
 export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknown> {
   readonly #workers: WorkerPool<Targets>;
-  readonly #store: (hasDefinitions: boolean) => Promise<void>;
+  readonly #store: (statements: readonly LoggedStatement[]) => Promise<void>;
   #changed: ChangedKeys = new Map();
   #replaced: ChangedKeys = new Map();
-  #hasDefinitions = false;
+  #statements: LoggedStatement[] = [];
 
   /** @param store stores the position of the source, and checks the tables after DDL */
-  constructor(targets: readonly Targets[], store: (hasDefinitions: boolean) => Promise<void>) {
+  constructor(targets: readonly Targets[], store: (statements: readonly LoggedStatement[]) => Promise<void>) {
     this.#workers = new WorkerPool(targets);
     this.#store = store;
   }
@@ -39,7 +40,7 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
   }
 
   begin({ statements }: Transaction): void {
-    this.#hasDefinitions ||= statements.length > 0;
+    this.#statements.push(...statements);
   }
 
   change(changes: readonly ChangedRows<LoggedPart>[]): void {
@@ -70,10 +71,10 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
       if (isUniqueViolation(error)) return { conflict: error };
       throw error;
     }
-    await this.#store(this.#hasDefinitions);
+    await this.#store(this.#statements);
     // `hasReplaced` gets PostgreSQL's text of a key. That of the log can differ, as for `real` and `money`.
     for (const { part, key } of found) this.#changed.get(part)?.set(keyText(key), key);
-    [this.#replaced, this.#changed, this.#hasDefinitions] = [this.#changed, new Map(), false];
+    [this.#replaced, this.#changed, this.#statements] = [this.#changed, new Map(), []];
     return { isStored: true };
   }
 }

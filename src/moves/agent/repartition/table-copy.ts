@@ -1,3 +1,4 @@
+import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { readTableShape, type TablePart, type TableShape } from '../../../engines/postgres/table-shape.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
@@ -7,6 +8,7 @@ import { ClusterChanges, type ClusterSource, type LoggedPart } from './cluster-c
 import { RowReplacer } from './row-replacer.ts';
 import { rowWriters } from './row-writer.ts';
 import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
+import { replaces } from '../../core/binary-log/definitions.ts';
 import { copyRows } from '../../core/pipeline/copy.ts';
 import { Follower } from '../../core/pipeline/follow.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
@@ -73,8 +75,8 @@ export class TableCopy {
       until,
       signal,
     });
-    this.#replacer = new RowReplacer(this.#writers, async (hasDefinitions) => {
-      if (hasDefinitions) await this.#checkDefinitions();
+    this.#replacer = new RowReplacer(this.#writers, async (statements) => {
+      if (statements.length > 0) await this.#checkDefinitions(statements);
       this.#notes = { ...this.#notes, applied: changes.position };
       await this.#keep();
     });
@@ -186,7 +188,11 @@ export class TableCopy {
     return (lagMs) => this.#options.report(doing, this.#notes.rows, lagMs);
   }
 
-  async #checkDefinitions(): Promise<void> {
+  async #checkDefinitions(statements: readonly LoggedStatement[]): Promise<void> {
+    // The binary log does not name the rows that have changed in this way.
+    const replaced = this.#parts.find(({ followed }) => statements.some((one) => replaces(one, followed)));
+    if (replaced !== undefined)
+      throw new KlusterError('copied_table_changed', `${nameOf(replaced.followed)} was rewritten or truncated while the job was running`);
     const now: CopiedTable[] = [];
     for (const { from, to } of this.#tables)
       now.push(copiedTable(await require(this.#options.source, from), to));

@@ -18,6 +18,11 @@ export function mayDefine({ text, database }: LoggedStatement, table: RemoteTabl
   return names(text, table.table) && (isSameDatabase || database === table.database);
 }
 
+/** Whether a compute node puts the table aside, so that one with other rows gets its name (`ddl_swap.c`). */
+export function replaces(statement: LoggedStatement, table: RemoteTable): boolean {
+  return /\bRENAME TO .*`kluster_dropped_\d+_\d+`/s.test(statement.text) && mayDefine(statement, table);
+}
+
 function names(statement: string, name: string): boolean {
   const text = statement.toLowerCase();
   // Names are quoted in statements.
