@@ -181,13 +181,20 @@ describe('faults', () => {
 
   it('waits for a replica that is behind', async () => {
     await cluster.create('paced');
-    const replica = (await probe.cluster(cluster.id)).shards[0]?.replicas[0] ?? expect.fail('there is no replica');
+    const replica =
+      (await probe.cluster(cluster.id)).shards[0]?.replicas[0] ?? expect.fail('there is no replica');
     const session = await cluster.session();
     await probe.onStorage(replica, async (blocker) => {
       await blocker.query('FLUSH TABLES WITH READ LOCK');
-      const altered = session.query('BEGIN; ALTER TABLE paced ALTER n TYPE text USING n || pg_sleep(0.001)::text; COMMIT');
+      const altered = session.query(
+        'BEGIN; ALTER TABLE paced ALTER n TYPE text USING n || pg_sleep(0.001)::text; COMMIT',
+      );
       await eventually(async () =>
-        expect(await blocker.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT 1 FROM (SELECT WAIT_FOR%'")).toHaveLength(1),
+        expect(
+          await blocker.query(
+            "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT 1 FROM (SELECT WAIT_FOR%'",
+          ),
+        ).toHaveLength(1),
       );
       await blocker.query('UNLOCK TABLES');
       await altered;

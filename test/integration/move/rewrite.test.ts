@@ -15,7 +15,7 @@ let cluster: RewritingCluster;
 beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), { network: '127.0.91', machines: 1 });
   probe = await CatalogProbe.open(installation.home);
-  const paras = { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '1', dbcfg: '1', max_connections: '60' };
+  const paras = { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '2', dbcfg: '1', max_connections: '60' };
   const job = await installation.done('create_cluster', paras);
   cluster = new RewritingCluster(probe, Number(job.attachment?.['cluster_id']));
 }, 240_000);
@@ -98,7 +98,7 @@ it("fails with PostgreSQL's error for a row that is written meanwhile", async ()
 it('is not seen by a snapshot from the time of the copy', async () => {
   await cluster.create('seen');
   const held = await cluster.hold('ALTER TABLE seen ALTER code TYPE int USING code::int + gate(id)');
-  const reader = await cluster.session(0);
+  const reader = await cluster.session(1);
   await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
   await held.open();
   expect(await held.outcome).toBeNull();

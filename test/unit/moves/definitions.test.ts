@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mayDefine } from '../../../src/moves/core/binary-log/definitions.ts';
+import { mayDefine, replaces } from '../../../src/moves/core/binary-log/definitions.ts';
 
 const orders = { database: 'shop_$$_public', table: 'orders' };
 
@@ -22,6 +22,22 @@ describe('a statement in the binary log', () => {
     'GRANT SELECT ON `shop_$$_public`.`orders` TO a',
   ])('does not concern it: %s', (text) => {
     expect(mayDefine({ text, database: '' }, orders)).toBe(false);
+  });
+
+  it('replaces the table only if it puts this table aside', () => {
+    const renames = (from: string, to: string): boolean =>
+      replaces(
+        {
+          text: `ALTER TABLE \`shop_$$_public\`.\`${from}\` COMMENT 'a', RENAME TO \`shop_$$_public\`.\`${to}\``,
+          database: '',
+        },
+        orders,
+      );
+    expect([
+      renames('orders', 'kluster_dropped_12_3'),
+      renames('lines', 'kluster_dropped_12_3'),
+      renames('orders', 'old'),
+    ]).toEqual([true, false, false]);
   });
 
   it('concerns the table of its default database', () => {

@@ -16,8 +16,10 @@
 
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "cluster/locks/table_locks.h"
 #include "constraints/violation.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_copy.h"
 #include "definitions/rewrite/rewrite_mailbox.h"
@@ -40,7 +42,7 @@
 
 /* Others wait behind a request for the lock. It waits longer after several attempts, as transactions may be longer. */
 #define LOCK_MILLISECONDS 50
-#define LONG_LOCK_MILLISECONDS 150
+#define LONG_LOCK_MILLISECONDS 100
 #define SHORT_ATTEMPTS 10
 #define AGAIN_MILLISECONDS 200
 
@@ -59,7 +61,7 @@ typedef struct Online
 	bool is_rehearsed;
 	List *rewrites;
 	List *texts;  /* kluster_plan_text() of each */
-	List *locked; /* exclusively, by the statement */
+	List *locked; /* the KlusterHeld of the rehearsal */
 	KlusterMailbox *mailbox;
 	KlusterOrders *orders;
 	int attempts;
@@ -108,37 +110,23 @@ may_rewrite(const Node *statement)
 	return false;
 }
 
-static void
-unlock_all(const List *tables, LOCKMODE mode)
-{
-	const ListCell *cell;
-
-	foreach(cell, tables)
-		UnlockRelationOid(lfirst_oid(cell), mode);
-}
-
-/* The table and those that inherit from it. */
-static List *
-lock_all(Oid relid, LOCKMODE mode)
-{
-	LockRelationOid(relid, mode);
-	return find_all_inheritors(relid, mode, NULL);
-}
-
 /* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
 static bool
 is_large(Oid relid)
 {
-	List *tables = lock_all(relid, AccessShareLock);
+	List *tables;
 	List *places = NIL;
 	ListCell *cell;
 	bool large;
 
+	LockRelationOid(relid, AccessShareLock);
+	tables = find_all_inheritors(relid, AccessShareLock, NULL);
 	foreach(cell, tables)
 		if (kluster_is_managed(lfirst_oid(cell)))
 			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
 	large = kluster_are_large(places);
-	unlock_all(tables, AccessShareLock);
+	foreach(cell, tables)
+		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	return large;
 }
 
@@ -149,22 +137,14 @@ set_for_now(const char *name, const char *value)
 	(void) set_config_option(name, value, PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 }
 
-static TimestampTz
+/* Limits the wait for locks. */
+static void
 begin_attempt(Online *online)
 {
-	TimestampTz now = GetCurrentTimestamp();
-
 	if (online->attempts++ == 0)
-		online->first_attempt = now;
-	return TimestampTzPlusMilliseconds(now, online->attempts > SHORT_ATTEMPTS ? LONG_LOCK_MILLISECONDS
-																			  : LOCK_MILLISECONDS);
-}
-
-static void
-wait_at_most(TimestampTz until)
-{
-	set_for_now("lock_timeout",
-				psprintf("%ld", Max(1, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until))));
+		online->first_attempt = GetCurrentTimestamp();
+	set_for_now("lock_timeout", psprintf("%d", online->attempts > SHORT_ATTEMPTS ? LONG_LOCK_MILLISECONDS
+																				 : LOCK_MILLISECONDS));
 }
 
 /* Raises the error, unless the attempt has only been too early. The lock_timeout of the session counts for all attempts together. */
@@ -190,7 +170,7 @@ attempt_rehearsal(void *argument)
 
 	(void) NewGUCNestLevel();
 	set_for_now("client_min_messages", "error");
-	wait_at_most(begin_attempt(online));
+	begin_attempt(online);
 	current = online;
 	PG_TRY();
 	{
@@ -240,7 +220,8 @@ end_rehearsal(Online *online, List *rewrites)
 		ereport(ERROR, (errcode(error->sqlerrcode), errmsg_internal("%s", error->message)));
 	}
 	online->rewrites = rewrites;
-	online->locked = kluster_tracked_tables();
+	online->texts = NIL;
+	online->locked = kluster_strong_locks();
 	foreach(cell, rewrites)
 		online->texts = lappend(online->texts, kluster_plan_text(lfirst(cell)));
 	online->is_rehearsed = true;
@@ -410,29 +391,39 @@ create_copies(const Online *online)
 	kluster_progress_report("copying rows", 0, rows);
 }
 
-/* All that the statement will lock, so that it never waits with the table locked. */
+static List *
+add_locks(List *locks, const List *tables, LOCKMODE mode)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+		locks = lappend(locks, kluster_relation_lock(lfirst_oid(cell), mode));
+	return locks;
+}
+
+/* All that the statement will lock, so that it waits for no session and no other compute node with the table locked. */
 static void
 lock_tables(Online *online)
 {
-	TimestampTz until = begin_attempt(online);
 	int settings = NewGUCNestLevel();
-	List *tables = list_concat_unique_oid(find_all_inheritors(online->relid, NoLock, NULL), online->locked);
+	List *tables = find_all_inheritors(online->relid, NoLock, NULL);
+	List *locks = add_locks(NIL, tables, AccessExclusiveLock);
 	ListCell *cell;
-	ListCell *linked;
 
-	foreach(cell, tables)
-	{
-		wait_at_most(until);
-		LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
-	}
 	foreach(cell, online->rewrites)
-		foreach(linked, kluster_linked_tables(((const KlusterRewrite *) lfirst(cell))->after->relid))
-		{
-			wait_at_most(until);
-			LockRelationOid(lfirst_oid(linked), ShareRowExclusiveLock);
-		}
-	wait_at_most(until);
-	/*SPREAD*/
+		locks = add_locks(locks, kluster_linked_tables(((const KlusterRewrite *) lfirst(cell))->after->relid),
+						  ShareRowExclusiveLock);
+	foreach(cell, online->locked)
+	{
+		const KlusterHeld *held = lfirst(cell);
+
+		locks = lappend(locks, kluster_relation_lock(held->relid, held->mode));
+	}
+	foreach(cell, tables)
+		locks = lappend(locks, kluster_relation_name_lock(get_rel_namespace(lfirst_oid(cell)),
+														  get_rel_name(lfirst_oid(cell))));
+	begin_attempt(online);
+	(void) kluster_take_locks(locks, false);
 	AtEOXact_GUC(true, settings);
 }
 
@@ -490,9 +481,16 @@ kluster_copy_last_changes(void)
 static bool
 prepare(Online *online)
 {
-	List *tables = lock_all(online->relid, ShareUpdateExclusiveLock);
 	ListCell *cell;
 
+	/* At first without a lock: most statements need no copy, and two locks in a row could cause a deadlock. */
+	rehearse(online);
+	if (online->rewrites == NIL)
+		return false;
+	while (kluster_take_locks(add_locks(NIL, find_all_inheritors(online->relid, NoLock, NULL),
+										ShareUpdateExclusiveLock),
+							  false))
+		(void) kluster_catch_up();
 	rehearse(online);
 	foreach(cell, online->rewrites)
 	{
@@ -502,10 +500,7 @@ prepare(Online *online)
 		rewrite->shards = kluster_shards_of(rewrite->before);
 	}
 	if (online->rewrites == NIL || !begin_job(online))
-	{
-		unlock_all(tables, ShareUpdateExclusiveLock);
 		return false;
-	}
 	create_copies(online);
 	answer(online, "ok");
 	copy_and_lock(online);
@@ -535,14 +530,20 @@ lock_without_queue(Oid relid)
 	}
 }
 
+bool
+kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
+{
+	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
+		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
+		   is_large(relid);
+}
+
 void
 kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
 {
 	Online online = {.relid = relid, .statement = statement, .alter = alter};
 
-	if (kluster_replaying() || !kluster_online_rewrites || IsInTransactionBlock(outermost) ||
-		!may_rewrite(statement) || !object_ownercheck(RelationRelationId, relid, GetUserId()) ||
-		!is_large(relid) || !prepare(&online))
+	if (!kluster_may_go_online(relid, statement, outermost) || !prepare(&online))
 	{
 		if (IsA(statement, DropStmt) && object_ownercheck(RelationRelationId, relid, GetUserId()))
 			lock_without_queue(relid);

@@ -18,6 +18,9 @@
 /* Executes the statement, which it may change. */
 typedef void (*KlusterAlter)(Oid relid, Node *statement);
 
+/* Might the statement be executed online? Then it must not lock its table before. */
+extern bool kluster_may_go_online(Oid relid, const Node *statement, bool outermost);
+
 /* Executes an ALTER TABLE, a CREATE INDEX or a DROP INDEX CONCURRENTLY by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
 extern void kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter);
 

@@ -707,12 +707,14 @@ take_later_defaults(AlterTableStmt *statement)
 	later->cmds = NIL;
 	foreach(cell, statement->cmds)
 		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddColumn)
-			added = lappend(added, makeString(castNode(ColumnDef, lfirst_node(AlterTableCmd, cell)->def)->colname));
+			added = lappend(added,
+							makeString(castNode(ColumnDef, lfirst_node(AlterTableCmd, cell)->def)->colname));
 	foreach(cell, statement->cmds)
 	{
 		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
 
-		if (command->subtype != AT_ColumnDefault || command->def == NULL || !list_member(added, makeString(command->name)))
+		if (command->subtype != AT_ColumnDefault || command->def == NULL ||
+			!list_member(added, makeString(command->name)))
 			continue;
 		later->cmds = lappend(later->cmds, command);
 		statement->cmds = foreach_delete_current(statement->cmds, cell);

@@ -386,6 +386,13 @@ kluster_claim(Node *statement)
 }
 
 void
+kluster_claim_no_locks(Node *statement)
+{
+	kluster_work_begin_with(kluster_scope_of(statement));
+	(void) kluster_catch_up();
+}
+
+void
 kluster_claim_truncated(const TruncateStmt *statement)
 {
 	Claim claim = {NIL, NIL};

@@ -14,6 +14,9 @@
 /* Afterwards this compute node has applied the whole log. */
 extern void kluster_claim(Node *statement);
 
+/* The same without the locks, for a statement that calls kluster_claim() later. */
+extern void kluster_claim_no_locks(Node *statement);
+
 extern void kluster_claim_truncated(const TruncateStmt *statement);
 
 #endif

@@ -103,6 +103,9 @@ static Oid defined = InvalidOid;
 /* Can the outermost statement compute values for the rows of a sharded table? */
 static bool computes_rows = false;
 
+/* May the outermost statement be executed online (rewrite_online.h), so that it has no locks at first? */
+static bool claims_late = false;
+
 /* The statement whose parts execute_part() executes. */
 static const Call *current = NULL;
 
@@ -310,9 +313,28 @@ detach_at_once(const Call *call, Oid relid, AlterTableStmt *statement)
 						errmsg("cannot detach partitions concurrently when a default partition exists")));
 }
 
+/* Forgets what a rehearsal has recorded. The last execution takes the locks, unless it has them already. */
+static void
+claim_late(Oid relid, AlterTableStmt *statement)
+{
+	kluster_forget_decisions();
+	kluster_begin_dependencies((Node *) statement);
+	if (kluster_is_rehearsal())
+		return;
+	kluster_claim((Node *) statement);
+	kluster_check_remote_rights((Node *) statement);
+	if (named_relation(statement->relation) != relid)
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("table \"%s\" was renamed or dropped while this statement waited for it",
+							   statement->relation->relname),
+						errhint("Repeat the statement.")));
+}
+
 static void
 alter_sharded_table(Oid relid, Node *statement)
 {
+	if (claims_late && depth == 1)
+		claim_late(relid, castNode(AlterTableStmt, statement));
 	kluster_alter_table(relid, castNode(AlterTableStmt, statement), current->source, execute_part);
 }
 
@@ -741,6 +763,16 @@ log_entry(KlusterLogEntry *entry, const PlannedStmt *written, const char *source
 	kluster_work_log(entry);
 }
 
+static bool
+may_go_online(const Call *call)
+{
+	AlterTableStmt *statement = (AlterTableStmt *) call->planned->utilityStmt;
+
+	return IsA(statement, AlterTableStmt) && kluster_fires_own_events((Node *) statement) &&
+		   kluster_may_go_online(named_relation(statement->relation), (Node *) statement,
+								 call->context == PROCESS_UTILITY_TOPLEVEL);
+}
+
 /* Executes the statement; the outermost one takes its locks in the cluster before and is logged afterwards. */
 static void
 define_and_log(const Call *call)
@@ -757,6 +789,7 @@ define_and_log(const Call *call)
 		Node *statement = call->planned->utilityStmt;
 
 		created_at = 0;
+		claims_late = log && may_go_online(call);
 		computes_rows = log && (IsA(statement, CreateTableAsStmt) || IsA(statement, AlterTableStmt)) &&
 						kluster_fires_own_events(statement);
 	}
@@ -766,7 +799,10 @@ define_and_log(const Call *call)
 		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
-		kluster_claim(call->planned->utilityStmt);
+		if (claims_late)
+			kluster_claim_no_locks(call->planned->utilityStmt);
+		else
+			kluster_claim(call->planned->utilityStmt);
 		/* Permissions may have changed while it has waited. */
 		check_rights(call);
 	}

@@ -192,7 +192,10 @@ export class TableCopy {
     // The binary log does not name the rows that have changed in this way.
     const replaced = this.#parts.find(({ followed }) => statements.some((one) => replaces(one, followed)));
     if (replaced !== undefined)
-      throw new KlusterError('copied_table_changed', `${nameOf(replaced.followed)} was rewritten or truncated while the job was running`);
+      throw new KlusterError(
+        'copied_table_changed',
+        `${nameOf(replaced.followed)} was rewritten or truncated while the job was running`,
+      );
     const now: CopiedTable[] = [];
     for (const { from, to } of this.#tables)
       now.push(copiedTable(await require(this.#options.source, from), to));
