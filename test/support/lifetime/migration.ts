@@ -119,6 +119,10 @@ export async function migrateBesideWrites(life: Life): Promise<void> {
     // A transaction over several shards may still be prepared.
     for (const session of [twins.node(), twins.node()])
       await eventually(() => expectNothingLost(session, acknowledged), patienceMs);
+  } catch (error) {
+    // The ordinary writer would fail first, and hide this error.
+    await twins.reconnect();
+    throw error;
   } finally {
     ended.abort();
     await Promise.all([migrator.close(), writer.close()]);
