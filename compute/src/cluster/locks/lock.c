@@ -71,6 +71,7 @@ kluster_relation_lock(Oid relid, LOCKMODE mode)
 	lock->mode = mode;
 	lock->schema = NameStr(((Form_pg_namespace) GETSTRUCT(schema))->nspname);
 	lock->name = NameStr(relation->relname);
+	lock->key = relid;
 	return lock;
 }
 
@@ -101,8 +102,8 @@ kluster_copy_lock(const KlusterLock *lock)
 static bool
 is_same_object(const KlusterLock *one, const KlusterLock *other)
 {
-	if (one->schema == NULL || other->schema == NULL)
-		return one->schema == other->schema && one->key == other->key;
+	if (one->key != other->key || one->schema == NULL || other->schema == NULL)
+		return one->key == other->key && one->schema == other->schema;
 	return strcmp(one->name, other->name) == 0 && strcmp(one->schema, other->schema) == 0;
 }
 
@@ -189,7 +190,7 @@ kluster_has_tag(const KlusterLock *lock)
 	return lock->tag.locktag_lockmethodid != 0;
 }
 
-/* A line for each lock: "<mode> name <key>", or "<mode> table <length>:<schema> <length>:<name>". */
+/* A line for each lock: "<mode> name <key>", or "<mode> table <key> <length>:<schema> <length>:<name>". */
 char *
 kluster_locks_text(List *locks)
 {
@@ -204,8 +205,8 @@ kluster_locks_text(List *locks)
 		if (lock->schema == NULL)
 			appendStringInfo(&out, "%d name %u\n", lock->mode, lock->key);
 		else
-			appendStringInfo(&out, "%d table %zu:%s %zu:%s\n", lock->mode, strlen(lock->schema), lock->schema,
-							 strlen(lock->name), lock->name);
+			appendStringInfo(&out, "%d table %u %zu:%s %zu:%s\n", lock->mode, lock->key, strlen(lock->schema),
+							 lock->schema, strlen(lock->name), lock->name);
 	}
 	return out.data;
 }
@@ -251,7 +252,7 @@ kluster_parse_locks(const char *text)
 		else
 		{
 			require_readable(strncmp(rest, " table ", strlen(" table ")) == 0);
-			rest += strlen(" table ");
+			lock->key = (uint32) strtoul(rest + strlen(" table "), &rest, 10);
 			lock->schema = read_name(&rest);
 			lock->name = read_name(&rest);
 		}

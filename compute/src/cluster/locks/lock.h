@@ -14,7 +14,8 @@ typedef struct KlusterLock
 	LOCKMODE mode;
 	char *schema; /* of a relation; NULL: the lock is on a name */
 	char *name;
-	uint32 key;	   /* the hash of such a name */
+	/* The hash of such a name. For a relation its OID on the node of the session, because its name can pass to another one. */
+	uint32 key;
 	bool is_taken; /* by this process; a relation that does not exist has no tag */
 	LOCKTAG tag;
 } KlusterLock;

@@ -80,6 +80,9 @@ claim_table(Claim *claim, const RangeVar *name, LOCKMODE mode, bool inherits, Ac
 	Oid relid = name == NULL ? InvalidOid : RangeVarGetRelid(name, NoLock, true);
 	ListCell *cell;
 
+	/* The statement must not find a table that is created after this. */
+	if (name != NULL && !OidIsValid(relid))
+		claim_new_relation(claim, name);
 	if (!OidIsValid(relid) || !may_lock(relid, privilege))
 		return;
 	foreach(cell, inherits && name->inh ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
@@ -146,11 +149,9 @@ claim_index(Claim *claim, const IndexStmt *statement)
 	RangeVar name = *statement->relation;
 	Oid relid = RangeVarGetRelid(&name, NoLock, true);
 
-	if (!OidIsValid(relid))
-		return;
 	claim_own(claim, &name, statement->concurrent ? ShareUpdateExclusiveLock : ShareLock,
 			  get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE);
-	if (statement->idxname != NULL)
+	if (OidIsValid(relid) && statement->idxname != NULL)
 		claim_new_name(claim, kluster_relation_name_lock(get_rel_namespace(relid), statement->idxname));
 }
 
@@ -240,7 +241,7 @@ claim_rename(Claim *claim, const RenameStmt *statement)
 		statement->relation == NULL ? InvalidOid : RangeVarGetRelid(statement->relation, NoLock, true);
 	Oid table = OidIsValid(relid) ? IndexGetRelation(relid, true) : InvalidOid;
 
-	if (!OidIsValid(relid))
+	if (statement->relation == NULL)
 	{
 		claim_object(claim, OBJECT_TYPE, statement->object, NoLock);
 		claim_name(claim, statement->newname, false);
@@ -251,7 +252,7 @@ claim_rename(Claim *claim, const RenameStmt *statement)
 		claim_one(claim, table, NoLock);
 	else
 		claim_own(claim, statement->relation, AccessExclusiveLock, !is_relation(statement->renameType));
-	if (is_relation(statement->renameType))
+	if (OidIsValid(relid) && is_relation(statement->renameType))
 		claim_new_name(claim, kluster_relation_name_lock(get_rel_namespace(relid), statement->newname));
 }
 
