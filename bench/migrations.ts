@@ -1,13 +1,13 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Client } from 'pg';
+import { createConnection } from 'mysql2/promise';
 import { engineUser } from '../src/engines/installation/installation.ts';
-import { startPostgresIn } from '../test/support/postgres-process.ts';
+import { startPostgresIn, type PostgresServer } from '../test/support/postgres-process.ts';
 import { changes, inBlock, kinds, tables, truncation } from './migrations/changes.ts';
 import { Writers } from './migrations/writers.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
-import { connectTo } from './support/application.ts';
+import { connectTo, loginAt } from './support/application.ts';
 import { BenchInstallation } from './support/installation.ts';
 import { medians } from './support/statistics.ts';
 import { report, type Figures, type Targets } from './support/targets.ts';
@@ -15,9 +15,8 @@ import { withWorkspace } from './support/workspace.ts';
 
 /** How long changes of a large table take, and how long they make writes wait, beside PostgreSQL. */
 const network = '127.0.68';
-const machine = `${network}.11`;
-const addresses = { manager: `${network}.1`, machines: [machine] };
-const plainPort = 46_000;
+const addresses = { manager: `${network}.1`, machines: [`${network}.11`] };
+const plainAt = { hostaddr: '127.0.0.1', port: 26_800 };
 const sizes = { full: [200_000, 2_000_000], quick: [3000] } as const;
 const rowsAtOnce = 100_000;
 const all = [...changes, truncation];
@@ -32,14 +31,14 @@ export async function benchMigrations(options: BenchOptions): Promise<Result> {
     const installation = await BenchInstallation.start(directory, addresses);
     await installation.run('create_cluster', { ha_mode: 'no_rep', shards: '1', nodes: '1', comps: '2' });
     const [nodes, plain] = [await computeNodes(installation), await startPlain(join(directory, 'plain'))];
-    const superuser = await connectTo(await installation.urlOf());
+    const shard = await installation.urlOf('--shard');
     const seen: Figures[] = [];
     for (let round = 1; round <= (options.rounds ?? 1); round += 1) {
       const figures: Record<string, number> = {};
       for (const rows of counts) {
         const subjects = {
-          Kluster: await measure(nodes, rows, () => copyAtShard(superuser)),
-          PostgreSQL: await measure([plain, plain], rows),
+          Kluster: await measure(nodes, rows, () => copyAtShard(shard)),
+          PostgreSQL: await measure([urlOf(plain), urlOf(plain)], rows),
         };
         for (const [subject, measured] of Object.entries(subjects))
           for (const [figure, value] of Object.entries(measured))
@@ -47,7 +46,7 @@ export async function benchMigrations(options: BenchOptions): Promise<Result> {
       }
       seen.push(figures);
     }
-    await superuser.end();
+    await plain.stop();
     report('migrations', medians(seen), targetsOf(counts));
     return { table: tableOf(medians(seen), counts), method: methodOf(seen, counts) };
   });
@@ -59,17 +58,15 @@ async function computeNodes(installation: BenchInstallation): Promise<readonly U
   return (clusters[0]?.comps ?? []).map(({ port }) => Object.assign(new URL(url), { port: String(port) }));
 }
 
-/** It ends with the workspace. */
-async function startPlain(directory: string): Promise<URL> {
+async function startPlain(directory: string): Promise<PostgresServer> {
   const { uid, gid } = await engineUser();
   await mkdir(directory);
   await chown(directory, uid, gid);
-  const at = { hostaddr: machine, port: plainPort };
-  const { address } = await startPostgresIn(directory, at, { parameters: ['fsync=on'] });
-  return new URL(
-    `postgres://${address.user}:${encodeURIComponent(address.password)}@${machine}:${String(plainPort)}`,
-  );
+  return startPostgresIn(directory, plainAt, { parameters: ['fsync=on'] });
 }
+
+const urlOf = ({ address: { user, password, hostaddr, port } }: PostgresServer): URL =>
+  new URL(`postgres://${user}:${encodeURIComponent(password)}@${hostaddr}:${String(port)}`);
 
 /** The first server gets the statements, and each has a writer. */
 async function measure(
@@ -81,6 +78,7 @@ async function measure(
     [...servers.slice(0, 1), ...servers].map((url) => connectTo(url)),
   );
   if (session === undefined || others.length < 2) throw new Error('the cluster lacks a compute node');
+  session.on('notice', ({ message, detail }) => console.error(`${message ?? ''}. ${detail ?? ''}`));
   await session.query(tables);
   for (let first = 1; first <= rows; first += rowsAtOnce)
     await session.query(
@@ -105,12 +103,13 @@ async function measure(
 }
 
 /** In ms. */
-async function copyAtShard(superuser: Client): Promise<number> {
+async function copyAtShard(shard: URL): Promise<number> {
+  const mysql = await createConnection(loginAt(shard));
   const begun = performance.now();
-  await superuser.query('SELECT kluster.execute_on_shard(id, $1) FROM kluster.shards()', [
-    'ALTER TABLE `postgres_$$_public`.item FORCE, ALGORITHM = COPY',
-  ]);
-  return performance.now() - begun;
+  await mysql.query('ALTER TABLE `postgres_$$_public`.item FORCE, ALGORITHM = COPY');
+  const time = performance.now() - begun;
+  await mysql.end();
+  return time;
 }
 
 function targetsOf(counts: readonly number[]): Targets {

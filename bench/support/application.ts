@@ -8,9 +8,11 @@ const loginOf = (url: URL) => ({
   password: decodeURIComponent(url.password),
 });
 
+export const loginAt = (url: URL) => ({ host: url.hostname, ...loginOf(url) });
+
 /** An open session without encryption. The caller ends it. */
 export async function connectTo(url: URL, database = 'postgres'): Promise<Client> {
-  const client = new Client({ host: url.hostname, ...loginOf(url), database });
+  const client = new Client({ ...loginAt(url), database });
   // Benchmarks kill servers. The next statement of the session then fails.
   client.on('error', () => undefined);
   await client.connect();
