@@ -6,6 +6,7 @@
 #include "fmgr.h"
 #include "foreign/fdwapi.h"
 
+#include "definitions/tables/ddl_truncate.h"
 #include "read/analyze.h"
 #include "read/async.h"
 #include "write/modify.h"

@@ -45,8 +45,6 @@ extern void kluster_execute_rest(EState *estate);
 /* Is a statement running that changes rows one by one? */
 extern bool kluster_is_changing_rows(void);
 
-extern void kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences);
-
 /* direct_modify.c: UPDATE and DELETE as one statement. */
 extern bool kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subplan);
 extern void kluster_begin_direct(ForeignScanState *node, int flags);

@@ -10,13 +10,12 @@
 
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
-#include "utils/rel.h"
 
 #include "read/deparse.h"
 #include "table/foreign_key.h"
-#include "write/modify.h"
 #include "base/quote.h"
 #include "write/targets.h"
+#include "write/truncate.h"
 #include "write/unchecked.h"
 
 /* Maximum number of repetitions while other sessions insert rows. */
@@ -63,14 +62,14 @@ empty_linked(const List *relids)
 }
 
 void
-kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
+kluster_delete_all_rows(const List *relids)
 {
 	List *linked = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
-	foreach(cell, relations)
+	foreach(cell, relids)
 	{
-		Oid relid = RelationGetRelid((Relation) lfirst(cell));
+		Oid relid = lfirst_oid(cell);
 
 		if (kluster_foreign_keys_of(relid, 0) != NIL)
 			linked = lappend_oid(linked, relid);

@@ -34,6 +34,9 @@ function warningsOf(sql: Client): readonly (string | undefined)[] {
 const undoTables = async (): Promise<string[]> =>
   (await tablesAtShards(pair.node)).filter((name) => name.includes('.kluster_undo_'));
 
+const counter = async (name: string): Promise<number> =>
+  Number((await rowsAt(pair.node, 1, `SHOW GLOBAL STATUS LIKE '${name}'`))[0]?.['Value']);
+
 const seed = Number(process.env['KLUSTER_TEST_SEED'] ?? 1);
 const migrations = Number(process.env['KLUSTER_TEST_MIGRATIONS'] ?? 6);
 const areas = { ...atomicAreas, 'random migrations': new RandomMigrations(seed).statements(migrations) };
@@ -76,16 +79,30 @@ test('only the changed rows are saved, and only if the DDL would wait for them',
   await sql.query(`BEGIN; UPDATE wide SET v = 1 WHERE id < 4; INSERT INTO wide VALUES (0); INSERT INTO far VALUES (1);
     ALTER TABLE apart ADD v int`);
   expect(await column(other, 'SELECT count(v)::int FROM wide')).toEqual([0]);
-  const reads = async (): Promise<number> =>
-    Number((await rowsAt(pair.node, 1, "SHOW GLOBAL STATUS LIKE 'Innodb_rows_read'"))[0]?.['Value']);
-  const before = await reads();
+  const before = await counter('Innodb_rows_read');
   await sql.query('ALTER TABLE wide RENAME v TO w');
-  expect((await reads()) - before).toBeLessThan(1000);
+  expect((await counter('Innodb_rows_read')) - before).toBeLessThan(1000);
   const saved = (await undoTables()).map((name) => name.replace(/^.*\./u, ''));
   expect(saved.length).toBe(1);
   expect((await rowsAt(pair.node, 1, `TABLE \`postgres_$$_public\`.${saved.join()}`)).length).toBe(4);
   expect(await column(other, 'TABLE far')).toEqual([]);
   await sql.query('ROLLBACK; DROP TABLE wide, apart, far');
+});
+
+test('TRUNCATE deletes no row of a large table, and needs no DDL for a small one', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE large (id int) WITH (shard = 1); CREATE TABLE small (id int) WITH (shard = 1);
+    INSERT INTO large SELECT generate_series(1, 3000); INSERT INTO small VALUES (1)`);
+  const [deletes, creations] = [await counter('Com_delete'), await counter('Com_create_table')];
+  await sql.query('TRUNCATE large');
+  expect([await counter('Com_delete'), await counter('Com_create_table')]).toEqual([deletes, creations + 1]);
+  await sql.query('TRUNCATE small');
+  expect([await counter('Com_delete'), await counter('Com_create_table')]).toEqual([
+    deletes + 1,
+    creations + 1,
+  ]);
+  expect(await column(sql, 'TABLE large UNION ALL TABLE small')).toEqual([]);
+  await sql.query('DROP TABLE large, small');
 });
 
 test('what cannot be undone is refused, unless the session lets DDL commit its rows', async () => {
@@ -146,4 +163,15 @@ test.each([
   await after.query('CREATE TABLE afterwards (id int)');
   expect(await column(after, 'SELECT fee::text FROM fee')).toEqual([row]);
   await after.query('DROP TABLE fee, afterwards');
+});
+
+test('killed before its commit, TRUNCATE leaves a large table with its rows and keys', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE large (id int PRIMARY KEY); CREATE TABLE below (id int REFERENCES large);
+    INSERT INTO large SELECT generate_series(1, 3000); INSERT INTO below VALUES (1)`);
+  const after = await dieAt(pair.node, 'ddl_before_log', 'TRUNCATE large CASCADE');
+  await after.query('CREATE TABLE afterwards (id int)');
+  expect(await column(after, 'SELECT count(*)::int FROM large UNION ALL TABLE below')).toEqual([3000, 1]);
+  expect(await misplacedTables(pair.node, after)).toEqual([]);
+  await after.query('DROP TABLE large, below, afterwards');
 });

@@ -9,6 +9,10 @@ export const rowsOf = (...tables: readonly string[]): string =>
   tables.map((table) => `SELECT '${table}' || t::text FROM ${table} t`).join(' UNION ALL ');
 
 const family = rowsOf('clan', 'home', 'pet', 'toy');
+const counted = ['maker', 'model', 'part', 'sale', 'code'].map((table) => `(SELECT count(*) FROM ${table})`);
+const counts = `SELECT ${counted.join(', ')}`;
+const fill = `INSERT INTO model SELECT n, 1 FROM generate_series(1, 2100) n; INSERT INTO part VALUES (1), (2);
+  INSERT INTO sale SELECT n, 1 FROM generate_series(1, 2110) n; INSERT INTO code SELECT generate_series(1, 2100)`;
 const nested = rowsOf('sp', 'sp_log');
 
 /** Transactions that change rows and definitions. */
@@ -110,6 +114,29 @@ export const atomicAreas: Readonly<Record<string, readonly string[]>> = {
     family,
     ...undoneAndDone(`INSERT INTO bowl VALUES (1); DROP TABLE bowl; DELETE FROM pet WHERE id = 1`, family),
     `DROP TABLE clan, home, pet, toy`,
+  ],
+  'TRUNCATE of large tables': [
+    `CREATE TABLE maker (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO maker VALUES (1), (2);
+     CREATE TABLE model (id int PRIMARY KEY, maker int REFERENCES maker, up int REFERENCES model, UNIQUE (id, up));
+     CREATE TABLE part (model int REFERENCES model ON DELETE CASCADE); CREATE TABLE code (id int PRIMARY KEY) WITH (shard = all);
+     CREATE TABLE sale (id int, model int REFERENCES model) PARTITION BY RANGE (id);
+     CREATE TABLE sale_1 PARTITION OF sale FOR VALUES FROM (0) TO (2100) WITH (shard = 1);
+     CREATE TABLE sale_2 PARTITION OF sale DEFAULT WITH (shard = 2); ${fill}`,
+    `TRUNCATE model`,
+    `BEGIN; DELETE FROM model WHERE id = 2; SAVEPOINT a; INSERT INTO code VALUES (0); TRUNCATE model, code CASCADE;
+     DELETE FROM maker WHERE id = 1; INSERT INTO model VALUES (5, 2); INSERT INTO part VALUES (5); ${counts}`,
+    `SAVEPOINT b; INSERT INTO part VALUES (6)`,
+    `ROLLBACK TO b; ALTER TABLE model ADD name text; ROLLBACK TO a; ${counts}`,
+    `ROLLBACK; ${counts}`,
+    `DELETE FROM maker`,
+    `DELETE FROM model WHERE id = 2; ${counts}`,
+    `TRUNCATE maker, code CASCADE; ${counts}`,
+    `INSERT INTO model VALUES (1, 1)`,
+    `INSERT INTO model VALUES (1, NULL, 2)`,
+    `INSERT INTO part VALUES (1)`,
+    `INSERT INTO sale VALUES (1, 1)`,
+    `ALTER TABLE model DROP CONSTRAINT model_maker_fkey; ${fill}; ${counts}`,
+    `DROP TABLE maker, model, part, sale, code`,
   ],
   'rows before DDL: savepoints': [
     `CREATE TABLE sp (id int PRIMARY KEY, v int); CREATE TABLE sp_log (v int); INSERT INTO sp VALUES (1, 0), (2, 0), (3, 0)`,

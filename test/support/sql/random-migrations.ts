@@ -21,7 +21,7 @@ export class RandomMigrations extends Drawing {
   }
 
   #transaction(): readonly string[] {
-    const statements = ['BEGIN'];
+    const statements = [`BEGIN; SET LOCAL kluster.small_table_rows = ${this.pick(['0', '1000'])}`];
     let savepoints = 0;
     for (let step = 0; step < 16; step += 1) {
       const kind = this.random();
@@ -63,6 +63,9 @@ export class RandomMigrations extends Drawing {
     return this.pick([
       `ALTER TABLE ${table} ADD IF NOT EXISTS extra int NOT NULL DEFAULT ${this.#number()}`,
       `ALTER TABLE ${table} DROP IF EXISTS extra`,
+      `ALTER TABLE ${table} ADD IF NOT EXISTS note text DEFAULT 'n'; UPDATE ${table} SET note = NULL WHERE id = ${this.#number()}`,
+      `ALTER TABLE ${table} ADD IF NOT EXISTS extra int; ALTER TABLE ${table} ALTER extra TYPE bigint USING id + 1`,
+      `TRUNCATE ${table} CASCADE; INSERT INTO ${table} (id) SELECT generate_series(0, 6)`,
       `CREATE INDEX rm_${String(this.#names++)} ON ${table} (v, id)`,
       `ALTER TABLE ${table} RENAME v TO w; ALTER TABLE ${table} RENAME w TO v`,
       `ALTER TABLE ${table} RENAME TO rm_other; ${this.#change().replaceAll(table, 'rm_other')}; ALTER TABLE rm_other RENAME TO ${table}`,

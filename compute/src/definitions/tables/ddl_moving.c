@@ -50,6 +50,18 @@ kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShap
 	refuse(before == NULL ? after->label : before->label, condition.data);
 }
 
+bool
+kluster_is_moving(const KlusterTableShape *place)
+{
+	StringInfoData condition;
+	KlusterMove move;
+
+	initStringInfo(&condition);
+	append_table(&condition, place->database, place->table);
+	appendStringInfoChar(&condition, ')');
+	return !place->mirrored && kluster_store_find_move(condition.data, &move);
+}
+
 void
 kluster_refuse_if_moving_from(const char *database)
 {

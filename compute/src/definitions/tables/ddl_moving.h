@@ -18,7 +18,9 @@
  */
 extern void kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after);
 
-/* The same for all tables of a database. */
+extern bool kluster_is_moving(const KlusterTableShape *place);
+
+/* Raises this error for all tables of a database. */
 extern void kluster_refuse_if_moving_from(const char *database);
 
 #endif
