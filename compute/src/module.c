@@ -10,6 +10,7 @@
 #include "base/ddl_settings.h"
 #include "base/settings.h"
 #include "base/update.h"
+#include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/notes.h"
 #include "cluster/members/members.h"
@@ -30,6 +31,7 @@
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/silence.h"
 #include "table/dump.h"
+#include "remote/transactions/isolation.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
@@ -68,6 +70,7 @@ _PG_init(void)
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
 	kluster_repeats_statement = kluster_replaying;
+	kluster_find_hidden_tables = kluster_hidden_tables;
 	kluster_update_init();
 	kluster_install_hooks();
 	/* All parameters are defined now, so any other name with this prefix is an error. */

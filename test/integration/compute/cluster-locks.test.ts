@@ -92,6 +92,20 @@ describe.each(['first', 'second'])('with DDL on the %s node', (side) => {
     expect(await read.outcome).toBe('timestamp with time zone 2020');
   });
 
+  test('nobody sees or needs rows that were committed for DDL', async () => {
+    const [[a, b], [, c], [, early]] = [await pair(), await pair(), await pair()];
+    await a.run(`CREATE TABLE owner (id int PRIMARY KEY); CREATE TABLE car (owner int REFERENCES owner);
+      CREATE TABLE road (id int); INSERT INTO owner VALUES (1); INSERT INTO car VALUES (1)`);
+    await a.run('BEGIN; DELETE FROM car; SAVEPOINT s; ALTER TABLE owner ADD name text; ROLLBACK TO s');
+    await early.run('TABLE owner');
+    await early.run('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE road; TABLE owner');
+    const read = await b.blockedIn('TABLE car');
+    const deletion = await c.blockedIn('DELETE FROM owner');
+    await a.run('ROLLBACK');
+    expect([await read.outcome, await deletion.outcome]).toEqual([1, '23503']);
+    await expect(early.run('TABLE car')).rejects.toMatchObject({ code: '40001' });
+  });
+
   test('writes wait for DDL that is rolled back, and are kept', async () => {
     const [a, b] = await pair();
     await a.run("CREATE TABLE gauge (id int PRIMARY KEY, v text); INSERT INTO gauge VALUES (1, '1')");
@@ -207,7 +221,8 @@ describe.each(['first', 'second'])('with DDL on the %s node', (side) => {
 test('the locks of a killed node last until its DDL is undone', async () => {
   const b = await actor(other);
   await b.run("CREATE TABLE meter (id int PRIMARY KEY, v text); INSERT INTO meter VALUES (1, 'one')");
-  const restarted = await dieAt(node, 'ddl_before_log', 'ALTER TABLE meter RENAME v TO w');
+  const migration = "UPDATE meter SET v = 'two'; ALTER TABLE meter RENAME v TO w";
+  const restarted = await dieAt(node, 'ddl_before_log', migration);
   expect(await b.column('SELECT v FROM meter')).toEqual(['one']);
   expect(await column(restarted, 'SELECT v FROM meter')).toEqual(['one']);
   await eventually(lockers).toBe(0);

@@ -160,9 +160,8 @@ test.each([
     point,
     migration.replace('DELETE FROM fee WHERE id = 2', '$&; CREATE INDEX ON fee (cents)'),
   );
-  await after.query('CREATE TABLE afterwards (id int)');
   expect(await column(after, 'SELECT fee::text FROM fee')).toEqual([row]);
-  await after.query('DROP TABLE fee, afterwards');
+  await after.query('DROP TABLE fee');
 });
 
 test('killed before its commit, TRUNCATE leaves a large table with its rows and keys', async () => {
@@ -170,8 +169,7 @@ test('killed before its commit, TRUNCATE leaves a large table with its rows and 
   await sql.query(`CREATE TABLE large (id int PRIMARY KEY); CREATE TABLE below (id int REFERENCES large);
     INSERT INTO large SELECT generate_series(1, 3000); INSERT INTO below VALUES (1)`);
   const after = await dieAt(pair.node, 'ddl_before_log', 'TRUNCATE large CASCADE');
-  await after.query('CREATE TABLE afterwards (id int)');
   expect(await column(after, 'SELECT count(*)::int FROM large UNION ALL TABLE below')).toEqual([3000, 1]);
   expect(await misplacedTables(pair.node, after)).toEqual([]);
-  await after.query('DROP TABLE large, below, afterwards');
+  await after.query('DROP TABLE large, below');
 });

@@ -7,6 +7,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
@@ -85,6 +86,15 @@ kluster_name_lock(const char *name, LOCKMODE mode)
 	return lock;
 }
 
+LOCKTAG
+kluster_name_tag(const KlusterLock *lock)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_OBJECT(tag, InvalidOid, NAME_CLASS, lock->key, 0);
+	return tag;
+}
+
 KlusterLock *
 kluster_copy_lock(const KlusterLock *lock)
 {
@@ -124,7 +134,9 @@ kluster_is_covered(List *locks, const KlusterLock *lock)
 	KlusterLock strongest = *lock;
 
 	strongest.mode = AccessExclusiveLock;
-	return kluster_find_lock(locks, lock) != NULL || kluster_find_lock(locks, &strongest) != NULL;
+	/* A subtransaction can take a lock for an outer one, which outlives the stronger lock. */
+	return kluster_find_lock(locks, lock) != NULL ||
+		   (!IsSubTransaction() && kluster_find_lock(locks, &strongest) != NULL);
 }
 
 static Oid
@@ -175,9 +187,8 @@ kluster_acquire(KlusterLock *lock, bool lasting, bool nowait)
 		acquire_relation(lock, lasting, nowait);
 	else
 	{
-		LOCKTAG tag;
+		LOCKTAG tag = kluster_name_tag(lock);
 
-		SET_LOCKTAG_OBJECT(tag, InvalidOid, NAME_CLASS, lock->key, 0);
 		acquire_tag(lock, &tag, lasting, false);
 		lock->tag = tag;
 	}

@@ -29,12 +29,14 @@ extern KlusterLock *kluster_relation_lock(Oid relid, LOCKMODE mode);
 /* A lock on a name, for what has no OID yet or no lock in PostgreSQL. */
 extern KlusterLock *kluster_name_lock(const char *name, LOCKMODE mode);
 
+extern LOCKTAG kluster_name_tag(const KlusterLock *lock);
+
 extern KlusterLock *kluster_copy_lock(const KlusterLock *lock);
 
 /* The element of `locks` with the same object and mode; NULL: none. */
 extern KlusterLock *kluster_find_lock(List *locks, const KlusterLock *lock);
 
-/* Does an element of `locks` keep out everything that `lock` would? */
+/* Does an element of `locks` keep out everything that `lock` would, and for as long? */
 extern bool kluster_is_covered(List *locks, const KlusterLock *lock);
 
 /* Takes the lock in this PostgreSQL. `lasting`: as a lock of the session. With `nowait`, a conflict raises 55P03. */

@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/table_locks.h"
 #include "definitions/atomic/branch_locks.h"
 #include "remote/connections/deadlock.h"
@@ -168,6 +169,8 @@ lock_for_branch(const KlusterBranchChanges *changes)
 	bool has_links = changes->tables != NIL;
 	ListCell *cell;
 
+	if (changes->tables != NIL)
+		kluster_hide_locked_tables();
 	foreach(cell, changes->tables)
 	{
 		const KlusterChangedTable *table = lfirst(cell);

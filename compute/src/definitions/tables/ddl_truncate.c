@@ -7,6 +7,7 @@
 #include "utils/rel.h"
 
 #include "base/ddl_settings.h"
+#include "cluster/locks/table_locks.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/tables/ddl_autocommit.h"
@@ -160,6 +161,8 @@ kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
 
 	foreach(cell, relations)
 		relids = lappend_oid(relids, RelationGetRelid((Relation) lfirst(cell)));
+	/* CASCADE has locked more tables than the statement names. */
+	kluster_spread_locks();
 	/* First, because the deletes would be in their way. */
 	foreach(cell, kluster_local_ddl || kluster_replaying() ? NIL : large_tables(relids))
 	{

@@ -36,12 +36,16 @@ typedef struct Isolation
 	bool lacks_gate;
 	bool lacks_reads;	 /* the read set is incomplete */
 	SnapshotData moment; /* of the catalogs, just before the snapshots */
+	List *hidden;		 /* tables in which the snapshots may have uncommitted rows */
+	bool begins_later;	 /* the snapshot, with the first message */
 } Isolation;
 
 /* Of the current transaction. */
 static Isolation isolation = {UNDECIDED};
 
 static int failures = 0;
+
+List *(*kluster_find_hidden_tables)(void) = NULL;
 
 static void
 forget(void *argument)
@@ -80,6 +84,16 @@ note_moment(void)
 	moment->subxip = copy_of(moment->subxip, moment->subxcnt);
 }
 
+/* Needed just before and just after the snapshots are taken. */
+static void
+note_hidden_tables(void)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+
+	isolation.hidden = list_concat(isolation.hidden, kluster_find_hidden_tables());
+	MemoryContextSwitchTo(caller);
+}
+
 /* Shards that are being added or removed only get changes of mirrored tables. */
 static List *
 readable_shards(void)
@@ -99,12 +113,15 @@ take(List *needed, bool is_remote)
 	List *shards = readable_shards();
 
 	note_moment();
+	note_hidden_tables();
 	if (list_length(shards) == 1 && is_remote)
 	{
 		kluster_activate_with_snapshot(kluster_cached_connection(KLUSTER_DATA, linitial_oid(shards)));
+		isolation.begins_later = true;
 		return;
 	}
 	isolation.lacks_gate = !kluster_take_snapshots(needed, shards);
+	note_hidden_tables();
 	if (isolation.lacks_gate && IsolationIsSerializable())
 		kluster_switch_to_locks();
 }
@@ -176,6 +193,23 @@ kluster_uses_snapshots(void)
 	return isolation.method == SNAPSHOTS;
 }
 
+static void
+refuse_hidden(Oid relid)
+{
+	if (isolation.begins_later)
+		note_hidden_tables();
+	isolation.begins_later = false;
+	if (list_member_oid(isolation.hidden, relid))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg("could not serialize access, because table \"%s\" was being migrated",
+					get_rel_name(relid)),
+			 errdetail(
+				 "When this transaction began, another one had changed rows of the table and then run DDL."),
+			 errhint("Run the transaction again.")));
+}
+
 void
 kluster_require_table_in_snapshot(Oid relid)
 {
@@ -186,6 +220,7 @@ kluster_require_table_in_snapshot(Oid relid)
 		return;
 	writer = HeapTupleHeaderGetXmin(entry->t_data);
 	ReleaseSysCache(entry);
+	refuse_hidden(relid);
 	if (!TransactionIdIsCurrentTransactionId(writer) && XidInMVCCSnapshot(writer, &isolation.moment))
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("could not serialize access, because table \"%s\" is newer than the snapshot",

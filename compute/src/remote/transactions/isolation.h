@@ -39,6 +39,9 @@ extern bool kluster_uses_snapshots(void);
 /* Raises an error if the table was created or moved after the snapshots, which would have only a part of its rows. */
 extern void kluster_require_table_in_snapshot(Oid relid);
 
+/* Finds the tables whose rows must not be read from a snapshot of this moment (hidden_tables.h). Set when the module is loaded. */
+extern List *(*kluster_find_hidden_tables)(void);
+
 /* Call it before a query is sent to a snapshot. */
 extern void kluster_before_read(const KlusterRead *read);
 

@@ -88,10 +88,12 @@ async function open(
   signal: AbortSignal,
 ): Promise<boolean> {
   await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
+  const tables = places.map(({ schema, name }) => `ONLY ${quoteIdentifier(schema)}.${quoteIdentifier(name)}`);
+  // Waits for migrations first: a snapshot cannot read a table that one of them has changed meanwhile.
+  for (const table of tables) await session.query(`LOCK TABLE ${table} IN ACCESS SHARE MODE`);
   try {
     await withLocks(locks, signal, async () => {
-      for (const { schema, name } of places)
-        await session.query(`SELECT 1 FROM ONLY ${quoteIdentifier(schema)}.${quoteIdentifier(name)} LIMIT 1`);
+      for (const table of tables) await session.query(`SELECT 1 FROM ${table} LIMIT 1`);
     });
     return true;
   } catch (error) {
