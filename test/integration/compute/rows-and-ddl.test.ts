@@ -105,6 +105,42 @@ test('TRUNCATE deletes no row of a large table, and needs no DDL for a small one
   await sql.query('DROP TABLE large, small');
 });
 
+test('while changes are copied, TRUNCATE deletes rows; those of a moving table are not committed for DDL', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`SET kluster.small_table_rows = 0; CREATE TABLE moving (id int PRIMARY KEY) WITH (shard = 1);
+    CREATE TABLE moved (id int) WITH (shard = 1); CREATE TABLE parted (id int) PARTITION BY LIST (id);
+    CREATE TABLE part PARTITION OF parted DEFAULT WITH (shard = 1); CREATE TABLE still (id int) WITH (shard = 1);
+    INSERT INTO moving VALUES (1); INSERT INTO moved VALUES (1); INSERT INTO parted VALUES (1)`);
+  const cluster = pair.node.topology.cluster_id;
+  const tables = (table: string) => ({
+    clusterId: cluster,
+    tables: [{ database: 'postgres_$$_public', table }],
+  });
+  const parted = {
+    from: { cluster, database: 'postgres' },
+    tables: [{ from: { schema: 'public', name: 'parted' } }],
+  };
+  const onMetadata = (statement: string) => rowsAt(pair.node, 'metadata', statement);
+  await onMetadata(`INSERT INTO kluster_jobs (job_id, job_type, prepared, phase, user_name, locks, sealed_paras, paras, notes, submitted_at)
+    SELECT jobs.*, 'forward', 'test', '[]', '', '{}', '[]', UTC_TIMESTAMP(3) FROM (VALUES
+      ROW(1, 'expand_cluster', '${JSON.stringify(tables('moving'))}'), ROW(2, 'repartition_tables', '${JSON.stringify(parted)}')) AS jobs`);
+  await onMetadata(`INSERT INTO cluster_scheduler_jobs (job_id, cluster_id, job_type, memo, job_info)
+    VALUES (3, ${String(cluster)}, 'end_way_back', '', '${JSON.stringify({ move: tables('moved') })}')`);
+  const deletes = await counter('Com_delete');
+  await sql.query('TRUNCATE moving, moved, parted');
+  expect((await counter('Com_delete')) - deletes).toBe(3);
+  await expect(
+    sql.query('BEGIN; INSERT INTO moving VALUES (2); SAVEPOINT a; ALTER TABLE still ADD v int'),
+  ).rejects.toMatchObject({
+    code: '55006',
+    message: expect.stringContaining('job 1 is moving table "moving"'),
+  });
+  await sql.query('ROLLBACK; ALTER TABLE moved ADD v int');
+  expect(await column(sql, 'TABLE moving')).toEqual([]);
+  await onMetadata('DELETE FROM kluster_jobs');
+  await sql.query('DROP TABLE moving, moved, parted, still');
+});
+
 test('what cannot be undone is refused, unless the session lets DDL commit its rows', async () => {
   const sql = await pair.node.session();
   const warnings = warningsOf(sql);

@@ -3,7 +3,9 @@
  */
 #include "postgres.h"
 
+#include "catalog/partition.h"
 #include "lib/stringinfo.h"
+#include "utils/lsyscache.h"
 
 #include "base/quote.h"
 #include "definitions/tables/ddl_moving.h"
@@ -50,16 +52,34 @@ kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShap
 	refuse(before == NULL ? after->label : before->label, condition.data);
 }
 
+static void
+append_whole_name(StringInfo condition, const char *database, const char *table)
+{
+	char *name = psprintf("%s.%s", database, table);
+
+	kluster_append_literal(condition, name, strlen(name));
+}
+
 bool
-kluster_is_moving(const KlusterTableShape *place)
+kluster_is_followed(const KlusterTableShape *place)
 {
 	StringInfoData condition;
 	KlusterMove move;
+	ListCell *cell;
 
 	initStringInfo(&condition);
 	append_table(&condition, place->database, place->table);
+	appendStringInfoString(&condition, ") OR table_database IS NULL AND table_name IN (");
+	append_whole_name(&condition, place->database, place->table);
+	foreach(cell, get_rel_relispartition(place->relid) ? get_partition_ancestors(place->relid) : NIL)
+	{
+		appendStringInfoString(&condition, ", ");
+		append_whole_name(&condition,
+						  kluster_remote_database(get_namespace_name(get_rel_namespace(lfirst_oid(cell)))),
+						  get_rel_name(lfirst_oid(cell)));
+	}
 	appendStringInfoChar(&condition, ')');
-	return !place->mirrored && kluster_store_find_move(condition.data, &move);
+	return kluster_store_find_move(condition.data, &move);
 }
 
 void

@@ -18,7 +18,8 @@
  */
 extern void kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after);
 
-extern bool kluster_is_moving(const KlusterTableShape *place);
+/* Are the changes of the table copied from the binary log: for a move, the way back of one, or a repartitioning? */
+extern bool kluster_is_followed(const KlusterTableShape *place);
 
 /* Raises this error for all tables of a database. */
 extern void kluster_refuse_if_moving_from(const char *database);
