@@ -1,6 +1,6 @@
 import type { IsolationVerdict } from './isolation/permutations.ts';
 import type { Verdict } from './judge.ts';
-import { isolationRecords, regressionRecords, type Records } from './recorded.ts';
+import { isolationRecords, regressionRecords, spreadRecords, type Records } from './recorded.ts';
 import { differenceList } from './suites/differences.ts';
 
 const meanings: Readonly<Record<Verdict, string>> = {
@@ -58,6 +58,8 @@ export const compatibilityText = (): string =>
     verdictTable(regressionRecords, meanings),
     "PostgreSQL's isolation specs run the steps of several sessions in many orders, which are called permutations.",
     verdictTable(isolationRecords, isolationMeanings),
+    'They also run with their sessions spread over two compute nodes.',
+    verdictTable(spreadRecords, isolationMeanings),
     'The test suites of Django 5.2 and SQLAlchemy 2.0 pass, except for tests that meet one of these differences:',
     differenceList(),
   ].join('\n\n');
