@@ -112,6 +112,16 @@ test('what PostgreSQL does without reading the table reads no shard, nor does it
   expect(await openIntents(node)).toBe(0);
 });
 
+test('a table has an attribute with the number of row versions that InnoDB has used up', async () => {
+  await createItems();
+  await one.query("ALTER TABLE item ADD a int, ADD note text DEFAULT 'x'");
+  await one.query('BEGIN; ALTER TABLE item ADD b int; ROLLBACK');
+  await one.query('ALTER TABLE item DROP a');
+  const counts = `SELECT CAST(TOTAL_ROW_VERSIONS AS CHAR) AS used, SECONDARY_ENGINE_ATTRIBUTE ->> '$.row_versions' AS noted
+    FROM information_schema.INNODB_TABLES, information_schema.TABLES_EXTENSIONS WHERE NAME LIKE '%/item' AND TABLE_NAME = 'item'`;
+  expect(await rowsAt(node, 1, counts)).toEqual([{ used: '5', noted: '5' }]);
+});
+
 test('a constraint USING INDEX keeps the index of the shard', async () => {
   await createItems();
   await one.query('CREATE UNIQUE INDEX CONCURRENTLY by_n ON item (n)');

@@ -74,6 +74,20 @@ it('copies the table for a concurrent index that MySQL could only build with a l
   expect(await cluster.row("SELECT bool_and(note = 'x') AS kept FROM indexed")).toEqual({ kept: true });
 });
 
+it('copies a table before InnoDB runs out of row versions for it', async () => {
+  await cluster.create('worn');
+  const { primary } = (await probe.cluster(cluster.id)).shards[0] ?? expect.fail('there is no shard');
+  const onShard = (sql: string) => probe.onStorage(primary, (session) => session.query(sql));
+  await cluster.row('ALTER TABLE worn ADD a int');
+  await onShard(
+    `ALTER TABLE \`postgres_$$_public\`.worn SECONDARY_ENGINE_ATTRIBUTE = '{"row_versions": 254}'`,
+  );
+  await cluster.whileWriting('worn', () => cluster.row('ALTER TABLE worn DROP a'));
+  const unused =
+    "SELECT 1 FROM information_schema.INNODB_TABLES WHERE NAME LIKE '%/worn' AND TOTAL_ROW_VERSIONS = 0";
+  expect(await onShard(unused)).toHaveLength(1);
+});
+
 it("fails with PostgreSQL's error for a row that is written meanwhile", async () => {
   await cluster.create('unfit');
   await cluster.row('CREATE UNIQUE INDEX unfit_code ON unfit (code)');

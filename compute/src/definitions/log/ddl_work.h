@@ -20,6 +20,7 @@
  * 5. The locks of a dead transaction stay until a holder has ended its intents. If the log has their token, it executes
  *    the deferred work; otherwise it undoes the statements. Both can be repeated, because each statement
  *    writes the intent's mark into the comment of its table, and only a table with this mark is changed back.
+ *    Changes of columns and keys write the mark just before (tables/ddl_alter_step.h).
  *
  * If the process dies:
  *
