@@ -260,6 +260,19 @@ test('the test of a backup finds damaged files, and the next backup repairs this
   await expectHealthy(installation.client);
 });
 
+/** A time at which a transaction has run DDL after changes of rows, and has put a table aside. It commits later. */
+async function timeWithinMigration(): Promise<string> {
+  const [comp] = (await probe.cluster(source)).comps;
+  if (comp === undefined) throw new Error('the cluster has no compute node');
+  return probe.onCompute(comp, async (session) => {
+    await session.query(`BEGIN; UPDATE others SET v = 'migrated'; ALTER TABLE others ADD extra int;
+      SET LOCAL kluster.small_table_rows = 0; TRUNCATE orders`);
+    const time = await timeAfterCommits();
+    await session.query('COMMIT');
+    return time;
+  });
+}
+
 test('single tables return, also beside the existing ones', async () => {
   await query(
     source,
@@ -275,7 +288,7 @@ test('single tables return, also beside the existing ones', async () => {
     ]),
   );
   // After the damaged backup: if the newer one used anything of it, this would fail.
-  const moment = await timeAfterCommits();
+  const moment = await timeWithinMigration();
   await query(source, 'DROP TABLE orders, secured, audited, spread', 'DROP ROLE auditor');
   // The sequence of the existing table must not go back to its old value.
   await query(source, "INSERT INTO others (v) SELECT 'new' FROM generate_series(1, 50)");
