@@ -121,6 +121,14 @@ export const replayCases: Readonly<Record<string, ReplayCase>> = {
     question: `SELECT concat_ws(' ', tenant, n, relispopulated) FROM own, counted, pg_class WHERE oid = 'emptied'::regclass`,
     answer: '8 1 f',
   },
+  'the DDL in the query of a materialized view reaches all compute nodes': {
+    statements: [
+      `CREATE FUNCTION defines() RETURNS int LANGUAGE plpgsql AS 'BEGIN CREATE VIEW made AS SELECT 1; RETURN 1; END'`,
+      `CREATE MATERIALIZED VIEW maker AS SELECT defines()`,
+    ],
+    question: relations,
+    answer: 'made maker',
+  },
   'random rows of a materialized view are the same everywhere': {
     statements: [
       `CREATE TYPE mood AS ENUM ('good'); CREATE DOMAIN needed AS int NOT NULL; CREATE TABLE none (n needed)`,

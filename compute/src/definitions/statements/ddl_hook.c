@@ -641,8 +641,6 @@ define(const Call *call, KlusterLogEntry *entry)
 	kluster_note_events(entry);
 	if (entry->source != NULL && kluster_fills_view(statement))
 	{
-		/* The other compute nodes do not run its query. */
-		computes_rows = true;
 		kluster_fill_materialized_view(statement, execute_instead, entry);
 		return;
 	}
@@ -740,12 +738,9 @@ static void
 check_nesting(const Call *call)
 {
 	if (depth > 0 && call->context == PROCESS_UTILITY_QUERY && computes_rows)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg(
-				 "a function cannot run DDL while CREATE TABLE AS, ALTER TABLE or a materialized view calls it"),
-			 errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("a function cannot run DDL while CREATE TABLE AS or ALTER TABLE calls it"),
+						errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
 }
 
 static void
@@ -773,12 +768,20 @@ may_go_online(const Call *call)
 								 call->context == PROCESS_UTILITY_TOPLEVEL);
 }
 
+/* The other compute nodes do not run the query of a materialized view, so the DDL of its functions is logged. */
+static bool
+is_run_by_view(const Call *call)
+{
+	return depth == 1 && call->context == PROCESS_UTILITY_QUERY &&
+		   kluster_fills_view(current->planned->utilityStmt);
+}
+
 /* Executes the statement; the outermost one takes its locks in the cluster before and is logged afterwards. */
 static void
 define_and_log(const Call *call)
 {
 	bool outermost = depth == 0;
-	bool log = outermost && !kluster_replaying();
+	bool log = (outermost || is_run_by_view(call)) && !kluster_replaying();
 	KlusterLogEntry entry = {0};
 	const Call *outer = current;
 	const PlannedStmt *volatile written = NULL;
