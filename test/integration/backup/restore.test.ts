@@ -134,6 +134,7 @@ test('an empty cluster with more shards gets the state of another one at a certa
     source,
     "INSERT INTO orders (v) VALUES ('after the backup')",
     'CREATE TABLE young (id int PRIMARY KEY, v text)',
+    'CREATE MATERIALIZED VIEW counted AS SELECT count(*) AS v FROM young',
     "INSERT INTO young VALUES (1, 'young')",
   );
   const [time, target] = await Promise.all([
@@ -141,7 +142,7 @@ test('an empty cluster with more shards gets the state of another one at a certa
     importedAt('others'),
     createCluster(3),
   ]);
-  await query(source, 'DROP TABLE orders', "UPDATE young SET v = 'old'");
+  await query(source, 'DROP TABLE orders', "UPDATE young SET v = 'old'", 'REFRESH MATERIALIZED VIEW counted');
   const request = { src_cluster_id: String(source), dst_cluster_id: String(target), restore_time: time };
   const job = await installation.done('cluster_restore', request);
   expect(job.attachment).toMatchObject({
@@ -163,6 +164,7 @@ test('an empty cluster with more shards gets the state of another one at a certa
   expect(await query(target, 'SELECT count(*) AS v FROM orders')).toEqual(['101']);
   expect(await query(target, "SELECT to_tsvector('cats')::text AS v")).toEqual(["'cat':1"]);
   expect(await query(target, 'SELECT v FROM young')).toEqual(['young']);
+  expect(await query(target, 'SELECT v FROM counted')).toEqual(['0']);
   expect(await query(target, 'SELECT v FROM others')).toEqual(['one']);
   expect(await query(target, "INSERT INTO others (v) VALUES ('two') RETURNING id > 1 AS v")).toEqual([
     'true',

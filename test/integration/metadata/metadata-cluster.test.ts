@@ -6,6 +6,7 @@ import type { StatusJson } from '../../../src/core/api/rest-types.ts';
 import { readChannel } from '../../../src/engines/mysql/replication/channel.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { answered } from '../../chaos/support/answered.ts';
+import { heardOn, isFree, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -34,8 +35,8 @@ function kill({ pid }: MetadataNode): void {
 
 const at = ({ hostaddr, port }: MetadataNode): string => `${hostaddr}_${String(port)}`;
 
-async function application(): Promise<Client> {
-  const comp = (await installation.client.status()).clusters[0]?.comps[0];
+async function application(index = 0): Promise<Client> {
+  const comp = (await installation.client.status()).clusters[0]?.comps[index];
   if (comp === undefined) throw new Error('there is no compute node');
   const client = new Client({
     host: comp.hostaddr,
@@ -187,6 +188,8 @@ describe('the metadata cluster', () => {
     async () => {
       const sessions = await Promise.all([application(), application(), application()]);
       const works = await begin(sessions);
+      const holder = await application();
+      await holder.query('SELECT pg_advisory_lock(1)');
       const job = await installation.submit('add_comps', { cluster_id: '1', comps: '1' });
       const before = await primary();
       kill(before);
@@ -199,7 +202,26 @@ describe('the metadata cluster', () => {
       expect(await count(String.raw`SELECT FROM pg_tables WHERE tablename LIKE 'made\_%'`)).toBe(
         works.definitions.turns,
       );
-      for (const client of sessions) await client.end();
+      const added = await application(1);
+      expect(await isFree(added, 1)).toBe(false);
+      for (const client of [...sessions, holder, added]) await client.end();
+      await expectWhole(120_000);
+    },
+    jobMs,
+  );
+
+  it(
+    'keeps the advisory locks and listeners of two compute nodes when it loses its primary',
+    async () => {
+      const [holder, rival] = [await application(), await application(1)];
+      const heard = await heardOn(rival, 'news');
+      await holder.query('SELECT pg_advisory_lock(2)');
+      kill(await primary());
+      await holder.query("NOTIFY news, 'meanwhile'");
+      expect(await isFree(rival, 2)).toBe(false);
+      expect(await valueOf(holder, 'SELECT pg_advisory_unlock(2)')).toBe(true);
+      await expect.poll(() => heard, patiently).toEqual(['meanwhile']);
+      for (const client of [holder, rival]) await client.end();
       await expectWhole(120_000);
     },
     jobMs,

@@ -121,6 +121,7 @@ it('brings mirrored tables to a new shard while they are written and defined thr
       'INSERT INTO emptied SELECT gen_random_uuid(), \'{"a": [1, 2.50]}\', ARRAY[i] FROM generate_series(1, 2000) i',
       'CREATE TABLE dropped (id int PRIMARY KEY) WITH (shard = all)',
       'CREATE TABLE here_only (id int PRIMARY KEY, rate bigint)',
+      'CREATE MATERIALIZED VIEW drawn AS SELECT random()',
       'CREATE DATABASE "Other"',
     ]) {
       await own.query(statement);
@@ -143,7 +144,8 @@ it('brings mirrored tables to a new shard while they are written and defined thr
   going.on = false;
   expect((await Promise.all(writers)).flat()).toEqual([]);
   const first = await content(0);
-  expect(first).toHaveLength(3 + 8);
+  // With the rows of the materialized view.
+  expect(first).toHaveLength(3 + 8 + 1);
   expect(await content(1)).toEqual(first);
 });
 
