@@ -122,6 +122,8 @@ try_once(const char *sql, TimestampTz until)
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool done = false;
 
+	/* Opening a connection has no deadline of its own. */
+	connection->patience = (int) Max(TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until), 1);
 	PG_TRY();
 	{
 		if (connection->mysql == NULL || kluster_has_moved(connection))
@@ -134,6 +136,7 @@ try_once(const char *sql, TimestampTz until)
 		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
+	connection->patience = 0;
 	if (!done)
 		kluster_drop(connection);
 	return done;
