@@ -30,6 +30,9 @@
 /* The metadata server opens the gate of a backend that has been silent for this time. */
 #define SILENT_SECONDS 2
 
+/* It closes this connection after this time, because most sessions need it now and then, and all clusters share the server. */
+#define IDLE_SECONDS 30
+
 /* In ms; shorter than a failover of the metadata server, whose new primary would not know the gate. */
 #define LONGEST_MILLISECONDS 1000
 
@@ -141,7 +144,8 @@ kluster_open_gate(KlusterGate *gate)
 {
 	KlusterConnection *connection = gate->connection;
 	bool in_time = !TimestampDifferenceExceeds(gate->closed_at, GetCurrentTimestamp(), LONGEST_MILLISECONDS);
-	char *sql = psprintf("COMMIT; DO RELEASE_LOCK(%s); SET SESSION wait_timeout = DEFAULT", turn_name());
+	char *sql =
+		psprintf("COMMIT; DO RELEASE_LOCK(%s); SET SESSION wait_timeout = %d", turn_name(), IDLE_SECONDS);
 
 	if (!kluster_try_execute(connection, sql, 0))
 	{
