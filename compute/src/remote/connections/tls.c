@@ -3,6 +3,8 @@
  */
 #include "postgres.h"
 
+#include "postmaster/bgworker.h"
+
 #include "base/settings.h"
 #include "remote/connections/tls.h"
 #include "topology/topology.h"
@@ -19,4 +21,10 @@ kluster_protect(MYSQL *mysql, const char *host)
 	mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verified);
 	if (verified)
 		mysql_options(mysql, MYSQL_OPT_SSL_CA, kluster_authority_file);
+	/*
+	 * Otherwise OpenSSL would read all certificates of the system, which takes 30 ms and verifies nothing. Writers wait meanwhile for a
+	 * worker that applies DDL. Sessions may need these certificates for other connections.
+	 */
+	else if (encrypted && MyBgworkerEntry != NULL)
+		setenv("SSL_CERT_FILE", "/dev/null", true);
 }
