@@ -74,6 +74,23 @@ describe('kinds of tables', () => {
     await cluster.whileWriting(table, () => rewrite(`ALTER TABLE ${table} ${changes}`, touch(table)));
   });
 
+  it('is locked if no manager answers', async () => {
+    await cluster.create('alone');
+    const session = await cluster.session();
+    const notices: unknown[] = [];
+    session.on('notice', ({ message }) => notices.push(message));
+    await installation.stopManager();
+    try {
+      await session.query(retype('alone'));
+    } finally {
+      await installation.startManager();
+    }
+    expect(notices).toEqual(['table "alone" is locked while its rows are copied']);
+    expect(await cluster.row('SELECT count(*)::int AS n FROM alone WHERE code = id')).toEqual({
+      n: tableRows,
+    });
+  });
+
   it('partitioned, mirrored, and with foreign keys', async () => {
     await cluster.create('linked');
     const [first = 0, second = 0] = (await probe.cluster(cluster.id)).shards.map(({ id }) => id);
@@ -184,34 +201,36 @@ describe('faults', () => {
     const replica =
       (await probe.cluster(cluster.id)).shards[0]?.replicas[0] ?? expect.fail('there is no replica');
     const session = await cluster.session();
+    const notices: unknown[] = [];
+    session.on('notice', ({ message, detail }) => notices.push([message, detail]));
     await probe.onStorage(replica, async (blocker) => {
-      await blocker.query('FLUSH TABLES WITH READ LOCK');
+      await eventually(() => blocker.query('LOCK TABLES `postgres_$$_public`.paced READ'));
       const altered = session.query(
         'BEGIN; ALTER TABLE paced ALTER n TYPE text USING n || pg_sleep(0.001)::text; COMMIT',
       );
-      await eventually(async () =>
-        expect(
-          await blocker.query(
-            "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT 1 FROM (SELECT WAIT_FOR%'",
-          ),
-        ).toHaveLength(1),
+      const waiters =
+        "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT 1 FROM (SELECT WAIT_FOR%'";
+      await eventually(
+        async () => expect([notices, await blocker.query(waiters)]).toMatchObject([[], [{}]]),
+        20_000,
       );
       await blocker.query('UNLOCK TABLES');
       await altered;
     });
   });
 
-  it('a killed compute node leaves the table as it was', async () => {
-    await cluster.create('killed');
-    const held = await cluster.hold(retype('killed'));
-    const job = await cluster.job();
+  it.for(['online', 'aside'])('a killed compute node leaves the table as it was: %s', async (table) => {
+    await cluster.create(table);
+    const held = await cluster.hold(table === 'online' ? retype(table) : `BEGIN; ${retype(table)}; COMMIT`);
+    const job = table === 'online' ? await cluster.job() : null;
     process.kill(held.pid, 'SIGKILL');
-    expect(await installation.ended(job)).toMatchObject({
-      status: 'failed',
-      error: { kind: 'table_change_failed' },
-    });
+    if (job !== null)
+      expect(await installation.ended(job)).toMatchObject({
+        status: 'failed',
+        error: { kind: 'table_change_failed' },
+      });
     await expectHealthy(installation.client, patienceMs, isIdle);
-    expect(await cluster.row('UPDATE killed SET n = 0 WHERE id = 1 RETURNING code')).toEqual({ code: '1' });
+    expect(await cluster.row(`UPDATE ${table} SET n = 0 WHERE id = 1 RETURNING code`)).toEqual({ code: '1' });
   });
 });
 

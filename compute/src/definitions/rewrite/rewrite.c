@@ -8,7 +8,6 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
-#include "base/fault.h"
 #include "constraints/violation.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
@@ -111,7 +110,6 @@ fill_copy(const KlusterRewrite *rewrite, KlusterPace *pace)
 			kluster_raise_unfit_rows(rewrite->after->relid, error->sqlerrcode, error->message);
 		if (error != NULL)
 			ReThrowError(error);
-		kluster_fault("rewrite_batch");
 		kluster_progress_add(batch.written.rows);
 		kluster_keep_pace(pace, rewrite->shards);
 		after = batch.rows.up_to;
@@ -205,7 +203,6 @@ replace_tables(const List *rewrites)
 			free_table(lfirst(cell));
 		put_aside(lfirst(cell));
 	}
-	kluster_fault("rewrite_aside");
 	if (kluster_is_online())
 		kluster_copy_last_changes();
 	else

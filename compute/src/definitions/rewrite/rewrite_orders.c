@@ -7,7 +7,6 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
-#include "base/fault.h"
 #include "base/quote.h"
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_copy.h"
@@ -180,7 +179,6 @@ copy_range(Task *task)
 
 	kluster_delete_from_copy(rewrite, &range);
 	kluster_insert_into_copy(rewrite, &range, &task->written);
-	kluster_fault("rewrite_batch");
 	task->answer =
 		list_make2(psprintf(UINT64_FORMAT, task->written.rows), psprintf(UINT64_FORMAT, task->written.bytes));
 }

@@ -40,6 +40,7 @@ typedef struct Question
 	const char *wanted;
 	char *executed;
 	bool has_applied;
+	const char *failure; /* NULL: none */
 } Question;
 
 KlusterPace *
@@ -106,6 +107,7 @@ succeeds(KlusterAttempt attempt, Question *question)
 
 	if (error != NULL && error->sqlerrcode == ERRCODE_QUERY_CANCELED)
 		ReThrowError(error);
+	question->failure = error == NULL ? NULL : error->message;
 	return error == NULL;
 }
 
@@ -136,7 +138,12 @@ await_replica(KlusterPace *pace, const KlusterNode *node, const char *executed)
 
 	if (replica->wanted != NULL && GetCurrentTimestamp() >= replica->ignored_until &&
 		!(succeeds(ask_replica, &question) && question.has_applied))
+	{
+		ereport(NOTICE, (errmsg("the copy does not wait for the replica at %s:%u", node->host, node->port),
+						 errdetail_internal("%s", question.failure != NULL ? question.failure
+																		   : "It is too far behind.")));
 		replica->ignored_until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), IGNORED_MILLISECONDS);
+	}
 	if (replica->wanted != NULL)
 		pfree(replica->wanted);
 	replica->wanted = MemoryContextStrdup(pace->context, executed);
