@@ -80,13 +80,17 @@ test('only the changed rows are saved, and only if the DDL would wait for them',
     ALTER TABLE apart ADD v int`);
   expect(await column(other, 'SELECT count(v)::int FROM wide')).toEqual([0]);
   const before = await counter('Innodb_rows_read');
-  await sql.query('ALTER TABLE wide RENAME v TO w');
+  // A lock of another table is no obstacle.
+  await other.query('CREATE TABLE busy (id int) WITH (shard = 2)');
+  await other.query('BEGIN; LOCK TABLE busy');
+  await sql.query("SET LOCAL lock_timeout = '10s'; ALTER TABLE wide RENAME v TO w");
+  await other.query('COMMIT');
   expect((await counter('Innodb_rows_read')) - before).toBeLessThan(1000);
   const saved = (await undoTables()).map((name) => name.replace(/^.*\./u, ''));
   expect(saved.length).toBe(1);
   expect((await rowsAt(pair.node, 1, `TABLE \`postgres_$$_public\`.${saved.join()}`)).length).toBe(4);
   expect(await column(other, 'TABLE far')).toEqual([]);
-  await sql.query('ROLLBACK; DROP TABLE wide, apart, far');
+  await sql.query('ROLLBACK; DROP TABLE wide, apart, far, busy');
 });
 
 test('TRUNCATE deletes no row of a large table, and needs no DDL for a small one', async () => {

@@ -5,19 +5,22 @@
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/reloptions.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_foreign_table.h"
+#include "commands/defrem.h"
 #include "foreign/foreign.h"
 #include "storage/lmgr.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 #include "utils/resowner.h"
 
 #include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/table_locks.h"
 #include "definitions/atomic/branch_locks.h"
 #include "remote/connections/deadlock.h"
-#include "table/options.h"
 #include "table/shape_text.h"
 
 typedef struct Place
@@ -57,9 +60,34 @@ kluster_remember_place(const KlusterTableShape *place)
 	MemoryContextSwitchTo(caller);
 }
 
+/* Takes no lock, because others may hold the table for long, or drop it. NULL if it is gone. */
+static Place *
+place_of(HeapTuple tuple, TupleDesc columns)
+{
+	Oid relid = ((Form_pg_foreign_table) GETSTRUCT(tuple))->ftrelid;
+	char *schema = get_namespace_name(get_rel_namespace(relid));
+	char *database = schema == NULL ? NULL : kluster_remote_database(schema);
+	char *table = get_rel_name(relid);
+	bool is_null;
+	Datum options = heap_getattr(tuple, Anum_pg_foreign_table_ftoptions, columns, &is_null);
+	List *given = is_null ? NIL : untransformRelOptions(options);
+	ListCell *cell;
+
+	foreach(cell, given)
+	{
+		DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "remote_database") == 0)
+			database = defGetString(option);
+		else if (strcmp(option->defname, "remote_table") == 0)
+			table = defGetString(option);
+	}
+	return database == NULL || table == NULL ? NULL : make_place(relid, database, table);
+}
+
 /* Options can give a table any name on its shard, so all tables are read. */
 static List *
-places_on(uint32 shard)
+all_places(void)
 {
 	Oid server = get_foreign_server_oid(KLUSTER_SERVER, false);
 	Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
@@ -69,11 +97,11 @@ places_on(uint32 shard)
 
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		Form_pg_foreign_table form = (Form_pg_foreign_table) GETSTRUCT(tuple);
-		const KlusterTable *table = form->ftserver == server ? kluster_table(form->ftrelid) : NULL;
+		bool is_sharded = ((Form_pg_foreign_table) GETSTRUCT(tuple))->ftserver == server;
+		Place *place = is_sharded ? place_of(tuple, RelationGetDescr(catalog)) : NULL;
 
-		if (table != NULL && (table->shard == shard || table->shard == KLUSTER_ALL_SHARDS))
-			places = lappend(places, make_place(form->ftrelid, table->database, table->table));
+		if (place != NULL)
+			places = lappend(places, place);
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
@@ -157,14 +185,14 @@ keep_unchanged(const List *places, List *tables, const List *links, int level)
 void
 kluster_keep_unchanged(uint32 shard, List *tables)
 {
-	keep_unchanged(places_on(shard), tables, kluster_shard_links(shard), GetCurrentTransactionNestLevel());
+	keep_unchanged(all_places(), tables, kluster_shard_links(shard), GetCurrentTransactionNestLevel());
 	kluster_spread_locks();
 }
 
 static void
 lock_for_branch(const KlusterBranchChanges *changes)
 {
-	List *places = places_on(changes->shard);
+	List *places = all_places();
 	List *links = changes->links;
 	bool has_links = changes->tables != NIL;
 	ListCell *cell;
