@@ -181,6 +181,18 @@ describe.each(['first', 'second'])('with DDL on the %s node', (side) => {
     expect(await b.column(catalog)).toContain(`both_tables.c_${side}_1`);
   });
 
+  test('migrations with rows run beside each other on different tables', async () => {
+    const [a, b] = await pair();
+    await a.run('CREATE TABLE north (id int PRIMARY KEY); CREATE TABLE south (id int PRIMARY KEY)');
+    const migration = (table: string) => `BEGIN; INSERT INTO ${table} VALUES (1);
+      ALTER TABLE ${table} ADD x int DEFAULT 7; CREATE INDEX ON ${table} (x)`;
+    await a.run(migration('north'));
+    await b.run(migration('south'));
+    await b.run('COMMIT');
+    await a.run('ROLLBACK');
+    expect(await a.column('SELECT x FROM south UNION ALL SELECT id FROM north')).toEqual([7]);
+  });
+
   test('two definitions of one name take turns', async () => {
     const [a, b] = await pair();
     for (const statement of [

@@ -220,3 +220,15 @@ test('an index shows its progress, and is built again when its shard ends the se
     await rowsAt(node, 1, "SELECT 1 FROM information_schema.STATISTICS WHERE INDEX_NAME = 'by_n'"),
   ).toHaveLength(1);
 });
+
+test('a table keeps the triggers that it has in MySQL', async () => {
+  await createItems();
+  await one.query('SELECT kluster.define_on_shard(1, $1)', [
+    'CREATE TRIGGER `postgres_$$_public`.own BEFORE INSERT ON `postgres_$$_public`.item FOR EACH ROW SET NEW.n = 77',
+  ]);
+  await expect(one.query('ALTER TABLE item ALTER id TYPE text')).rejects.toThrow('has triggers in MySQL');
+  await one.query('TRUNCATE item');
+  expect(
+    await rowsAt(node, 1, "SELECT 1 FROM information_schema.TRIGGERS WHERE TRIGGER_NAME = 'own'"),
+  ).toHaveLength(1);
+});

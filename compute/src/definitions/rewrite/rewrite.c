@@ -20,6 +20,7 @@
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
@@ -70,7 +71,10 @@ choose_rewrites(List *rewrites)
 		if (rewrite->need == KLUSTER_ALWAYS ||
 			(rewrite->need == KLUSTER_IF_ROWS ? kluster_has_rows(rewrite->before)
 											  : kluster_are_large(list_make1(rewrite->before))))
+		{
+			kluster_refuse_shard_triggers(rewrite->before);
 			chosen = lappend(chosen, rewrite);
+		}
 	}
 	return chosen;
 }

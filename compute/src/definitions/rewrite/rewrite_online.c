@@ -27,6 +27,7 @@
 #include "definitions/rewrite/rewrite_orders.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
 #include "remote/statements/progress.h"
 
@@ -497,6 +498,7 @@ prepare(Online *online)
 		KlusterRewrite *rewrite = lfirst(cell);
 
 		kluster_refuse_if_moving(rewrite->before, rewrite->after);
+		kluster_refuse_shard_triggers(rewrite->before);
 		rewrite->shards = kluster_shards_of(rewrite->before);
 	}
 	if (online->rewrites == NIL || !begin_job(online))

@@ -8,6 +8,7 @@
 #include "base/quote.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/tables/ddl_swap.h"
+#include "remote/statements/metadata.h"
 #include "remote/connection.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
@@ -39,6 +40,33 @@ kluster_passing_table(const char *prefix)
 	marked.table = psprintf("%s_%s", prefix, strchr(marked.mark, ' ') + 1);
 	*strchr(marked.table, '.') = '_';
 	return marked;
+}
+
+bool
+kluster_has_shard_triggers(const KlusterTableShape *place)
+{
+	char *sql = psprintf("SELECT 1 FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = %s"
+						 " AND EVENT_OBJECT_TABLE = %s LIMIT 1",
+						 kluster_literal(place->database), kluster_literal(place->table));
+	ListCell *cell;
+
+	foreach(cell, kluster_shards_of(place))
+		if (kluster_has_row(kluster_ddl_connection((uint32) lfirst_int(cell)), sql))
+			return true;
+	return false;
+}
+
+void
+kluster_refuse_shard_triggers(const KlusterTableShape *place)
+{
+	if (kluster_has_shard_triggers(place))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("cannot rewrite table \"%s\", because it has triggers in MySQL", place->label),
+			 errdetail(
+				 "The new table would not have them. A repartitioning closes its old table with such triggers."),
+			 errhint("Drop them on the shard, and create them again afterwards.")));
 }
 
 char *

@@ -44,4 +44,8 @@ kluster_put_aside(const KlusterTableShape *place, uint32 shard, const KlusterMar
 extern void kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, const KlusterMarked *fresh,
 								 const KlusterMarked *aside, bool is_linked);
 
+/* Has the table triggers in MySQL? A table that takes its place would not have them. */
+extern bool kluster_has_shard_triggers(const KlusterTableShape *place);
+extern void kluster_refuse_shard_triggers(const KlusterTableShape *place);
+
 #endif

@@ -87,7 +87,7 @@ can_replace(const KlusterTableShape *place)
 	if (!kluster_can_free_for_ddl(place) || (place->mirrored && kluster_some_are_filling()))
 		return false;
 	kluster_work_begin();
-	return !kluster_is_followed(place);
+	return !kluster_is_followed(place) && !kluster_has_shard_triggers(place);
 }
 
 /* The tables that refer to this one get other foreign keys, so their definitions change too. */
