@@ -216,6 +216,8 @@ export const inheritanceAreas: Readonly<Record<string, readonly string[]>> = {
     `SELECT conname, contype, conkey::text FROM pg_constraint WHERE conrelid = 'covered'::regclass`,
     `ALTER TABLE covered ALTER COLUMN b TYPE bigint`,
     `SELECT indexrelid::regclass::text, indnatts, indisprimary FROM pg_index WHERE indrelid = 'covered'::regclass`,
+    `DROP INDEX CONCURRENTLY covered_e_idx, covered_e_a_idx`,
+    `DROP INDEX CONCURRENTLY covered_e_idx CASCADE`,
     `DROP INDEX CONCURRENTLY covered_e_idx`,
     `BEGIN`,
     `DROP INDEX CONCURRENTLY covered_e_a_idx`,

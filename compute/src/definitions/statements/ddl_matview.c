@@ -217,12 +217,22 @@ do_at_once(bool *concurrent, bool is_top_level, const char *command)
 	*concurrent = false;
 }
 
+/* PostgreSQL refuses several indexes, CASCADE and partitioned indexes, but only as long as it sees CONCURRENTLY. */
+static bool
+can_drop_concurrently(const DropStmt *statement)
+{
+	return statement->concurrent && list_length(statement->objects) == 1 &&
+		   statement->behavior == DROP_RESTRICT &&
+		   get_rel_relkind(RangeVarGetRelid(makeRangeVarFromNameList(linitial(statement->objects)), NoLock,
+											true)) != RELKIND_PARTITIONED_INDEX;
+}
+
 void
 kluster_index_at_once(Node *statement, bool is_top_level)
 {
 	if (IsA(statement, IndexStmt))
 		do_at_once(&castNode(IndexStmt, statement)->concurrent, is_top_level, "CREATE INDEX CONCURRENTLY");
-	else if (IsA(statement, DropStmt))
+	else if (IsA(statement, DropStmt) && can_drop_concurrently(castNode(DropStmt, statement)))
 		do_at_once(&castNode(DropStmt, statement)->concurrent, is_top_level, "DROP INDEX CONCURRENTLY");
 }
 
