@@ -14,8 +14,8 @@
 
 #define NAME "kluster holders"
 
-/* The other background workers of the extension. */
-#define OTHER_WORKERS 8
+/* The background workers of PostgreSQL and of the extension that must always find a place: also the applier, which holders wait for. */
+#define OTHER_WORKERS 7
 
 static KlusterHolder *places = NULL;
 static LWLock *guard = NULL;
@@ -34,10 +34,10 @@ begin(void)
 void
 kluster_holders_init(void)
 {
-	/* In addition to those that are configured, so that parallel queries cannot take them all. */
+	/* A value in the configuration has priority. */
 	SetConfigOption("max_worker_processes",
 					psprintf("%d", max_worker_processes + KLUSTER_MOST_HOLDERS + OTHER_WORKERS),
-					PGC_POSTMASTER, PGC_S_OVERRIDE);
+					PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 	kluster_share(sizeof(KlusterHolder) * KLUSTER_MOST_HOLDERS, NAME, begin);
 }
 
@@ -61,6 +61,8 @@ kluster_order_holder(const KlusterLocker *locker)
 
 	LWLockAcquire(guard, LW_EXCLUSIVE);
 	place = place_of(0);
+	if (place != NULL && place - places >= Max(max_worker_processes - OTHER_WORKERS, 1))
+		place = NULL;
 	if (place != NULL)
 		*place = holder;
 	LWLockRelease(guard);
