@@ -283,6 +283,12 @@ kluster_spread_locks_at_once(void)
 	spread(true);
 }
 
+bool
+kluster_has_lock(const KlusterLock *lock)
+{
+	return kluster_is_covered(own.locks, lock);
+}
+
 int
 kluster_count_name_locks(void)
 {

@@ -32,6 +32,9 @@ extern void kluster_spread_locks(void);
 /* The same for LOCK TABLE … NOWAIT. */
 extern void kluster_spread_locks_at_once(void);
 
+/* Has the transaction this lock of the cluster already? */
+extern bool kluster_has_lock(const KlusterLock *lock);
+
 /* Number of locks on names that the transaction has. */
 extern int kluster_count_name_locks(void);
 

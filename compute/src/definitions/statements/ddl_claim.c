@@ -18,6 +18,7 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_scope.h"
+#include "definitions/tables/ddl_moving.h"
 
 /* A dump in one transaction would fill PostgreSQL's table of locks. Without them, two equal names give an error. */
 #define MOST_NEW_NAMES 256
@@ -380,7 +381,7 @@ kluster_claim(Node *statement)
 	{
 		/* The names must have their newest meaning, before the locks and after them. */
 		(void) kluster_catch_up();
-		if (!kluster_take_locks(locks_of(statement), false))
+		if (!kluster_take_locks_unless_moving(locks_of(statement)))
 			return;
 	}
 	(void) kluster_catch_up();

@@ -762,10 +762,18 @@ static bool
 may_go_online(const Call *call)
 {
 	AlterTableStmt *statement = (AlterTableStmt *) call->planned->utilityStmt;
+	Oid relid;
+	bool may;
 
-	return IsA(statement, AlterTableStmt) && kluster_fires_own_events((Node *) statement) &&
-		   kluster_may_go_online(named_relation(statement->relation), (Node *) statement,
-								 call->context == PROCESS_UTILITY_TOPLEVEL);
+	if (!IsA(statement, AlterTableStmt) || !kluster_fires_own_events((Node *) statement))
+		return false;
+	/* The name may belong to another table after the wait. Two statements that kept this lock would be in a deadlock. */
+	relid = RangeVarGetRelid(statement->relation, AccessShareLock, true);
+	if (!OidIsValid(relid))
+		return false;
+	may = kluster_may_go_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL);
+	UnlockRelationOid(relid, AccessShareLock);
+	return may;
 }
 
 /* The other compute nodes do not run the query of a materialized view, so the DDL of its functions is logged. */

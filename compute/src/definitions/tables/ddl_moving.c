@@ -7,9 +7,20 @@
 #include "lib/stringinfo.h"
 #include "utils/lsyscache.h"
 
+#include "base/caught.h"
 #include "base/quote.h"
+#include "cluster/locks/table_locks.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/log/ddl_store.h"
+
+static void
+refuse_for(const char *label, const KlusterMove *move)
+{
+	ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("cannot execute DDL on \"%s\": job %s is moving table \"%s\" to another shard",
+						   label, move->job, move->table),
+					errhint("Try again when the job has ended.")));
+}
 
 /* `condition`: of MySQL, on table_database and table_name. */
 static void
@@ -17,12 +28,8 @@ refuse(const char *label, const char *condition)
 {
 	KlusterMove move;
 
-	if (!kluster_store_find_move(condition, &move))
-		return;
-	ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
-					errmsg("cannot execute DDL on \"%s\": job %s is moving table \"%s\" to another shard",
-						   label, move.job, move.table),
-					errhint("Try again when the job has ended.")));
+	if (kluster_store_find_move(condition, &move))
+		refuse_for(label, &move);
 }
 
 static void
@@ -50,6 +57,49 @@ kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShap
 		return;
 	appendStringInfoChar(&condition, ')');
 	refuse(before == NULL ? after->label : before->label, condition.data);
+}
+
+static bool
+find_moving(List *locks, KlusterMove *move)
+{
+	StringInfoData condition;
+	ListCell *cell;
+
+	initStringInfo(&condition);
+	foreach(cell, locks)
+	{
+		const KlusterLock *lock = lfirst(cell);
+
+		if (lock->schema != NULL && lock->mode >= ShareLock && !kluster_has_lock(lock))
+			append_table(&condition, kluster_remote_database(lock->schema), lock->name);
+	}
+	return condition.len > 0 && kluster_store_find_move(psprintf("%s)", condition.data), move);
+}
+
+bool
+kluster_take_locks_unless_moving(List *locks)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	uint32 held = InterruptHoldoffCount;
+	volatile bool has_taken = false;
+	KlusterMove move;
+
+	if (!find_moving(locks, &move))
+		return kluster_take_locks(locks, false);
+	PG_TRY();
+	{
+		has_taken = kluster_take_locks(locks, true);
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(caller);
+		kluster_dismiss_error(held);
+		refuse_for(move.table, &move);
+	}
+	PG_END_TRY();
+	return has_taken;
 }
 
 static void

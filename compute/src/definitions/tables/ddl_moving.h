@@ -24,4 +24,10 @@ extern bool kluster_is_followed(const KlusterTableShape *place);
 /* Raises this error for all tables of a database. */
 extern void kluster_refuse_if_moving_from(const char *database);
 
+/*
+ * Like kluster_take_locks(), but does not wait for a table that is moving. Most DDL would be refused after the wait, during which
+ * all others had waited too.
+ */
+extern bool kluster_take_locks_unless_moving(List *locks);
+
 #endif
