@@ -59,6 +59,9 @@ async function importedAt(table: string): Promise<string> {
     src_shard_id: shard,
     dst_shard_id: String(other?.id),
     table_list: `postgres.public.${table}`,
+    // Later DDL would end a way back, and leave its old table.
+    drop_old_table: '1',
+    reverse_window: '0',
   });
   return steps.find(({ path }) => path.endsWith('/import'))?.ended_at ?? '';
 }
