@@ -9,7 +9,7 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
     'storage',
     {
       // Whether a table was written again, and which lock this took.
-      alter_table: [1681, 1751],
+      alter_table: [1681, 1755],
       fast_default: [256, 301],
       // Properties, pages and files of indexes.
       amutils: [52],
