@@ -83,6 +83,7 @@ const houses: readonly House[] = [
       'constraints',
       'read',
       'table',
+      'index',
       'types',
       'cluster',
       'remote',

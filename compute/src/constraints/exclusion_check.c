@@ -22,7 +22,7 @@
 #include "table/options.h"
 #include "types/value.h"
 #include "constraints/exclusion_check.h"
-#include "constraints/index_values.h"
+#include "index/index_values.h"
 #include "constraints/key_text.h"
 #include "table/table_connection.h"
 

@@ -24,7 +24,7 @@
 #include "table/layer.h"
 #include "table/table_shape.h"
 #include "types/value.h"
-#include "constraints/index_values.h"
+#include "index/index_values.h"
 #include "constraints/violation.h"
 
 /* MySQL shows this many bytes of the values, or up to three fewer to keep characters complete. */

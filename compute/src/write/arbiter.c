@@ -13,7 +13,7 @@
 #include "table/table_shape.h"
 #include "types/text_key.h"
 #include "write/arbiter.h"
-#include "constraints/index_values.h"
+#include "index/index_values.h"
 
 struct KlusterArbiterPart
 {

@@ -8,7 +8,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/rel.h"
 
-#include "constraints/index_values.h"
+#include "index/index_values.h"
 
 void
 kluster_index_values(IndexInfo *info, TupleTableSlot *row, EState *estate, Datum *values, bool *nulls)

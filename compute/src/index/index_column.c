@@ -1,0 +1,188 @@
+/*
+ * index_column.c: the index columns in the catalogs.
+ *
+ * The option has "name:version;" for each column.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/index.h"
+#include "catalog/indexing.h"
+#include "catalog/pg_attribute.h"
+#include "catalog/pg_type.h"
+#include "commands/defrem.h"
+#include "foreign/foreign.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/inval.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "base/assertion.h"
+#include "index/index_column.h"
+
+#define OPTION "columns"
+
+/* No column of a user may begin like this. */
+static const char *const beginnings[KLUSTER_INDEX_KINDS] = {
+	[KLUSTER_SORT_KEY] = "kluster$sort_",
+	[KLUSTER_SPAN] = "kluster$span_",
+	[KLUSTER_TERMS] = "kluster$terms_",
+	[KLUSTER_DIGEST] = "kluster$digest_",
+};
+
+/* NULL if the index has none. */
+static char *
+option_of(Oid index)
+{
+	List *options = GetForeignColumnOptions(index, 1);
+
+	return options == NIL ? NULL : defGetString(linitial(options));
+}
+
+bool
+kluster_is_earlier_index(Oid index)
+{
+	return option_of(index) == NULL;
+}
+
+static KlusterIndexKind
+kind_of(const char *name)
+{
+	int kind = 0;
+
+	while (kind < KLUSTER_INDEX_KINDS && strncmp(name, beginnings[kind], strlen(beginnings[kind])) != 0)
+		kind++;
+	KLUSTER_ASSERT(kind < KLUSTER_INDEX_KINDS);
+	return (KlusterIndexKind) kind;
+}
+
+static List *
+read_columns(Relation index, const char *option)
+{
+	KlusterIndexDefinition *definition = kluster_index_definition(index);
+	List *columns = NIL;
+
+	while (*option != '\0')
+	{
+		KlusterIndexColumn *column = palloc(sizeof(KlusterIndexColumn));
+		const char *colon = strchr(option, ':');
+		const char *end = strchr(option, ';');
+
+		KLUSTER_ASSERT(colon != NULL && end != NULL && colon < end);
+		column->index = RelationGetRelid(index);
+		column->name = pnstrdup(option, colon - option);
+		column->version = pnstrdup(colon + 1, end - colon - 1);
+		column->kind = kind_of(column->name);
+		column->definition = definition;
+		column->is_current = strcmp(column->version, kluster_codec_version(definition, column->kind)) == 0;
+		columns = lappend(columns, column);
+		option = end + 1;
+	}
+	return columns;
+}
+
+List *
+kluster_index_columns_of(Relation index)
+{
+	const char *option = option_of(RelationGetRelid(index));
+
+	return option == NULL || *option == '\0' ? NIL : read_columns(index, option);
+}
+
+List *
+kluster_index_columns(Relation table)
+{
+	List *columns = NIL;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(table))
+	{
+		const char *option = option_of(lfirst_oid(cell));
+		Relation index;
+
+		if (option == NULL || *option == '\0')
+			continue;
+		index = index_open(lfirst_oid(cell), AccessShareLock);
+		columns = list_concat(columns, read_columns(index, option));
+		index_close(index, AccessShareLock);
+	}
+	return columns;
+}
+
+KlusterIndexColumn *
+kluster_index_column(Relation index, KlusterIndexKind kind)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_index_columns_of(index))
+		if (((KlusterIndexColumn *) lfirst(cell))->kind == kind)
+			return lfirst(cell);
+	return NULL;
+}
+
+List *
+kluster_index_columns_on(Relation table, const Bitmapset *columns)
+{
+	List *found = kluster_index_columns(table);
+	ListCell *cell;
+
+	foreach(cell, found)
+		if (!bms_overlap(((KlusterIndexColumn *) lfirst(cell))->definition->sources, columns))
+			found = foreach_delete_current(found, cell);
+	return found;
+}
+
+KlusterIndexColumn *
+kluster_make_index_column(Oid index, KlusterIndexDefinition *definition, KlusterIndexKind kind, uint32 number)
+{
+	KlusterIndexColumn *column = palloc(sizeof(KlusterIndexColumn));
+
+	*column = (KlusterIndexColumn){.index = index,
+								   .kind = kind,
+								   .name = psprintf("%s%08x", beginnings[kind], number),
+								   .version = kluster_codec_version(definition, kind),
+								   .is_current = true,
+								   .definition = definition};
+	return column;
+}
+
+char *
+kluster_index_option(const List *columns)
+{
+	StringInfoData option;
+	const ListCell *cell;
+
+	initStringInfo(&option);
+	foreach(cell, columns)
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+
+		KLUSTER_ASSERT(strpbrk(column->version, ":;") == NULL);
+		appendStringInfo(&option, "%s:%s;", column->name, column->version);
+	}
+	return option.data;
+}
+
+void
+kluster_set_index_option(Oid index, const char *option)
+{
+	Relation catalog = table_open(AttributeRelationId, RowExclusiveLock);
+	HeapTuple tuple = SearchSysCacheCopyAttNum(index, 1);
+	Datum text = CStringGetTextDatum(psprintf(OPTION "=%s", option));
+	Datum value = PointerGetDatum(construct_array(&text, 1, TEXTOID, -1, false, TYPALIGN_INT));
+	int column = Anum_pg_attribute_attfdwoptions;
+	bool is_null = false;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for attribute 1 of index %u", index);
+	tuple = heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &is_null);
+	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
+	table_close(catalog, RowExclusiveLock);
+	/* Plans depend on the table. */
+	CacheInvalidateRelcacheByRelid(IndexGetRelation(index, false));
+	CommandCounterIncrement();
+}

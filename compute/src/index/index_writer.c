@@ -1,0 +1,54 @@
+/*
+ * index_writer.c: computes the index columns of rows.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+
+#include "index/index_writer.h"
+
+struct KlusterIndexWriter
+{
+	const KlusterIndexDefinition *definition;
+	KlusterIndexKind kind;
+	KlusterIndexCodec *codec; /* NULL: rows are not computed */
+	ExprContext *context;	  /* its own, because the caller's may be in use */
+	ExprState *predicate;
+	ExprState *values[INDEX_MAX_KEYS];
+};
+
+KlusterIndexWriter *
+kluster_begin_index_writer(const KlusterIndexColumn *column, EState *estate)
+{
+	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
+	KlusterIndexWriter *writer = palloc0(sizeof(KlusterIndexWriter));
+
+	writer->definition = column->definition;
+	writer->kind = column->kind;
+	writer->codec = column->is_current ? kluster_index_codec(column->definition, column->kind) : NULL;
+	writer->context = CreateExprContext(estate);
+	writer->predicate = ExecPrepareQual(column->definition->predicate, estate);
+	for (int i = 0; i < column->definition->count; i++)
+		writer->values[i] = ExecPrepareExpr(column->definition->parts[i].value, estate);
+	MemoryContextSwitchTo(caller);
+	return writer;
+}
+
+/* The expressions are evaluated in any case, because their errors refuse the row. */
+void
+kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTableSlot *row)
+{
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	bool is_in_index;
+
+	writer->context->ecxt_scantuple = row;
+	is_in_index = ExecQual(writer->predicate, writer->context);
+	for (int i = 0; is_in_index && i < writer->definition->count; i++)
+		values[i] = ExecEvalExprSwitchContext(writer->values[i], writer->context, &nulls[i]);
+	if (writer->codec == NULL)
+		appendStringInfoString(out, kluster_missing_entry(writer->kind));
+	else
+		kluster_append_entry(out, writer->codec, is_in_index ? values : NULL, nulls);
+	ResetExprContext(writer->context);
+}

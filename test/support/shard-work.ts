@@ -1,0 +1,35 @@
+import type { Client } from 'pg';
+
+/** What the shards have done for a session. */
+export interface ShardWork {
+  /** Rows and index entries, also those of MySQL's temporary tables. */
+  readonly rowsRead: number;
+  readonly statements: number;
+}
+
+async function counters(session: Client, shards: readonly number[]): Promise<ShardWork> {
+  const { rows } = await session.query<{ name: string; value: string }>(
+    `SELECT fields[1] AS name, fields[2] AS value
+       FROM unnest($1::int[]) AS shard, kluster.query_on_shard(shard, $2) AS fields`,
+    [shards, "SHOW SESSION STATUS WHERE Variable_name LIKE 'Handler_read%' OR Variable_name = 'Questions'"],
+  );
+  const sum = (wanted: (name: string) => boolean): number =>
+    rows.filter(({ name }) => wanted(name)).reduce((total, { value }) => total + Number(value), 0);
+  return { rowsRead: sum((name) => name !== 'Questions'), statements: sum((name) => name === 'Questions') };
+}
+
+/** Counts only the connections of this session, which must belong to a superuser. */
+export async function shardWork(
+  session: Client,
+  action: () => Promise<unknown>,
+  shards: readonly number[] = [1, 2],
+): Promise<ShardWork> {
+  await counters(session, shards);
+  const first = await counters(session, shards);
+  const before = await counters(session, shards);
+  await action();
+  const after = await counters(session, shards);
+  // Counting is work too.
+  const added = (name: keyof ShardWork): number => after[name] - before[name] - (before[name] - first[name]);
+  return { rowsRead: added('rowsRead'), statements: added('statements') };
+}
