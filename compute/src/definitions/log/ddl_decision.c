@@ -47,6 +47,12 @@ kluster_may_decide(void)
 	return !kluster_replaying() && !kluster_store_has_earlier_nodes();
 }
 
+bool
+kluster_may_add_columns(void)
+{
+	return !kluster_replaying() && !kluster_store_has_nodes_without_index_columns();
+}
+
 void
 kluster_decide(const char *decision)
 {
@@ -60,6 +66,17 @@ bool
 kluster_is_decided(const char *decision)
 {
 	return list_member(decisions, makeString(pstrdup(decision)));
+}
+
+const char *
+kluster_decision_after(const char *beginning)
+{
+	ListCell *cell;
+
+	foreach(cell, decisions)
+		if (strncmp(strVal(lfirst(cell)), beginning, strlen(beginning)) == 0)
+			return strVal(lfirst(cell)) + strlen(beginning);
+	return NULL;
 }
 
 /* In hexadecimal, because decisions contain names. */

@@ -20,11 +20,17 @@ extern void kluster_forget_decisions(void);
 /* Can all compute nodes apply decisions? Not for an entry of the log. */
 extern bool kluster_may_decide(void);
 
+/* Do they also write the invisible columns for indexes and keys (index/index_column.h)? */
+extern bool kluster_may_add_columns(void);
+
 /* Records a decision of the running statement. */
 extern void kluster_decide(const char *decision);
 
 /* Has the running statement, or the entry that is being applied, this decision? */
 extern bool kluster_is_decided(const char *decision);
+
+/* The rest of its first decision with this beginning; NULL if it has none. */
+extern const char *kluster_decision_after(const char *beginning);
 
 /* The settings of an entry together with the decisions. */
 extern const char *kluster_with_decisions(const char *settings);

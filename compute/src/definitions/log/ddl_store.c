@@ -180,14 +180,27 @@ lock_name(void)
 	return psprintf("DDL %.40s", TextDatumGetCString(hash));
 }
 
-bool
-kluster_store_has_earlier_nodes(void)
+/* `versions`: a list of MySQL literals. */
+static bool
+has_nodes_of(const char *versions)
 {
 	return !has_versions() || kluster_metadata_number(
 								  psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
-										   " AND COALESCE(extension_version, '1.0') IN ('1.0', '1.1', '1.2')",
+										   " AND COALESCE(extension_version, '1.0') IN (%s)",
 										   kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
-										   kluster_topology()->comp_id)) > 0;
+										   kluster_topology()->comp_id, versions)) > 0;
+}
+
+bool
+kluster_store_has_earlier_nodes(void)
+{
+	return has_nodes_of("'1.0', '1.1', '1.2'");
+}
+
+bool
+kluster_store_has_nodes_without_index_columns(void)
+{
+	return has_nodes_of("'1.0', '1.1', '1.2', '1.3'");
 }
 
 bool

@@ -26,6 +26,9 @@ extern void kluster_store_lock_older(void);
 /* Has the cluster compute nodes that hold the definitions lock for a whole transaction, and take no locks of others? */
 extern bool kluster_store_has_earlier_nodes(void);
 
+/* The same for versions before 1.4. */
+extern bool kluster_store_has_nodes_without_index_columns(void);
+
 extern bool kluster_store_lock_is_free(void);
 
 /* Lets only one process end the work of a dead transaction; false if another one does. */
