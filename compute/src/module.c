@@ -32,6 +32,7 @@
 #include "remote/transactions/silence.h"
 #include "table/dump.h"
 #include "remote/transactions/isolation.h"
+#include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"

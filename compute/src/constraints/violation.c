@@ -21,6 +21,8 @@
 
 #include "base/compat.h"
 #include "constraints/foreign_key_violation.h"
+#include "table/keys/earlier_key.h"
+#include "table/keys/key_form.h"
 #include "table/layer.h"
 #include "table/table_shape.h"
 #include "types/value.h"
@@ -212,15 +214,15 @@ names_key(const char *message, const char *key)
 static Relation
 violated_index(Relation relation, const char *message)
 {
-	Oid primary = kluster_remote_primary_key(relation);
 	ListCell *cell;
 
 	foreach(cell, RelationGetIndexList(relation))
 	{
-		Oid index = lfirst_oid(cell);
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		if (names_key(message, index == primary ? "PRIMARY" : get_rel_name(index)))
-			return index_open(index, AccessShareLock);
+		if (index->rd_index->indisunique && names_key(message, kluster_remote_key_name(index)))
+			return index;
+		index_close(index, AccessShareLock);
 	}
 	return NULL;
 }
@@ -246,7 +248,8 @@ duplicate_key(Relation relation, Relation index, TupleTableSlot *row, const char
 	if (row != NULL)
 		kluster_values_for_error(index, row, values, nulls);
 	/* An index with NULLS NOT DISTINCT or digests has other columns in MySQL. */
-	else if (text == NULL || index->rd_index->indnullsnotdistinct || kluster_has_digests(index) ||
+	else if (text == NULL || kluster_enforcer(index) == KLUSTER_BY_DIGEST ||
+			 index->rd_index->indnullsnotdistinct || kluster_has_digests(index) ||
 			 !values_of_entry(relation, index, text, values))
 		return NULL;
 	return BuildIndexValueDescription(index, values, nulls);

@@ -9,6 +9,8 @@
 
 #include "base/assertion.h"
 #include "base/quote.h"
+#include "table/keys/key_size.h"
+#include "table/keys/shape_key.h"
 #include "table/layer.h"
 #include "table/shape_change.h"
 #include "table/shape_foreign_key.h"
@@ -335,22 +337,6 @@ predecessor_of(const Change *change, const KlusterKeyShape *key)
 	return NULL;
 }
 
-static bool
-same_text(const char *one, const char *other)
-{
-	return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
-}
-
-/* MySQL does not rename the columns in the expressions of an index. */
-static bool
-same_expressions(const KlusterKeyShape *old, const KlusterKeyShape *new)
-{
-	for (int i = 0; i < old->column_count; i++)
-		if (!same_text(old->expressions[i], new->expressions[i]))
-			return false;
-	return same_text(old->condition, new->condition);
-}
-
 /*
  * Can the shard keep its index for a key that the catalogs have got anew, as for USING INDEX or a longer varchar? An index on
  * complete values stays one when a column is widened.
@@ -361,16 +347,14 @@ can_keep(const Change *change, const KlusterKeyShape *old, const KlusterKeyShape
 	int characters = 0;
 	bool is_widened = false;
 
-	if (old->primary != new->primary || old->unique != new->unique || old->deferrable != new->deferrable ||
-		old->column_count != new->column_count || old->condition != NULL || new->condition != NULL)
+	if (!kluster_is_same_key(change->before, old, change->after, new) || old->condition != NULL)
 		return false;
 	for (int i = 0; i < old->column_count; i++)
 	{
 		const KlusterColumnShape *from = kluster_shape_column(change->before, old->columns[i]);
 		const KlusterColumnShape *to = kluster_shape_column(change->after, new->columns[i]);
 
-		if (from == NULL || to == NULL || from->number != to->number ||
-			old->descending[i] != new->descending[i] || kluster_rewrites_column(from, to))
+		if (from == NULL || to == NULL || kluster_rewrites_column(from, to))
 			return false;
 		is_widened = is_widened || widens_in_place(from, to);
 		characters += takes_no_literal(kluster_stored_type(to))
@@ -392,7 +376,7 @@ find_successors(Change *change)
 		const KlusterKeyShape *old = &before->keys[i];
 		const KlusterKeyShape *same = key_of(after, old->index);
 
-		if (same != NULL && same_expressions(old, same))
+		if (same != NULL && kluster_is_same_key(before, old, after, same))
 			change->successors[i] = same;
 		for (int k = 0; same == NULL && change->successors[i] == NULL && k < after->key_count; k++)
 		{

@@ -11,6 +11,8 @@
 #include "remote/connection.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
+#include "table/keys/key_size.h"
+#include "table/keys/shape_key.h"
 #include "table/options.h"
 #include "base/quote.h"
 #include "table/shape_foreign_key.h"
@@ -60,14 +62,14 @@ read_foreign_key(KlusterTableShape *shape, const KlusterForeignKey *key)
 }
 
 static bool
-begins_with(const KlusterKeyShape *index, const KlusterForeignKeyEntry *key)
+begins_with(const KlusterKeyShape *index, const KlusterKeyShape *wanted, int count)
 {
 	Bitmapset *first = NULL;
 
-	for (int i = 0; i < Min(index->column_count, key->count); i++)
+	for (int i = 0; i < Min(index->column_count, count); i++)
 		first = bms_add_member(first, index->columns[i]);
-	for (int i = 0; i < key->count; i++)
-		if (!bms_is_member(key->columns[i], first))
+	for (int i = 0; i < wanted->column_count; i++)
+		if (!bms_is_member(wanted->columns[i], first))
 			return false;
 	return index->condition == NULL;
 }
@@ -81,23 +83,22 @@ add_index(KlusterTableShape *shape, const KlusterForeignKeyEntry *key)
 {
 	KlusterKeyShape index = {.index = key->constraint, .name = psprintf("$%s", key->name)};
 
-	if (key->not_valid)
-		return;
-	for (int i = 0; i < shape->key_count; i++)
-		if (begins_with(&shape->keys[i], key))
-			return;
 	index.columns = palloc(sizeof(AttrNumber) * key->count);
 	index.expressions = palloc0(sizeof(char *) * key->count);
 	index.descending = palloc0(sizeof(bool) * key->count);
 	for (int i = 0; i < key->count; i++)
 	{
-		bool is_new = true;
+		KlusterType type = {.form = kluster_shape_column(shape, key->columns[i])->form};
 
-		for (int k = 0; k < i; k++)
-			is_new = is_new && key->columns[k] != key->columns[i];
-		if (is_new)
-			index.columns[index.column_count++] = key->columns[i];
+		if (kluster_has_equality(&type))
+			kluster_add_key_part(&index, key->columns[i], NULL, false);
 	}
+	if (key->not_valid || index.column_count == 0)
+		return;
+	kluster_fit_key(shape, &index, false);
+	for (int i = 0; i < shape->key_count; i++)
+		if (begins_with(&shape->keys[i], &index, key->count))
+			return;
 	index.sources = index.columns;
 	index.source_count = index.column_count;
 	shape->keys = repalloc(shape->keys, sizeof(KlusterKeyShape) * (shape->key_count + 1));

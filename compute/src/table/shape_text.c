@@ -9,13 +9,10 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
+#include "table/keys/key_size.h"
 #include "table/layer.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
-
-/* Maximum part of a long column in an index that is not unique. */
-#define PREFIX_CHARACTERS 191
-#define PREFIX_BYTES 764
 
 char *
 kluster_table_text(const char *database, const char *table)
@@ -39,14 +36,6 @@ kluster_create_database_text(const char *database)
 	kluster_append_identifier(&out, database);
 	appendStringInfoString(&out, " CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin");
 	return out.data;
-}
-
-static bool
-is_unbounded(const char *type)
-{
-	size_t length = strlen(type);
-
-	return length >= 4 && (strcmp(type + length - 4, "text") == 0 || strcmp(type + length - 4, "blob") == 0);
 }
 
 void
@@ -84,20 +73,6 @@ kluster_append_layer(StringInfo out, const char *beginning, const KlusterColumnS
 	appendStringInfoString(out, beginning);
 	kluster_append_identifier(out, column->name);
 	appendStringInfo(out, " %s AS (IF(`%s`, `%s`, `%s`)) VIRTUAL", type, set_name, new_name, old_name);
-}
-
-int
-kluster_key_prefix(const KlusterKeyShape *key, const char *type)
-{
-	int length;
-
-	if (key->unique)
-		return 0;
-	if (is_unbounded(type))
-		return strcmp(type + strlen(type) - 4, "blob") == 0 ? PREFIX_BYTES : PREFIX_CHARACTERS;
-	if (sscanf(type, "varchar(%d)", &length) == 1 && length > PREFIX_CHARACTERS)
-		return PREFIX_CHARACTERS;
-	return 0;
 }
 
 /* A row that does not satisfy the condition has NULLs in the key, and so no duplicates. */

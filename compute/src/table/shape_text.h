@@ -17,9 +17,6 @@ extern char *kluster_create_database_text(const char *database);
 /* CREATE TABLE with the comment `mark`, which identifies its creator. */
 extern char *kluster_create_table_text(const KlusterTableShape *shape, const char *mark);
 
-/* The part of a column of this type that the key contains, in characters or bytes; 0: all of it. */
-extern int kluster_key_prefix(const KlusterKeyShape *key, const char *type);
-
 /* The parts of a definition. */
 #define KLUSTER_ROW_ID_TEXT \
 	"`" KLUSTER_ROW_ID "` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY"

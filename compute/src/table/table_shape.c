@@ -218,10 +218,9 @@ check_shape(const KlusterTableShape *shape)
 }
 
 KlusterTableShape *
-kluster_read_shape(Oid relid)
+kluster_read_columns(Relation relation)
 {
-	KlusterTableShape *shape = kluster_read_place(relid);
-	Relation relation = relation_open(relid, NoLock);
+	KlusterTableShape *shape = kluster_read_place(RelationGetRelid(relation));
 	TupleDesc descriptor = RelationGetDescr(relation);
 
 	shape->command = GetCurrentCommandId(false);
@@ -229,9 +228,18 @@ kluster_read_shape(Oid relid)
 	for (int i = 0; i < descriptor->natts; i++)
 		if (!TupleDescAttr(descriptor, i)->attisdropped)
 			read_column(shape, TupleDescAttr(descriptor, i));
+	return shape;
+}
+
+KlusterTableShape *
+kluster_read_shape(Oid relid)
+{
+	Relation relation = relation_open(relid, NoLock);
+	KlusterTableShape *shape = kluster_read_columns(relation);
+
 	kluster_read_shape_keys(shape, relation);
 	kluster_read_foreign_keys(shape);
-	kluster_bound_key_columns(shape, descriptor);
+	kluster_bound_key_columns(shape, RelationGetDescr(relation));
 	relation_close(relation, NoLock);
 	check_shape(shape);
 	kluster_check_names(shape);

@@ -51,6 +51,7 @@ typedef struct KlusterKeyShape
 	AttrNumber *columns; /* 0 for an expression */
 	char **expressions;	 /* MySQL text; NULL for a column */
 	bool *descending;
+	int part_bytes;	  /* longer columns have a prefix (key_size.h); 0 for a unique key or an earlier index */
 	char *condition;  /* of a partial unique index, in MySQL; otherwise NULL */
 	int source_count; /* columns that are in the key or in its expressions */
 	AttrNumber *sources;
@@ -104,35 +105,20 @@ extern bool kluster_names_its_place(Oid relid);
 /* OIDs of the managed sharded tables in a schema. */
 extern List *kluster_sharded_tables_of(Oid namespace);
 
-/* Does the shard have this index? Others are only in the catalogs. */
+/* Does the shard have this index on columns of the table, with its name? */
 extern bool kluster_has_index_at_shard(Relation index);
 
 /* Can the shard compare the columns of the index? */
 extern bool kluster_has_comparable_columns(Relation index);
 
-/* Does a unique index contain only a digest of this column at the shard (text_key.h)? */
-extern bool kluster_has_digest(Relation index, int position);
-
-/* Does a unique index contain any digest, also of an expression? */
-extern bool kluster_has_digests(Relation index);
-
 /* The index that is the primary key in MySQL; InvalidOid if the table has a hidden key there. */
 extern Oid kluster_remote_primary_key(Relation relation);
 
-/* Does the shard have this index, for all rows and only on columns? */
+/* The key by which MySQL enforces a unique index. */
+extern char *kluster_remote_key_name(Relation index);
+
+/* Can a constraint use this unique index? It must be for all rows and only on columns. */
 extern bool kluster_is_plain_index(Relation index);
-
-/*
- * The conditions on a table's columns as MySQL text; NULL if a shard cannot compute them. Set once when the module
- * is loaded.
- */
-extern char *(*kluster_condition_text)(Oid relid, List *conditions);
-
-/* The same for an expression in a unique index. */
-extern char *(*kluster_key_expression_text)(Oid relid, Expr *expression);
-
-/* The MySQL text for the expression of a unique index; raises an error if there is none. */
-extern char *kluster_text_of_key(Relation index, Expr *expression);
 
 /* The table of an index. */
 extern Oid kluster_table_of_index(Oid index);

@@ -10,6 +10,7 @@
 
 #include "base/quote.h"
 #include "read/deparse.h"
+#include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
 #include "types/text_key.h"
 #include "write/arbiter.h"

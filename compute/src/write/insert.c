@@ -64,16 +64,18 @@ arbiters_of(ModifyTable *plan, ResultRelInfo *target)
 }
 
 static KlusterConflicts *
-conflicts_with(List *arbiters, ResultRelInfo *target)
+conflicts_with(List *arbiters)
 {
 	KlusterConflicts *conflicts = palloc0(sizeof(KlusterConflicts));
 	ListCell *cell;
 
 	foreach(cell, arbiters)
-		conflicts->keys =
-			lappend(conflicts->keys, lfirst_oid(cell) == kluster_remote_primary_key(target->ri_RelationDesc)
-										 ? pstrdup("PRIMARY")
-										 : get_rel_name(lfirst_oid(cell)));
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		conflicts->keys = lappend(conflicts->keys, kluster_remote_key_name(index));
+		index_close(index, AccessShareLock);
+	}
 	return conflicts;
 }
 
@@ -169,7 +171,7 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 		return;
 	arbiters = arbiters_of(plan, target);
 	refuse_deferrable_arbiters(modify->relation, arbiters);
-	modify->conflicts = conflicts_with(arbiters, target);
+	modify->conflicts = conflicts_with(arbiters);
 	modify->arbiters = arbiters;
 	if (plan->onConflictAction != ONCONFLICT_UPDATE)
 	{

@@ -14,6 +14,7 @@
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
+#include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
 
 static bool

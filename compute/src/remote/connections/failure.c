@@ -188,6 +188,21 @@ conflict_message(unsigned int code)
 	}
 }
 
+/* The message for a definition beyond a limit of MySQL; NULL for other errors. */
+static const char *
+limit_message(unsigned int code)
+{
+	switch (code)
+	{
+		case ER_TOO_MANY_KEYS:
+			return "a table can have at most 64 indexes on a shard";
+		case ER_TOO_BIG_ROWSIZE:
+			return "the columns of the table are too wide for a row on a shard";
+		default:
+			return NULL;
+	}
+}
+
 /* What to do about an error; NULL if there is no advice. */
 static const char *
 hint_of(unsigned int code)
@@ -196,6 +211,10 @@ hint_of(unsigned int code)
 	{
 		case ER_CON_COUNT_ERROR:
 			return "All connections of this server are in use: end sessions of compute nodes, or raise max_connections there.";
+		case ER_TOO_MANY_KEYS:
+			return "Drop an index. Each needs up to three on the shard, and a foreign key may need one.";
+		case ER_TOO_BIG_ROWSIZE:
+			return "Use text instead of varchar(n) for columns that are in no key, or divide the table.";
 		case ER_TABLE_DEF_CHANGED:
 			return "The table was altered after this transaction took its snapshot. Run the transaction again.";
 		case GROUP_REFUSES_COMMIT:
@@ -223,6 +242,9 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(sqlstate_of(code)), errmsg_internal("%s", conflict_message(code)),
 						errdetail_log("%s: %s. Statement: %.*s", connection->label, text, shown,
 									  sql == NULL ? "" : sql)));
+	if (limit_message(code) != NULL)
+		ereport(ERROR, (errcode(sqlstate_of(code)), errmsg_internal("%s", limit_message(code)),
+						errdetail_log("%s: %s", connection->label, text), errhint("%s", hint_of(code))));
 	ereport(ERROR, (errcode(sqlstate_of(code)), errmsg("%s: %s", connection->label, text),
 					errdetail_internal("MySQL error %u.", code),
 					hint_of(code) == NULL ? 0 : errhint("%s", hint_of(code)),

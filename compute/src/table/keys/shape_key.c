@@ -1,25 +1,23 @@
 /*
- * shape_key.c: the keys and indexes that a table has in MySQL.
+ * shape_key.c: the keys and indexes that a table has on its own columns in MySQL.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "access/sysattr.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_index.h"
-#include "optimizer/optimizer.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/compat.h"
 #include "base/index_parts.h"
-#include "base/quote.h"
+#include "index/index_column.h"
 #include "table/exclusion.h"
+#include "table/keys/earlier_key.h"
+#include "table/keys/key_form.h"
+#include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
-#include "types/text_key.h"
-
-char *(*kluster_condition_text)(Oid relid, List *conditions);
-char *(*kluster_key_expression_text)(Oid relid, Expr *expression);
+#include "table/shape_text.h"
 
 /* Types such as jsonb are stored as text, whose order and equality are others. */
 bool
@@ -42,15 +40,31 @@ kluster_has_comparable_columns(Relation index)
 	return true;
 }
 
-/* A unique index must be there, so something that the shard cannot compare or compute is an error later. */
+static bool
+is_earlier(Relation index)
+{
+	return kluster_is_earlier_index(RelationGetRelid(index));
+}
+
+/* An earlier unique index must be there, so something that the shard cannot compare or compute is an error later. */
 bool
 kluster_has_index_at_shard(Relation index)
 {
+	Oid method = index->rd_rel->relam;
+
 	if (index->rd_index->indisexclusion)
 		return kluster_has_equal_columns(index);
-	return index->rd_rel->relam == BTREE_AM_OID &&
-		   (index->rd_index->indisunique ||
-			(kluster_index_expressions(index) == NIL && kluster_has_comparable_columns(index)));
+	if (index->rd_index->indisunique && is_earlier(index))
+		return true;
+	return (method == BTREE_AM_OID || method == HASH_AM_OID) && kluster_index_expressions(index) == NIL &&
+		   kluster_has_comparable_columns(index);
+}
+
+static bool
+is_primary_at_shard(Relation index)
+{
+	return index->rd_index->indisprimary && index->rd_index->indimmediate &&
+		   (is_earlier(index) ? kluster_has_comparable_columns(index) : kluster_has_complete_key(index));
 }
 
 Oid
@@ -58,234 +72,101 @@ kluster_remote_primary_key(Relation relation)
 {
 	Oid primary = kluster_primary_key_index(relation);
 	Relation index;
-	bool comparable;
+	bool is_primary;
 
 	if (!OidIsValid(primary))
 		return InvalidOid;
 	index = index_open(primary, AccessShareLock);
-	comparable = kluster_has_comparable_columns(index);
+	is_primary = is_primary_at_shard(index);
 	index_close(index, AccessShareLock);
-	return comparable ? primary : InvalidOid;
+	return is_primary ? primary : InvalidOid;
+}
+
+char *
+kluster_remote_key_name(Relation index)
+{
+	const KlusterIndexColumn *digest = kluster_index_column(index, KLUSTER_DIGEST);
+
+	if (digest != NULL)
+		return digest->name;
+	return pstrdup(is_primary_at_shard(index) ? "PRIMARY" : RelationGetRelationName(index));
 }
 
 bool
 kluster_is_plain_index(Relation index)
 {
-	return kluster_has_index_at_shard(index) && kluster_index_predicate(index) == NIL &&
-		   kluster_index_expressions(index) == NIL && !index->rd_index->indnullsnotdistinct;
+	return kluster_index_predicate(index) == NIL && kluster_index_expressions(index) == NIL &&
+		   !(index->rd_index->indnullsnotdistinct && is_earlier(index));
 }
 
-char *
-kluster_text_of_key(Relation index, Expr *expression)
+void
+kluster_add_key_part(KlusterKeyShape *key, AttrNumber column, char *expression, bool descending)
 {
-	char *text = kluster_key_expression_text(index->rd_index->indrelid, expression);
-
-	if (text == NULL)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("unique index \"%s\" is not supported: the shard cannot compute its expression",
-					RelationGetRelationName(index)),
-			 errhint(
-				 "Shards can compute lower(), coalesce() and || of text, and +, -, * and abs() of integers. For other expressions, add a generated "
-				 "column and a unique index on it.")));
-	return text;
-}
-
-/* An index that is not unique is simply created for all rows. */
-static char *
-condition_of(const KlusterTableShape *shape, Relation index)
-{
-	List *conditions = kluster_index_predicate(index);
-	char *text;
-
-	if (conditions == NIL || !index->rd_index->indisunique)
-		return NULL;
-	text = kluster_condition_text(shape->relid, conditions);
-	if (text == NULL)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("unique index \"%s\" is not supported: the shard cannot compute its condition",
-							   RelationGetRelationName(index))));
-	return text;
-}
-
-bool
-kluster_has_digest(Relation index, int position)
-{
-	AttrNumber column = index->rd_index->indkey.values[position];
-	Oid type;
-	int32 modifier;
-	Oid collation;
-
-	if (column == 0 || !index->rd_index->indisunique)
-		return false;
-	get_atttypetypmodcoll(index->rd_index->indrelid, column, &type, &modifier, &collation);
-	return kluster_has_text_key(type, modifier, collation);
-}
-
-/* A constant among other parts makes no difference. */
-static bool
-is_constant(const Node *expression)
-{
-	return IsA(expression, Const) && !((const Const *) expression)->constisnull;
-}
-
-bool
-kluster_has_digests(Relation index)
-{
-	ListCell *cell;
-
-	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (kluster_has_digest(index, i))
-			return true;
-	foreach(cell, kluster_index_expressions(index))
-		if (!is_constant(lfirst(cell)) && kluster_is_text_key(kluster_text_of_key(index, lfirst(cell))))
-			return true;
-	return false;
-}
-
-static bool
-has_column(const KlusterKeyShape *key, AttrNumber column)
-{
-	for (int i = 0; i < key->column_count; i++)
+	for (int i = 0; column != 0 && i < key->column_count; i++)
 		if (key->columns[i] == column)
-			return true;
-	return false;
-}
-
-/* Does the index contain the column itself at the shard? */
-static bool
-has_column_at_shard(Relation index, int position)
-{
-	return index->rd_index->indkey.values[position] != 0 && !kluster_has_digest(index, position) &&
-		   (!index->rd_index->indisexclusion || kluster_must_be_equal(index, position));
-}
-
-static void
-read_sources(KlusterKeyShape *key, Relation index)
-{
-	Bitmapset *used = NULL;
-	int column = -1;
-
-	if (!index->rd_index->indisexclusion)
-		pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
-	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (has_column_at_shard(index, i))
-			used =
-				bms_add_member(used, index->rd_index->indkey.values[i] - FirstLowInvalidHeapAttributeNumber);
-	key->sources = palloc(sizeof(AttrNumber) * bms_num_members(used));
-	while ((column = bms_next_member(used, column)) >= 0)
-		key->sources[key->source_count++] = (AttrNumber) (column + FirstLowInvalidHeapAttributeNumber);
-}
-
-static void
-add_part(KlusterKeyShape *key, AttrNumber column, char *expression, bool descending)
-{
+			return;
 	key->columns[key->column_count] = column;
 	key->expressions[key->column_count] = expression;
 	key->descending[key->column_count++] = descending;
 }
 
-static char *
-quoted(const char *name)
-{
-	StringInfoData text;
-
-	initStringInfo(&text);
-	kluster_append_identifier(&text, name);
-	return text.data;
-}
-
-/* In MySQL, NULLs are always distinct. So they are replaced by a value, together with the information that they were NULL. */
+/* Of an exclusion constraint: those by which its check finds rows. */
 static void
-add_with_nulls(KlusterKeyShape *key, const KlusterColumnShape *column, char *part, bool descending)
-{
-	/* The part for an array is a digest. */
-	const char *value =
-		column->form == KLUSTER_ARRAY ? NULL : kluster_any_literal(column->form, column->base_type);
-
-	add_part(key, 0, psprintf("COALESCE(%s, %s)", part, value == NULL ? "''" : value), descending);
-	add_part(key, 0, psprintf("%s IS NULL", quoted(column->name)), descending);
-}
-
-/* The check of a deferrable key compares complete values. */
-static char *
-digest_of(Relation index, const KlusterColumnShape *column)
-{
-	KlusterType type = {.type = column->base_type, .form = column->form};
-
-	if (!index->rd_index->indimmediate)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("constraint \"%s\" cannot be DEFERRABLE, because shards store column \"%s\" as text",
-						RelationGetRelationName(index), column->name)));
-	return kluster_text_key(&type, quoted(column->name));
-}
-
-static void
-read_parts(KlusterTableShape *shape, KlusterKeyShape *key, Relation index)
+read_columns(KlusterKeyShape *key, Relation index)
 {
 	Form_pg_index form = index->rd_index;
-	List *expressions = kluster_index_expressions(index);
 
 	for (int i = 0; i < form->indnkeyatts; i++)
-	{
-		AttrNumber number = form->indkey.values[i];
-		const KlusterColumnShape *column = kluster_shape_column(shape, number);
-		bool descending = (index->rd_indoption[i] & INDOPTION_DESC) != 0;
-		char *digest = kluster_has_digest(index, i) ? digest_of(index, column) : NULL;
-
-		if (number == 0)
-		{
-			if (form->indnkeyatts == 1 || !is_constant(linitial(expressions)))
-				add_part(key, 0, kluster_text_of_key(index, linitial(expressions)), descending);
-			expressions = list_delete_first(expressions);
-		}
-		else if (form->indnullsnotdistinct)
-			add_with_nulls(key, column, digest != NULL ? digest : quoted(column->name), descending);
-		else if (digest != NULL)
-			add_part(key, 0, digest, descending);
-		else if (!has_column(key, number))
-			add_part(key, number, NULL, descending);
-	}
+		if (!form->indisexclusion || kluster_must_be_equal(index, i))
+			kluster_add_key_part(key, form->indkey.values[i], NULL,
+								 !form->indisexclusion && (index->rd_indoption[i] & INDOPTION_DESC) != 0);
+	key->sources = key->columns;
+	key->source_count = key->column_count;
 }
 
-/* The columns of an exclusion constraint by which its check finds rows. */
-static void
-read_equal_columns(KlusterKeyShape *key, Relation index)
+static KlusterKeyShape *
+begin_key(KlusterTableShape *shape, Relation index, bool is_unique)
 {
-	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (kluster_must_be_equal(index, i) && !has_column(key, index->rd_index->indkey.values[i]))
-			add_part(key, index->rd_index->indkey.values[i], NULL, false);
+	KlusterKeyShape *key = &shape->keys[shape->key_count++];
+	int most_parts = index->rd_index->indnkeyatts * 2;
+
+	key->index = RelationGetRelid(index);
+	key->name = pstrdup(RelationGetRelationName(index));
+	key->unique = is_unique;
+	key->deferrable = is_unique && !index->rd_index->indimmediate;
+	key->columns = palloc(sizeof(AttrNumber) * most_parts);
+	key->expressions = palloc0(sizeof(char *) * most_parts);
+	key->descending = palloc(sizeof(bool) * most_parts);
+	return key;
+}
+
+void
+kluster_add_complete_key(KlusterTableShape *shape, Relation index)
+{
+	read_columns(begin_key(shape, index, true), index);
 }
 
 static void
 read_key(KlusterTableShape *shape, Relation index)
 {
-	KlusterKeyShape *key = &shape->keys[shape->key_count];
-	Form_pg_index form = index->rd_index;
-	int most_parts = form->indnkeyatts * 2;
+	bool earlier = is_earlier(index);
+	KlusterKeyShape *key =
+		begin_key(shape, index, earlier ? index->rd_index->indisunique : kluster_has_complete_key(index));
 
-	key->index = RelationGetRelid(index);
-	key->name = pstrdup(RelationGetRelationName(index));
-	key->primary = form->indisprimary && form->indimmediate && kluster_has_comparable_columns(index);
-	key->unique = form->indisunique;
-	key->deferrable = form->indisunique && !form->indimmediate;
-	key->condition = condition_of(shape, index);
-	key->columns = palloc(sizeof(AttrNumber) * most_parts);
-	key->expressions = palloc0(sizeof(char *) * most_parts);
-	key->descending = palloc(sizeof(bool) * most_parts);
-	if (form->indisexclusion)
-		read_equal_columns(key, index);
-	else
-		read_parts(shape, key, index);
-	read_sources(key, index);
+	key->primary = is_primary_at_shard(index);
 	shape->has_primary = shape->has_primary || key->primary;
-	shape->key_count++;
+	if (earlier && key->unique)
+		kluster_read_earlier_key(shape, key, index);
+	else
+		read_columns(key, index);
+	if (!earlier && !key->unique)
+		kluster_fit_key(shape, key,
+						!index->rd_index->indisexclusion &&
+							kluster_index_column(index, KLUSTER_SORT_KEY) == NULL);
 }
 
 void
-kluster_read_shape_keys(KlusterTableShape *shape, Relation relation)
+kluster_read_other_keys(KlusterTableShape *shape, Relation relation, Oid except)
 {
 	List *indexes = RelationGetIndexList(relation);
 	ListCell *cell;
@@ -295,10 +176,16 @@ kluster_read_shape_keys(KlusterTableShape *shape, Relation relation)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		if (kluster_has_index_at_shard(index))
+		if (lfirst_oid(cell) != except && kluster_has_index_at_shard(index))
 			read_key(shape, index);
 		index_close(index, AccessShareLock);
 	}
+}
+
+void
+kluster_read_shape_keys(KlusterTableShape *shape, Relation relation)
+{
+	kluster_read_other_keys(shape, relation, InvalidOid);
 }
 
 bool
@@ -308,4 +195,34 @@ kluster_is_computed_key(const KlusterKeyShape *key)
 		if (key->expressions[i] != NULL)
 			return true;
 	return key->condition != NULL;
+}
+
+static bool
+same_text(const char *one, const char *other)
+{
+	return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
+}
+
+static int
+prefix_of(const KlusterTableShape *shape, const KlusterKeyShape *key, int position)
+{
+	const KlusterColumnShape *column = kluster_shape_column(shape, key->columns[position]);
+
+	return column == NULL ? 0 : kluster_key_prefix(key, kluster_stored_type(column));
+}
+
+/* MySQL does not rename the columns in the expressions of an index. An earlier index keeps the prefixes that it has. */
+bool
+kluster_is_same_key(const KlusterTableShape *before, const KlusterKeyShape *old,
+					const KlusterTableShape *after, const KlusterKeyShape *new)
+{
+	if (old->primary != new->primary || old->unique != new->unique || old->deferrable != new->deferrable ||
+		old->column_count != new->column_count)
+		return false;
+	for (int i = 0; i < old->column_count; i++)
+		if (old->columns[i] != new->columns[i] || old->descending[i] != new->descending[i] ||
+			!same_text(old->expressions[i], new->expressions[i]) ||
+			(new->part_bytes > 0 && prefix_of(before, old, i) != prefix_of(after, new, i)))
+			return false;
+	return same_text(old->condition, new->condition);
 }
