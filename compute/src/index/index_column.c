@@ -7,6 +7,7 @@
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/reloptions.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/index.h"
@@ -47,6 +48,22 @@ bool
 kluster_is_earlier_index(Oid index)
 {
 	return option_of(index) == NULL;
+}
+
+bool
+kluster_has_index_columns(Oid index)
+{
+	HeapTuple tuple = SearchSysCacheAttNum(index, 1);
+	bool is_null;
+	Datum options;
+	bool has;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	options = SysCacheGetAttr(ATTNUM, tuple, Anum_pg_attribute_attfdwoptions, &is_null);
+	has = !is_null && *defGetString(linitial(untransformRelOptions(options))) != '\0';
+	ReleaseSysCache(tuple);
+	return has;
 }
 
 static KlusterIndexKind

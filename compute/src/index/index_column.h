@@ -40,6 +40,9 @@ extern KlusterIndexColumn *kluster_index_column(Relation index, KlusterIndexKind
 /* Those whose contents depend on one of these columns of the table. */
 extern List *kluster_index_columns_on(Relation table, const Bitmapset *columns);
 
+/* Needs no lock; false for an index that has just been dropped. */
+extern bool kluster_has_index_columns(Oid index);
+
 /* Does the index lack the option? */
 extern bool kluster_is_earlier_index(Oid index);
 

@@ -16,6 +16,7 @@
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "index/index_sources.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/watched_action.h"
@@ -106,6 +107,13 @@ caused_by(const KlusterForeignKeyEntry *key, CmdType command)
 	return (Change){key->relid, action == FKCONSTR_ACTION_CASCADE ? command : CMD_UPDATE};
 }
 
+/* The shard would leave the index columns as they were. */
+static bool
+sets_index_source(const KlusterForeignKeyEntry *key, Change caused)
+{
+	return caused.command == CMD_UPDATE && kluster_has_index_source(key->relid, key->columns, key->count);
+}
+
 static bool
 is_harmless(const Walk *walk, Change change)
 {
@@ -140,7 +148,7 @@ leads_to_watcher(Walk *walk, Change change, int level)
 			kluster_is_compute_key(key->constraint))
 			continue;
 		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
-		if (is_noticed(caused) || leads_to_watcher(walk, caused, level + 1))
+		if (is_noticed(caused) || sets_index_source(key, caused) || leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
 	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));
@@ -199,6 +207,32 @@ const List *
 kluster_acted_on(Oid relid, CmdType command)
 {
 	return command == CMD_INSERT ? NIL : reach_of(relid, command)->tables;
+}
+
+List *
+kluster_acting_on(Oid relid)
+{
+	List *tables = list_make1_oid(relid);
+
+	/* By index, because the list grows. */
+	for (int i = 0; i < list_length(tables); i++)
+	{
+		ListCell *cell;
+
+		foreach(cell, kluster_foreign_keys_of(list_nth_oid(tables, i), 0))
+		{
+			const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+			Change deleted = caused_by(key, CMD_DELETE);
+			Change updated = caused_by(key, CMD_UPDATE);
+
+			if (key->relid != list_nth_oid(tables, i) || kluster_is_compute_key(key->constraint))
+				continue;
+			if (i == 0 ? (sets_index_source(key, deleted) || sets_index_source(key, updated))
+					   : (deleted.command != CMD_NOTHING || updated.command != CMD_NOTHING))
+				tables = list_append_unique_oid(tables, key->referenced);
+		}
+	}
+	return list_delete_first(tables);
 }
 
 void

@@ -1,8 +1,9 @@
 /*
  * watched_action.h: actions of a shard's foreign keys that the compute node runs nevertheless.
  *
- * A shard fires no triggers for the rows that its CASCADE or SET NULL changes, and stops after 15 levels. An action is
- * watched if it can lead to a table with triggers or rules for such a change, or can go deeper. The change that causes it is
+ * A shard fires no triggers for the rows that its CASCADE or SET NULL changes, computes none of their index columns, and stops
+ * after 15 levels. An action is watched if it can lead to a table with triggers or rules for such a change, can set a source of an
+ * index column, or can go deeper. The change that causes it is
  * sent without MySQL's checks, and all foreign keys of its table are enforced like compute keys (compute_key.h). The same
  * holds for the changes of the actions that follow, because the shard would stumble over rows whose action is still to come.
  *
@@ -28,6 +29,12 @@ extern List *kluster_all_keys_from(Oid relid);
 
 /* The tables that the shard's actions can change with this one. Valid until the next call of a function here. */
 extern const List *kluster_acted_on(Oid relid, CmdType command);
+
+/*
+ * The other tables whose changes can lead to an action that sets a source of an index column of this one. Their writers do not lock
+ * this table, so whoever fills a new index column must wait for them too.
+ */
+extern List *kluster_acting_on(Oid relid);
 
 /* Ends the plan when the answer of kluster_is_watched() may have changed. */
 extern void kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command);

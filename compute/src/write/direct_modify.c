@@ -21,6 +21,7 @@
 
 #include "write/changed_rows.h"
 #include "write/deferral.h"
+#include "write/direct_entry.h"
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "base/quote.h"
@@ -41,7 +42,9 @@ typedef enum DirectItem
 {
 	DIRECT_TEXT,
 	DIRECT_SHARD,
-	DIRECT_COUNTS /* integer: 1 when the rows count for the command tag */
+	DIRECT_COUNTS,	 /* integer: 1 when the rows count for the command tag */
+	DIRECT_ASSIGNED, /* attribute numbers ... */
+	DIRECT_HOLES	 /* ... and for each the hole that has its value; -1: it depends on the row */
 } DirectItem;
 
 typedef struct Direct
@@ -49,6 +52,8 @@ typedef struct Direct
 	KlusterQuery *query;
 	uint32 shard;
 	bool counts;
+	List *derived;			/* KlusterWrittenColumn */
+	TupleTableSlot *values; /* from which they are computed */
 } Direct;
 
 /* The scan of the table directly below the ModifyTable; NULL if there is another node between them. */
@@ -192,6 +197,7 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 	Relids own = find_base_rel(root, table)->relids;
 	Bitmapset *assigned = NULL;
 	Bitmapset *columns = NULL;
+	Expr **values = palloc0(sizeof(Expr *) * (RelationGetDescr(relation)->natts + 1));
 	ListCell *target;
 	ListCell *attribute;
 
@@ -206,9 +212,11 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 			return false;
 		assigned = bms_add_member(assigned, number - FirstLowInvalidHeapAttributeNumber);
 		columns = bms_add_member(columns, number);
+		values[number - 1] = kluster_is_value(own, expression) ? expression : NULL;
 	}
 	/* The compute node must know the values that it checks in a deferrable key or a foreign key. */
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
+		   kluster_has_fixed_entries(relation, columns, values) &&
 		   !kluster_has_deferrable_key_on(relation, columns) &&
 		   !kluster_needs_updated_rows(RelationGetRelid(relation), columns,
 									   kluster_observes_actions(root, relation));
@@ -232,15 +240,18 @@ deparse_value(KlusterDeparse *deparse, Expr *expression, const Var *column)
 	}
 }
 
-static void
+/* Returns DIRECT_HOLES. */
+static List *
 deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, List *targets, List *attributes)
 {
+	List *holes = NIL;
 	ListCell *target;
 	ListCell *attribute;
 
 	forboth(target, targets, attribute, attributes)
 	{
 		AttrNumber number = (AttrNumber) lfirst_int(attribute);
+		Expr *value = lfirst_node(TargetEntry, target)->expr;
 		const char *written = kluster_written_name(RelationGetRelid(relation), number);
 
 		appendStringInfoString(&deparse->out->sql, foreach_current_index(target) == 0 ? " SET " : ", ");
@@ -249,9 +260,12 @@ deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, Lis
 		else
 			kluster_deparse_column(deparse, table, number);
 		appendStringInfoString(&deparse->out->sql, " = ");
-		deparse_value(deparse, lfirst_node(TargetEntry, target)->expr, column_var(relation, table, number));
+		holes =
+			lappend_int(holes, kluster_is_value(deparse->own, value) ? list_length(deparse->out->holes) : -1);
+		deparse_value(deparse, value, column_var(relation, table, number));
 		kluster_end_assignment(&deparse->out->sql, written);
 	}
+	return holes;
 }
 
 /* Finds the assignments of an UPDATE; false if the shard cannot execute them. */
@@ -274,6 +288,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	Relation relation;
 	List *targets = NIL;
 	List *attributes = NIL;
+	List *holes;
 	KlusterText text;
 	KlusterDeparse deparse = {.root = root, .out = &text};
 	KlusterTable *remote;
@@ -298,19 +313,54 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		kluster_append_table(&text.sql, remote);
 		appendStringInfoString(&text.sql, " AS ");
 		kluster_append_alias(&text.sql, table);
-		deparse_assignments(&deparse, relation, table, targets, attributes);
+		holes = deparse_assignments(&deparse, relation, table, targets, attributes);
 		kluster_deparse_conditions(&deparse, " WHERE ", scan->fdw_recheck_quals);
 		scan->operation = plan->operation;
 		scan->resultRelation = table;
 		scan->fdw_exprs = text.expressions;
-		scan->fdw_private = list_make3(kluster_text_node(&text), makeInteger((int) remote->shard),
-									   makeInteger(plan->canSetTag));
+		scan->fdw_private = list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
+									   makeInteger(plan->canSetTag), attributes, holes);
 		/* Changes must run in sequence. */
 		scan->scan.plan.async_capable = false;
 		scan->scan.plan.lefttree = NULL;
 	}
 	table_close(relation, NoLock);
 	return ships;
+}
+
+static void
+begin_derived(Direct *direct, ForeignScanState *node)
+{
+	Relation relation = node->ss.ss_currentRelation;
+	Bitmapset *assigned = NULL;
+	ListCell *cell;
+
+	foreach(cell, list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_ASSIGNED))
+		assigned = bms_add_member(assigned, lfirst_int(cell));
+	direct->derived = kluster_derived_columns(relation, assigned, node->ss.ps.state);
+	if (direct->derived != NIL)
+		direct->values =
+			ExecInitExtraTupleSlot(node->ss.ps.state, RelationGetDescr(relation), &TTSOpsVirtual);
+}
+
+static const char *
+statement_text(Direct *direct, ForeignScanState *node)
+{
+	List *private = ((ForeignScan *) node->ss.ps.plan)->fdw_private;
+	ExprContext *context = node->ss.ps.ps_ExprContext;
+	const char *sql = kluster_query_fill(direct->query, context);
+	ListCell *attribute;
+	ListCell *hole;
+
+	if (direct->derived == NIL)
+		return sql;
+	ExecStoreAllNullTuple(direct->values);
+	forboth(attribute, list_nth(private, DIRECT_ASSIGNED), hole, list_nth(private, DIRECT_HOLES))
+		if (lfirst_int(hole) >= 0)
+			direct->values->tts_values[lfirst_int(attribute) - 1] =
+				ExecEvalExpr(list_nth(direct->query->states, lfirst_int(hole)), context,
+							 &direct->values->tts_isnull[lfirst_int(attribute) - 1]);
+	return kluster_with_entries(sql, direct->derived, direct->values);
 }
 
 void
@@ -326,6 +376,7 @@ kluster_begin_direct(ForeignScanState *node, int flags)
 		kluster_query_begin(list_nth(plan->fdw_private, DIRECT_TEXT), plan->fdw_exprs, &node->ss.ps);
 	direct->shard = (uint32) intVal(list_nth(plan->fdw_private, DIRECT_SHARD));
 	direct->counts = intVal(list_nth(plan->fdw_private, DIRECT_COUNTS)) != 0;
+	begin_derived(direct, node);
 	node->fdw_state = direct;
 }
 
@@ -333,7 +384,7 @@ TupleTableSlot *
 kluster_iterate_direct(ForeignScanState *node)
 {
 	Direct *direct = node->fdw_state;
-	const char *sql = kluster_query_fill(direct->query, node->ss.ps.ps_ExprContext);
+	const char *sql = statement_text(direct, node);
 	KlusterChange change = {
 		.shard = direct->shard,
 		.relation = RelationGetRelid(node->resultRelInfo->ri_RelationDesc),

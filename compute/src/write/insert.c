@@ -191,17 +191,19 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 static void
 start_text(KlusterModify *modify, StringInfo out, const char *verb)
 {
+	ListCell *cell;
+
 	initStringInfo(out);
 	appendStringInfoString(out, verb);
 	kluster_append_table(out, modify->table);
-	appendStringInfoString(out, modify->count == 0 ? " ()" : " (");
-	for (int i = 0; i < modify->count; i++)
+	appendStringInfoString(out, " (");
+	foreach(cell, modify->columns)
 	{
-		if (i > 0)
+		if (foreach_current_index(cell) > 0)
 			appendStringInfoChar(out, ',');
-		kluster_append_identifier(out, modify->names[i]);
+		kluster_append_identifier(out, ((KlusterWrittenColumn *) lfirst(cell))->name);
 	}
-	appendStringInfoString(out, modify->count == 0 ? " VALUES " : ") VALUES ");
+	appendStringInfoString(out, ") VALUES ");
 }
 
 void
@@ -240,7 +242,8 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 	if (plan == NULL)
 		kluster_begin_copy(state->ps.state);
 	kluster_check_returning(plan, RelationGetRelid(target->ri_RelationDesc));
-	modify = kluster_new_modify(state->ps.state, target, kluster_all_columns(target->ri_RelationDesc));
+	modify = kluster_new_modify(state->ps.state, target,
+								kluster_inserted_columns(target->ri_RelationDesc, state->ps.state));
 	modify->owner = state;
 	kluster_prepare_insert(modify, plan, target);
 	if (target->ri_FdwState == NULL)
@@ -289,18 +292,14 @@ kluster_copied_rows(ResultRelInfo *target)
 }
 
 static void
-append_column(KlusterModify *modify, int number, TupleTableSlot *slot)
+append_column(KlusterModify *modify, const KlusterWrittenColumn *column, TupleTableSlot *slot)
 {
 	StringInfo out = &modify->statement;
-	int column = modify->attributes[number] - 1;
 	int start = out->len;
 
-	if (slot->tts_isnull[column])
-		appendStringInfoString(out, "NULL");
-	else
-		kluster_append_value(out, modify->codecs[number], slot->tts_values[column]);
-	if (modify->spans != NULL)
-		modify->spans[column] = (KlusterSpan){start, out->len};
+	kluster_append_written(out, column, slot);
+	if (modify->spans != NULL && column->attribute != 0)
+		modify->spans[column->attribute - 1] = (KlusterSpan){start, out->len};
 }
 
 /* A row can conflict in several arbiters, and each of them is enough. */
@@ -368,6 +367,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 {
 	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
 	StringInfo out = &modify->statement;
+	ListCell *cell;
 
 	slot_getallattrs(slot);
 	if (modify->rows == 0)
@@ -379,11 +379,11 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	else
 		appendStringInfoChar(out, ',');
 	appendStringInfoChar(out, '(');
-	for (int i = 0; i < modify->count; i++)
+	foreach(cell, modify->columns)
 	{
-		if (i > 0)
+		if (foreach_current_index(cell) > 0)
 			appendStringInfoChar(out, ',');
-		append_column(modify, i, slot);
+		append_column(modify, lfirst(cell), slot);
 	}
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);
@@ -480,7 +480,8 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 	uint64 stored;
 
 	append_row(modify, &modify->claim, row);
-	kluster_append_duplicate_lock(&modify->statement, modify->names[0]);
+	kluster_append_duplicate_lock(&modify->statement,
+								  ((KlusterWrittenColumn *) linitial(modify->columns))->name);
 	change.sql = modify->statement.data;
 	change.row = modify->first;
 	stored = kluster_change(&change);

@@ -23,7 +23,6 @@
 #include "write/deferral.h"
 #include "constraints/deferred_trigger.h"
 #include "read/deparse.h"
-#include "table/layer.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
@@ -40,8 +39,8 @@
 #include "write/transition.h"
 #include "write/unchecked.h"
 
-List *
-kluster_all_columns(Relation relation)
+static List *
+all_columns(Relation relation)
 {
 	List *columns = NIL;
 
@@ -60,7 +59,7 @@ updated_columns(PlannerInfo *root, RelOptInfo *rel, Relation relation)
 
 	/* A trigger may change any column. */
 	if (relation->trigdesc != NULL && relation->trigdesc->trig_update_before_row)
-		return kluster_all_columns(relation);
+		return all_columns(relation);
 	updated = get_rel_all_updated_cols(root, rel);
 	while ((column = bms_next_member(updated, column)) >= 0)
 		if (column + FirstLowInvalidHeapAttributeNumber > 0)
@@ -75,34 +74,23 @@ kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	List *columns = NIL;
 	bool observes_actions = kluster_observes_actions(root, relation);
 
-	if (plan->operation == CMD_INSERT)
-		columns = kluster_all_columns(relation);
-	else if (plan->operation == CMD_UPDATE)
+	if (plan->operation == CMD_UPDATE)
 		columns = updated_columns(root, find_base_rel(root, table), relation);
 	table_close(relation, NoLock);
 	return list_make2(columns, makeBoolean(observes_actions));
 }
 
-static void
-take_columns(KlusterModify *modify, List *columns)
+static List *
+begin_written_keys(const KlusterModify *modify)
 {
+	AttrNumber *attributes = palloc(sizeof(AttrNumber) * (list_length(modify->columns) + 1));
+	int count = 0;
 	ListCell *cell;
 
-	modify->attributes = palloc(sizeof(AttrNumber) * (list_length(columns) + 1));
-	modify->names = palloc(sizeof(char *) * (list_length(columns) + 1));
-	modify->codecs = palloc(sizeof(KlusterCodec *) * (list_length(columns) + 1));
-	foreach(cell, columns)
-	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(modify->relation), lfirst_int(cell) - 1);
-		KlusterType mapped;
-
-		kluster_require_type(column->atttypid, column->atttypmod, NameStr(column->attname), &mapped);
-		modify->attributes[modify->count] = column->attnum;
-		modify->names[modify->count] =
-			kluster_written_name(RelationGetRelid(modify->relation), column->attnum);
-		modify->codecs[modify->count] = kluster_codec(column->atttypid, column->atttypmod);
-		modify->count++;
-	}
+	foreach(cell, modify->columns)
+		if (((KlusterWrittenColumn *) lfirst(cell))->attribute != 0)
+			attributes[count++] = ((KlusterWrittenColumn *) lfirst(cell))->attribute;
+	return kluster_begin_written_keys(modify->relation, attributes, count);
 }
 
 KlusterModify *
@@ -118,12 +106,26 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->has_update_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_after_row;
 	modify->scratch = AllocSetContextCreate(CurrentMemoryContext, "kluster modify", ALLOCSET_DEFAULT_SIZES);
 	initStringInfo(&modify->statement);
-	take_columns(modify, columns);
-	modify->written_keys = kluster_begin_written_keys(modify->relation, modify->attributes, modify->count);
+	modify->columns = columns;
+	modify->written_keys = begin_written_keys(modify);
 	modify->references = kluster_begin_references(estate, modify->relation);
 	kluster_take_deferrable_triggers(target);
 	kluster_begin_changing(estate);
 	return modify;
+}
+
+/* Not a part of the plan, which can be older than an index. */
+static List *
+written_columns(const ModifyTableState *state, Relation relation, const List *attributes)
+{
+	Bitmapset *assigned = NULL;
+	const ListCell *cell;
+
+	if (state->operation == CMD_INSERT)
+		return kluster_inserted_columns(relation, state->ps.state);
+	foreach(cell, attributes)
+		assigned = bms_add_member(assigned, lfirst_int(cell));
+	return kluster_updated_columns(relation, assigned, state->ps.state);
 }
 
 void
@@ -135,7 +137,8 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
-	modify = kluster_new_modify(state->ps.state, target, linitial(private));
+	modify = kluster_new_modify(state->ps.state, target,
+								written_columns(state, target->ri_RelationDesc, linitial(private)));
 	modify->state = state;
 	modify->owner = state;
 	target->ri_FdwState = modify;
@@ -205,21 +208,12 @@ start_change(KlusterModify *modify, const char *verb)
 static void
 append_assignments(KlusterModify *modify, TupleTableSlot *slot)
 {
-	StringInfo out = &modify->statement;
+	ListCell *cell;
 
-	for (int i = 0; i < modify->count; i++)
+	foreach(cell, modify->columns)
 	{
-		bool is_null;
-		Datum value = slot_getattr(slot, modify->attributes[i], &is_null);
-
-		appendStringInfoString(out, i == 0 ? " SET " : ", ");
-		kluster_append_identifier(out, modify->names[i]);
-		appendStringInfoString(out, " = ");
-		if (is_null)
-			appendStringInfoString(out, "NULL");
-		else
-			kluster_append_value(out, modify->codecs[i], value);
-		kluster_end_assignment(out, modify->names[i]);
+		appendStringInfoString(&modify->statement, foreach_current_index(cell) == 0 ? " SET " : ", ");
+		kluster_append_assignment(&modify->statement, lfirst(cell), slot);
 	}
 }
 
@@ -378,7 +372,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	MemoryContextReset(modify->scratch);
 	unchecked = takes_over_checks(modify, target, plan_slot, slot);
 	/* Without columns to change, the row still counts as updated. */
-	if (modify->count > 0 && (!is_new || send_change(modify, slot, unchecked) == 0))
+	if (modify->columns != NIL && (!is_new || send_change(modify, slot, unchecked) == 0))
 		return NULL;
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);

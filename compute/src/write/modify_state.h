@@ -16,15 +16,13 @@
 #include "write/targets.h"
 #include "constraints/written_keys.h"
 #include "types/value.h"
+#include "write/written_column.h"
 
 typedef struct KlusterModify
 {
 	KlusterTable *table;
 	Relation relation;
-	int count; /* columns that are written */
-	AttrNumber *attributes;
-	char **names;
-	KlusterCodec **codecs;
+	List *columns;				  /* KlusterWrittenColumn */
 	KlusterConflicts *conflicts;  /* ON CONFLICT; NULL: without */
 	List *arbiters;				  /* indexes that it names; NIL: all */
 	List *searched;				  /* KlusterArbiters for KlusterConflicts.searches */
@@ -64,9 +62,7 @@ typedef struct KlusterModify
 	MemoryContextCallback forget;
 } KlusterModify;
 
-/* All current columns of the table. */
-extern List *kluster_all_columns(Relation relation);
-
+/* `columns`: those that it writes, as KlusterWrittenColumn. */
 extern KlusterModify *kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns);
 
 /* Call it before each change, so that the statement does not read its own changes, and earlier ones come first. */

@@ -27,7 +27,6 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
-#include "table/layer.h"
 #include "write/arbiter.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -115,33 +114,38 @@ is_changed(Form_pg_attribute column, TupleTableSlot *before, TupleTableSlot *aft
 	return !datum_image_eq(old, new, column->attbyval, column->attlen);
 }
 
+static Bitmapset *
+changed_columns(TupleDesc description, TupleTableSlot *before, TupleTableSlot *after)
+{
+	Bitmapset *changed = NULL;
+
+	for (int i = 0; i < description->natts; i++)
+		if (!TupleDescAttr(description, i)->attisdropped &&
+			is_changed(TupleDescAttr(description, i), before, after))
+			changed = bms_add_member(changed, i + 1);
+	return changed;
+}
+
 /* An UPDATE of the changed columns; NULL if nothing has changed. */
 static char *
 update_text(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *before, TupleTableSlot *after)
 {
+	Bitmapset *changed = changed_columns(RelationGetDescr(modify->relation), before, after);
 	StringInfoData sql;
 	bool changes = false;
+	ListCell *cell;
 
 	initStringInfo(&sql);
 	appendStringInfo(&sql, "UPDATE %s", upsert->arbiter->table);
-	for (int i = 0; i < modify->count; i++)
+	foreach(cell, modify->columns)
 	{
-		Form_pg_attribute column =
-			TupleDescAttr(RelationGetDescr(modify->relation), modify->attributes[i] - 1);
-		bool is_null;
-		Datum value = slot_getattr(after, column->attnum, &is_null);
+		const KlusterWrittenColumn *column = lfirst(cell);
 
-		if (!is_changed(column, before, after))
+		if (!bms_overlap(column->sources, changed))
 			continue;
 		appendStringInfoString(&sql, changes ? ", " : " SET ");
 		changes = true;
-		kluster_append_identifier(&sql, modify->names[i]);
-		appendStringInfoString(&sql, " = ");
-		if (is_null)
-			appendStringInfoString(&sql, "NULL");
-		else
-			kluster_append_value(&sql, modify->codecs[i], value);
-		kluster_end_assignment(&sql, modify->names[i]);
+		kluster_append_assignment(&sql, column, after);
 	}
 	appendBinaryStringInfo(&sql, upsert->arbiter->key.data, upsert->arbiter->key.len);
 	return changes ? sql.data : NULL;

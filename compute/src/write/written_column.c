@@ -1,0 +1,98 @@
+/*
+ * written_column.c: which MySQL columns are written for some columns of a table, and with which literals.
+ */
+#include "postgres.h"
+
+#include "utils/rel.h"
+
+#include "base/quote.h"
+#include "table/layer.h"
+#include "write/written_column.h"
+
+static KlusterWrittenColumn *
+own_column(Relation relation, AttrNumber number)
+{
+	Form_pg_attribute attribute = TupleDescAttr(RelationGetDescr(relation), number - 1);
+	KlusterWrittenColumn *column = palloc0(sizeof(KlusterWrittenColumn));
+	KlusterType mapped;
+
+	kluster_require_type(attribute->atttypid, attribute->atttypmod, NameStr(attribute->attname), &mapped);
+	column->name = kluster_written_name(RelationGetRelid(relation), number);
+	column->attribute = number;
+	column->sources = bms_make_singleton(number);
+	column->codec = kluster_codec(attribute->atttypid, attribute->atttypmod);
+	return column;
+}
+
+static List *
+for_indexes(const List *index_columns, EState *estate)
+{
+	List *columns = NIL;
+	const ListCell *cell;
+
+	foreach(cell, index_columns)
+	{
+		const KlusterIndexColumn *stored = lfirst(cell);
+		KlusterWrittenColumn *column = palloc0(sizeof(KlusterWrittenColumn));
+
+		column->name = stored->name;
+		column->sources = stored->definition->sources;
+		column->writer = kluster_begin_index_writer(stored, estate);
+		columns = lappend(columns, column);
+	}
+	return columns;
+}
+
+List *
+kluster_inserted_columns(Relation relation, EState *estate)
+{
+	List *columns = NIL;
+
+	for (AttrNumber number = 1; number <= RelationGetDescr(relation)->natts; number++)
+		if (!TupleDescAttr(RelationGetDescr(relation), number - 1)->attisdropped)
+			columns = lappend(columns, own_column(relation, number));
+	return list_concat(columns, for_indexes(kluster_index_columns(relation), estate));
+}
+
+List *
+kluster_derived_columns(Relation relation, const Bitmapset *assigned, EState *estate)
+{
+	return assigned == NULL ? NIL : for_indexes(kluster_index_columns_on(relation, assigned), estate);
+}
+
+List *
+kluster_updated_columns(Relation relation, const Bitmapset *assigned, EState *estate)
+{
+	List *columns = NIL;
+
+	for (int number = -1; (number = bms_next_member(assigned, number)) >= 0;)
+		columns = lappend(columns, own_column(relation, (AttrNumber) number));
+	return list_concat(columns, kluster_derived_columns(relation, assigned, estate));
+}
+
+void
+kluster_append_written(StringInfo out, const KlusterWrittenColumn *column, TupleTableSlot *row)
+{
+	bool is_null;
+	Datum value;
+
+	if (column->writer != NULL)
+	{
+		kluster_append_index_entry(out, column->writer, row);
+		return;
+	}
+	value = slot_getattr(row, column->attribute, &is_null);
+	if (is_null)
+		appendStringInfoString(out, "NULL");
+	else
+		kluster_append_value(out, column->codec, value);
+}
+
+void
+kluster_append_assignment(StringInfo out, const KlusterWrittenColumn *column, TupleTableSlot *row)
+{
+	kluster_append_identifier(out, column->name);
+	appendStringInfoString(out, " = ");
+	kluster_append_written(out, column, row);
+	kluster_end_assignment(out, column->name);
+}
