@@ -12,6 +12,7 @@ export const benches: Readonly<Record<string, (options: BenchOptions) => Promise
   'consistent-reads': async (options) =>
     (await import('./consistent-reads.ts')).benchConsistentReads(options),
   control: async (options) => (await import('./control.ts')).benchControl(options),
+  everyday: async (options) => (await import('./everyday.ts')).benchEveryday(options),
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),

@@ -10,7 +10,7 @@ import { commitOf, loadRefusal, thisMachine, writeResult } from './page/write.ts
 /** `npm run bench -- <name>…`: runs these benchmarks, or lists all. */
 const usage =
   `usage: npm run bench -- ${Object.keys(benches).join(' | ')} [--rounds <number>] [--agents <number>] ` +
-  '[--megabytes <number>] [--ha-mode rbr|mgr] [--quick | --write]';
+  '[--megabytes <number>] [--rows <number>] [--only <pattern>] [--ha-mode rbr|mgr] [--quick | --write]';
 /** In ms; a look at the load before a run, which may take minutes. */
 const firstLookMs = 2000;
 
@@ -32,6 +32,8 @@ function orderOf(args: readonly string[]): Order {
       rounds: { type: 'string' },
       agents: { type: 'string' },
       megabytes: { type: 'string' },
+      rows: { type: 'string' },
+      only: { type: 'string' },
       'ha-mode': { type: 'string' },
       quick: { type: 'boolean', default: false },
       write: { type: 'boolean', default: false },
@@ -49,13 +51,23 @@ function orderOf(args: readonly string[]): Order {
   const rounds = positive('--rounds', values.rounds);
   const agents = positive('--agents', values.agents);
   const megabytes = positive('--megabytes', values.megabytes);
+  const rows = positive('--rows', values.rows);
+  const only = patternOf(values.only);
   const haMode = haModeOf(values['ha-mode']);
-  return { names, options: { rounds, agents, megabytes, haMode, quick }, flags, write };
+  return { names, options: { rounds, agents, megabytes, rows, only, haMode, quick }, flags, write };
 }
 
 function haModeOf(text: string | undefined): BenchOptions['haMode'] {
   if (text === undefined || text === 'rbr' || text === 'mgr') return text;
   throw new TypeError(`--ha-mode ${text} is neither rbr nor mgr`);
+}
+
+function patternOf(text: string | undefined): RegExp | undefined {
+  try {
+    return text === undefined ? undefined : new RegExp(text, 'i');
+  } catch (error) {
+    throw new TypeError(`--only ${text ?? ''} is not a regular expression`, { cause: error });
+  }
 }
 
 function positive(option: string, text: string | undefined): number | undefined {

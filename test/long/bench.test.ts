@@ -112,6 +112,17 @@ describe('npm run bench', () => {
     });
   });
 
+  it('everyday: compares statements on indexed tables with PostgreSQL', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('everyday')).toMatchObject({
+      figures: {
+        'time ÷ PostgreSQL, geometric mean': positive,
+        'different answers': 0,
+        'cost of indexes ÷ that in PostgreSQL': positive,
+        'memory of a session, MiB': positive,
+      },
+    });
+  });
+
   it('consistent-reads: compares the ways to read two shards', { timeout: 240_000 }, async () => {
     expect(await benchFigures('consistent-reads')).toMatchObject({
       figures: {

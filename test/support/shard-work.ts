@@ -18,17 +18,28 @@ async function counters(session: Client, shards: readonly number[]): Promise<Sha
   return { rowsRead: sum((name) => name !== 'Questions'), statements: sum((name) => name === 'Questions') };
 }
 
-/** Counts only the connections of this session, which must belong to a superuser. */
+/**
+ * Counts only the connections of this session, which must belong to a superuser. The counts are infinite if the action has closed
+ * one of them.
+ */
 export async function shardWork(
   session: Client,
   action: () => Promise<unknown>,
   shards: readonly number[] = [1, 2],
 ): Promise<ShardWork> {
+  const connections = async (): Promise<string> => {
+    const sql =
+      "SELECT kluster.query_on_shard(shard, 'SELECT CONNECTION_ID()') FROM unnest($1::int[]) AS shard";
+    return JSON.stringify((await session.query(sql, [shards])).rows);
+  };
+  const connected = await connections();
   await counters(session, shards);
   const first = await counters(session, shards);
   const before = await counters(session, shards);
   await action();
   const after = await counters(session, shards);
+  // A scan that is abandoned outside of a transaction closes its connection, and a new one counts from 0.
+  if ((await connections()) !== connected) return { rowsRead: Infinity, statements: Infinity };
   // Counting is work too.
   const added = (name: keyof ShardWork): number => after[name] - before[name] - (before[name] - first[name]);
   return { rowsRead: added('rowsRead'), statements: added('statements') };
