@@ -15,6 +15,7 @@
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/relation.h"
+#include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "types/value.h"
 
@@ -51,8 +52,7 @@ append_columns(StringInfo sql, Sample *sample)
 			continue;
 		sample->codecs[i] = kluster_codec(column->atttypid, column->atttypmod);
 		appendStringInfoString(sql, separator);
-		kluster_append_identifier(sql,
-								  kluster_column_name(RelationGetRelid(sample->relation), column->attnum));
+		kluster_append_whole_column(sql, RelationGetRelid(sample->relation), column->attnum, NULL);
 		separator = ", ";
 	}
 	if (*separator == '\0')

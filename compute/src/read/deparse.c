@@ -15,6 +15,7 @@
 #include "base/compat.h"
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/long_order.h"
 
 void
 kluster_append_table(StringInfo out, const KlusterTable *table)
@@ -85,10 +86,10 @@ deparse_sort_key(KlusterDeparse *deparse, RelOptInfo *rel, PathKey *pathkey)
 
 	if (pathkey->pk_nulls_first == descending && !is_never_null(deparse->root, rel, expression))
 	{
-		kluster_deparse_expression(deparse, expression);
+		kluster_deparse_stored(deparse, expression);
 		appendStringInfoString(sql, descending ? " IS NULL DESC, " : " IS NULL, ");
 	}
-	kluster_deparse_expression(deparse, expression);
+	kluster_deparse_stored(deparse, expression);
 	if (descending)
 		appendStringInfoString(sql, " DESC");
 }
@@ -122,14 +123,15 @@ deparse_limit(KlusterDeparse *deparse, const KlusterLimit *limit)
 }
 
 static void
-deparse_list(KlusterDeparse *deparse, const char *prefix, List *expressions)
+deparse_list(KlusterDeparse *deparse, const char *prefix, List *expressions,
+			 void (*deparse_one)(KlusterDeparse *deparse, Expr *expression))
 {
 	ListCell *cell;
 
 	foreach(cell, expressions)
 	{
 		appendStringInfoString(&deparse->out->sql, foreach_current_index(cell) == 0 ? prefix : ", ");
-		kluster_deparse_expression(deparse, lfirst(cell));
+		deparse_one(deparse, lfirst(cell));
 	}
 }
 
@@ -175,11 +177,14 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	StringInfo sql = &deparse->out->sql;
 
-	deparse_list(deparse, select_keyword(select), select->targets);
-	appendStringInfoString(sql, select->targets == NIL ? "SELECT 1 FROM " : " FROM ");
+	deparse_list(deparse, select_keyword(select), select->targets, kluster_deparse_expression);
+	if (select->targets == NIL)
+		appendStringInfoString(sql, "SELECT 1");
+	kluster_deparse_order_field(deparse, select);
+	appendStringInfoString(sql, " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);
-	deparse_list(deparse, " GROUP BY ", select->groups);
+	deparse_list(deparse, " GROUP BY ", select->groups, kluster_deparse_stored);
 	deparse_order(deparse, select);
 	if (select->limit != NULL)
 		deparse_limit(deparse, select->limit);

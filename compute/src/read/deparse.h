@@ -23,6 +23,7 @@ typedef struct KlusterDeparse
 /* deparse_expression.c: only for expressions that shards can compute (shippable.h). */
 extern void kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression);
 extern void kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribute);
+extern void kluster_deparse_operation(KlusterDeparse *deparse, OpExpr *operation);
 
 /* Appends `prefix` and the conditions, joined by AND; nothing if there are no conditions. */
 extern void kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *conditions);
@@ -32,6 +33,18 @@ extern char *kluster_deparse_definition(Oid relid, List *conditions);
 
 /* The expression of a unique index: see table_shape.h. */
 extern char *kluster_deparse_key(Oid relid, Expr *expression);
+
+/* deparse_long.c: false, and appends nothing, if no column with an overflow (table/keys/overflow.h) needs another text for this node. */
+extern bool kluster_deparse_long(KlusterDeparse *deparse, Expr *expression);
+
+/* kluster_longest_value() if the expression is a column; otherwise 0. */
+extern int kluster_longest_of(const KlusterDeparse *deparse, Expr *expression);
+
+/* Any expression, but a column with its stand-ins. Equal values give equal results. */
+extern void kluster_deparse_stored(KlusterDeparse *deparse, Expr *expression);
+
+/* Appends `pattern` with the expression for each `?`. */
+extern void kluster_deparse_pattern(KlusterDeparse *deparse, const char *pattern, Expr *expression);
 
 /* deparse.c */
 typedef struct KlusterSelect

@@ -43,6 +43,15 @@ kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribut
 		kluster_append_identifier(sql_of(deparse), kluster_column_name(relation, attribute));
 }
 
+static KlusterCodec *
+codec_for(const KlusterDeparse *deparse, Oid type, int32 modifier)
+{
+	KlusterCodec *codec = kluster_comparand_codec(type, modifier);
+
+	codec->longest = deparse->out->longest;
+	return codec;
+}
+
 static void
 deparse_constant(KlusterDeparse *deparse, Const *constant)
 {
@@ -50,7 +59,7 @@ deparse_constant(KlusterDeparse *deparse, Const *constant)
 		appendStringInfoString(sql_of(deparse), "NULL");
 	else
 		kluster_append_comparand(sql_of(deparse),
-								 kluster_comparand_codec(constant->consttype, constant->consttypmod),
+								 codec_for(deparse, constant->consttype, constant->consttypmod),
 								 constant->constvalue);
 }
 
@@ -78,6 +87,13 @@ deparse_infix(KlusterDeparse *deparse, Expr *left, const char *symbol, Expr *rig
 	appendStringInfoChar(sql_of(deparse), ')');
 }
 
+void
+kluster_deparse_operation(KlusterDeparse *deparse, OpExpr *operation)
+{
+	deparse_infix(deparse, linitial(operation->args), kluster_operator_spelling(operation->opno).text,
+				  lsecond(operation->args));
+}
+
 static void
 deparse_distinct(KlusterDeparse *deparse, DistinctExpr *distinct)
 {
@@ -89,7 +105,7 @@ deparse_distinct(KlusterDeparse *deparse, DistinctExpr *distinct)
 static void
 deparse_constant_list(KlusterDeparse *deparse, Const *list)
 {
-	KlusterCodec *codec = kluster_comparand_codec(get_element_type(list->consttype), -1);
+	KlusterCodec *codec = codec_for(deparse, get_element_type(list->consttype), -1);
 	ArrayIterator items = array_create_iterator(DatumGetArrayTypeP(list->constvalue), 0, NULL);
 	StringInfo sql = sql_of(deparse);
 	Datum item;
@@ -234,6 +250,8 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 		kluster_text_hole(deparse->out, KLUSTER_HOLE_COMPARAND, expression, exprType(node), exprTypmod(node));
 		return;
 	}
+	if (kluster_deparse_long(deparse, expression))
+		return;
 	switch (nodeTag(expression))
 	{
 		case T_Var:
@@ -246,9 +264,7 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 			kluster_deparse_expression(deparse, ((RelabelType *) expression)->arg);
 			break;
 		case T_OpExpr:
-			deparse_infix(deparse, linitial(((OpExpr *) expression)->args),
-						  kluster_operator_spelling(((OpExpr *) expression)->opno).text,
-						  lsecond(((OpExpr *) expression)->args));
+			kluster_deparse_operation(deparse, (OpExpr *) expression);
 			break;
 		case T_DistinctExpr:
 			deparse_distinct(deparse, (DistinctExpr *) expression);

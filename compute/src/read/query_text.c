@@ -27,13 +27,15 @@ kluster_text_hole(KlusterText *text, KlusterHole hole, Expr *expression, Oid typ
 	text->types = lappend_oid(text->types, type);
 	text->typmods = lappend_int(text->typmods, typmod);
 	text->expressions = lappend(text->expressions, expression);
+	text->lengths = lappend_int(text->lengths, text->longest);
 }
 
 List *
 kluster_text_node(const KlusterText *text)
 {
-	return list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes, text->types,
-					  text->typmods);
+	return lappend(list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes, text->types,
+							  text->typmods),
+				   text->lengths);
 }
 
 static bool
@@ -105,6 +107,7 @@ kluster_query_begin(List *node, List *expressions, PlanState *parent)
 		query->holes[i] = (KlusterHole) list_nth_int(lthird(node), i);
 		query->codecs[i] = codec_of_hole(query->holes[i], list_nth_oid(lfourth(node), i),
 										 list_nth_int(list_nth(node, 4), i));
+		query->codecs[i]->longest = list_nth_int(list_nth(node, 5), i);
 	}
 	query->states = ExecInitExprList(expressions, parent);
 	initStringInfo(&query->filled);

@@ -32,6 +32,8 @@ typedef struct KlusterText
 	List *types;	   /* OIDs of types and ... */
 	List *typmods;	   /* ... integers, to write the values as */
 	List *expressions; /* the values */
+	List *lengths;	   /* integers: `longest` at each hole */
+	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
 } KlusterText;
 
 extern void kluster_text_init(KlusterText *text);

@@ -17,6 +17,7 @@
 #include "base/quote.h"
 #include "read/calls.h"
 #include "read/row_identity.h"
+#include "table/keys/overflow.h"
 #include "table/watched_action.h"
 
 static const char *const row_number_name = "kluster_row_number";
@@ -149,11 +150,9 @@ kluster_type_whole_row(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 static void
 take_column(KlusterIdentity *identity, Relation relation, AttrNumber attribute)
 {
-	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), attribute - 1);
-
 	identity->attributes[identity->count] = attribute;
 	identity->names[identity->count] = kluster_column_name(RelationGetRelid(relation), attribute);
-	identity->codecs[identity->count] = kluster_codec(column->atttypid, column->atttypmod);
+	identity->codecs[identity->count] = kluster_column_codec(RelationGetRelid(relation), attribute);
 	identity->count++;
 }
 

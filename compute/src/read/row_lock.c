@@ -27,6 +27,7 @@
 #include "read/scan.h"
 #include "read/snapshot_rows.h"
 #include "read/system_column.h"
+#include "table/keys/overflow.h"
 #include "table/mirrors.h"
 
 /*
@@ -125,11 +126,9 @@ take_keys(KlusterCandidates *candidates, Relation relation)
 	candidates->codecs = palloc(sizeof(KlusterCodec *) * (bms_num_members(keys) + 1));
 	while ((key = bms_next_member(keys, key)) >= 0)
 	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), key - 1);
-
 		candidates->attributes[candidates->keys] = (AttrNumber) key;
 		candidates->names[candidates->keys] = kluster_column_name(id, (AttrNumber) key);
-		candidates->codecs[candidates->keys] = kluster_codec(column->atttypid, column->atttypmod);
+		candidates->codecs[candidates->keys] = kluster_column_codec(id, (AttrNumber) key);
 		candidates->keys++;
 	}
 	if (candidates->keys == 0)

@@ -16,6 +16,7 @@
 
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/long_order.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
@@ -185,6 +186,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 		AllocSetContextCreate(node->ss.ps.state->es_query_cxt, "kluster scan", ALLOCSET_SMALL_SIZES);
 	scan->candidates = kluster_begin_candidates(node->ss.ss_currentRelation,
 												list_nth(plan->fdw_private, KLUSTER_SCAN_CANDIDATES));
+	scan->order = kluster_begin_long_order(scan->query->sql);
 	note_scan(scan, node);
 	prepare_fields(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_ATTRIBUTES),
 				   list_nth(plan->fdw_private, KLUSTER_SCAN_KINDS),
@@ -234,6 +236,27 @@ access_of(const KlusterScan *scan)
 	return scan->access;
 }
 
+/* Returns another statement if the scan needs its rows instead (long_order.h); otherwise NULL. */
+static const char *
+send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql)
+{
+	const char *isolated = IsolationUsesXactSnapshot() ? kluster_isolate_scan(scan, connection, sql) : sql;
+	ResourceOwner owner = CurrentResourceOwner;
+	const char *wider = NULL;
+
+	if (scan->result != NULL)
+		kluster_close(scan->result);
+	scan->result = NULL;
+	CurrentResourceOwner = scan->owner;
+	scan->result = kluster_query_start(connection, isolated, scan->level);
+	if (scan->order != NULL)
+		wider = kluster_widen_long_order(scan->order, scan->result, sql);
+	else if (!scan->is_async)
+		(void) kluster_columns(scan->result);
+	CurrentResourceOwner = owner;
+	return wider;
+}
+
 /* Starts the scan for the statement that it belongs to, which may be an outer one. */
 static void
 start(ForeignScanState *node)
@@ -242,17 +265,11 @@ start(ForeignScanState *node)
 	const char *sql = kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext);
 	KlusterConnection *connection = kluster_scan_connection(scan, access_of(scan));
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
-	ResourceOwner owner = CurrentResourceOwner;
 
 	if (scan->candidates != NULL)
 		sql = kluster_limit_candidates(scan->candidates, sql);
-	if (IsolationUsesXactSnapshot())
-		sql = kluster_isolate_scan(scan, connection, sql);
-	CurrentResourceOwner = scan->owner;
-	scan->result = kluster_query_start(connection, sql, scan->level);
-	if (!scan->is_async)
-		(void) kluster_columns(scan->result);
-	CurrentResourceOwner = owner;
+	while (sql != NULL)
+		sql = send_statement(scan, connection, sql);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -458,6 +475,8 @@ kluster_abort_scans(ResourceOwner owner)
 static KlusterFetch
 next_row(KlusterScan *scan, char ***values, unsigned long **lengths)
 {
+	if (scan->order != NULL)
+		return kluster_fetch_in_order(scan->order, scan->result, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
 	if (scan->is_async)
 		return kluster_try_fetch(scan->result, values, lengths);
 	return kluster_fetch(scan->result, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
@@ -469,6 +488,8 @@ stop(KlusterScan *scan)
 	if (scan->result != NULL)
 		kluster_close(scan->result);
 	scan->result = NULL;
+	if (scan->order != NULL)
+		kluster_reset_long_order(scan->order);
 	MemoryContextReset(scan->context);
 	scan->done = false;
 }

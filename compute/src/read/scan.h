@@ -32,11 +32,12 @@ typedef struct KlusterScan
 	int level;				  /* of the subtransaction that its statement belongs to */
 	ResourceOwner owner;	  /* of its statement */
 	bool done;
-	bool has_query_begun;		   /* a scan of its query has asked for a connection (consistent_read.h) */
-	bool has_ended;				   /* and will not run again */
-	bool depends;				   /* on values of other rows */
-	bool repeats;				   /* may run again, with other values or the same */
-	KlusterCandidates *candidates; /* rows that are locked later; NULL: none are */
+	bool has_query_begun;			/* a scan of its query has asked for a connection (consistent_read.h) */
+	bool has_ended;					/* and will not run again */
+	bool depends;					/* on values of other rows */
+	bool repeats;					/* may run again, with other values or the same */
+	KlusterCandidates *candidates;	/* rows that are locked later; NULL: none are */
+	struct KlusterLongOrder *order; /* completes the order of the shard; NULL: it is exact */
 	bool reads_snapshot; /* of its transaction, with which these rows must agree (snapshot_scan.h) */
 	bool is_async;		 /* does not wait for rows ... */
 	bool later;			 /* ... but says that they come later */

@@ -34,6 +34,7 @@
 
 #include "base/sibling_column.h"
 #include "table/dump.h"
+#include "table/keys/overflow.h"
 #include "table/layer.h"
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
@@ -234,31 +235,34 @@ typedef struct Nesting
 
 /* pg_dump reads the options of columns in a subquery. */
 static Node *
-without_layers(Node *node, void *argument)
+without_own_options(Node *node, void *argument)
 {
 	Nesting *nesting = argument;
 	Var *column = node != NULL && IsA(node, Var) ? (Var *) node : NULL;
+	ListCell *cell;
 
 	if (node != NULL && IsA(node, Query))
 	{
 		Nesting inner = {nesting->outermost, nesting->depth + 1};
 
-		return (Node *) query_tree_mutator((Query *) node, without_layers, &inner, 0);
+		return (Node *) query_tree_mutator((Query *) node, without_own_options, &inner, 0);
 	}
 	if (column == NULL || column->varlevelsup != nesting->depth ||
 		column->varattno != Anum_pg_attribute_attfdwoptions ||
 		rt_fetch(column->varno, nesting->outermost->rtable)->relid != AttributeRelationId)
-		return expression_tree_mutator(node, without_layers, argument);
+		return expression_tree_mutator(node, without_own_options, argument);
+	foreach(cell, kluster_overflow_options())
+		node = without_element(node, lfirst(cell));
 	return without_element(node, KLUSTER_LAYERED_OPTION);
 }
 
 static void
-hide_layers(Query *query)
+hide_own_options(Query *query)
 {
 	Nesting nesting = {query, 0};
 
 	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
-		query->targetList = (List *) without_layers((Node *) query->targetList, &nesting);
+		query->targetList = (List *) without_own_options((Node *) query->targetList, &nesting);
 }
 
 /* Does the query read one sharded table, and none that inherits from it? Reading it runs no code of others as this role. */
@@ -282,7 +286,7 @@ kluster_begin_dump_plan(Query *query, const char *text)
 	if (strstr(text, "reloptions") != NULL)
 		hide_partition_shards(query);
 	if (strstr(text, "attfdwoptions") != NULL)
-		hide_layers(query);
+		hide_own_options(query);
 	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
 		return 0;
 	hide_extension(query);

@@ -3,19 +3,6 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/table.h"
-#include "access/xact.h"
-#include "catalog/indexing.h"
-#include "catalog/pg_attribute.h"
-#include "catalog/pg_type.h"
-#include "commands/defrem.h"
-#include "foreign/foreign.h"
-#include "utils/array.h"
-#include "utils/builtins.h"
-#include "utils/rel.h"
-#include "utils/syscache.h"
-
 #include "base/quote.h"
 #include "table/layer.h"
 #include "table/options.h"
@@ -23,43 +10,13 @@
 bool
 kluster_has_layer(Oid relid, AttrNumber number)
 {
-	ListCell *cell;
-
-	foreach(cell, GetForeignColumnOptions(relid, number))
-		if (strcmp(lfirst_node(DefElem, cell)->defname, KLUSTER_LAYERED) == 0)
-			return true;
-	return false;
-}
-
-static ArrayBuildState *
-add_option(ArrayBuildState *options, const char *name, const char *value)
-{
-	return accumArrayResult(options, CStringGetTextDatum(psprintf("%s=%s", name, value)), false, TEXTOID,
-							CurrentMemoryContext);
+	return kluster_column_option(relid, number, KLUSTER_LAYERED) != NULL;
 }
 
 void
 kluster_set_layer(Oid relid, AttrNumber number, bool has_layer)
 {
-	Relation catalog = table_open(AttributeRelationId, RowExclusiveLock);
-	HeapTuple tuple = SearchSysCacheCopyAttNum(relid, number);
-	ArrayBuildState *options = has_layer ? add_option(NULL, KLUSTER_LAYERED, "true") : NULL;
-	int column = Anum_pg_attribute_attfdwoptions;
-	Datum value;
-	bool is_null;
-	ListCell *cell;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for attribute %d of relation %u", number, relid);
-	foreach(cell, GetForeignColumnOptions(relid, number))
-		if (strcmp(lfirst_node(DefElem, cell)->defname, KLUSTER_LAYERED) != 0)
-			options = add_option(options, lfirst_node(DefElem, cell)->defname, defGetString(lfirst(cell)));
-	is_null = options == NULL;
-	value = is_null ? (Datum) 0 : makeArrayResult(options, CurrentMemoryContext);
-	tuple = heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &is_null);
-	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
-	table_close(catalog, RowExclusiveLock);
-	CommandCounterIncrement();
+	kluster_set_column_option(relid, number, KLUSTER_LAYERED, has_layer ? "true" : NULL);
 }
 
 char *

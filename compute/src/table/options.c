@@ -4,20 +4,28 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/relation.h"
 #include "access/reloptions.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_foreign_table.h"
+#include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
 #include "foreign/foreign.h"
 #include "miscadmin.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "table/keys/overflow.h"
 #include "table/options.h"
 #include "table/table_shape.h"
 
@@ -35,6 +43,8 @@ static const Option options[] = {
 	{"managed", ForeignTableRelationId},
 	{"remote_column", AttributeRelationId},
 	{"key", AttributeRelationId},
+	{KLUSTER_OVERFLOW, AttributeRelationId},
+	{KLUSTER_OVERFLOW_COLUMN, AttributeRelationId},
 };
 
 static void
@@ -93,6 +103,10 @@ check_value(DefElem *element)
 						errhint("It is the id of a shard, or 'all'.")));
 	if (strcmp(element->defname, "remote_database") == 0)
 		check_database(value);
+	if (strcmp(element->defname, KLUSTER_OVERFLOW) == 0 && pg_strtoint16(value) < KLUSTER_STAND_IN_END)
+		ereport(ERROR, (errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
+						errmsg("invalid value of option %s: \"%s\"", KLUSTER_OVERFLOW, value),
+						errhint("It is a length of at least %d.", KLUSTER_STAND_IN_END)));
 	if (strcmp(element->defname, "key") == 0 || strcmp(element->defname, "managed") == 0)
 		(void) defGetBoolean(element);
 	else if (*value == '\0')
@@ -177,9 +191,46 @@ kluster_table(Oid relation)
 }
 
 char *
+kluster_column_option(Oid relation, AttrNumber attribute, const char *name)
+{
+	return option_text(GetForeignColumnOptions(relation, attribute), name);
+}
+
+static ArrayBuildState *
+add_option(ArrayBuildState *all, const char *name, const char *value)
+{
+	return accumArrayResult(all, CStringGetTextDatum(psprintf("%s=%s", name, value)), false, TEXTOID,
+							CurrentMemoryContext);
+}
+
+void
+kluster_set_column_option(Oid relation, AttrNumber attribute, const char *name, const char *text)
+{
+	Relation catalog = table_open(AttributeRelationId, RowExclusiveLock);
+	HeapTuple tuple = SearchSysCacheCopyAttNum(relation, attribute);
+	ArrayBuildState *all = text == NULL ? NULL : add_option(NULL, name, text);
+	int column = Anum_pg_attribute_attfdwoptions;
+	Datum value;
+	bool is_null;
+	ListCell *cell;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for attribute %d of relation %u", attribute, relation);
+	foreach(cell, GetForeignColumnOptions(relation, attribute))
+		if (strcmp(lfirst_node(DefElem, cell)->defname, name) != 0)
+			all = add_option(all, lfirst_node(DefElem, cell)->defname, defGetString(lfirst(cell)));
+	is_null = all == NULL;
+	value = is_null ? (Datum) 0 : makeArrayResult(all, CurrentMemoryContext);
+	tuple = heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &is_null);
+	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
+}
+
+char *
 kluster_column_name(Oid relation, AttrNumber attribute)
 {
-	char *name = option_text(GetForeignColumnOptions(relation, attribute), "remote_column");
+	char *name = kluster_column_option(relation, attribute, "remote_column");
 
 	return name != NULL ? name : get_attname(relation, attribute, false);
 }

@@ -10,6 +10,7 @@
  *                          changed and dropped with it
  * Column: remote_column    its MySQL column; default: its name
  *         key 'true'       it belongs to the primary key
+ *         overflow, overflow_column   where its long values are (keys/overflow.h)
  *
  * The primary key that the catalogs know (ddl_index.h) goes before these options,
  * and a managed table without one has the row_column kluster_row_id.
@@ -44,6 +45,12 @@ extern void kluster_check_option(DefElem *element, Oid catalog);
 
 /* Reads the options; raises an error if they are missing or wrong. */
 extern KlusterTable *kluster_table(Oid relation);
+
+/* NULL if the column does not have the option. */
+extern char *kluster_column_option(Oid relation, AttrNumber attribute, const char *name);
+
+/* Changes only the catalogs of this compute node. `text`: NULL removes the option. */
+extern void kluster_set_column_option(Oid relation, AttrNumber attribute, const char *name, const char *text);
 
 /* The name of a column in MySQL. */
 extern char *kluster_column_name(Oid relation, AttrNumber attribute);

@@ -19,6 +19,7 @@
 #include "index/index_sources.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
+#include "table/keys/overflow.h"
 #include "table/watched_action.h"
 
 /* InnoDB counts the causing statement among its 15 levels. */
@@ -42,6 +43,7 @@ typedef struct Reach
 
 typedef struct Walk
 {
+	CmdType command; /* of the first change */
 	List *tables;
 	List *harmless; /* of Change: followed to their ends already */
 } Walk;
@@ -114,6 +116,14 @@ sets_index_source(const KlusterForeignKeyEntry *key, Change caused)
 	return caused.command == CMD_UPDATE && kluster_has_index_source(key->relid, key->columns, key->count);
 }
 
+/* The shard would copy the stand-in of a long value without its overflow. After a DELETE it only copies NULL. */
+static bool
+copies_stand_in(const Walk *walk, const KlusterForeignKeyEntry *key)
+{
+	return walk->command == CMD_UPDATE && key->on_update == FKCONSTR_ACTION_CASCADE &&
+		   kluster_any_overflows(key->relid, key->columns, key->count);
+}
+
 static bool
 is_harmless(const Walk *walk, Change change)
 {
@@ -148,7 +158,8 @@ leads_to_watcher(Walk *walk, Change change, int level)
 			kluster_is_compute_key(key->constraint))
 			continue;
 		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
-		if (is_noticed(caused) || sets_index_source(key, caused) || leads_to_watcher(walk, caused, level + 1))
+		if (is_noticed(caused) || sets_index_source(key, caused) || copies_stand_in(walk, key) ||
+			leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
 	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));
@@ -177,7 +188,7 @@ static const Reach *
 reach_of(Oid relid, CmdType command)
 {
 	Change change = {relid, command};
-	Walk walk = {0};
+	Walk walk = {.command = command};
 	MemoryContext caller;
 	Reach found = {.change = change};
 	Reach *kept;

@@ -23,6 +23,7 @@
 #include "base/elevation.h"
 #include "types/enum_label.h"
 #include "base/quote.h"
+#include "types/stand_in.h"
 #include "types/value.h"
 
 /* The type of the elements or bounds; InvalidOid if the type has none. */
@@ -299,22 +300,28 @@ append_time(StringInfo out, TimeADT time)
 }
 
 static void
-append_text(StringInfo out, KlusterForm form, Datum value)
+append_text(StringInfo out, const KlusterCodec *codec, Datum value,
+			void (*append)(StringInfo out, const KlusterString *string))
 {
 	struct varlena *text = PG_DETOAST_DATUM_PACKED(value);
-	const char *start = VARDATA_ANY(text);
-	Size length = VARSIZE_ANY_EXHDR(text);
+	KlusterString string = {VARDATA_ANY(text), VARSIZE_ANY_EXHDR(text), codec->mapped.form == KLUSTER_BYTES,
+							codec->longest};
 
-	if (form == KLUSTER_BYTES)
-		kluster_append_bytes(out, start, length);
-	else
-	{
-		while (form == KLUSTER_PADDED && length > 0 && start[length - 1] == ' ')
-			length--;
-		kluster_append_literal(out, start, length);
-	}
+	while (codec->mapped.form == KLUSTER_PADDED && string.length > 0 &&
+		   string.bytes[string.length - 1] == ' ')
+		string.length--;
+	append(out, &string);
 	if ((Pointer) text != DatumGetPointer(value))
 		pfree(text);
+}
+
+void
+kluster_append_overflow(StringInfo out, KlusterCodec *codec, Datum value)
+{
+	if (!kluster_is_string(codec->mapped.form) || codec->mapped.type == NAMEOID)
+		appendStringInfoString(out, "NULL");
+	else
+		append_text(out, codec, value, kluster_append_overflowing);
 }
 
 static void
@@ -385,11 +392,11 @@ kluster_append_value(StringInfo out, KlusterCodec *codec, Datum value)
 			if (codec->mapped.type == NAMEOID)
 				append_output(out, OutputFunctionCall(&codec->output, value));
 			else
-				append_text(out, codec->mapped.form, value);
+				append_text(out, codec, value, kluster_append_fitting);
 			return;
 		case KLUSTER_PADDED:
 		case KLUSTER_BYTES:
-			append_text(out, codec->mapped.form, value);
+			append_text(out, codec, value, kluster_append_fitting);
 			return;
 		case KLUSTER_LABEL:
 			append_output(out, kluster_inner_text(codec, value));

@@ -19,6 +19,7 @@ typedef struct KlusterCodec
 	FmgrInfo input;
 	Oid io_param;
 	Oid checked_as; /* the role that runs the input function; InvalidOid: the current one */
+	int longest;	/* longer values are written as stand-ins (stand_in.h); 0: none are */
 	/* For arrays only. */
 	struct KlusterCodec *element;
 	int16 element_length;
@@ -36,6 +37,9 @@ extern KlusterCodec *kluster_codec(Oid type, int32 typmod);
  * (infinite numbers and dates, times before the year 1 or after 9999).
  */
 extern void kluster_append_value(StringInfo out, KlusterCodec *codec, Datum value);
+
+/* For a codec with `longest`: appends the value if the function above appends a stand-in, and otherwise NULL. */
+extern void kluster_append_overflow(StringInfo out, KlusterCodec *codec, Datum value);
 
 /*
  * A codec for values that are only compared with stored ones. Also supports numeric and bpchar without a

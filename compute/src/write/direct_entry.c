@@ -7,8 +7,10 @@
 #include "optimizer/optimizer.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "base/quote.h"
+#include "table/keys/overflow.h"
 #include "write/direct_entry.h"
 #include "write/written_column.h"
 
@@ -77,6 +79,10 @@ kluster_has_fixed_entries(Relation relation, const Bitmapset *assigned, Expr **v
 {
 	ListCell *cell;
 
+	for (int number = -1; (number = bms_next_member(assigned, number)) >= 0;)
+		if (values[number - 1] == NULL &&
+			kluster_longest_value(RelationGetRelid(relation), (AttrNumber) number) > 0)
+			return false;
 	foreach(cell, kluster_index_columns_on(relation, assigned))
 		if (!is_fixed(lfirst(cell), values))
 			return false;

@@ -19,6 +19,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "table/keys/overflow.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "write/direct_entry.h"
@@ -262,7 +263,9 @@ deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, Lis
 		appendStringInfoString(&deparse->out->sql, " = ");
 		holes =
 			lappend_int(holes, kluster_is_value(deparse->own, value) ? list_length(deparse->out->holes) : -1);
+		deparse->out->longest = kluster_longest_value(RelationGetRelid(relation), number);
 		deparse_value(deparse, value, column_var(relation, table, number));
+		deparse->out->longest = 0;
 		kluster_end_assignment(&deparse->out->sql, written);
 	}
 	return holes;

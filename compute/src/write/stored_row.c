@@ -11,6 +11,7 @@
 #include "read/deparse.h"
 #include "read/own_changes.h"
 #include "remote/connection.h"
+#include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "write/stored_row.h"
 
@@ -37,8 +38,8 @@ begin_reader(const KlusterModify *modify)
 		if (column->attisdropped)
 			continue;
 		reader->codecs[i] = kluster_codec(column->atttypid, column->atttypmod);
-		kluster_append_identifier(&reader->select,
-								  kluster_column_name(RelationGetRelid(modify->relation), column->attnum));
+		kluster_append_whole_column(&reader->select, RelationGetRelid(modify->relation), column->attnum,
+									NULL);
 		appendStringInfoChar(&reader->select, ',');
 	}
 	/* A table can be without columns. */

@@ -6,6 +6,7 @@
 #include "utils/rel.h"
 
 #include "base/quote.h"
+#include "table/keys/overflow.h"
 #include "table/layer.h"
 #include "write/written_column.h"
 
@@ -20,8 +21,23 @@ own_column(Relation relation, AttrNumber number)
 	column->name = kluster_written_name(RelationGetRelid(relation), number);
 	column->attribute = number;
 	column->sources = bms_make_singleton(number);
-	column->codec = kluster_codec(attribute->atttypid, attribute->atttypmod);
+	column->codec = kluster_column_codec(RelationGetRelid(relation), number);
 	return column;
+}
+
+/* Adds the overflow of a column, if it has one. */
+static List *
+with_overflow(List *columns, const KlusterWrittenColumn *own, Relation relation)
+{
+	KlusterWrittenColumn *column;
+
+	if (own->codec->longest == 0)
+		return columns;
+	column = palloc0(sizeof(KlusterWrittenColumn));
+	column->name = kluster_overflow_name(RelationGetRelid(relation), own->attribute);
+	column->sources = own->sources;
+	column->codec = own->codec;
+	return lappend(columns, column);
 }
 
 static List *
@@ -51,13 +67,21 @@ kluster_inserted_columns(Relation relation, EState *estate)
 	for (AttrNumber number = 1; number <= RelationGetDescr(relation)->natts; number++)
 		if (!TupleDescAttr(RelationGetDescr(relation), number - 1)->attisdropped)
 			columns = lappend(columns, own_column(relation, number));
+	for (int i = 0, count = list_length(columns); i < count; i++)
+		columns = with_overflow(columns, list_nth(columns, i), relation);
 	return list_concat(columns, for_indexes(kluster_index_columns(relation), estate));
 }
 
 List *
 kluster_derived_columns(Relation relation, const Bitmapset *assigned, EState *estate)
 {
-	return assigned == NULL ? NIL : for_indexes(kluster_index_columns_on(relation, assigned), estate);
+	List *columns =
+		assigned == NULL ? NIL : for_indexes(kluster_index_columns_on(relation, assigned), estate);
+
+	for (int number = -1; (number = bms_next_member(assigned, number)) >= 0;)
+		if (kluster_longest_value(RelationGetRelid(relation), (AttrNumber) number) > 0)
+			columns = with_overflow(columns, own_column(relation, (AttrNumber) number), relation);
+	return columns;
 }
 
 List *
@@ -81,9 +105,13 @@ kluster_append_written(StringInfo out, const KlusterWrittenColumn *column, Tuple
 		kluster_append_index_entry(out, column->writer, row);
 		return;
 	}
-	value = slot_getattr(row, column->attribute, &is_null);
+	value =
+		slot_getattr(row, column->attribute != 0 ? column->attribute : bms_singleton_member(column->sources),
+					 &is_null);
 	if (is_null)
 		appendStringInfoString(out, "NULL");
+	else if (column->attribute == 0)
+		kluster_append_overflow(out, column->codec, value);
 	else
 		kluster_append_value(out, column->codec, value);
 }

@@ -2,7 +2,7 @@
  * written_column.h: which MySQL columns are written for some columns of a table, and with which literals.
  *
  * A column is stored under its own name or in its layer (layer.h). Derived columns are invisible, and are computed from other columns
- * of the row (index_column.h). Everything that writes rows asks here, so that none of them is left behind.
+ * of the row (index_column.h, overflow.h). Everything that writes rows asks here, so that none of them is left behind.
  */
 #ifndef KLUSTER_WRITTEN_COLUMN_H
 #define KLUSTER_WRITTEN_COLUMN_H
