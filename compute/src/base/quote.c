@@ -36,6 +36,16 @@ kluster_append_identifier(StringInfo out, const char *name)
 	append_doubling(out, name, strlen(name), '`');
 }
 
+char *
+kluster_identifier(const char *name)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	kluster_append_identifier(&text, name);
+	return text.data;
+}
+
 void
 kluster_append_literal(StringInfo out, const char *text, Size length)
 {

@@ -13,6 +13,9 @@
 /* Appends `name` as a MySQL identifier. */
 extern void kluster_append_identifier(StringInfo out, const char *name);
 
+/* The same as a new string. */
+extern char *kluster_identifier(const char *name);
+
 /* Appends text as a string literal. */
 extern void kluster_append_literal(StringInfo out, const char *text, Size length);
 

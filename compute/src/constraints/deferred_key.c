@@ -172,10 +172,11 @@ kluster_check_values(const KlusterKeyValues *values, EState *estate)
 void
 kluster_check_written_key(const KlusterWrittenKey *written)
 {
-	KlusterKeyCheck *check = kluster_make_written_check(written);
+	KlusterKeyCheck *check = kluster_conflict_key_check(written->check);
 	MemoryContext caller;
 
-	if (!kluster_is_deferred_now(written->key->constraint, written->key->deferred))
+	if (!written->key->deferrable ||
+		!kluster_is_deferred_now(written->key->constraint, written->key->deferred))
 	{
 		check->run(check);
 		return;
@@ -183,7 +184,7 @@ kluster_check_written_key(const KlusterWrittenKey *written)
 	if (!check->finds(check))
 		return;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	kluster_put_off(kluster_make_written_check(written));
+	kluster_put_off(kluster_copy_conflict_check(written->check));
 	MemoryContextSwitchTo(caller);
 }
 

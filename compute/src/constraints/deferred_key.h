@@ -6,7 +6,7 @@
  * it has written or deleted are kept, and checked before the commit (key_check.h).
  *
  * MySQL does not check deferrable primary keys and unique constraints. The written values are always checked after the
- * statement (unique_check.h). If there are duplicates and the key is deferred, they are checked again before the commit.
+ * statement (conflict_check.h). If there are duplicates and the key is deferred, they are checked again before the commit.
  */
 #ifndef KLUSTER_DEFERRED_KEY_H
 #define KLUSTER_DEFERRED_KEY_H

@@ -3,15 +3,100 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
+#include "access/transam.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "base/relation_facts.h"
 #include "constraints/reference.h"
 #include "read/snapshot_rows.h"
+#include "remote/transactions/commit_wait.h"
+#include "table/mirrors.h"
+#include "table/options.h"
+#include "table/table_shape.h"
+
+static bool
+compares_bytes(Oid collation)
+{
+	return !OidIsValid(collation) || get_collation_isdeterministic(collation);
+}
+
+bool
+kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced)
+{
+	KlusterType one;
+	KlusterType other;
+
+	return kluster_type_of(own->atttypid, own->atttypmod, &one) &&
+		   kluster_type_of(referenced->atttypid, referenced->atttypmod, &other) && one.form == other.form &&
+		   kluster_has_equality(&one) && one.form != KLUSTER_FLOAT && compares_bytes(own->attcollation) &&
+		   compares_bytes(referenced->attcollation);
+}
+
+static bool
+is_compared_by_shard(const KlusterForeignKeyEntry *key)
+{
+	Relation own = table_open(key->relid, AccessShareLock);
+	Relation referenced = table_open(key->referenced, AccessShareLock);
+	bool is = true;
+
+	for (int i = 0; i < key->count && is; i++)
+		is = key->between[i] < FirstGenbkiObjectId &&
+			 kluster_shard_compares(TupleDescAttr(RelationGetDescr(own), key->columns[i] - 1),
+									TupleDescAttr(RelationGetDescr(referenced),
+												  key->referenced_columns[i] - 1));
+	table_close(referenced, AccessShareLock);
+	table_close(own, AccessShareLock);
+	return is;
+}
+
+void
+kluster_await_referencing(const KlusterReference *reference)
+{
+	List *shards = NIL;
+	ListCell *cell;
+
+	if (is_compared_by_shard(reference->key))
+		return;
+	foreach(cell, find_all_inheritors(reference->key->relid, AccessShareLock, NULL))
+		if (kluster_is_managed(lfirst_oid(cell)))
+			shards =
+				list_append_unique_oid(shards, kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard));
+	foreach(cell, shards)
+		kluster_await_prepared(lfirst_oid(cell));
+}
+
+static Oid
+collation_of(Oid relid, AttrNumber column)
+{
+	Oid type;
+	int32 modifier;
+	Oid collation;
+
+	get_atttypetypmodcoll(relid, column, &type, &modifier, &collation);
+	return collation;
+}
+
+void
+kluster_append_key_collation(StringInfo out, const KlusterForeignKeyEntry *key, int position,
+							 bool between_columns)
+{
+	Oid own = collation_of(key->relid, key->columns[position]);
+	Oid referenced = collation_of(key->referenced, key->referenced_columns[position]);
+
+	if (OidIsValid(own) && OidIsValid(referenced) && own != referenced &&
+		(between_columns || !compares_bytes(referenced)))
+		appendStringInfo(out, " COLLATE %s",
+						 compares_bytes(referenced) ? "pg_catalog.\"C\""
+													: generate_collation_name(referenced));
+}
 
 KlusterReference *
 kluster_reference(Oid constraint, bool at_referenced)
@@ -71,11 +156,14 @@ kluster_append_referencing(StringInfo out, const KlusterReference *reference, co
 
 		appendStringInfoString(out, i == 0 ? " WHERE " : " AND ");
 		if (nulls != NULL && nulls[i])
+		{
 			appendStringInfo(out, "%s IS NULL", column);
-		else
-			generate_operator_clause(out, psprintf("$%d", i + 1), reference->types[i],
-									 reference->at_referenced ? key->between[i] : key->among_own[i], column,
-									 get_atttype(key->relid, key->columns[i]));
+			continue;
+		}
+		generate_operator_clause(out, psprintf("$%d", i + 1), reference->types[i],
+								 reference->at_referenced ? key->between[i] : key->among_own[i], column,
+								 get_atttype(key->relid, key->columns[i]));
+		kluster_append_key_collation(out, key, i, false);
 	}
 }
 

@@ -9,6 +9,7 @@
 
 #include "postgres.h"
 
+#include "catalog/pg_attribute.h"
 #include "executor/spi.h"
 #include "lib/stringinfo.h"
 
@@ -51,6 +52,19 @@ typedef struct KlusterKeyChange
 
 /* `constraint`: the entry that names the changed table. */
 extern KlusterReference *kluster_reference(Oid constraint, bool at_referenced);
+
+/* Can a shard compare the columns at both ends of a key? Then a search for their rows waits for those of other transactions. */
+extern bool kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced);
+
+/*
+ * Call it after referenced rows were changed, and before the rows that refer to them are searched. Where that search does not wait,
+ * this waits for transactions that have just released their locks on the referenced rows.
+ */
+extern void kluster_await_referencing(const KlusterReference *reference);
+
+/* After a comparison with a referencing column: COLLATE, if needed. The referenced column decides which values are equal. */
+extern void kluster_append_key_collation(StringInfo out, const KlusterForeignKeyEntry *key, int position,
+										 bool between_columns);
 
 /* All queries run between these two calls. Plans are valid until the second one. */
 extern void kluster_begin_reference_queries(void);

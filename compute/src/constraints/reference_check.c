@@ -256,17 +256,6 @@ kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 	put_off(check, row);
 }
 
-static Oid
-collation_of(Oid relid, AttrNumber column)
-{
-	Oid type;
-	int32 modifier;
-	Oid collation;
-
-	get_atttypetypmodcoll(relid, column, &type, &modifier, &collation);
-	return collation;
-}
-
 /* Leaves out the rows that have their referenced row. The owner of the referencing table runs the query. */
 static void
 append_without_referenced(StringInfo sql, const KlusterForeignKeyEntry *key)
@@ -286,9 +275,7 @@ append_without_referenced(StringInfo sql, const KlusterForeignKeyEntry *key)
 								 psprintf("t.%s",
 										  quote_identifier(get_attname(key->relid, key->columns[i], false))),
 								 get_atttype(key->relid, key->columns[i]));
-		/* All collations of foreign keys compare bytes. */
-		if (collation_of(key->referenced, referenced) != collation_of(key->relid, key->columns[i]))
-			appendStringInfoString(sql, " COLLATE pg_catalog.\"C\"");
+		kluster_append_key_collation(sql, key, i, true);
 	}
 	appendStringInfo(sql, " WHERE %s IS NULL", column);
 }

@@ -5,6 +5,9 @@
  * wait for rows that other transactions have changed. Assume that one transaction inserts a referencing row while another one
  * deletes the referenced row. Each has changed its own row before it searches the other row, so at least one of them waits
  * and then sees the result of the other one. If both wait, it is a deadlock (deadlock.h).
+ *
+ * Values that only the compute node can compare are searched without locks, and only the rows that match are locked. Then the lock on
+ * the referenced row decides, as in PostgreSQL.
  */
 #ifndef KLUSTER_REFERENCE_CHECK_H
 #define KLUSTER_REFERENCE_CHECK_H

@@ -39,6 +39,8 @@ typedef struct Log
 	Tuplestorestate *changes; /* NULL: none */
 	TupleTableSlot *slot;
 	uint64 count;
+	uint64 acted;	/* of these changes */
+	uint64 awaited; /* the same for kluster_await_referencing() */
 } Log;
 
 /* The logs of a statement, and of the actions that it causes. */
@@ -364,6 +366,11 @@ act(Statement *statement)
 		Log *log = list_nth(statement->to_act, i);
 		KlusterKeyChange change = next_change(log);
 
+		if (log->acted++ == log->awaited)
+		{
+			log->awaited = log->count;
+			kluster_await_referencing(log->reference);
+		}
 		statement->acting = log->reference;
 		statement->acting_in = GetCurrentSubTransactionId();
 		kluster_in_watched_action = kluster_in_watched_action || statement->has_unchecked;
@@ -388,7 +395,7 @@ check(Log *log)
 	}
 	tuplestore_end(log->changes);
 	log->changes = NULL;
-	log->count = 0;
+	log->count = log->acted = log->awaited = 0;
 }
 
 static bool

@@ -21,6 +21,7 @@
 
 #include "base/compat.h"
 #include "constraints/foreign_key_violation.h"
+#include "index/recent_digests.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/layer.h"
@@ -237,6 +238,16 @@ kluster_raise_duplicate(Relation relation, Relation index, const char *key)
 			 errtableconstraint(relation, RelationGetRelationName(index))));
 }
 
+static bool
+values_of_message(Relation relation, Relation index, const char *text, Datum *values, bool *nulls)
+{
+	if (kluster_enforcer(index) == KLUSTER_BY_DIGEST)
+		return kluster_find_digest(kluster_remote_key_name(index), text, values, nulls);
+	/* An earlier index with NULLS NOT DISTINCT or digests has other columns in MySQL. */
+	return !index->rd_index->indnullsnotdistinct && !kluster_has_digests(index) &&
+		   values_of_entry(relation, index, text, values);
+}
+
 /* The duplicate as "(a)=(1)"; NULL if it is not known, or the user may not see it. `row` can be NULL. */
 static char *
 duplicate_key(Relation relation, Relation index, TupleTableSlot *row, const char *message)
@@ -247,10 +258,7 @@ duplicate_key(Relation relation, Relation index, TupleTableSlot *row, const char
 
 	if (row != NULL)
 		kluster_values_for_error(index, row, values, nulls);
-	/* An index with NULLS NOT DISTINCT or digests has other columns in MySQL. */
-	else if (text == NULL || kluster_enforcer(index) == KLUSTER_BY_DIGEST ||
-			 index->rd_index->indnullsnotdistinct || kluster_has_digests(index) ||
-			 !values_of_entry(relation, index, text, values))
+	else if (text == NULL || !values_of_message(relation, index, text, values, nulls))
 		return NULL;
 	return BuildIndexValueDescription(index, values, nulls);
 }
@@ -392,18 +400,23 @@ kluster_raise_violation(Oid relid, TupleTableSlot *row, unsigned int code, const
 	table_close(relation, AccessShareLock);
 }
 
+void
+kluster_raise_duplicated(Relation relation, Relation index, const char *key)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_UNIQUE_VIOLATION),
+			 errmsg("could not create unique index \"%s\"", RelationGetRelationName(index)),
+			 key == NULL ? errdetail("Duplicate keys exist.") : errdetail("Key %s is duplicated.", key),
+			 errtableconstraint(relation, RelationGetRelationName(index))));
+}
+
 static void
 raise_unfit_index(Relation relation, const char *message)
 {
 	Relation index = violated_index(relation, message);
-	char *key = index == NULL ? NULL : duplicate_key(relation, index, NULL, message);
 
 	if (index != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNIQUE_VIOLATION),
-				 errmsg("could not create unique index \"%s\"", RelationGetRelationName(index)),
-				 key == NULL ? errdetail("Duplicate keys exist.") : errdetail("Key %s is duplicated.", key),
-				 errtableconstraint(relation, RelationGetRelationName(index))));
+		kluster_raise_duplicated(relation, index, duplicate_key(relation, index, NULL, message));
 }
 
 static void

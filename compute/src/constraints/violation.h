@@ -27,4 +27,7 @@ extern void kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *messag
 /* Raises PostgreSQL's error for rows with the same key. `key`: like "(a)=(1)"; NULL if it is not known. */
 pg_noreturn extern void kluster_raise_duplicate(Relation relation, Relation index, const char *key);
 
+/* The same for rows that were there before the index. */
+pg_noreturn extern void kluster_raise_duplicated(Relation relation, Relation index, const char *key);
+
 #endif

@@ -6,8 +6,6 @@
 #include "utils/rel.h"
 
 #include "constraints/deferred_key.h"
-#include "constraints/key_text.h"
-#include "constraints/unique_check.h"
 #include "constraints/written_keys.h"
 
 /* A statement keeps about this number of values in memory, unless it stores duplicates. */
@@ -18,24 +16,12 @@ begin(Relation relation, KlusterDeferrableKey *key)
 {
 	KlusterWrittenKey *written = palloc0(sizeof(KlusterWrittenKey));
 
-	written->relid = RelationGetRelid(relation);
 	written->key = key;
-	initStringInfo(&written->text);
-	if (key->excludes)
-	{
-		written->exclusion = kluster_begin_exclusion(written->relid, key->index);
-		return written;
-	}
-	written->codecs = palloc(sizeof(KlusterCodec *) * key->count);
-	for (int i = 0; i < key->count; i++)
-	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), key->columns[i] - 1);
-
-		written->codecs[i] = kluster_codec(column->atttypid, column->atttypmod);
-	}
+	written->check = kluster_begin_conflict_check(RelationGetRelid(relation), key->index);
 	return written;
 }
 
+/* An index on constants has no columns, and concerns every new row. */
 static bool
 has_any(const KlusterDeferrableKey *key, const AttrNumber *columns, int count)
 {
@@ -43,7 +29,7 @@ has_any(const KlusterDeferrableKey *key, const AttrNumber *columns, int count)
 		for (int k = 0; k < count; k++)
 			if (key->columns[i] == columns[k])
 				return true;
-	return false;
+	return key->count == 0;
 }
 
 List *
@@ -58,21 +44,6 @@ kluster_begin_written_keys(Relation relation, const AttrNumber *columns, int cou
 	return keys;
 }
 
-static void
-add_text(KlusterWrittenKey *written, TupleTableSlot *row)
-{
-	for (int i = 0; i < written->key->count; i++)
-	{
-		bool is_null;
-		Datum value = slot_getattr(row, written->key->columns[i], &is_null);
-
-		appendStringInfoChar(&written->text, i == 0 ? '(' : ',');
-		kluster_append_value(&written->text, written->codecs[i], value);
-	}
-	appendStringInfoChar(&written->text, ')');
-	appendStringInfoChar(&written->text, '\0');
-}
-
 void
 kluster_add_written_keys(const List *keys, TupleTableSlot *row)
 {
@@ -82,24 +53,8 @@ kluster_add_written_keys(const List *keys, TupleTableSlot *row)
 	{
 		KlusterWrittenKey *written = lfirst(cell);
 
-		if (written->exclusion != NULL)
-		{
-			written->count += kluster_add_excluding(written->exclusion, row) ? 1 : 0;
-			continue;
-		}
-		/* Rows with a NULL in the key are never equal. */
-		if (kluster_has_null(row, written->key->columns, written->key->count))
-			continue;
-		add_text(written, row);
-		written->count++;
+		written->count += kluster_add_conflicting(written->check, row) ? 1 : 0;
 	}
-}
-
-KlusterKeyCheck *
-kluster_make_written_check(const KlusterWrittenKey *written)
-{
-	return written->exclusion != NULL ? kluster_make_exclusion_check(written->exclusion)
-									  : kluster_make_unique_check(written);
 }
 
 bool
@@ -111,9 +66,8 @@ kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row)
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
 
-		if (written->exclusion != NULL &&
-			(arbiters == NIL || list_member_oid(arbiters, written->key->index)) &&
-			kluster_is_excluded(written->relid, written->key->index, row))
+		if ((arbiters == NIL || list_member_oid(arbiters, written->key->index)) &&
+			kluster_find_conflict(written->check, row, " FOR SHARE") != NULL)
 			return true;
 	}
 	return false;
@@ -124,9 +78,7 @@ clear(KlusterWrittenKey *written)
 {
 	written->count = 0;
 	written->has_duplicates = false;
-	resetStringInfo(&written->text);
-	if (written->exclusion != NULL)
-		kluster_clear_exclusion(written->exclusion);
+	kluster_clear_conflict_check(written->check);
 }
 
 bool
@@ -156,7 +108,7 @@ kluster_forget_unique_keys(const List *keys)
 
 		if (written->count == 0 || written->has_duplicates)
 			continue;
-		check = kluster_make_written_check(written);
+		check = kluster_conflict_key_check(written->check);
 		if (check->finds(check))
 			written->has_duplicates = true;
 		else

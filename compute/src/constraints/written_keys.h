@@ -1,6 +1,6 @@
 /*
- * written_keys.h: collects the values that a statement writes into the columns of deferrable keys and exclusion
- * constraints, and checks them at its end.
+ * written_keys.h: collects the values that a statement writes into the columns of constraints that the compute node
+ * checks (deferrable_key.h), and checks them at its end.
  */
 #ifndef KLUSTER_WRITTEN_KEYS_H
 #define KLUSTER_WRITTEN_KEYS_H
@@ -8,22 +8,16 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "lib/stringinfo.h"
 
+#include "constraints/conflict_check.h"
 #include "table/deferrable_key.h"
-#include "types/value.h"
-#include "constraints/exclusion_check.h"
-#include "constraints/key_check.h"
 
 /* The values that were written for one key. */
 typedef struct KlusterWrittenKey
 {
-	Oid relid;
 	KlusterDeferrableKey *key;
-	KlusterExclusion *exclusion; /* has the values of an exclusion constraint; otherwise NULL */
-	KlusterCodec **codecs;		 /* of its columns */
+	KlusterConflictCheck *check; /* has the values */
 	int count;
-	StringInfoData text; /* like that of KlusterKeyValues */
 	bool has_duplicates; /* were found before the end of the statement, which may still remove them */
 } KlusterWrittenKey;
 
@@ -42,11 +36,8 @@ extern bool kluster_has_many_written_keys(const List *keys);
 /* Forgets them. All rows must be stored. */
 extern void kluster_forget_unique_keys(const List *keys);
 
-/* The check of the values, in the current memory context. */
-extern KlusterKeyCheck *kluster_make_written_check(const KlusterWrittenKey *written);
-
 /*
- * For ON CONFLICT DO NOTHING: does an exclusion constraint forbid the new row? `arbiters`: the indexes of the constraints
+ * For ON CONFLICT DO NOTHING: does one of the constraints forbid the new row? `arbiters`: the indexes of the constraints
  * that count; NIL: all.
  */
 extern bool kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row);

@@ -6,13 +6,15 @@
 #include "executor/executor.h"
 
 #include "index/index_writer.h"
+#include "index/recent_digests.h"
 
 struct KlusterIndexWriter
 {
 	const KlusterIndexDefinition *definition;
 	KlusterIndexKind kind;
-	KlusterIndexCodec *codec; /* NULL: rows are not computed */
-	ExprContext *context;	  /* its own, because the caller's may be in use */
+	KlusterIndexCodec *codec;	   /* NULL: rows are not computed */
+	ExprContext *context;		   /* its own, because the caller's may be in use */
+	KlusterRecentDigests *digests; /* NULL for other kinds */
 	ExprState *predicate;
 	ExprState *values[INDEX_MAX_KEYS];
 };
@@ -26,6 +28,7 @@ kluster_begin_index_writer(const KlusterIndexColumn *column, EState *estate)
 	writer->definition = column->definition;
 	writer->kind = column->kind;
 	writer->codec = column->is_current ? kluster_index_codec(column->definition, column->kind) : NULL;
+	writer->digests = column->kind == KLUSTER_DIGEST ? kluster_begin_recent_digests(column) : NULL;
 	writer->context = CreateExprContext(estate);
 	writer->predicate = ExecPrepareQual(column->definition->predicate, estate);
 	for (int i = 0; i < column->definition->count; i++)
@@ -41,6 +44,7 @@ kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTabl
 	Datum values[INDEX_MAX_KEYS];
 	bool nulls[INDEX_MAX_KEYS];
 	bool is_in_index;
+	int start = out->len;
 
 	writer->context->ecxt_scantuple = row;
 	is_in_index = ExecQual(writer->predicate, writer->context);
@@ -50,5 +54,7 @@ kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTabl
 		appendStringInfoString(out, kluster_missing_entry(writer->kind));
 	else
 		kluster_append_entry(out, writer->codec, is_in_index ? values : NULL, nulls);
+	if (writer->digests != NULL && is_in_index)
+		kluster_note_digest(writer->digests, out->data + start, values, nulls);
 	ResetExprContext(writer->context);
 }

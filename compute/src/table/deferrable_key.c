@@ -13,8 +13,9 @@
 #include "utils/syscache.h"
 
 #include "base/index_parts.h"
+#include "index/index_definition.h"
 #include "table/deferrable_key.h"
-#include "table/exclusion.h"
+#include "table/keys/key_form.h"
 #include "table/table_shape.h"
 
 static bool
@@ -24,60 +25,30 @@ is_initially_deferred(Oid constraint)
 	bool deferred;
 
 	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "an index that the compute node checks has no constraint");
+		elog(ERROR, "a deferrable index has no constraint");
 	deferred = ((Form_pg_constraint) GETSTRUCT(tuple))->condeferred;
 	ReleaseSysCache(tuple);
 	return deferred;
 }
 
-static void
-read_columns(KlusterDeferrableKey *key, Form_pg_index form)
+static KlusterDeferrableKey *
+read_key(Relation index)
 {
-	key->count = form->indnkeyatts;
-	key->columns = palloc(sizeof(AttrNumber) * key->count);
-	memcpy(key->columns, form->indkey.values, sizeof(AttrNumber) * key->count);
-}
-
-static void
-read_excluding_columns(KlusterDeferrableKey *key)
-{
-	Relation index = index_open(key->index, AccessShareLock);
-	Bitmapset *used = kluster_columns_of_index(index);
+	KlusterDeferrableKey *key = palloc0(sizeof(KlusterDeferrableKey));
+	const Bitmapset *sources = kluster_index_definition(index)->sources;
 	int column = -1;
 
-	key->has_expressions = kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL;
-	index_close(index, AccessShareLock);
-	key->columns = palloc(sizeof(AttrNumber) * (bms_num_members(used) + 1));
-	while ((column = bms_next_member(used, column)) >= 0)
+	key->index = RelationGetRelid(index);
+	key->constraint = get_index_constraint(key->index);
+	key->name = pstrdup(RelationGetRelationName(index));
+	key->deferrable = !index->rd_index->indimmediate;
+	key->deferred = key->deferrable && is_initially_deferred(key->constraint);
+	key->excludes = index->rd_index->indisexclusion;
+	key->has_expressions = kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL ||
+						   index->rd_index->indnullsnotdistinct;
+	key->columns = palloc(sizeof(AttrNumber) * (bms_num_members(sources) + 1));
+	while ((column = bms_next_member(sources, column)) >= 0)
 		key->columns[key->count++] = (AttrNumber) column;
-}
-
-/* NULL if MySQL checks the index. */
-static KlusterDeferrableKey *
-read_key(Oid index)
-{
-	HeapTuple tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
-	KlusterDeferrableKey *key = NULL;
-	Form_pg_index form;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "there is no index %u", index);
-	form = (Form_pg_index) GETSTRUCT(tuple);
-	if (!form->indimmediate || form->indisexclusion)
-	{
-		key = palloc0(sizeof(KlusterDeferrableKey));
-		key->constraint = get_index_constraint(index);
-		key->index = index;
-		key->name = get_rel_name(index);
-		key->deferrable = !form->indimmediate;
-		key->excludes = form->indisexclusion;
-		if (key->excludes)
-			read_excluding_columns(key);
-		else
-			read_columns(key, form);
-		key->deferred = is_initially_deferred(key->constraint);
-	}
-	ReleaseSysCache(tuple);
 	return key;
 }
 
@@ -89,10 +60,11 @@ kluster_deferrable_keys(Relation relation)
 
 	foreach(cell, RelationGetIndexList(relation))
 	{
-		KlusterDeferrableKey *key = read_key(lfirst_oid(cell));
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		if (key != NULL)
-			keys = lappend(keys, key);
+		if (kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE)
+			keys = lappend(keys, read_key(index));
+		index_close(index, AccessShareLock);
 	}
 	return keys != NIL && kluster_is_managed(RelationGetRelid(relation)) ? keys : NIL;
 }

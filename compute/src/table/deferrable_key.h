@@ -2,8 +2,11 @@
  * deferrable_key.h: constraints that the compute node checks, because MySQL cannot.
  *
  * - Primary keys and unique constraints that are DEFERRABLE: PostgreSQL checks them at the end of a statement or at the
- *   commit, MySQL checks a unique key after each row. So MySQL has an ordinary index instead (constraints/unique_check.h).
- * - Exclusion constraints (constraints/exclusion_check.h).
+ *   commit, MySQL checks a unique key after each row. So MySQL has an ordinary index instead.
+ * - Unique indexes for whose equality there is no digest, as with a collation that is not deterministic.
+ * - Exclusion constraints.
+ *
+ * constraints/conflict_check.h checks them.
  */
 #ifndef KLUSTER_DEFERRABLE_KEY_H
 #define KLUSTER_DEFERRABLE_KEY_H
@@ -17,14 +20,14 @@
 
 typedef struct KlusterDeferrableKey
 {
-	Oid constraint;
+	Oid constraint; /* InvalidOid for a unique index without one */
 	Oid index;
-	char *name; /* of the index, also in MySQL */
+	char *name; /* of the index */
 	bool deferrable;
-	bool excludes;		  /* an exclusion constraint ... */
-	bool has_expressions; /* ... that does not only compare columns of all rows */
+	bool excludes;		  /* an exclusion constraint */
+	bool has_expressions; /* or a condition, or NULLS NOT DISTINCT */
 	int count;
-	AttrNumber *columns; /* of an exclusion constraint: also those in its expressions and its condition */
+	AttrNumber *columns; /* also those in its expressions and its condition */
 	bool deferred;		 /* unless SET CONSTRAINTS says otherwise */
 } KlusterDeferrableKey;
 

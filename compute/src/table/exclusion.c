@@ -3,12 +3,9 @@
  */
 #include "postgres.h"
 
-#include "access/sysattr.h"
-#include "optimizer/optimizer.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "base/index_parts.h"
 #include "table/exclusion.h"
 #include "types/type_map.h"
 
@@ -48,22 +45,4 @@ kluster_has_equal_columns(Relation index)
 		if (kluster_must_be_equal(index, i))
 			return true;
 	return false;
-}
-
-Bitmapset *
-kluster_columns_of_index(Relation index)
-{
-	Bitmapset *used = NULL;
-	Bitmapset *columns = NULL;
-	int column = -1;
-
-	pull_varattnos((Node *) kluster_index_expressions(index), 1, &used);
-	pull_varattnos((Node *) kluster_index_predicate(index), 1, &used);
-	while ((column = bms_next_member(used, column)) >= 0)
-		if (column + FirstLowInvalidHeapAttributeNumber > 0)
-			columns = bms_add_member(columns, column + FirstLowInvalidHeapAttributeNumber);
-	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (index->rd_index->indkey.values[i] != 0)
-			columns = bms_add_member(columns, index->rd_index->indkey.values[i]);
-	return columns;
 }

@@ -3,14 +3,13 @@
  *
  * Rows can only conflict if they are equal in the columns with the operator "=". If a shard can compare these columns,
  * it has an ordinary index on them, so that the check of a row needs to read and lock only the rows with its values
- * (constraints/exclusion_check.h). Otherwise it reads the whole table.
+ * (constraints/conflict_search.h).
  */
 #ifndef KLUSTER_EXCLUSION_H
 #define KLUSTER_EXCLUSION_H
 
 #include "postgres.h"
 
-#include "nodes/bitmapset.h"
 #include "utils/relcache.h"
 
 /* Is it a column of the exclusion constraint that must be equal for a conflict, and that a shard can compare? */
@@ -18,8 +17,5 @@ extern bool kluster_must_be_equal(Relation index, int position);
 
 /* Is there such a column? */
 extern bool kluster_has_equal_columns(Relation index);
-
-/* The numbers of the columns that the index uses, also in its expressions and its condition. */
-extern Bitmapset *kluster_columns_of_index(Relation index);
 
 #endif

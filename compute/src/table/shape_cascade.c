@@ -67,7 +67,8 @@ could_conflict(const KlusterForeignKey *key, const KlusterDeferrableKey *other)
 			both = bms_add_member(both, other->columns[i]);
 	if (both == NULL)
 		return false;
-	return other->excludes ? other->has_expressions || cascades : cascades && !bms_equal(both, changed);
+	return other->has_expressions ||
+		   (cascades && (other->excludes || !other->deferrable || !bms_equal(both, changed)));
 }
 
 /* A row with another value may belong to another partition, but the shard cannot move it. */

@@ -240,6 +240,7 @@ kluster_read_shape(Oid relid)
 	kluster_read_shape_keys(shape, relation);
 	kluster_read_foreign_keys(shape);
 	kluster_bound_key_columns(shape, RelationGetDescr(relation));
+	kluster_refit_key_columns(shape, relation);
 	relation_close(relation, NoLock);
 	check_shape(shape);
 	kluster_check_names(shape);

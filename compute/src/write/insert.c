@@ -14,6 +14,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "table/keys/key_form.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "read/deparse.h"
@@ -79,12 +80,24 @@ conflicts_with(List *arbiters)
 	return conflicts;
 }
 
-/* Can the row with which another one conflicts be found by this index (arbiter.h)? A search finds no NULL. */
+/* Is it a unique index for which MySQL finds duplicates? */
+static bool
+is_key_at_shard(Oid oid)
+{
+	Relation index = index_open(oid, AccessShareLock);
+	KlusterEnforcer enforcer = kluster_enforcer(index);
+
+	index_close(index, AccessShareLock);
+	return enforcer == KLUSTER_BY_SHARD_KEY || enforcer == KLUSTER_BY_DIGEST;
+}
+
+/* Can the row with which another one conflicts be found by this index (arbiter.h)? In an earlier one, a search finds no NULL. */
 static bool
 is_searchable(Oid arbiter)
 {
 	Relation index = index_open(arbiter, AccessShareLock);
-	bool searchable = index->rd_index->indisunique && !index->rd_index->indnullsnotdistinct;
+	bool searchable = index->rd_index->indisunique &&
+					  !(index->rd_index->indnullsnotdistinct && kluster_is_earlier_index(arbiter));
 
 	index_close(index, AccessShareLock);
 	return searchable;
@@ -97,7 +110,8 @@ check_arbiter(Oid arbiter)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("ON CONFLICT DO UPDATE is not supported with the NULLS NOT DISTINCT index \"%s\"",
-						get_rel_name(arbiter))));
+						get_rel_name(arbiter)),
+				 errhint("An earlier version has created the index. Run REINDEX INDEX for it.")));
 }
 
 /* `arbiters`: NIL for all keys. */
@@ -128,15 +142,10 @@ prepare_searches(KlusterModify *modify, const List *arbiters)
 	ListCell *cell;
 
 	foreach(cell, arbiters == NIL ? NIL : RelationGetIndexList(modify->relation))
-	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-
 		has_others =
-			has_others || (index->rd_index->indisunique && !list_member_oid(arbiters, lfirst_oid(cell)));
-		index_close(index, AccessShareLock);
-	}
+			has_others || (!list_member_oid(arbiters, lfirst_oid(cell)) && is_key_at_shard(lfirst_oid(cell)));
 	foreach(cell, has_others ? arbiters : NIL)
-		if (is_searchable(lfirst_oid(cell)))
+		if (is_key_at_shard(lfirst_oid(cell)) && is_searchable(lfirst_oid(cell)))
 			modify->searched = lappend(modify->searched, kluster_begin_arbiter(modify, lfirst_oid(cell)));
 }
 
@@ -148,13 +157,8 @@ prepare_conditions(KlusterModify *modify, List *arbiters)
 	ListCell *cell;
 
 	foreach(cell, arbiters != NIL ? arbiters : RelationGetIndexList(modify->relation))
-	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-
-		if (index->rd_index->indisunique)
+		if (is_key_at_shard(lfirst_oid(cell)))
 			unique = lappend_oid(unique, lfirst_oid(cell));
-		index_close(index, AccessShareLock);
-	}
 	foreach(cell, unique)
 		if (!is_searchable(lfirst_oid(cell)))
 			return;
@@ -497,7 +501,7 @@ is_full(KlusterModify *modify)
 	return modify->rows >= kluster_batch_size || modify->statement.len >= STATEMENT_BYTES;
 }
 
-/* Does an exclusion constraint forbid the row, so that ON CONFLICT DO NOTHING skips it? */
+/* Does a constraint of the compute node forbid the row, so that ON CONFLICT DO NOTHING skips it? */
 static bool
 is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 {

@@ -223,6 +223,9 @@ static TupleTableSlot *
 stored_as_new(KlusterModify *modify, ResultRelInfo *target, bool has_key, TupleTableSlot *proposed)
 {
 	kluster_capture_insert(modify, target, proposed);
+	/* The row has its identity only now. */
+	if (modify->upsert->arbiter->check != NULL)
+		has_key = kluster_make_key(modify, modify->upsert->arbiter, proposed);
 	if (has_key)
 		(void) kluster_note(modify->upsert->touched, modify->upsert->arbiter->key.data,
 							modify->upsert->arbiter->key.len);

@@ -89,8 +89,8 @@ part_text(Oid index, int position)
 												   Int32GetDatum(position + 1), BoolGetDatum(false)));
 }
 
-static char *
-operator_text(Oid operator)
+char *
+kluster_operator_text(Oid operator)
 {
 	HeapTuple tuple = SearchSysCache1(OPEROID, ObjectIdGetDatum(operator));
 	Form_pg_operator form = (Form_pg_operator) GETSTRUCT(tuple);
@@ -101,8 +101,8 @@ operator_text(Oid operator)
 	return text;
 }
 
-static char *
-collation_text(Oid collation)
+char *
+kluster_collation_text(Oid collation)
 {
 	return OidIsValid(collation) ? psprintf(" COLLATE %s", generate_collation_name(collation)) : "";
 }
@@ -118,32 +118,39 @@ condition_text(Relation index)
 															 ObjectIdGetDatum(index->rd_index->indrelid)));
 }
 
+char *
+kluster_numbered_rows_text(Relation index)
+{
+	StringInfoData rows;
+
+	initStringInfo(&rows);
+	appendStringInfoString(&rows, "WITH numbered AS (SELECT row_number() OVER () AS n, r.* FROM (SELECT ");
+	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+		appendStringInfo(&rows, "%s%s AS v%d", i == 0 ? "" : ", ", part_text(RelationGetRelid(index), i), i);
+	appendStringInfo(&rows, " FROM ONLY %s WHERE %s", kluster_quoted_name(index->rd_index->indrelid),
+					 condition_text(index));
+	return rows.data;
+}
+
 /* Numbers the rows, and compares each with all later ones. */
 void
 kluster_check_exclusion(Oid relid, Oid index_oid)
 {
 	Relation relation = table_open(relid, AccessShareLock);
 	Relation index = index_open(index_oid, AccessShareLock);
-	StringInfoData rows;
 	StringInfoData search;
 	Oid *operators;
 	Oid *functions;
 	uint16 *strategies;
 
 	RelationGetExclusionInfo(index, &operators, &functions, &strategies);
-	initStringInfo(&rows);
 	initStringInfo(&search);
-	appendStringInfoString(&rows, "WITH numbered AS (SELECT row_number() OVER () AS n, r.* FROM (SELECT ");
 	appendStringInfoString(&search, ") r) SELECT 1 FROM numbered a JOIN numbered b ON a.n < b.n");
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-	{
-		appendStringInfo(&rows, "%s%s AS v%d", i == 0 ? "" : ", ", part_text(index_oid, i), i);
-		appendStringInfo(&search, " AND a.v%d %s b.v%d%s", i, operator_text(operators[i]), i,
-						 collation_text(index->rd_indcollation[i]));
-	}
-	appendStringInfo(&rows, " FROM ONLY %s WHERE %s", kluster_quoted_name(relid), condition_text(index));
+		appendStringInfo(&search, " AND a.v%d %s b.v%d%s", i, kluster_operator_text(operators[i]), i,
+						 kluster_collation_text(index->rd_indcollation[i]));
 	appendStringInfoString(&search, " LIMIT 1");
-	if (kluster_finds_rows(relid, rows.data, search.data))
+	if (kluster_finds_rows(relid, kluster_numbered_rows_text(index), search.data))
 		ereport(ERROR,
 				(errcode(ERRCODE_EXCLUSION_VIOLATION),
 				 errmsg("could not create exclusion constraint \"%s\"", RelationGetRelationName(index)),

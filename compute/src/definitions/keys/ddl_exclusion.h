@@ -18,4 +18,13 @@ extern IndexStmt *kluster_index_for_exclusion(const Constraint *constraint);
 /* Checks the rows that are there already. */
 extern void kluster_check_exclusion(Oid relid, Oid index);
 
+/* The beginning of a query, which ") r)" continues. `numbered` has the rows of the index: their number n, and the values v0, v1, … */
+extern char *kluster_numbered_rows_text(Relation index);
+
+/* "OPERATOR(schema.name)" */
+extern char *kluster_operator_text(Oid operator);
+
+/* " COLLATE name"; "" for InvalidOid. */
+extern char *kluster_collation_text(Oid collation);
+
 #endif

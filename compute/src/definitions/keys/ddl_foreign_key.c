@@ -26,7 +26,9 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "constraints/reference.h"
 #include "definitions/keys/ddl_foreign_key.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "table/foreign_key_entry.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
@@ -322,38 +324,26 @@ remote_type(Form_pg_attribute column, KlusterForm *form)
 	return out.data;
 }
 
-static bool
-compares_bytes(Form_pg_attribute column)
-{
-	return !OidIsValid(column->attcollation) || get_collation_isdeterministic(column->attcollation);
-}
-
-/*
- * Checks that a shard can find rows by these columns, which the compute node needs too: it could not lock a row that another
- * transaction has not committed. Returns whether InnoDB accepts the types in a foreign key, where only the lengths of text and
- * bytes may differ.
- */
+/* Returns whether InnoDB accepts the types in a foreign key, where only the lengths of text and bytes may differ. */
 static bool
 check_types(const Making *making, int i)
 {
 	Form_pg_attribute own = own_column(making, i);
 	Form_pg_attribute other = referenced_column(making, i);
-	KlusterForm own_form;
-	KlusterForm other_form;
-	char *own_type = remote_type(own, &own_form);
-	char *other_type = remote_type(other, &other_form);
-	bool has_length = own_form == KLUSTER_TEXT || own_form == KLUSTER_BYTES || own_form == KLUSTER_PADDED;
+	KlusterForm form;
+	char *other_type = remote_type(other, &form);
+	char *own_type = remote_type(own, &form);
 
-	if (own_form != other_form)
-		refuse(making, psprintf("columns \"%s\" and \"%s\" have different types in a shard: %s and %s",
-								NameStr(own->attname), NameStr(other->attname), own_type, other_type));
-	if (own_form == KLUSTER_OPAQUE || own_form == KLUSTER_ARRAY || own_form == KLUSTER_FLOAT)
-		refuse(making,
-			   psprintf("column \"%s\" is of type %s", NameStr(own->attname), format_type_be(own->atttypid)));
-	if (!compares_bytes(own) || !compares_bytes(other))
-		refuse(making,
-			   psprintf("column \"%s\" has a collation that is not deterministic", NameStr(own->attname)));
-	return has_length || strcmp(own_type, other_type) == 0;
+	if (kluster_shard_compares(own, other))
+		return form == KLUSTER_TEXT || form == KLUSTER_BYTES || form == KLUSTER_PADDED ||
+			   strcmp(own_type, other_type) == 0;
+	if (!kluster_replaying() && !kluster_may_add_columns())
+		refuse(
+			making,
+			psprintf(
+				"shards cannot compare columns \"%s\" and \"%s\", and a compute node has an extension before 1.4",
+				NameStr(own->attname), NameStr(other->attname)));
+	return false;
 }
 
 /* Within one table MySQL has no columns that refer to themselves, and treats actions ON UPDATE like RESTRICT. */

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
 #include "commands/trigger.h"
@@ -20,6 +21,7 @@
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/compute_key.h"
+#include "table/keys/key_form.h"
 #include "table/shape_cascade.h"
 #include "table/shape_foreign_key.h"
 #include "table/table_shape.h"
@@ -85,6 +87,28 @@ kluster_would_delay(Oid constraint)
 	return kluster_is_decided(decision);
 }
 
+bool
+kluster_lacks_room(Relation relation, Oid constraint)
+{
+	char *decision = psprintf("no room for %s of %s", get_constraint_name(constraint),
+							  kluster_quoted_name(RelationGetRelid(relation)));
+
+	if (!kluster_replaying() && !is_partitioned(relation) &&
+		!kluster_has_room_for_foreign_key(relation, constraint) && kluster_may_add_columns())
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
+}
+
+bool
+kluster_is_shard_key(Oid oid)
+{
+	Relation index = index_open(oid, AccessShareLock);
+	bool is = kluster_enforcer(index) == KLUSTER_BY_SHARD_KEY;
+
+	index_close(index, AccessShareLock);
+	return is;
+}
+
 void
 kluster_take_over_key(Oid constraint)
 {
@@ -131,7 +155,7 @@ kluster_review_keys(Oid relid)
 		if (!kluster_is_sharded(key->referenced))
 			continue;
 		/* A row that moves to another partition would look like a deleted one to the shard. */
-		if (get_rel_relispartition(key->referenced) ||
+		if (get_rel_relispartition(key->referenced) || !kluster_is_shard_key(key->index) ||
 			(key->relid == relid && (hides_changes(key) || kluster_could_break_rules(key))))
 			kluster_take_over_key(key->constraint);
 	}

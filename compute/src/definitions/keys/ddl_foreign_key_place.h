@@ -26,6 +26,12 @@ extern bool kluster_are_on_one_shard(Relation relation, Relation referenced);
 /* Is it a new key that is NOT VALID, for which the shard would have to read a large table nevertheless, to build an index? */
 extern bool kluster_would_delay(Oid constraint);
 
+/* Is it a new key whose columns do not fit into an index of the shard? */
+extern bool kluster_lacks_room(Relation relation, Oid constraint);
+
+/* Has the shard a unique key on the columns of this index, to which its foreign keys can refer? */
+extern bool kluster_is_shard_key(Oid index);
+
 /* Lets the compute nodes enforce a key from now on, also for all partitions, and reviews both tables. */
 extern void kluster_take_over_key(Oid constraint);
 

@@ -34,23 +34,29 @@
 static uint64
 read_rows(Oid relid, const char *select, const char *rest)
 {
-	return kluster_read_as_owner(relid, psprintf("SELECT %s FROM ONLY %s %s", select,
-												 kluster_quoted_name(relid), rest));
+	return kluster_read_as_owner(
+		relid, psprintf("SELECT %s FROM ONLY %s %s", select, kluster_quoted_name(relid), rest), NULL);
 }
 
 bool
 kluster_finds_rows(Oid relid, const char *locked, const char *rest)
+{
+	return kluster_find_row(relid, locked, rest, NULL);
+}
+
+bool
+kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row)
 {
 	KlusterTableShape *place = kluster_read_place(relid);
 	volatile bool found = false;
 
 	/* MySQL would wait for this transaction itself, so the rows are locked by the query instead. */
 	if (kluster_is_shard_in_use(place))
-		return kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest)) > 0;
+		return kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), row) > 0;
 	PG_TRY();
 	{
 		kluster_lock_writers_out(place);
-		found = kluster_read_as_owner(relid, psprintf("%s%s", locked, rest)) > 0;
+		found = kluster_read_as_owner(relid, psprintf("%s%s", locked, rest), row) > 0;
 	}
 	PG_FINALLY();
 	{

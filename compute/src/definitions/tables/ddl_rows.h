@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+#include "executor/tuptable.h"
 #include "nodes/pg_list.h"
 
 /* What was known of the rows of one table before a statement. */
@@ -27,6 +28,9 @@ typedef struct KlusterKnown
  * Nobody can change the rows until their locks or other checks protect them.
  */
 extern bool kluster_finds_rows(Oid relid, const char *locked, const char *rest);
+
+/* The same, and stores the first row in a slot for heap tuples. */
+extern bool kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row);
 
 /* Is the condition false for any row? Not for partitioned tables themselves. */
 extern bool kluster_violates(Oid relid, const char *condition);

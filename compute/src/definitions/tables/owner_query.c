@@ -33,7 +33,7 @@ kluster_become_owner(Oid relid)
 }
 
 static uint64
-run(Oid relid, const char *sql)
+run(Oid relid, const char *sql, TupleTableSlot *row)
 {
 	SPIPlanPtr plan;
 	uint64 found;
@@ -48,6 +48,8 @@ run(Oid relid, const char *sql)
 	if (plan == NULL || SPI_execute_plan(plan, NULL, NULL, false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "cannot execute: %s", sql);
 	found = SPI_processed;
+	if (found > 0 && row != NULL)
+		ExecStoreHeapTuple(SPI_copytuple(SPI_tuptable->vals[0]), row, true);
 	SPI_finish();
 	SetUserIdAndSecContext(user, context);
 	PopActiveSnapshot();
@@ -55,7 +57,7 @@ run(Oid relid, const char *sql)
 }
 
 uint64
-kluster_read_as_owner(Oid relid, const char *sql)
+kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
 {
 	int settings = NewGUCNestLevel();
 	uint64 found;
@@ -63,7 +65,7 @@ kluster_read_as_owner(Oid relid, const char *sql)
 	/* With constraint exclusion, PostgreSQL would not search for rows that violate the new constraint. */
 	(void) set_config_option("constraint_exclusion", "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
 							 0, false);
-	found = run(relid, sql);
+	found = run(relid, sql, row);
 	AtEOXact_GUC(true, settings);
 	return found;
 }

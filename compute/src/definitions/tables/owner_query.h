@@ -6,8 +6,10 @@
 
 #include "postgres.h"
 
-/* Executes a SELECT on the table. Returns 1 if there is a row, otherwise 0. */
-extern uint64 kluster_read_as_owner(Oid relid, const char *sql);
+#include "executor/tuptable.h"
+
+/* Executes a SELECT on the table. Returns 1 if there is a row, otherwise 0. `row` gets it, unless it is NULL. */
+extern uint64 kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row);
 
 /* Continues with the role for such a query. Restore the former one with SetUserIdAndSecContext(). */
 extern void kluster_become_owner(Oid relid);

@@ -128,16 +128,6 @@ read_sources(KlusterKeyShape *key, Relation index)
 		key->sources[key->source_count++] = (AttrNumber) (column + FirstLowInvalidHeapAttributeNumber);
 }
 
-static char *
-quoted(const char *name)
-{
-	StringInfoData text;
-
-	initStringInfo(&text);
-	kluster_append_identifier(&text, name);
-	return text.data;
-}
-
 /* In MySQL, NULLs are always distinct. So they are replaced by a value, together with the information that they were NULL. */
 static void
 add_with_nulls(KlusterKeyShape *key, const KlusterColumnShape *column, char *part, bool descending)
@@ -148,7 +138,7 @@ add_with_nulls(KlusterKeyShape *key, const KlusterColumnShape *column, char *par
 
 	kluster_add_key_part(key, 0, psprintf("COALESCE(%s, %s)", part, value == NULL ? "''" : value),
 						 descending);
-	kluster_add_key_part(key, 0, psprintf("%s IS NULL", quoted(column->name)), descending);
+	kluster_add_key_part(key, 0, psprintf("%s IS NULL", kluster_identifier(column->name)), descending);
 }
 
 /* The check of a deferrable key compares complete values. */
@@ -162,7 +152,7 @@ digest_of(Relation index, const KlusterColumnShape *column)
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("constraint \"%s\" cannot be DEFERRABLE, because shards store column \"%s\" as text",
 						RelationGetRelationName(index), column->name)));
-	return kluster_text_key(&type, quoted(column->name));
+	return kluster_text_key(&type, kluster_identifier(column->name));
 }
 
 static void
@@ -185,7 +175,8 @@ read_parts(const KlusterTableShape *shape, KlusterKeyShape *key, Relation index)
 			expressions = list_delete_first(expressions);
 		}
 		else if (form->indnullsnotdistinct)
-			add_with_nulls(key, column, digest != NULL ? digest : quoted(column->name), descending);
+			add_with_nulls(key, column, digest != NULL ? digest : kluster_identifier(column->name),
+						   descending);
 		else if (digest != NULL)
 			kluster_add_key_part(key, 0, digest, descending);
 		else

@@ -91,14 +91,18 @@ kluster_has_complete_key(Relation index)
 KlusterEnforcer
 kluster_enforcer(Relation index)
 {
+	const KlusterIndexColumn *digest;
+
 	if (index->rd_index->indisexclusion || !index->rd_index->indimmediate)
 		return KLUSTER_BY_COMPUTE_NODE;
 	if (!index->rd_index->indisunique)
 		return KLUSTER_BY_NOBODY;
 	if (kluster_is_earlier_index(RelationGetRelid(index)))
 		return KLUSTER_BY_SHARD_KEY;
-	if (kluster_index_column(index, KLUSTER_DIGEST) != NULL)
-		return KLUSTER_BY_DIGEST;
+	/* Rows get no digest while it is not current. */
+	digest = kluster_index_column(index, KLUSTER_DIGEST);
+	if (digest != NULL)
+		return digest->is_current ? KLUSTER_BY_DIGEST : KLUSTER_BY_COMPUTE_NODE;
 	return could_be_complete(index) ? KLUSTER_BY_SHARD_KEY : KLUSTER_BY_COMPUTE_NODE;
 }
 
@@ -168,12 +172,35 @@ has_room(Relation table, Relation index)
 {
 	KlusterTableShape *after = supposed_shape(table, index, true);
 
-	/* A rewrite removes the layers. */
-	for (int i = 0; i < after->column_count; i++)
-		after->columns[i].has_layer = false;
-	return kluster_columns_fit(after, index->rd_index->indkey.values, index->rd_index->indnkeyatts) &&
+	return kluster_keys_fit(after) &&
 		   has_good_lengths(supposed_shape(table, index, false), after,
 							index->rd_index->indisprimary ? LEAST_PRIMARY_BYTES : LEAST_BYTES);
+}
+
+/* `except`: a foreign key that is left out. */
+static KlusterTableShape *
+linked_shape(Relation table, Oid except)
+{
+	KlusterTableShape *shape = kluster_read_columns(table);
+	int count = 0;
+
+	kluster_read_shape_keys(shape, table);
+	kluster_read_foreign_keys(shape);
+	for (int i = 0; i < shape->foreign_key_count; i++)
+		if (shape->foreign_keys[i].constraint != except)
+			shape->foreign_keys[count++] = shape->foreign_keys[i];
+	shape->foreign_key_count = count;
+	kluster_bound_key_columns(shape, RelationGetDescr(table));
+	return shape;
+}
+
+bool
+kluster_has_room_for_foreign_key(Relation table, Oid constraint)
+{
+	KlusterTableShape *after = linked_shape(table, InvalidOid);
+
+	return kluster_keys_fit(after) &&
+		   has_good_lengths(linked_shape(table, constraint), after, LEAST_PRIMARY_BYTES);
 }
 
 /* Another primary key copies the table anyway. */

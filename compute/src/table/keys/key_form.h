@@ -33,4 +33,7 @@ extern bool kluster_is_exact_part(Relation index, int position);
  */
 extern List *kluster_wanted_kinds(Relation index, const KlusterTableShape *stored, bool is_large);
 
+/* Can the shard have an index for this new foreign key? */
+extern bool kluster_has_room_for_foreign_key(Relation table, Oid constraint);
+
 #endif

@@ -71,6 +71,33 @@ kluster_columns_fit(const KlusterTableShape *shape, const AttrNumber *columns, i
 	return count <= KLUSTER_KEY_PARTS && bytes_of(shape, columns, count, INT_MAX) <= KEY_BYTES;
 }
 
+static bool
+fits_without_layers(const KlusterTableShape *shape, const AttrNumber *columns, int count)
+{
+	int64 sum = 0;
+
+	for (int i = 0; i < count; i++)
+		sum += kluster_type_bytes(kluster_shape_column(shape, columns[i])->type);
+	return count <= KLUSTER_KEY_PARTS && sum <= KEY_BYTES;
+}
+
+bool
+kluster_keys_fit(const KlusterTableShape *shape)
+{
+	for (int i = 0; i < shape->key_count; i++)
+	{
+		const KlusterKeyShape *key = &shape->keys[i];
+
+		if (key->unique && !kluster_is_computed_key(key) &&
+			!fits_without_layers(shape, key->columns, key->column_count))
+			return false;
+	}
+	for (int i = 0; i < shape->foreign_key_count; i++)
+		if (!fits_without_layers(shape, shape->foreign_keys[i].columns, shape->foreign_keys[i].column_count))
+			return false;
+	return true;
+}
+
 void
 kluster_fit_key(const KlusterTableShape *shape, KlusterKeyShape *key, bool wants_all)
 {

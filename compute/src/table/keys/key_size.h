@@ -17,6 +17,9 @@ extern int kluster_type_bytes(const char *type);
 /* Can an index have the complete values of these columns? */
 extern bool kluster_columns_fit(const KlusterTableShape *shape, const AttrNumber *columns, int count);
 
+/* Do all unique keys and foreign keys fit, when the columns have no layers? */
+extern bool kluster_keys_fit(const KlusterTableShape *shape);
+
 /*
  * Makes an index that is not unique fit, by fewer columns and by prefixes. Call it before columns are bounded, so that the result
  * does not depend on other keys. `wants_all`: complete values if they fit, because queries need their order.

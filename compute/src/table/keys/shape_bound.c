@@ -3,6 +3,10 @@
  */
 #include "postgres.h"
 
+#include "utils/rel.h"
+
+#include "index/index_column.h"
+#include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
 
 /* Limits of MySQL: bytes of an InnoDB key, bytes per character. */
@@ -110,6 +114,60 @@ kluster_bound_key_columns(KlusterTableShape *shape, TupleDesc descriptor)
 	for (int k = 0; k < shape->key_count; k++)
 		if (shape->keys[k].unique && kluster_is_computed_key(&shape->keys[k]))
 			shorten_columns(shape, descriptor, &shape->keys[k]);
+}
+
+/* Shortens the columns without a length of their own to an equal share of the key. */
+static void
+share_equally(KlusterTableShape *shape, TupleDesc descriptor, const AttrNumber *columns, int count)
+{
+	List *unbounded = NIL;
+	int rest = KEY_BYTES;
+	ListCell *cell;
+
+	for (int i = 0; i < count; i++)
+	{
+		const char *type = kluster_remote_type(TupleDescAttr(descriptor, columns[i] - 1), 0);
+
+		if (is_unbounded(type))
+			unbounded = lappend_int(unbounded, columns[i]);
+		else
+			rest -= kluster_type_bytes(type);
+	}
+	foreach(cell, rest > 0 ? unbounded : NIL)
+	{
+		KlusterColumnShape *column =
+			unconstify(KlusterColumnShape *, kluster_shape_column(shape, (AttrNumber) lfirst_int(cell)));
+		int share = rest / list_length(unbounded);
+
+		if (kluster_type_bytes(column->type) > share)
+			column->type = kluster_remote_type(TupleDescAttr(descriptor, column->number - 1), share);
+	}
+}
+
+static bool
+has_only_earlier_indexes(Relation relation)
+{
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(relation))
+		if (!kluster_is_earlier_index(lfirst_oid(cell)))
+			return false;
+	return true;
+}
+
+/* The first key of a column decides its length. After that one was dropped, the next one may leave no room for a third. */
+void
+kluster_refit_key_columns(KlusterTableShape *shape, Relation relation)
+{
+	if (kluster_keys_fit(shape) || has_only_earlier_indexes(relation))
+		return;
+	for (int k = 0; k < shape->key_count; k++)
+		if (shape->keys[k].unique && !kluster_is_computed_key(&shape->keys[k]))
+			share_equally(shape, RelationGetDescr(relation), shape->keys[k].columns,
+						  shape->keys[k].column_count);
+	for (int k = 0; k < shape->foreign_key_count; k++)
+		share_equally(shape, RelationGetDescr(relation), shape->foreign_keys[k].columns,
+					  shape->foreign_keys[k].column_count);
 }
 
 static void

@@ -32,6 +32,9 @@ extern KlusterTableShape *kluster_read_columns(Relation relation);
 /* Call it when the shape has its keys and its foreign keys. */
 extern void kluster_bound_key_columns(KlusterTableShape *shape, TupleDesc descriptor);
 
+/* Then shortens columns, if that is needed for all keys to fit. */
+extern void kluster_refit_key_columns(KlusterTableShape *shape, Relation relation);
+
 /* Raises an error for a column that MySQL cannot have in one of its keys. */
 extern void kluster_check_key_columns(const KlusterTableShape *shape);
 

@@ -1,0 +1,467 @@
+/*
+ * conflict_check.c: checks unique indexes and exclusion constraints after rows were written.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/nbtree.h"
+#include "access/table.h"
+#include "catalog/dependency.h"
+#include "catalog/index.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "constraints/conflict_check.h"
+#include "constraints/conflict_search.h"
+#include "constraints/violation.h"
+#include "index/index_values.h"
+#include "read/snapshot_rows.h"
+#include "remote/transactions/isolation.h"
+
+/* A column or expression of the index. */
+typedef struct Part
+{
+	FmgrInfo function; /* of the excluding operator, or the comparison of a unique index */
+	Oid collation;
+	FmgrInfo output;
+} Part;
+
+struct KlusterConflictCheck
+{
+	KlusterKeyCheck check; /* first, so that it is found from there */
+	Oid relid;
+	Oid index;
+	IndexInfo *info;
+	EState *estate;
+	TupleDesc type;
+	Part *parts;
+	KlusterConflictSearch *search;
+	MemoryContext kept;
+	List *rows; /* HeapTuples of `type` */
+};
+
+/* What a search has found for a written row. */
+typedef struct Outcome
+{
+	int conflicts; /* stored rows that it conflicts with, also itself */
+	bool conflicts_with_itself;
+	bool is_there;	 /* is one of the stored rows */
+	HeapTuple other; /* for an exclusion constraint: the values of another row that it excludes */
+} Outcome;
+
+/* The written rows of one search. */
+typedef struct Portion
+{
+	KlusterConflictCheck *check;
+	MemoryContext context;
+	int count;
+	KlusterIndexRow *rows;
+	Outcome *outcomes;
+	int *order; /* of the rows in a unique index */
+} Portion;
+
+static bool
+is_unique(const KlusterConflictCheck *check)
+{
+	return check->info->ii_ExclusionOps == NULL;
+}
+
+/* The values of the row in the index; false if it can conflict with none. */
+static bool
+read_values(KlusterConflictCheck *check, TupleTableSlot *slot, const KlusterIndexRow *row)
+{
+	ExprContext *context = GetPerTupleExprContext(check->estate);
+
+	context->ecxt_scantuple = slot;
+	if (!ExecQual(check->info->ii_PredicateState, context))
+		return false;
+	kluster_index_values(check->info, slot, check->estate, row->values, row->nulls);
+	for (int i = 0; i < check->type->natts && !check->info->ii_NullsNotDistinct; i++)
+		if (row->nulls[i])
+			return false;
+	return true;
+}
+
+static int
+compare_keys(const KlusterConflictCheck *check, const KlusterIndexRow *one, const KlusterIndexRow *other)
+{
+	for (int i = 0; i < check->type->natts; i++)
+	{
+		Part *part = &check->parts[i];
+		int result = one->nulls[i] || other->nulls[i]
+						 ? (int) one->nulls[i] - (int) other->nulls[i]
+						 : DatumGetInt32(FunctionCall2Coll(&part->function, part->collation, one->values[i],
+														   other->values[i]));
+
+		if (result != 0)
+			return result;
+	}
+	return 0;
+}
+
+static bool
+conflict(const KlusterConflictCheck *check, const KlusterIndexRow *one, const KlusterIndexRow *other)
+{
+	if (is_unique(check))
+		return compare_keys(check, one, other) == 0;
+	for (int i = 0; i < check->type->natts; i++)
+	{
+		Part *part = &check->parts[i];
+
+		if (!DatumGetBool(
+				FunctionCall2Coll(&part->function, part->collation, one->values[i], other->values[i])))
+			return false;
+	}
+	return true;
+}
+
+/* Every stored value is read back unchanged, so that its text is the same. */
+static bool
+have_same_text(const KlusterConflictCheck *check, const KlusterIndexRow *one, const KlusterIndexRow *other)
+{
+	for (int i = 0; i < check->type->natts; i++)
+	{
+		FmgrInfo *output = &check->parts[i].output;
+
+		if (strcmp(OutputFunctionCall(output, one->values[i]),
+				   OutputFunctionCall(output, other->values[i])) != 0)
+			return false;
+	}
+	return true;
+}
+
+/* Notes whether a stored row is the written one, and whether both exclude each other. */
+static void
+note_excluding(Portion *portion, const KlusterIndexRow *stored, int number)
+{
+	Outcome *outcome = &portion->outcomes[number];
+	bool excludes = conflict(portion->check, stored, &portion->rows[number]);
+	bool same;
+
+	if (!excludes && (outcome->is_there || outcome->conflicts_with_itself))
+		return;
+	same = have_same_text(portion->check, stored, &portion->rows[number]);
+	if (excludes && (outcome->other == NULL || (!same && outcome->conflicts < 2)))
+	{
+		MemoryContext caller = MemoryContextSwitchTo(portion->context);
+
+		outcome->other = heap_form_tuple(portion->check->type, stored->values, stored->nulls);
+		MemoryContextSwitchTo(caller);
+	}
+	outcome->is_there = outcome->is_there || same;
+	outcome->conflicts += excludes ? 1 : 0;
+}
+
+/* Counts a stored row for the last written one with its key, which PostgreSQL would name. */
+static void
+note_equal(Portion *portion, const KlusterIndexRow *stored)
+{
+	int low = 0;
+	int high = portion->count;
+
+	while (low < high)
+	{
+		int middle = (low + high) / 2;
+
+		if (compare_keys(portion->check, &portion->rows[portion->order[middle]], stored) <= 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (low == 0 || !conflict(portion->check, &portion->rows[portion->order[low - 1]], stored))
+		return;
+	portion->outcomes[portion->order[low - 1]].is_there = true;
+	portion->outcomes[portion->order[low - 1]].conflicts++;
+}
+
+static int
+compare_numbers(const void *one, const void *other, void *argument)
+{
+	const Portion *portion = argument;
+	int first = *(const int *) one;
+	int second = *(const int *) other;
+	int result = compare_keys(portion->check, &portion->rows[first], &portion->rows[second]);
+
+	return result != 0 ? result : first - second;
+}
+
+static KlusterIndexRow
+row_of(const KlusterConflictCheck *check, HeapTuple tuple)
+{
+	KlusterIndexRow row = {palloc(sizeof(Datum) * check->type->natts),
+						   palloc(sizeof(bool) * check->type->natts)};
+
+	heap_deform_tuple(tuple, check->type, row.values, row.nulls);
+	return row;
+}
+
+/* In the current memory context. */
+static Portion
+portion_at(KlusterConflictCheck *check, int first)
+{
+	Portion portion = {.check = check, .context = CurrentMemoryContext};
+
+	portion.count = Min(list_length(check->rows) - first, kluster_conflicts_at_once(check->search));
+	portion.rows = palloc(sizeof(KlusterIndexRow) * portion.count);
+	portion.outcomes = palloc0(sizeof(Outcome) * portion.count);
+	portion.order = palloc(sizeof(int) * portion.count);
+	for (int i = 0; i < portion.count; i++)
+	{
+		portion.rows[i] = row_of(check, list_nth(check->rows, first + i));
+		portion.outcomes[i].conflicts_with_itself = conflict(check, &portion.rows[i], &portion.rows[i]);
+		portion.order[i] = i;
+	}
+	if (is_unique(check))
+		qsort_arg(portion.order, portion.count, sizeof(int), compare_numbers, &portion);
+	return portion;
+}
+
+/* Reads the next stored row that is in the index. Until the end, the current memory context is one that the next call resets. */
+static bool
+next_stored(KlusterConflictCheck *check, const KlusterIndexRow *stored, MemoryContext caller)
+{
+	TupleTableSlot *slot;
+
+	MemoryContextSwitchTo(GetPerTupleMemoryContext(check->estate));
+	do
+	{
+		CHECK_FOR_INTERRUPTS();
+		ResetPerTupleExprContext(check->estate);
+		slot = kluster_next_conflict_candidate(check->search);
+	} while (slot != NULL && !read_values(check, slot, stored));
+	if (slot == NULL)
+		MemoryContextSwitchTo(caller);
+	return slot != NULL;
+}
+
+/*
+ * The number of a row that violates the constraint; -1 if there is none. A written row may not be stored any more: ON CONFLICT has
+ * skipped it, or it has other values at the commit. These have their own check.
+ */
+static int
+find_violation(Portion *portion, const char *locking)
+{
+	KlusterConflictCheck *check = portion->check;
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	KlusterIndexRow stored = {values, nulls};
+
+	kluster_start_conflict_search(check->search, portion->rows, portion->count, locking);
+	while (next_stored(check, &stored, portion->context))
+	{
+		if (is_unique(check))
+			note_equal(portion, &stored);
+		for (int i = 0; !is_unique(check) && i < portion->count; i++)
+			note_excluding(portion, &stored, i);
+	}
+	for (int i = 0; i < portion->count; i++)
+	{
+		const Outcome *outcome = &portion->outcomes[i];
+
+		if (outcome->is_there && outcome->conflicts > (outcome->conflicts_with_itself ? 1 : 0))
+			return i;
+	}
+	return -1;
+}
+
+static void
+raise_violation(const Portion *portion, int number)
+{
+	Relation relation = table_open(portion->check->relid, AccessShareLock);
+	Relation index = index_open(portion->check->index, AccessShareLock);
+	char *key = BuildIndexValueDescription(index, portion->rows[number].values, portion->rows[number].nulls);
+	KlusterIndexRow other;
+
+	if (is_unique(portion->check))
+		kluster_raise_duplicate(relation, index, key);
+	other = row_of(portion->check, portion->outcomes[number].other);
+	ereport(ERROR, (errcode(ERRCODE_EXCLUSION_VIOLATION),
+					errmsg("conflicting key value violates exclusion constraint \"%s\"",
+						   RelationGetRelationName(index)),
+					key == NULL ? 0
+								: errdetail("Key %s conflicts with existing key %s.", key,
+											BuildIndexValueDescription(index, other.values, other.nulls)),
+					errtableconstraint(relation, RelationGetRelationName(index))));
+}
+
+static bool
+is_violated(const KlusterKeyCheck *key_check, const char *locking, bool raises)
+{
+	KlusterConflictCheck *check = (KlusterConflictCheck *) unconstify(KlusterKeyCheck *, key_check);
+	MemoryContext scratch =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster conflicts", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(scratch);
+	int found = -1;
+
+	for (int first = 0; first < list_length(check->rows) && found < 0;)
+	{
+		Portion portion = portion_at(check, first);
+
+		found = find_violation(&portion, locking);
+		if (found >= 0 && raises)
+			raise_violation(&portion, found);
+		first += portion.count;
+		MemoryContextReset(scratch);
+	}
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(scratch);
+	return found >= 0;
+}
+
+static void
+run(const KlusterKeyCheck *check)
+{
+	(void) is_violated(check, " FOR SHARE", true);
+}
+
+/*
+ * First without locks. If there is another row, both this transaction and others may still change it, and locks that
+ * several of them share would cause deadlocks.
+ */
+static bool
+finds(const KlusterKeyCheck *check)
+{
+	return is_violated(check, "", false) || is_violated(check, " FOR SHARE", false);
+}
+
+TupleDesc
+kluster_index_row_type(Relation table, Relation index)
+{
+	TupleDesc row = CreateTemplateTupleDesc(index->rd_index->indnkeyatts);
+
+	for (int i = 0; i < row->natts; i++)
+	{
+		Oid type;
+		int32 modifier;
+
+		kluster_index_value_type(table, index, i, &type, &modifier);
+		TupleDescInitEntry(row, (AttrNumber) (i + 1), NULL, type, modifier, 0);
+	}
+	return row;
+}
+
+static void
+begin_part(KlusterConflictCheck *check, Relation index, int position)
+{
+	Part *part = &check->parts[position];
+	Oid input = index->rd_opcintype[position];
+	Oid output;
+	bool is_varlena;
+
+	part->collation = index->rd_indcollation[position];
+	fmgr_info(is_unique(check) ? get_opfamily_proc(index->rd_opfamily[position], input, input, BTORDER_PROC)
+							   : check->info->ii_ExclusionProcs[position],
+			  &part->function);
+	getTypeOutputInfo(TupleDescAttr(check->type, position)->atttypid, &output, &is_varlena);
+	fmgr_info(output, &part->output);
+}
+
+KlusterConflictCheck *
+kluster_begin_conflict_check(Oid relid, Oid index_oid)
+{
+	KlusterConflictCheck *check = palloc0(sizeof(KlusterConflictCheck));
+	Relation table = table_open(relid, AccessShareLock);
+	Relation index = index_open(index_oid, AccessShareLock);
+
+	check->check =
+		(KlusterKeyCheck){.constraint = get_index_constraint(index_oid), .run = run, .finds = finds};
+	check->relid = relid;
+	check->index = index_oid;
+	check->info = BuildIndexInfo(index);
+	check->estate = CreateExecutorState();
+	check->info->ii_PredicateState = ExecPrepareQual(check->info->ii_Predicate, check->estate);
+	check->type = kluster_index_row_type(table, index);
+	check->parts = palloc(sizeof(Part) * check->type->natts);
+	for (int i = 0; i < check->type->natts; i++)
+		begin_part(check, index, i);
+	check->search = kluster_begin_conflict_search(table, index, check->info);
+	check->kept = AllocSetContextCreate(CurrentMemoryContext, "kluster written rows", ALLOCSET_DEFAULT_SIZES);
+	index_close(index, AccessShareLock);
+	table_close(table, AccessShareLock);
+	return check;
+}
+
+/* In the current memory context; NULL if the row can conflict with none. */
+static HeapTuple
+tuple_of(KlusterConflictCheck *check, TupleTableSlot *slot)
+{
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	KlusterIndexRow row = {values, nulls};
+	HeapTuple tuple = read_values(check, slot, &row) ? heap_form_tuple(check->type, values, nulls) : NULL;
+
+	ResetPerTupleExprContext(check->estate);
+	return tuple;
+}
+
+bool
+kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row)
+{
+	MemoryContext caller = MemoryContextSwitchTo(check->kept);
+	HeapTuple tuple = tuple_of(check, row);
+
+	if (tuple != NULL)
+		check->rows = lappend(check->rows, tuple);
+	MemoryContextSwitchTo(caller);
+	return tuple != NULL;
+}
+
+void
+kluster_clear_conflict_check(KlusterConflictCheck *check)
+{
+	MemoryContextReset(check->kept);
+	check->rows = NIL;
+}
+
+KlusterKeyCheck *
+kluster_conflict_key_check(KlusterConflictCheck *check)
+{
+	return &check->check;
+}
+
+KlusterKeyCheck *
+kluster_copy_conflict_check(const KlusterConflictCheck *check)
+{
+	KlusterConflictCheck *copy = kluster_begin_conflict_check(check->relid, check->index);
+	ListCell *cell;
+
+	foreach(cell, check->rows)
+		copy->rows = lappend(copy->rows, heap_copytuple(lfirst(cell)));
+	return &copy->check;
+}
+
+static char *
+first_conflict(KlusterConflictCheck *check, const KlusterIndexRow *row, const char *locking)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	KlusterIndexRow stored = {values, nulls};
+	char *found = NULL;
+
+	kluster_start_conflict_search(check->search, row, 1, locking);
+	while (next_stored(check, &stored, caller))
+		if (found == NULL && conflict(check, &stored, row))
+			found = MemoryContextStrdup(caller, kluster_candidate_condition(check->search));
+	return found;
+}
+
+char *
+kluster_find_conflict(KlusterConflictCheck *check, TupleTableSlot *slot, const char *locking)
+{
+	HeapTuple tuple = tuple_of(check, slot);
+	KlusterIndexRow row;
+	char *found;
+
+	if (tuple == NULL)
+		return NULL;
+	row = row_of(check, tuple);
+	found = first_conflict(check, &row, locking);
+	if (found != NULL && kluster_uses_snapshots() && first_conflict(check, &row, "") == NULL)
+		kluster_raise_concurrent_update();
+	return found;
+}

@@ -1,0 +1,45 @@
+/*
+ * conflict_check.h: checks unique indexes and exclusion constraints that MySQL cannot (deferrable_key.h), after rows were written.
+ *
+ * The check reads all rows that can conflict with the written ones, with locks, and compares them by PostgreSQL's operators. So it also
+ * finds the rows of other transactions that are not committed yet, and waits for their end. If two transactions write conflicting rows,
+ * the one that checks last finds the row of the other, since both write first and check then. If both wait for each other, MySQL ends
+ * one of them with a deadlock. So a row that was found to have no conflict needs no further check: whoever writes another one checks it.
+ */
+#ifndef KLUSTER_CONFLICT_CHECK_H
+#define KLUSTER_CONFLICT_CHECK_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "utils/relcache.h"
+
+#include "constraints/key_check.h"
+
+/* The values that a statement writes for one index. */
+typedef struct KlusterConflictCheck KlusterConflictCheck;
+
+/* Keeps what it needs in the current memory context. */
+extern KlusterConflictCheck *kluster_begin_conflict_check(Oid relid, Oid index);
+
+/* Adds the values of a new or changed row; false if it can conflict with none. */
+extern bool kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row);
+
+extern void kluster_clear_conflict_check(KlusterConflictCheck *check);
+
+/* Checks the values that were added. */
+extern KlusterKeyCheck *kluster_conflict_key_check(KlusterConflictCheck *check);
+
+/* The same with a copy of them in the current memory context. */
+extern KlusterKeyCheck *kluster_copy_conflict_check(const KlusterConflictCheck *check);
+
+/*
+ * For ON CONFLICT: the MySQL condition for a stored row with which this one conflicts; NULL if there is none. Waits for the rows of other
+ * transactions. `locking`: " FOR SHARE" or " FOR UPDATE".
+ */
+extern char *kluster_find_conflict(KlusterConflictCheck *check, TupleTableSlot *row, const char *locking);
+
+/* The types of the values in an index, which the index itself may store in another form. */
+extern TupleDesc kluster_index_row_type(Relation table, Relation index);
+
+#endif

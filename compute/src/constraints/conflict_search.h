@@ -1,0 +1,42 @@
+/*
+ * conflict_search.h: reads the stored rows that can conflict with given ones in a unique index or an exclusion constraint.
+ *
+ * It uses the index column if there is one, otherwise the columns that a shard can compare, and otherwise reads all rows. The caller
+ * compares what it finds.
+ */
+#ifndef KLUSTER_CONFLICT_SEARCH_H
+#define KLUSTER_CONFLICT_SEARCH_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "nodes/execnodes.h"
+#include "utils/relcache.h"
+
+/* The values of a row in the index. */
+typedef struct KlusterIndexRow
+{
+	Datum *values;
+	bool *nulls;
+} KlusterIndexRow;
+
+typedef struct KlusterConflictSearch KlusterConflictSearch;
+
+/* In the current memory context, with the names that the shard has now. */
+extern KlusterConflictSearch *
+kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *info);
+
+/* The most rows for kluster_start_conflict_search(). */
+extern int kluster_conflicts_at_once(const KlusterConflictSearch *search);
+
+/* `locking`: such as " FOR SHARE", or "". The current memory context must last until the end of the rows. */
+extern void kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexRow *rows,
+										  int count, const char *locking);
+
+/* The next row, with only the columns that the index reads, in the current memory context; NULL at the end. */
+extern TupleTableSlot *kluster_next_conflict_candidate(KlusterConflictSearch *search);
+
+/* The MySQL condition that identifies this row. */
+extern char *kluster_candidate_condition(const KlusterConflictSearch *search);
+
+#endif

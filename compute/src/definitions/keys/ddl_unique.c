@@ -1,0 +1,91 @@
+/*
+ * ddl_unique.c: checks the existing rows against a new unique index.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/stratnum.h"
+#include "access/table.h"
+#include "catalog/pg_inherits.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "constraints/conflict_check.h"
+#include "constraints/violation.h"
+#include "definitions/keys/ddl_exclusion.h"
+#include "definitions/keys/ddl_unique.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/tables/ddl_rows.h"
+#include "definitions/tables/ddl_shards.h"
+#include "index/index_column.h"
+#include "table/keys/key_form.h"
+
+/* MySQL checks a complete key, also a deferrable one (shape_change.c). */
+static bool
+is_unchecked(Relation index)
+{
+	return index->rd_index->indisunique && kluster_is_managed(index->rd_index->indrelid) &&
+		   kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE &&
+		   !kluster_is_earlier_index(RelationGetRelid(index)) && !kluster_has_complete_key(index);
+}
+
+/* Sorts the rows by the operators of the index, which may be others than those of GROUP BY, and counts the peers of each. */
+static char *
+duplicates_text(Relation index)
+{
+	StringInfoData columns;
+	StringInfoData order;
+	StringInfoData condition;
+
+	initStringInfo(&columns);
+	initStringInfo(&order);
+	initStringInfo(&condition);
+	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+	{
+		Oid type = index->rd_opcintype[i];
+		Oid less = get_opfamily_member(index->rd_opfamily[i], type, type, BTLessStrategyNumber);
+
+		appendStringInfo(&columns, "%sv%d", i == 0 ? "" : ", ", i);
+		appendStringInfo(&order, "%sv%d%s USING %s", i == 0 ? "" : ", ", i,
+						 kluster_collation_text(index->rd_indcollation[i]), kluster_operator_text(less));
+		if (!index->rd_index->indnullsnotdistinct)
+			appendStringInfo(&condition, " AND pg_catalog.num_nulls(v%d) OPERATOR(pg_catalog.=) 0", i);
+	}
+	return psprintf(
+		") r) SELECT %s FROM (SELECT *, pg_catalog.count(*) OVER (ORDER BY %s RANGE CURRENT ROW) AS peers"
+		" FROM numbered WHERE true%s) counted WHERE peers OPERATOR(pg_catalog.>) 1 LIMIT 1",
+		columns.data, order.data, condition.data);
+}
+
+static void
+check_rows(Relation index)
+{
+	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
+	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
+
+	if (kluster_find_row(RelationGetRelid(table), kluster_numbered_rows_text(index), duplicates_text(index),
+						 key))
+	{
+		slot_getallattrs(key);
+		kluster_raise_duplicated(table, index,
+								 BuildIndexValueDescription(index, key->tts_values, key->tts_isnull));
+	}
+	ExecDropSingleTupleTableSlot(key);
+	table_close(table, AccessShareLock);
+}
+
+void
+kluster_check_unique_rows(Oid oid)
+{
+	ListCell *cell;
+
+	/* Entries of the log were checked when they were defined. */
+	foreach(cell, kluster_replaying() ? NIL : find_all_inheritors(oid, NoLock, NULL))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		if (is_unchecked(index))
+			check_rows(index);
+		index_close(index, AccessShareLock);
+	}
+}

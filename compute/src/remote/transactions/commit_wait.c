@@ -1,0 +1,64 @@
+/*
+ * commit_wait.c: waits for commits that have reached only some of their shards.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "nodes/value.h"
+#include "utils/timestamp.h"
+
+#include "remote/connection.h"
+#include "remote/statements/global_transaction.h"
+#include "remote/transactions/commit_wait.h"
+
+/* In µs. */
+#define FIRST_PAUSE 500L
+#define LONGEST_PAUSE 50000L
+
+/* The manager finishes the transaction of a lost compute node in this time. */
+#define MOST_MILLISECONDS 60000
+
+/* The column of XA RECOVER with the name of a branch. */
+#define NAME_COLUMN 3
+
+/* The names, as Strings. `among`: NIL for all. */
+static List *
+prepared_on(uint32 shard, const List *among)
+{
+	KlusterResult *result = kluster_query(kluster_connection(shard, KLUSTER_READ), "XA RECOVER");
+	KlusterGlobalTransaction transaction;
+	List *prepared = NIL;
+	char **values;
+	unsigned long *lengths;
+
+	while (kluster_fetch(result, &values, &lengths))
+	{
+		String *name = makeString(pstrdup(values[NAME_COLUMN]));
+
+		if (kluster_parse_transaction(strVal(name), &transaction) &&
+			(among == NIL || list_member(among, name)))
+			prepared = lappend(prepared, name);
+	}
+	kluster_close(result);
+	return prepared;
+}
+
+void
+kluster_await_prepared(uint32 shard)
+{
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), MOST_MILLISECONDS);
+	long pause = FIRST_PAUSE;
+
+	for (List *prepared = prepared_on(shard, NIL); prepared != NIL; prepared = prepared_on(shard, prepared))
+	{
+		if (GetCurrentTimestamp() >= until)
+			ereport(ERROR,
+					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					 errmsg("transaction %s stays prepared on shard %u", strVal(linitial(prepared)), shard),
+					 errhint(
+						 "The manager finishes it. Check that a manager runs, and repeat the transaction.")));
+		pg_usleep(pause);
+		pause = Min(pause * 2, LONGEST_PAUSE);
+		CHECK_FOR_INTERRUPTS();
+	}
+}

@@ -1,0 +1,15 @@
+/*
+ * commit_wait.h: waits for commits that have reached only some of their shards.
+ *
+ * A transaction releases its locks on one shard a moment before its rows can be read on another one. Whoever has got such a lock and
+ * then reads without locks would miss these rows. They belong to a prepared branch, which waits for no lock.
+ */
+#ifndef KLUSTER_COMMIT_WAIT_H
+#define KLUSTER_COMMIT_WAIT_H
+
+#include "postgres.h"
+
+/* Returns when the branches that are prepared on the shard now have ended. */
+extern void kluster_await_prepared(uint32 shard);
+
+#endif
