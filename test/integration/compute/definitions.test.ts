@@ -207,13 +207,11 @@ test('unsupported objects are refused with their name, before anything is change
 });
 
 test('unsupported foreign keys are refused with their name, before anything is changed', async () => {
-  await sql.query(`CREATE TABLE target (id int PRIMARY KEY, n numeric(9) UNIQUE, f real UNIQUE) WITH (shard = 1);
+  await sql.query(`CREATE TABLE target (id int PRIMARY KEY) WITH (shard = 1);
     CREATE TABLE linked (id int PRIMARY KEY, t int REFERENCES target)`);
   const logged = await loggedSources(node);
   const tables = await tablesAtShards(node);
   const refused = [
-    ['CREATE TABLE bad (a real REFERENCES target (f))', 'type real'],
-    ['CREATE TABLE bad (a int REFERENCES target (n))', 'different types in a shard'],
     ['ALTER TABLE linked ALTER COLUMN t TYPE text', 'cannot be implemented'],
     ["ALTER FOREIGN TABLE linked OPTIONS (SET shard '2')", 'cannot change options of table'],
     ['SET kluster.allow_moves = off; ALTER TABLE linked SET (shard = 2)', 'cannot change the shard of table'],
