@@ -38,6 +38,7 @@
 #include "utils/rel.h"
 
 #include "base/assertion.h"
+#include "base/icu_key.h"
 
 #if PG_VERSION_NUM < 150000 || PG_VERSION_NUM >= 190000
 #error "The extension kluster is made for PostgreSQL 15 to 18."
@@ -146,6 +147,20 @@ kluster_is_c_collation(Oid collation)
 	return pg_newlocale_from_collation(collation)->collate_is_c;
 #else
 	return lc_collate_is_c(collation);
+#endif
+}
+
+/* Like strxfrm(), for a locale of ICU. */
+static inline Size
+kluster_icu_key(char *key, Size room, const char *string, Size length, pg_locale_t locale)
+{
+#if PG_VERSION_NUM >= 160000
+	return pg_strnxfrm(key, room, string, length, locale);
+#else
+	/* info.icu.ucol, which is not declared here. It follows the name of the locale. */
+	void *const *icu = (void *const *) ((char *) locale + offsetof(struct pg_locale_struct, info));
+
+	return kluster_key_of_collator(key, room, string, length, icu[1]);
 #endif
 }
 

@@ -13,6 +13,7 @@
 #include "lib/stringinfo.h"
 
 #include "index/index_definition.h"
+#include "remote/connection.h"
 
 typedef enum KlusterIndexKind
 {
@@ -73,6 +74,24 @@ extern void kluster_append_search(StringInfo out, KlusterIndexCodec *codec, cons
 
 /* Appends the condition for the rows that are not computed, which the same index serves. Not for digests. */
 extern void kluster_append_missing(StringInfo out, KlusterIndexKind kind, const char *column);
+
+/* Appends the condition for the rows of both functions above, as one search of the column's index. */
+extern void kluster_append_lookup(StringInfo out, KlusterIndexCodec *codec, const char *column,
+								  const ScanKeyData *keys, int count);
+
+/*
+ * Lets searches that need several terms ask the shard which one is the rarest. Without it, or with NULL for the connection, the rows of
+ * the first one are read. `table` and `column`: quoted, without an alias.
+ */
+extern void kluster_estimate_on(KlusterIndexCodec *codec, KlusterConnection *connection, const char *table,
+								const char *column);
+
+/* Is this the entry of such a row, as a shard returns it? Terms can be right although they differ from those of a new row. */
+extern bool kluster_is_right_entry(KlusterIndexCodec *codec, const char *stored, Size length,
+								   const Datum *values, const bool *nulls);
+
+/* How many indexes of a table share the room for terms in a row. */
+extern int kluster_count_term_indexes(Relation table);
 
 /* The MySQL literal for a row that is not computed. */
 extern const char *kluster_missing_entry(KlusterIndexKind kind);

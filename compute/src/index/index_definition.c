@@ -5,6 +5,7 @@
 
 #include "access/sysattr.h"
 #include "access/table.h"
+#include "catalog/pg_am.h"
 #include "catalog/pg_index.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -13,6 +14,7 @@
 #include "utils/rel.h"
 
 #include "base/index_parts.h"
+#include "index/index_codec.h"
 #include "index/index_definition.h"
 
 static Expr *
@@ -69,6 +71,8 @@ kluster_index_definition(Relation index)
 		part->is_descending = (index->rd_indoption[i] & INDOPTION_DESC) != 0;
 		part->has_nulls_first = (index->rd_indoption[i] & INDOPTION_NULLS_FIRST) != 0;
 	}
+	if (definition->method == GIN_AM_OID || definition->method == GIST_AM_OID)
+		definition->term_indexes = kluster_count_term_indexes(table);
 	definition->sources = sources_of(definition, RelationGetDescr(table));
 	table_close(table, NoLock);
 	return definition;

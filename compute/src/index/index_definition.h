@@ -34,6 +34,7 @@ typedef struct KlusterIndexDefinition
 	KlusterIndexPart *parts;
 	List *predicate; /* joined by AND; NIL: the index has all rows */
 	bool nulls_not_distinct;
+	int term_indexes; /* of the table, for GIN and GiST */
 	Bitmapset
 		*sources; /* numbers of the columns that the parts and the predicate read; all for a whole row */
 } KlusterIndexDefinition;

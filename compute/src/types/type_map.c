@@ -436,8 +436,8 @@ database_compares_code_points(void)
 }
 
 /* C and POSIX compare bytes. In UTF-8, comparing code points gives the same order. */
-static bool
-compares_bytes(Oid collation)
+bool
+kluster_compares_bytes(Oid collation)
 {
 	if (!OidIsValid(collation))
 		return false;
@@ -452,7 +452,7 @@ kluster_has_order(const KlusterType *type, Oid collation)
 	{
 		case KLUSTER_TEXT:
 		case KLUSTER_PADDED:
-			return compares_bytes(collation);
+			return kluster_compares_bytes(collation);
 		case KLUSTER_LABEL:
 			return false;
 		default:

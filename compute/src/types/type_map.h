@@ -69,6 +69,9 @@ extern bool kluster_has_equality(const KlusterType *type);
  */
 extern char *kluster_any_literal(KlusterForm form, Oid type);
 
+/* Has the collation the order of bytes? */
+extern bool kluster_compares_bytes(Oid collation);
+
 /* Does a shard sort values like PostgreSQL? For text this needs a collation that compares bytes. */
 extern bool kluster_has_order(const KlusterType *type, Oid collation);
 

@@ -1,0 +1,377 @@
+/*
+ * gin_class.c: asks an operator class of GIN for the keys of values and of queries.
+ */
+#include "postgres.h"
+
+#include "access/gin.h"
+#include "catalog/pg_am.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_opclass.h"
+#include "mb/pg_wchar.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+#include "utils/typcache.h"
+
+#include "base/compat.h"
+#include "index/codec/gin_class.h"
+
+/* A class that knows only true and false is asked for each combination of up to so many unknown keys. */
+#define MOST_UNKNOWN_KEYS 10
+
+/* Finding the keys that a query needs takes quadratic time. */
+#define MOST_EXAMINED_KEYS 500
+
+#define MOST_NEEDS 24
+
+/* In characters, the longest first. The beginnings of words are terms too, for to_tsquery('abc:*'). */
+static const int prefix_lengths[] = {5, 3};
+
+/* What a term stands for. It is part of the hash. */
+typedef enum Meaning
+{
+	KEY = 1,
+	NULL_KEY,
+	NO_KEYS,
+	PREFIX
+} Meaning;
+
+struct KlusterGinClass
+{
+	int position;
+	Oid family;
+	Oid collation;
+	KlusterEncoder *encoder;
+	bool has_prefixes;
+	bool is_ternary;
+	FmgrInfo extract_value;
+	FmgrInfo extract_query;
+	FmgrInfo consistent;
+};
+
+typedef struct GinQuery
+{
+	KlusterGinClass *class;
+	StrategyNumber strategy;
+	Datum value;
+	int32 count;
+	int32 mode;
+	Datum *keys;
+	bool *nulls;
+	bool *are_partial;
+	Pointer *extra;
+	int *terms; /* -1: the key has none */
+} GinQuery;
+
+Oid
+kluster_gin_class_for(Oid method, Oid class)
+{
+	static const char *const pairs[][2] = {{"tsvector_ops", "tsvector_ops"},
+										   {"gist_trgm_ops", "gin_trgm_ops"},
+										   {"gist_hstore_ops", "gin_hstore_ops"},
+										   {"gist__int_ops", "gin__int_ops"},
+										   {"gist__intbig_ops", "gin__int_ops"}};
+	Oid found = InvalidOid;
+	HeapTuple tuple;
+	Form_pg_opclass form;
+
+	if (method != GIST_AM_OID)
+		return method == GIN_AM_OID ? class : InvalidOid;
+	tuple = SearchSysCache1(CLAOID, ObjectIdGetDatum(class));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for operator class %u", class);
+	form = (Form_pg_opclass) GETSTRUCT(tuple);
+	for (int i = 0; i < lengthof(pairs); i++)
+		if (strcmp(NameStr(form->opcname), pairs[i][0]) == 0)
+			found = GetSysCacheOid3(CLAAMNAMENSP, Anum_pg_opclass_oid, ObjectIdGetDatum(GIN_AM_OID),
+									CStringGetDatum(pairs[i][1]), ObjectIdGetDatum(form->opcnamespace));
+	ReleaseSysCache(tuple);
+	return found;
+}
+
+static Oid
+key_type_of(const FormData_pg_opclass *class, Oid type)
+{
+	if (class->opckeytype == ANYELEMENTOID && class->opcintype == ANYARRAYOID)
+		return get_base_element_type(type);
+	return OidIsValid(class->opckeytype) ? class->opckeytype : type;
+}
+
+KlusterGinClass *
+kluster_gin_class(const KlusterIndexDefinition *definition, int position, KlusterEncoder **encoder)
+{
+	const KlusterIndexPart *part = &definition->parts[position];
+	HeapTuple tuple =
+		SearchSysCache1(CLAOID, ObjectIdGetDatum(kluster_gin_class_for(definition->method, part->class)));
+	KlusterGinClass *class = palloc0(sizeof(KlusterGinClass));
+	FormData_pg_opclass form;
+	Oid functions[GINNProcs + 1];
+
+	if (!HeapTupleIsValid(tuple))
+		return NULL;
+	form = *(Form_pg_opclass) GETSTRUCT(tuple);
+	ReleaseSysCache(tuple);
+	for (int number = 1; number <= GINNProcs; number++)
+		functions[number] = get_opfamily_proc(form.opcfamily, form.opcintype, form.opcintype, (int16) number);
+	class->position = position;
+	class->family = form.opcfamily;
+	/* As in GIN, whose keys can be texts although the values have no collation. */
+	class->collation = OidIsValid(part->collation) ? part->collation : DEFAULT_COLLATION_OID;
+	class->encoder =
+		OidIsValid(functions[GIN_COMPARE_PROC])
+			? kluster_comparison_encoder(functions[GIN_COMPARE_PROC], key_type_of(&form, part->type),
+										 class->collation, KLUSTER_FOR_EQUALITY)
+			: kluster_type_encoder(key_type_of(&form, part->type), class->collation, KLUSTER_FOR_EQUALITY);
+	if (class->encoder->encode == NULL)
+		return NULL;
+	class->has_prefixes = functions[GIN_COMPARE_PARTIAL_PROC] == F_GIN_CMP_PREFIX;
+	class->is_ternary = OidIsValid(functions[GIN_TRICONSISTENT_PROC]);
+	fmgr_info(functions[GIN_EXTRACTVALUE_PROC], &class->extract_value);
+	fmgr_info(functions[GIN_EXTRACTQUERY_PROC], &class->extract_query);
+	fmgr_info(functions[class->is_ternary ? GIN_TRICONSISTENT_PROC : GIN_CONSISTENT_PROC],
+			  &class->consistent);
+	*encoder = class->encoder;
+	return class;
+}
+
+/* Hashes have no order, so of the comparisons of btree_gin only equality is served. */
+bool
+kluster_narrows_terms(const KlusterGinClass *class, Oid operator)
+{
+	int comparison =
+		get_op_opfamily_strategy(operator, lookup_type_cache(class->encoder->type, TYPECACHE_BTREE_OPFAMILY)
+											   ->btree_opf);
+
+	return op_in_opfamily(operator, class->family) &&
+		   (comparison == InvalidStrategy || comparison == BTEqualStrategyNumber);
+}
+
+/* FNV-1a, and a multiplication that mixes its low bits into the high ones. PostgreSQL's hashes depend on the byte order. */
+static int
+term_of(const KlusterGinClass *class, Meaning meaning, const char *bytes, int length)
+{
+	const uint64 prime = UINT64CONST(0x100000001b3);
+	uint64 hash = (UINT64CONST(0xcbf29ce484222325) ^ (uint64) (class->position * 8 + meaning)) * prime;
+
+	for (int i = 0; i < length; i++)
+		hash = (hash ^ (uint8) bytes[i]) * prime;
+	return (int) (((hash ^ (hash >> 32)) * UINT64CONST(0x9e3779b97f4a7c15)) >> (64 - KLUSTER_TERM_BITS));
+}
+
+static int
+key_term(const KlusterGinClass *class, Datum key, bool is_null, StringInfo room)
+{
+	resetStringInfo(room);
+	if (!is_null)
+		kluster_encode(room, class->encoder, key);
+	return term_of(class, is_null ? NULL_KEY : KEY, room->data, room->len);
+}
+
+/* -1 if the word is shorter. */
+static int
+prefix_term(const KlusterGinClass *class, Datum key, int characters)
+{
+	const text *word = DatumGetTextPP(key);
+	const char *bytes = VARDATA_ANY(word);
+	int length = VARSIZE_ANY_EXHDR(word);
+
+	if (pg_mbstrlen_with_len(bytes, length) < characters)
+		return -1;
+	return term_of(class, PREFIX, bytes, pg_mbcharcliplen(bytes, length, characters));
+}
+
+void
+kluster_extract_terms(KlusterGinClass *class, Datum value, List **terms, List **prefixes)
+{
+	int32 count = 0;
+	bool *nulls = NULL;
+	Datum *keys =
+		(Datum *) DatumGetPointer(FunctionCall3Coll(&class->extract_value, class->collation, value,
+													PointerGetDatum(&count), PointerGetDatum(&nulls)));
+	StringInfoData room;
+
+	if (keys == NULL || count <= 0)
+	{
+		*terms = lappend_int(*terms, term_of(class, NO_KEYS, NULL, 0));
+		return;
+	}
+	initStringInfo(&room);
+	for (int i = 0; i < count; i++)
+	{
+		bool is_null = nulls != NULL && nulls[i];
+
+		*terms = lappend_int(*terms, key_term(class, keys[i], is_null, &room));
+		for (int k = 0; class->has_prefixes && !is_null && k < lengthof(prefix_lengths); k++)
+		{
+			int term = prefix_term(class, keys[i], prefix_lengths[k]);
+
+			if (term >= 0)
+				*prefixes = lappend_int(*prefixes, term);
+		}
+	}
+	pfree(room.data);
+}
+
+static void
+extract_query(GinQuery *query)
+{
+	KlusterGinClass *class = query->class;
+	StringInfoData room;
+
+	query->keys = (Datum *) DatumGetPointer(
+		FunctionCall7Coll(&class->extract_query, class->collation, query->value,
+						  PointerGetDatum(&query->count), UInt16GetDatum(query->strategy),
+						  PointerGetDatum(&query->are_partial), PointerGetDatum(&query->extra),
+						  PointerGetDatum(&query->nulls), PointerGetDatum(&query->mode)));
+	if (query->keys == NULL || query->count < 0)
+		query->count = 0;
+	if (query->nulls == NULL)
+		query->nulls = palloc0(query->count);
+	if (query->are_partial == NULL)
+		query->are_partial = palloc0(query->count);
+	query->terms = palloc(sizeof(int) * query->count);
+	initStringInfo(&room);
+	for (int i = 0; i < query->count; i++)
+	{
+		query->terms[i] =
+			query->are_partial[i] ? -1 : key_term(class, query->keys[i], query->nulls[i], &room);
+		for (int k = 0; class->has_prefixes && query->terms[i] < 0 && k < lengthof(prefix_lengths); k++)
+			query->terms[i] = prefix_term(class, query->keys[i], prefix_lengths[k]);
+	}
+}
+
+static bool
+matches_some_combination(GinQuery *query, const bool *absent)
+{
+	bool *present = palloc(query->count);
+	bool matches = false;
+	int unknown = 0;
+
+	for (int i = 0; i < query->count; i++)
+		unknown += !absent[i];
+	for (int combination = 0; !matches; combination++)
+	{
+		bool needs_check;
+
+		if (unknown > MOST_UNKNOWN_KEYS)
+			return true;
+		if (combination == 1 << unknown)
+			return false;
+		for (int i = 0, bit = 0; i < query->count; i++)
+			present[i] = !absent[i] && (combination & (1 << bit++)) == 0;
+		matches = DatumGetBool(
+			FunctionCall8Coll(&query->class->consistent, query->class->collation, PointerGetDatum(present),
+							  UInt16GetDatum(query->strategy), query->value, Int32GetDatum(query->count),
+							  PointerGetDatum(query->extra), PointerGetDatum(&needs_check),
+							  PointerGetDatum(query->keys), PointerGetDatum(query->nulls)));
+	}
+	return true;
+}
+
+/* Can a row match that lacks these keys, whichever of the others it has? */
+static bool
+can_match_without(GinQuery *query, const bool *absent)
+{
+	GinTernaryValue *known;
+	GinTernaryValue answer;
+
+	CHECK_FOR_INTERRUPTS();
+	if (!query->class->is_ternary)
+		return matches_some_combination(query, absent);
+	known = palloc(query->count);
+	for (int i = 0; i < query->count; i++)
+		known[i] = absent[i] ? GIN_FALSE : GIN_MAYBE;
+	answer = DatumGetGinTernaryValue(
+		FunctionCall7Coll(&query->class->consistent, query->class->collation, PointerGetDatum(known),
+						  UInt16GetDatum(query->strategy), query->value, Int32GetDatum(query->count),
+						  PointerGetDatum(query->extra), PointerGetDatum(query->keys),
+						  PointerGetDatum(query->nulls)));
+	pfree(known);
+	return answer != GIN_FALSE;
+}
+
+static KlusterNeed *
+need_of(const GinQuery *query, const bool *keys)
+{
+	KlusterNeed *need = palloc0(sizeof(KlusterNeed));
+
+	for (int i = 0; i < query->count; i++)
+		if (keys[i])
+		{
+			need->terms = lappend_int(need->terms, query->terms[i]);
+			need->has_prefix |= query->are_partial[i];
+		}
+	return need;
+}
+
+/* Disjoint sets of keys, each as small as possible, without which no row matches. */
+static List *
+needs_by_class(GinQuery *query)
+{
+	bool *unused = palloc(query->count);
+	bool *set = palloc0(query->count);
+	List *needs = NIL;
+
+	for (int i = 0; i < query->count; i++)
+	{
+		unused[i] = set[i] = query->terms[i] >= 0;
+		if (unused[i] && i < MOST_EXAMINED_KEYS && list_length(needs) < MOST_NEEDS &&
+			!can_match_without(query, set))
+		{
+			needs = lappend(needs, need_of(query, set));
+			unused[i] = false;
+		}
+		set[i] = false;
+	}
+	while (list_length(needs) < MOST_NEEDS && !can_match_without(query, unused))
+	{
+		memcpy(set, unused, query->count);
+		for (int i = 0; i < Min(query->count, MOST_EXAMINED_KEYS); i++)
+			if (set[i])
+			{
+				set[i] = false;
+				set[i] = can_match_without(query, set);
+			}
+		needs = lappend(needs, need_of(query, set));
+		if (((KlusterNeed *) llast(needs))->terms == NIL)
+			break;
+		for (int i = 0; i < query->count; i++)
+			unused[i] = unused[i] && !set[i];
+	}
+	return needs;
+}
+
+/* GIN looks only at rows with one of the keys, and at those that the mode adds. */
+static List *
+needs_by_mode(GinQuery *query)
+{
+	bool *all = palloc(query->count);
+	KlusterNeed *need;
+
+	if (query->mode != GIN_SEARCH_MODE_DEFAULT && query->mode != GIN_SEARCH_MODE_INCLUDE_EMPTY)
+		return NIL;
+	for (int i = 0; i < query->count; i++)
+		if (!(all[i] = query->terms[i] >= 0))
+			return NIL;
+	need = need_of(query, all);
+	if (query->mode == GIN_SEARCH_MODE_INCLUDE_EMPTY)
+		need->terms = lappend_int(need->terms, term_of(query->class, NO_KEYS, NULL, 0));
+	return list_make1(need);
+}
+
+List *
+kluster_needs_of(KlusterGinClass *class, Oid operator, Datum value)
+{
+	GinQuery query = {.class = class,
+					  .strategy = (StrategyNumber) get_op_opfamily_strategy(operator, class->family),
+					  .value = value,
+					  .mode = GIN_SEARCH_MODE_DEFAULT};
+	List *needs = NIL;
+
+	if (query.strategy == InvalidStrategy)
+		return NIL;
+	extract_query(&query);
+	if (query.count > 0)
+		needs = needs_by_class(&query);
+	return needs != NIL ? needs : needs_by_mode(&query);
+}
