@@ -9,6 +9,7 @@
 #include "definitions/tables/ddl_truncate.h"
 #include "read/analyze.h"
 #include "read/async.h"
+#include "read/joins/lookup_cost.h"
 #include "write/modify.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -17,13 +18,20 @@
 
 PG_FUNCTION_INFO_V1(kluster_fdw_handler);
 
+static void
+get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
+{
+	kluster_get_paths(root, rel, relation);
+	kluster_share_round_trips(root, rel);
+}
+
 Datum
 kluster_fdw_handler(PG_FUNCTION_ARGS)
 {
 	FdwRoutine *routine = makeNode(FdwRoutine);
 
 	routine->GetForeignRelSize = kluster_get_rel_size;
-	routine->GetForeignPaths = kluster_get_paths;
+	routine->GetForeignPaths = get_paths;
 	routine->GetForeignJoinPaths = kluster_get_join_paths;
 	routine->GetForeignUpperPaths = kluster_get_upper_paths;
 	routine->GetForeignPlan = kluster_get_plan;

@@ -38,6 +38,8 @@
 #include "hooks.h"
 #include "read/calls.h"
 #include "read/cursor.h"
+#include "read/joins/explain_work.h"
+#include "read/joins/lookups.h"
 #include "read/own_changes.h"
 #include "read/row_lock.h"
 #include "read/row_security.h"
@@ -157,6 +159,11 @@ start_executor(QueryDesc *query, int flags)
 	kluster_start_isolation(query->estate);
 	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
 		kluster_await_parameters(query->estate);
+	kluster_start_meters(query);
+
+	/* A volatile function could tell that rows were read before their turn. */
+	if (calls.volatiles == 0)
+		kluster_start_lookups(query, flags);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
 }

@@ -21,6 +21,7 @@
 #include "commands/trigger.h"
 #include "commands/user.h"
 #include "common/jsonapi.h"
+#include "executor/execPartition.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
@@ -309,6 +310,17 @@ kluster_class_members(EquivalenceClass *class, Relids relids)
 	return members;
 #else
 	return class->ec_members;
+#endif
+}
+
+/* The children of an Append that the current values of the parameters need. */
+static inline Bitmapset *
+kluster_matching_subplans(PartitionPruneState *state)
+{
+#if PG_VERSION_NUM >= 180000
+	return ExecFindMatchingSubPlans(state, false, NULL);
+#else
+	return ExecFindMatchingSubPlans(state, false);
 #endif
 }
 

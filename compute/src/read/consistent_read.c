@@ -12,6 +12,7 @@
 #include "base/settings.h"
 #include "read/consistent_read.h"
 #include "read/own_changes.h"
+#include "remote/statements/meter.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
 
@@ -84,8 +85,8 @@ shares_snapshots(const EState *estate)
 	return owner != NULL && owner->es_snapshot == estate->es_snapshot;
 }
 
-KlusterConnection *
-kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
+static KlusterConnection *
+connection_of(KlusterScan *scan, KlusterAccess access)
 {
 	EState *estate = scan->node->ss.ps.state;
 	uint32 shard = kluster_reading_shard(scan->shard);
@@ -100,6 +101,15 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);
 	return kluster_connection(shard, access);
+}
+
+KlusterConnection *
+kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
+{
+	KlusterConnection *connection = connection_of(scan, access);
+
+	kluster_charge(connection, scan->meter);
+	return connection;
 }
 
 void

@@ -36,8 +36,8 @@ typedef struct Cursor
 static dlist_head cursors = DLIST_STATIC_INIT(cursors);
 
 /* PostgreSQL gives no name to the portal of a plain statement, which is read at once. */
-static bool
-opens_cursor(void)
+bool
+kluster_opens_cursor(void)
 {
 	return ActivePortal != NULL && ActivePortal->status == PORTAL_DEFINED && ActivePortal->name[0] != '\0';
 }
@@ -175,7 +175,7 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 void
 kluster_start_cursor(QueryDesc *query, KlusterCalls calls)
 {
-	if (query->operation == CMD_SELECT && opens_cursor())
+	if (query->operation == CMD_SELECT && kluster_opens_cursor())
 	{
 		note(query, calls);
 		kluster_open_cursor(query->estate);

@@ -13,6 +13,9 @@
 /* Call it before rows of a table are changed. Reads open cursors to their end if they could see the change. */
 extern void kluster_finish_cursors(Oid relid, CmdType operation);
 
+/* Does the query that the executor starts belong to a cursor? */
+extern bool kluster_opens_cursor(void);
+
 /* Sends the statements of a query that the executor has just started, if it belongs to a cursor. */
 extern void kluster_start_cursor(QueryDesc *query, KlusterCalls calls);
 

@@ -15,6 +15,7 @@
 #include "optimizer/restrictinfo.h"
 
 #include "base/compat.h"
+#include "read/joins/lookup_cost.h"
 #include "read/relation.h"
 #include "read/shippable.h"
 
@@ -123,10 +124,12 @@ kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, R
 	join->fdw_private = info;
 	path = kluster_join_path(root, join, NIL);
 	kluster_cost(&path->path, info->scanned + join->rows, join->rows);
+	kluster_share_round_trip(root, &path->path, info->remote);
 	add_path(join, (Path *) path);
 	if (!kluster_ships_pathkeys(root, join, root->query_pathkeys))
 		return;
 	path = kluster_join_path(root, join, root->query_pathkeys);
 	kluster_cost(&path->path, info->scanned + join->rows * 2, join->rows);
+	kluster_share_round_trip(root, &path->path, info->remote);
 	add_path(join, (Path *) path);
 }

@@ -13,6 +13,7 @@
 #include "utils/selfuncs.h"
 
 #include "base/compat.h"
+#include "read/joins/lookup_cost.h"
 #include "read/relation.h"
 #include "read/shippable.h"
 
@@ -121,6 +122,7 @@ add_group_path(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, const G
 	output->fdw_private = info;
 	path = kluster_upper_path(root, output, grouping->target, groups, NIL, NIL);
 	kluster_cost(&path->path, info->scanned, groups);
+	kluster_share_round_trip(root, &path->path, below->remote);
 	add_path(output, (Path *) path);
 }
 
@@ -251,6 +253,7 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 							  pathkeys, list_make1(limit));
 	kluster_cost(&path->path, pathkeys == NIL ? limited_rows(input, extra) : info->scanned,
 				 limited_rows(input, extra));
+	kluster_share_round_trip(root, &path->path, kluster_rel(info->below)->remote);
 	add_path(output, (Path *) path);
 }
 

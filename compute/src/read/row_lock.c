@@ -19,6 +19,7 @@
 #include "remote/connection.h"
 #include "base/quote.h"
 #include "read/calls.h"
+#include "read/consistent_read.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/row_digest.h"
@@ -298,8 +299,7 @@ read_locked(ForeignScanState *node, const Candidate *row, TupleTableSlot *slot, 
 	KlusterScan *scan = node->fdw_state;
 	const char *sql =
 		psprintf("%s WHERE %s%s", scan->candidates->select, row->condition, scan->candidates->locking);
-	KlusterResult *result =
-		kluster_query(kluster_connection(kluster_reading_shard(scan->shard), KLUSTER_WRITE), sql);
+	KlusterResult *result = kluster_query(kluster_scan_connection(scan, KLUSTER_WRITE), sql);
 	char **values;
 	unsigned long *lengths;
 	uint64 digest = row->digest;

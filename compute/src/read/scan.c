@@ -8,6 +8,7 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "foreign/fdwapi.h"
 #include "mb/pg_wchar.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -17,6 +18,8 @@
 #include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/long_order.h"
+#include "read/joins/explain_work.h"
+#include "read/joins/lookups.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
@@ -57,6 +60,23 @@ kluster_scans_of(EState *estate)
 			scans = lappend(scans, scan);
 	}
 	return scans;
+}
+
+KlusterScan *
+kluster_scan_in(const PlanState *node)
+{
+	const ForeignScanState *scan = (const ForeignScanState *) node;
+
+	return IsA(node, ForeignScanState) && scan->fdwroutine->IterateForeignScan == kluster_iterate_scan &&
+				   ((ForeignScan *) node->plan)->operation == CMD_SELECT
+			   ? scan->fdw_state
+			   : NULL;
+}
+
+bool
+kluster_sends_one_statement(const KlusterScan *scan)
+{
+	return scan->candidates == NULL;
 }
 
 ForeignScanState *
@@ -283,8 +303,8 @@ look_up(ForeignScanState *node, char ***values, unsigned long **lengths)
 	KlusterFetch fetched;
 	MemoryContext caller;
 
-	/* Above READ COMMITTED, reads are recorded or lock rows. */
-	if (scan->lookup == NULL || scan->is_async || IsolationUsesXactSnapshot() ||
+	/* Above READ COMMITTED, reads are recorded or lock rows. Meters count only statements that are sent as text. */
+	if (scan->lookup == NULL || scan->meter != NULL || scan->is_async || IsolationUsesXactSnapshot() ||
 		!kluster_query_integers(scan->query, node->ss.ps.ps_ExprContext, lookup.values))
 		return KLUSTER_LATER;
 	caller = MemoryContextSwitchTo(scan->context);
@@ -492,6 +512,8 @@ stop(KlusterScan *scan)
 		kluster_reset_long_order(scan->order);
 	MemoryContextReset(scan->context);
 	scan->done = false;
+	if (scan->lookups != NULL)
+		scan->lookups->current = -1;
 }
 
 /* Stores the next row in the scan's slot, unless it was returned before. */
@@ -511,6 +533,13 @@ kluster_iterate_scan(ForeignScanState *node)
 	char **values;
 	unsigned long *lengths;
 
+	if (!scan->done && scan->result == NULL && scan->lookups != NULL)
+	{
+		fetched = kluster_fetch_answer(scan, &values, &lengths);
+		scan->done = fetched == KLUSTER_END;
+		if (fetched == KLUSTER_ROW && store_row(scan, slot, values, lengths))
+			return slot;
+	}
 	if (!scan->done && scan->result == NULL)
 	{
 		fetched = look_up(node, &values, &lengths);
@@ -570,4 +599,6 @@ kluster_explain_scan(ForeignScanState *node, ExplainState *explain)
 	ExplainPropertyText("Shard", shard == KLUSTER_ALL_SHARDS ? "any" : psprintf("%u", (uint32) shard),
 						explain);
 	ExplainPropertyText("Remote SQL", kluster_query_show(list_nth(private, KLUSTER_SCAN_TEXT)), explain);
+	if (node->fdw_state != NULL)
+		kluster_explain_work(((KlusterScan *) node->fdw_state)->meter, explain);
 }

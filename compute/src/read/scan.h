@@ -38,6 +38,8 @@ typedef struct KlusterScan
 	bool repeats;					/* may run again, with other values or the same */
 	KlusterCandidates *candidates;	/* rows that are locked later; NULL: none are */
 	struct KlusterLongOrder *order; /* completes the order of the shard; NULL: it is exact */
+	struct KlusterLookups *lookups; /* NULL: it sends a statement whenever it runs (joins/lookups.h) */
+	struct KlusterMeter *meter;		/* NULL: EXPLAIN ANALYZE does not run it */
 	bool reads_snapshot; /* of its transaction, with which these rows must agree (snapshot_scan.h) */
 	bool is_async;		 /* does not wait for rows ... */
 	bool later;			 /* ... but says that they come later */
@@ -97,6 +99,12 @@ extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **va
 
 /* All scans (KlusterScan) of the statement. */
 extern List *kluster_scans_of(EState *estate);
+
+/* NULL if the node is no scan on a shard. */
+extern KlusterScan *kluster_scan_in(const PlanState *node);
+
+/* Are the rows of the scan just those of its filled text, so that they can come from a request for many keys? */
+extern bool kluster_sends_one_statement(const KlusterScan *scan);
 
 /* The scan of a table of the statement. */
 extern ForeignScanState *kluster_scan_of(EState *estate, Index table);

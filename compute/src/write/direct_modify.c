@@ -26,6 +26,7 @@
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "base/quote.h"
+#include "read/joins/explain_work.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -432,4 +433,5 @@ kluster_explain_direct(ForeignScanState *node, ExplainState *explain)
 	ExplainPropertyText("Shard", shard == KLUSTER_ALL_SHARDS ? "all" : psprintf("%u", (uint32) shard),
 						explain);
 	ExplainPropertyText("Remote SQL", kluster_query_show(list_nth(private, DIRECT_TEXT)), explain);
+	kluster_explain_work(kluster_meter_of(RelationGetRelid(node->ss.ss_currentRelation)), explain);
 }

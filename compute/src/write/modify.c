@@ -22,6 +22,7 @@
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "constraints/deferred_trigger.h"
+#include "read/joins/explain_work.h"
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -426,4 +427,5 @@ kluster_explain_modify(ModifyTableState *state, ResultRelInfo *target, List *pri
 						explain);
 	if (state->operation == CMD_INSERT)
 		ExplainPropertyInteger("Batch Size", NULL, kluster_batch_rows(target), explain);
+	kluster_explain_work(kluster_meter_of(RelationGetRelid(target->ri_RelationDesc)), explain);
 }

@@ -146,8 +146,9 @@ kluster_settle_reply(KlusterConnection *connection, TimestampTz until)
 	}
 	if (until == 0)
 		until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), 5000);
-	if (!connection->active || connection->sending || kluster_has_moved(connection) ||
-		!stop_statement(connection, until))
+	/* A meter needs the counters of the session. */
+	if ((!connection->active && connection->meter == NULL) || connection->sending ||
+		kluster_has_moved(connection) || !stop_statement(connection, until))
 	{
 		kluster_drop(connection);
 		return;

@@ -83,6 +83,12 @@ struct KlusterConnection
 	char *later;		   /* the statement whose answer nobody has waited for yet; NULL: none */
 	KlusterBlame blame;	   /* of the statement; without `raise`: it changes no table */
 
+	/* For EXPLAIN ANALYZE (meter.h). */
+	struct KlusterMeter *meter;		 /* of the last statement; NULL: none */
+	struct KlusterMeter *next_meter; /* of the next one; NULL: it is not for a scan */
+	uint64 metered_rows;			 /* what the session had read before it worked for the meter ... */
+	uint64 metered_session;			 /* ... and its `number` */
+
 	KlusterKept *kept;	  /* the statements that kept.c knows; NULL: none yet */
 	KlusterKept *running; /* the prepared statement whose operation is in progress; NULL: none */
 	int (*proceed)(int *outcome, MYSQL_STMT *statement, int happened); /* continues its operation */

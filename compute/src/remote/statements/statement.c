@@ -15,6 +15,7 @@
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/journal.h"
+#include "remote/statements/meter.h"
 #include "remote/statements/repetition.h"
 #include "remote/statements/result.h"
 #include "remote/statements/statement.h"
@@ -29,21 +30,36 @@ with_preamble(KlusterConnection *connection, const char *sql)
 }
 
 static void
-make_free(KlusterConnection *connection)
+end_reply(KlusterConnection *connection)
 {
-	if (!connection->in_reply)
-		return;
 	if (connection->later != NULL)
 		kluster_await(connection);
 	else if (connection->stream != NULL)
 		kluster_store_aside(connection->stream);
 	else
 		kluster_settle_reply(connection, 0);
+}
+
+static void
+require_open(KlusterConnection *connection)
+{
 	/* Without a remote transaction, a new connection can be used instead. */
 	if (connection->mysql == NULL && !connection->begun)
 		kluster_make_ready(connection);
 	if (connection->mysql == NULL)
 		kluster_lost(connection);
+}
+
+static void
+make_free(KlusterConnection *connection)
+{
+	if (connection->in_reply)
+	{
+		end_reply(connection);
+		require_open(connection);
+	}
+	kluster_meter_statement(connection);
+	require_open(connection);
 }
 
 bool

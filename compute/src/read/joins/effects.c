@@ -1,0 +1,252 @@
+/*
+ * effects.c: looks at the functions of expressions, and at the nodes of a plan.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/fmgroids.h"
+#include "utils/syscache.h"
+
+#include "read/joins/effects.h"
+#include "read/scan.h"
+
+/* These are frequent in conditions, and accept all values although they are not leakproof. */
+static const Oid total_functions[] = {
+	F_LOWER_TEXT,
+	F_UPPER_TEXT,
+	F_LENGTH_TEXT,
+	F_TEXTCAT,
+	F_JSONB_OBJECT_FIELD,
+	F_JSONB_OBJECT_FIELD_TEXT,
+	F_JSONB_EXTRACT_PATH,
+	F_JSONB_EXTRACT_PATH_TEXT,
+	F_JSONB_ARRAY_ELEMENT,
+	F_JSONB_ARRAY_ELEMENT_TEXT,
+	F_NUMERIC_INT4,
+	F_NUMERIC_INT8,
+	F_NOW,
+};
+
+/* Comparisons in C count too. They fail for a wrong pattern, which is usually the same for all rows. */
+static bool
+is_total(const FormData_pg_proc *function, bool is_compiled)
+{
+	for (size_t i = 0; i < lengthof(total_functions); i++)
+		if (function->oid == total_functions[i])
+			return true;
+	return function->proleakproof ||
+		   (is_compiled && function->prorettype == BOOLOID && function->pronargs == 2);
+}
+
+static bool
+note_function(Oid id, void *context)
+{
+	KlusterEffects *effects = context;
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(id));
+	Form_pg_proc function;
+	bool is_compiled;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", id);
+	function = (Form_pg_proc) GETSTRUCT(tuple);
+	is_compiled = (function->prolang == INTERNALlanguageId || function->prolang == ClanguageId) &&
+				  (id < FirstNormalObjectId || function->provolatile == PROVOLATILE_IMMUTABLE) &&
+				  id != F_DOMAIN_IN && id != F_ARRAY_IN && id != F_RECORD_IN;
+	effects->is_volatile |= function->provolatile == PROVOLATILE_VOLATILE;
+	effects->runs_code |= !is_compiled;
+	effects->may_fail |= !is_total(function, is_compiled);
+	ReleaseSysCache(tuple);
+	return false;
+}
+
+static bool
+note_expression(Node *node, void *context)
+{
+	KlusterEffects *effects = context;
+
+	if (node == NULL)
+		return false;
+	switch (nodeTag(node))
+	{
+		case T_NextValueExpr:
+			effects->is_volatile = true;
+			break;
+		case T_SubPlan:
+			effects->runs_code = true;
+			effects->may_fail |= ((SubPlan *) node)->subLinkType == EXPR_SUBLINK;
+			break;
+		case T_Aggref:
+		case T_WindowFunc:
+		case T_GroupingFunc:
+		case T_CoerceToDomain:
+		case T_XmlExpr:
+			effects->runs_code = effects->may_fail = true;
+			break;
+		default:
+			break;
+	}
+	(void) check_functions_in_node(node, note_function, effects);
+	return expression_tree_walker(node, note_expression, effects);
+}
+
+KlusterEffects
+kluster_expression_effects(Node *expression)
+{
+	KlusterEffects effects = {0};
+
+	(void) note_expression(expression, &effects);
+	return effects;
+}
+
+bool
+kluster_reads_all_first(const PlanState *node)
+{
+	if (IsA(node, AggState))
+		return ((Agg *) node->plan)->aggstrategy == AGG_PLAIN ||
+			   ((Agg *) node->plan)->aggstrategy == AGG_HASHED;
+	return IsA(node, SortState) || IsA(node, HashState) || IsA(node, ModifyTableState);
+}
+
+/* The expressions of a node besides its columns and its filter. `has_begun`: it has returned a row. */
+static List *
+other_expressions(const Plan *plan, bool has_begun)
+{
+	switch (nodeTag(plan))
+	{
+		case T_NestLoop:
+			return ((Join *) plan)->joinqual;
+		case T_HashJoin:
+			return list_make2(((Join *) plan)->joinqual, ((HashJoin *) plan)->hashclauses);
+		case T_MergeJoin:
+			return list_make2(((Join *) plan)->joinqual, ((MergeJoin *) plan)->mergeclauses);
+		case T_ValuesScan:
+			return ((ValuesScan *) plan)->values_lists;
+		case T_Result:
+			return has_begun ? NIL : list_make1(((Result *) plan)->resconstantqual);
+		case T_FunctionScan:
+			return has_begun ? NIL : ((FunctionScan *) plan)->functions;
+		case T_TableFuncScan:
+			return has_begun ? NIL : list_make1(((TableFuncScan *) plan)->tablefunc);
+		case T_ForeignScan:
+			return has_begun ? NIL : ((ForeignScan *) plan)->fdw_exprs;
+		case T_Limit:
+			return has_begun ? NIL : list_make2(((Limit *) plan)->limitCount, ((Limit *) plan)->limitOffset);
+		default:
+			return NIL;
+	}
+}
+
+typedef struct Reading
+{
+	KlusterEffects effects;
+	PlanState *parent;
+	bool has_begun; /* the parent */
+	List *skipped;	/* subqueries that are not computed ahead */
+} Reading;
+
+static bool note_child(PlanState *node, void *context);
+
+static void
+note_node(PlanState *node, bool has_begun, Reading *reading)
+{
+	KlusterEffects *effects = &reading->effects;
+	PlanState *parent = reading->parent;
+	bool has_parent_begun = reading->has_begun;
+	const KlusterScan *scan = kluster_scan_in(node);
+
+	check_stack_depth();
+	(void) note_expression((Node *) other_expressions(node->plan, has_begun), effects);
+	effects->locks_rows |=
+		IsA(node, LockRowsState) || (scan != NULL && !has_begun && scan->access != KLUSTER_READ);
+	/* A recursion may have no end. */
+	effects->may_fail |= IsA(node, RecursiveUnionState);
+	effects->reads_local_table |= IsA(node, SeqScanState) || IsA(node, SampleScanState) ||
+								  IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState) ||
+								  IsA(node, BitmapHeapScanState) || IsA(node, TidScanState) ||
+								  IsA(node, TidRangeScanState);
+	reading->parent = node;
+	reading->has_begun = has_begun;
+	if (IsA(node, CteScanState))
+		(void) note_child(((CteScanState *) node)->cteplanstate, reading);
+	(void) planstate_tree_walker(node, note_child, reading);
+	reading->parent = parent;
+	reading->has_begun = has_parent_begun;
+}
+
+static bool
+is_skipped(const PlanState *node, const Reading *reading)
+{
+	ListCell *cell;
+
+	foreach(cell, reading->parent->subPlan)
+		if (lfirst_node(SubPlanState, cell)->planstate == node)
+			return list_member_ptr(reading->skipped, lfirst_node(SubPlanState, cell)->subplan);
+	return false;
+}
+
+/* Has the child returned a row, and goes on from there, if its parent has? */
+static bool
+begins_with_parent(const PlanState *node, const PlanState *parent)
+{
+	return node == outerPlanState(parent) || IsA(node, HashState) ||
+		   (IsA(parent, SubqueryScanState) && node == ((SubqueryScanState *) parent)->subplan) ||
+		   (IsA(parent, CteScanState) && node == ((CteScanState *) parent)->cteplanstate);
+}
+
+static bool
+note_child(PlanState *node, void *context)
+{
+	Reading *reading = context;
+	bool has_begun = reading->has_begun && begins_with_parent(node, reading->parent);
+
+	/* Changes in WITH are completed in any case. */
+	if (IsA(node, ModifyTableState) || is_skipped(node, reading) ||
+		(has_begun && kluster_reads_all_first(reading->parent)))
+		return false;
+	(void) note_expression((Node *) node->plan->targetlist, &reading->effects);
+	(void) note_expression((Node *) node->plan->qual, &reading->effects);
+	note_node(node, has_begun, reading);
+	return false;
+}
+
+static bool
+collect_subqueries(Node *node, void *context)
+{
+	List **found = context;
+
+	if (node != NULL && IsA(node, SubPlan))
+		*found = lappend(*found, node);
+	return expression_tree_walker(node, collect_subqueries, context);
+}
+
+List *
+kluster_subqueries_in(List *expressions)
+{
+	List *found = NIL;
+
+	(void) collect_subqueries((Node *) expressions, &found);
+	return found;
+}
+
+KlusterEffects
+kluster_reading_effects(PlanState *node, KlusterBufferKind kind)
+{
+	Reading reading = {0};
+
+	if (kind == KLUSTER_RESULT_ROWS)
+		(void) note_expression((Node *) node->plan->targetlist, &reading.effects);
+	else
+		reading.skipped = kluster_subqueries_in(node->plan->targetlist);
+	if (kind == KLUSTER_BEFORE_FILTER)
+		reading.skipped = list_concat(reading.skipped, kluster_subqueries_in(node->plan->qual));
+	else
+		(void) note_expression((Node *) node->plan->qual, &reading.effects);
+	note_node(node, true, &reading);
+	return reading.effects;
+}

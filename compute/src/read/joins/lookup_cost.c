@@ -1,0 +1,94 @@
+/*
+ * lookup_cost.c: replaces the round trip in the costs of a path by the costs of one key in a request.
+ */
+#include "postgres.h"
+
+#include "nodes/nodeFuncs.h"
+#include "optimizer/pathnode.h"
+
+#include "read/calls.h"
+#include "read/joins/lookup_cost.h"
+#include "read/joins/row_buffer.h"
+#include "read/relation.h"
+
+/* As much as about eight rows of a scan with their hashing. */
+#define KEY_COST 0.35
+
+/* A subquery is planned before it is known how often it runs. */
+#define RUNS_OF_SUBQUERY 200
+
+static bool
+has_outer_column(Node *node, void *context)
+{
+	ListCell *cell;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, RestrictInfo))
+		return has_outer_column((Node *) ((RestrictInfo *) node)->clause, context);
+	if (!IsA(node, Param) || ((Param *) node)->paramkind != PARAM_EXEC)
+		return expression_tree_walker(node, has_outer_column, context);
+	for (const PlannerInfo *outer = ((PlannerInfo *) context)->parent_root; outer != NULL;
+		 outer = outer->parent_root)
+		foreach(cell, outer->plan_params)
+			if (((PlannerParamItem *) lfirst(cell))->paramId == ((Param *) node)->paramid)
+				return true;
+	return false;
+}
+
+static double
+runs_of(PlannerInfo *root, Relids outer, List *conditions)
+{
+	double runs =
+		root->parent_root != NULL && has_outer_column((Node *) conditions, root) ? RUNS_OF_SUBQUERY : 1;
+
+	for (int table = -1; (table = bms_next_member(outer, table)) >= 0;)
+		if (table < root->simple_rel_array_size && root->simple_rel_array[table] != NULL)
+			runs = Max(runs, root->simple_rel_array[table]->rows);
+	return runs;
+}
+
+/* lookup_plan.c has the exact rules. Rows that are locked one by one need a round trip each in any plan. */
+static bool
+may_batch(PlannerInfo *root)
+{
+	return kluster_lookup_batch_size() > 1 && !kluster_calls_volatile(root);
+}
+
+static void
+share(Path *path, double runs)
+{
+	Path empty;
+	Cost saved;
+
+	kluster_cost(&empty, 0, 0);
+	saved = empty.startup_cost * (1 - 1 / Min(runs, kluster_lookup_batch_size())) - KEY_COST;
+	path->startup_cost -= saved;
+	path->total_cost -= saved;
+}
+
+void
+kluster_share_round_trip(PlannerInfo *root, Path *path, List *conditions)
+{
+	double runs = runs_of(root, PATH_REQ_OUTER(path), conditions);
+
+	if (runs >= 2 && may_batch(root))
+		share(path, runs);
+}
+
+static int
+compare_costs(const ListCell *one, const ListCell *other)
+{
+	return compare_path_costs(lfirst(one), lfirst(other), TOTAL_COST);
+}
+
+void
+kluster_share_round_trips(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach(cell, rel->pathlist)
+		kluster_share_round_trip(root, lfirst(cell), rel->baserestrictinfo);
+	/* add_path() relies on this order. */
+	list_sort(rel->pathlist, compare_costs);
+}

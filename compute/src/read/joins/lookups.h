@@ -1,0 +1,83 @@
+/*
+ * lookups.h: a scan that runs again for each row of another node asks for the keys of many such rows in one request.
+ *
+ * The other node is some rows ahead (row_buffer.h). When the scan needs rows that it has not got, it computes the statements
+ * that it would send for the next rows too, sends them together (request.h), and keeps the answers. These are only a
+ * cache: PostgreSQL's own nodes join the rows, and without an answer the scan sends its statement as usual.
+ */
+#ifndef KLUSTER_LOOKUPS_H
+#define KLUSTER_LOOKUPS_H
+
+#include "postgres.h"
+
+#include "executor/execdesc.h"
+#include "executor/execPartition.h"
+
+#include "read/joins/row_buffer.h"
+#include "read/scan.h"
+
+/* A partition is asked only for the keys for which PostgreSQL chooses this child of an Append. */
+typedef struct KlusterPruning
+{
+	PartitionPruneState *state;
+	int child;
+} KlusterPruning;
+
+/* Where parameters of a scan come from. */
+typedef struct KlusterKeySource
+{
+	KlusterRowBuffer *buffer;
+	List *parameters; /* integers: the numbers of PARAM_EXEC */
+	List *values;	  /* ExprStates, for a row of the buffer */
+	List *prunings;
+
+	/* If the values are columns of another scan with lookups, its answers tell more of them. NULL: they are not. */
+	KlusterScan *origin;
+	List *origin_fields; /* integers */
+} KlusterKeySource;
+
+/* Answers of a scan, in the order in which they were asked for. */
+typedef struct KlusterAnswer
+{
+	List *rows; /* KlusterRow */
+	bool is_used;
+} KlusterAnswer;
+
+typedef struct KlusterLookups
+{
+	List *sources;		 /* several if the partitions of a table have the same subquery */
+	bool catches_errors; /* of values that are computed ahead */
+	bool uses_first_row; /* of each statement, and no other */
+	LimitState *limit;	 /* bounds the rows that are used of each statement; NULL: none does */
+	int neighbours;		 /* scans of the query that have lookups, with this one */
+
+	/* The rest belongs to lookups.c. */
+	MemoryContext memory;
+	struct text_map_hash *numbers; /* of the answers, by their statements */
+	List *answers;
+	int current; /* the answer that the scan returns; -1: none */
+	int next_row;
+	int size;	  /* of the next request */
+	bool is_full; /* the last request had this size */
+	int requests; /* since their use was judged ... */
+	int asked;	  /* ... their keys ... */
+	int used;	  /* ... and how many of these were used */
+	int pause;	  /* statements that the scan sends itself before the next request */
+	int overflows;
+	bool is_by_statement;
+} KlusterLookups;
+
+/* lookup_plan.c: for a query whose nodes are ready. Decides which scans have lookups. `flags`: those of the executor. */
+extern void kluster_start_lookups(QueryDesc *query, int flags);
+
+/* lookups.c */
+extern KlusterLookups *kluster_make_lookups(void);
+
+/* The next row for the current values. KLUSTER_LATER: the scan must send its statement itself. */
+extern KlusterFetch kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths);
+
+/* next_statements.c: calls `take` with the statement for each coming row, until it returns false. */
+extern void
+kluster_next_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument);
+
+#endif

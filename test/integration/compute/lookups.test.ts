@@ -1,0 +1,303 @@
+import type { Client } from 'pg';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
+import { shardWork } from '../../support/shard-work.ts';
+
+/** Joins and subqueries look their rows up, many keys in one request, or the shard runs them. */
+
+let node: ComputeNode;
+let sharded: Client;
+/** Has temporary tables with the same names and rows. */
+let local: Client;
+
+const events = 'id bigint PRIMARY KEY, person int, at int NOT NULL, note text';
+const eventRows = `SELECT g, nullif(g % 1000, 0), g * 7 % 5003, 'n' || g FROM generate_series(1, 5000) AS g`;
+
+function definitions(isSharded: boolean): string {
+  const table = isSharded ? 'TABLE' : 'TEMPORARY TABLE';
+  const on = (shard: number): string => (isSharded ? `WITH (shard = ${String(shard)})` : '');
+  return `
+    CREATE ${table} person (id int PRIMARY KEY, boss bigint, code varchar(20) UNIQUE, token uuid UNIQUE, born date UNIQUE,
+      price numeric(8,2) UNIQUE) ${on(1)};
+    INSERT INTO person SELECT g, nullif(g / 4, 0), 'it''s ' || g, md5(g::text)::uuid, date '2000-01-01' + g, g / 4.0
+      FROM generate_series(1, 4000) AS g;
+    CREATE INDEX ON person (boss);
+    CREATE ${table} near (${events}) ${on(1)};
+    CREATE ${table} far (${events}) ${on(2)};
+    CREATE ${table} parted (${events}) PARTITION BY HASH (id);
+    CREATE ${table} parted_0 PARTITION OF parted FOR VALUES WITH (MODULUS 2, REMAINDER 0) ${on(1)};
+    CREATE ${table} parted_1 PARTITION OF parted FOR VALUES WITH (MODULUS 2, REMAINDER 1) ${on(2)};
+    INSERT INTO near ${eventRows}; INSERT INTO far ${eventRows}; INSERT INTO parted ${eventRows};
+    CREATE INDEX ON near (person, at); CREATE INDEX ON far (person, at DESC); CREATE INDEX ON parted (person, at);
+    CREATE ${table} pair (a int, b varchar(9), n int, PRIMARY KEY (a, b)) ${on(2)};
+    INSERT INTO pair SELECT g / 3, 'b' || g % 3, g FROM generate_series(1, 3000) AS g;
+    ANALYZE person, near, far, parted, pair`;
+}
+
+beforeAll(async () => {
+  node = await startComputeNode(15_940, ['autovacuum=off']);
+  [sharded, local] = [await node.session(), await node.session()];
+  await sharded.query(definitions(true));
+  await local.query(definitions(false));
+  for (const [shard, tables] of [
+    [1, 'person near parted_0'],
+    [2, 'far parted_1 pair'],
+  ] as const)
+    for (const table of tables.split(' '))
+      await rowsAt(node, shard, `ANALYZE TABLE \`postgres_$$_public\`.${table}`);
+  // Snapshots on several shards need statements of their own.
+  await sharded.query('SET kluster.consistent_reads = off');
+});
+
+const rowsOf = async (session: Client, text: string): Promise<unknown[][]> =>
+  (await session.query({ text, rowMode: 'array' })).rows;
+
+/** Runs the statement on both kinds of tables, and compares the rows and the work of the shards. */
+async function check(text: string, statements: number, rowsRead: number): Promise<void> {
+  const plan = (await rowsOf(sharded, `EXPLAIN ${text}`)).join('\n');
+  let found: unknown[][] = [];
+  const work = await shardWork(sharded, async () => (found = await rowsOf(sharded, text)));
+  expect(found, plan).toEqual(await rowsOf(local, text));
+  expect.soft(work.statements, plan).toBeLessThanOrEqual(statements);
+  expect.soft(work.rowsRead, plan).toBeLessThanOrEqual(rowsRead);
+}
+
+async function onBoth(text: string, undo: string): Promise<void> {
+  for (const session of [sharded, local]) await session.query(text);
+  onTestFinished(async () => {
+    for (const session of [sharded, local]) await session.query(undo);
+  });
+}
+
+/** Statements on a table of events, each with the most statements and rows that it may need for one partition. */
+const kinds: readonly (readonly [string, string, number, number])[] = [
+  [
+    'a list',
+    'SELECT k, e.note FROM unnest(ARRAY[5, NULL, 7, 5, -1, 4999]) AS k LEFT JOIN @ e ON e.id = k ORDER BY 1',
+    1,
+    20,
+  ],
+  [
+    'an empty list',
+    `SELECT e.note FROM generate_series(1, 9) AS k JOIN @ e ON e.id = k WHERE k % 10 = 0`,
+    0,
+    0,
+  ],
+  [
+    'the latest rows',
+    'SELECT p.id, e.id FROM person p, LATERAL (SELECT id FROM @ WHERE person = p.id ORDER BY at DESC LIMIT 2) e WHERE p.id <= 50',
+    2,
+    450,
+  ],
+  [
+    'a range',
+    'SELECT k, e.id FROM generate_series(100, 3000, 100) AS k, LATERAL (SELECT id FROM @ WHERE id > k ORDER BY id LIMIT 2) e',
+    1,
+    150,
+  ],
+  [
+    'an array of children',
+    'SELECT id, ARRAY(SELECT id FROM @ WHERE person = p.id ORDER BY at) FROM person p ORDER BY id LIMIT 50',
+    2,
+    400,
+  ],
+  [
+    'aggregates',
+    "SELECT id, (SELECT count(*) || '/' || avg(at) FROM @ WHERE person = p.id) FROM person p WHERE id BETWEEN 980 AND 1020 ORDER BY 1",
+    2,
+    450,
+  ],
+  [
+    'a maximum',
+    'SELECT id, (SELECT max(at) FROM @ WHERE person = p.id) FROM person p WHERE id < 50 ORDER BY 1',
+    2,
+    450,
+  ],
+  [
+    'a subquery in an aggregate',
+    'SELECT sum((SELECT at FROM @ WHERE id = p.id)) FROM person p WHERE id < 200',
+    2,
+    450,
+  ],
+  [
+    'a subquery above a join',
+    `SELECT k, j, (SELECT note FROM @ WHERE id = k * j) FROM generate_series(1, 9) AS k, generate_series(1, 9) AS j ORDER BY 1, 2`,
+    1,
+    50,
+  ],
+  [
+    'a subquery for partitions',
+    'SELECT id, (SELECT code FROM person WHERE id = e.person) FROM @ e WHERE id < 100 ORDER BY 1',
+    3,
+    250,
+  ],
+  [
+    'two levels',
+    `SELECT id, (SELECT json_agg((SELECT n FROM pair WHERE a = e.person AND b = 'b1') ORDER BY e.id)::text FROM near e WHERE person = p.id)
+      FROM person p WHERE id < 50 ORDER BY 1`,
+    3,
+    450,
+  ],
+];
+
+test.each(
+  ['near', 'far', 'parted'].flatMap((table) =>
+    kinds
+      .filter(([, text]) => text.includes('@') || table === 'near')
+      .map(([kind, text, statements, rows]) => ({ table, kind, text, statements, rows })),
+  ),
+)('$kind needs few statements and rows of $table', async ({ table, text, statements, rows }) => {
+  const parts = table === 'parted' ? 2 : 1;
+  await check(text.replaceAll('@', table), statements * parts, rows * parts);
+});
+
+test.each([
+  ['code', `'it''s ' || k`],
+  ['token', 'md5(k::text)::uuid'],
+  ['born', `date '2000-01-01' + k`],
+  ['price', 'k / 2.0'],
+  ['price', 'k'],
+  ['id', 'k::bigint * 100000000 * (k % 2) + k'],
+  ['id', 'k::smallint'],
+])('rows are looked up by %s = %s', async (column, value) => {
+  await check(
+    `SELECT k, (SELECT id FROM person WHERE ${column} = ${value}) FROM generate_series(-2, 60) AS k`,
+    1,
+    130,
+  );
+});
+
+test('rows are looked up by two columns', async () => {
+  await check(
+    `SELECT k, n FROM generate_series(1, 60) AS k LEFT JOIN pair ON a = k / 2 AND b = 'b' || nullif(k % 5, 1) ORDER BY 1`,
+    1,
+    130,
+  );
+});
+
+test('a partition is asked only for its keys', async () => {
+  await check('SELECT sum((SELECT at FROM parted WHERE id = k)) FROM generate_series(1, 300) AS k', 2, 300);
+});
+
+test('a generic plan looks its rows up', async () => {
+  await onBoth(
+    `SET plan_cache_mode = force_generic_plan; PREPARE latest (int, int) AS SELECT k, e.id FROM generate_series(1, $1) AS k,
+      LATERAL (SELECT id FROM far WHERE person = k AND id > $1 ORDER BY at DESC LIMIT $2) e`,
+    'RESET plan_cache_mode; DEALLOCATE latest',
+  );
+  await check('EXECUTE latest (40, 2)', 1, 200);
+  await check('EXECUTE latest (3, 4)', 1, 30);
+});
+
+test('answers that are larger than work_mem are asked for in parts', async () => {
+  await onBoth("SET work_mem = '64kB'", 'RESET work_mem');
+  for (const condition of ['person = k', 'id > k * 5 AND k < 4']) {
+    const text = `SELECT k, (SELECT md5(string_agg(note, '' ORDER BY id)) FROM far WHERE ${condition}) FROM generate_series(1, 900) AS k`;
+    expect(await rowsOf(sharded, text)).toEqual(await rowsOf(local, text));
+  }
+});
+
+test.each([
+  'SELECT k, CASE WHEN k <> 0 THEN (SELECT note FROM far WHERE id = 100 / k) END FROM generate_series(-5, 5) AS k',
+  `SELECT CASE WHEN k ~ '^\\d+$' THEN (SELECT note FROM far WHERE id = k::int) END FROM unnest('{1,x,3}'::text[]) AS k`,
+  'SELECT (SELECT note FROM far WHERE id = k) FROM generate_series(1, 9) AS k WHERE 10 / (k - 4) <> 99 LIMIT 3',
+  'SELECT (SELECT note FROM far WHERE id = k), 10 / (k - 4) FROM generate_series(1, 9) AS k LIMIT 3',
+  `SELECT q, e.person FROM (SELECT k, 10 / (k - 2) AS q FROM generate_series(1, 9) AS k OFFSET 0) AS s,
+     LATERAL (SELECT person FROM far WHERE person = k OFFSET 0) e LIMIT 3`,
+])('rows that are never reached raise no error: %s', async (text) => {
+  expect(await rowsOf(sharded, text)).toEqual(await rowsOf(local, text));
+});
+
+test('a row that is reached raises its error', async () => {
+  await expect(
+    sharded.query('SELECT (SELECT note FROM far WHERE id = 100 / k) FROM generate_series(-5, 5) AS k'),
+  ).rejects.toMatchObject({ code: '22012' });
+});
+
+test('volatile functions are not called ahead', async () => {
+  await sharded.query('CREATE TEMPORARY SEQUENCE counter');
+  await sharded.query(`SELECT e.id FROM (SELECT nextval('counter') AS k FROM generate_series(1, 50)) AS s,
+    LATERAL (SELECT id FROM far WHERE person = k OFFSET 0) e LIMIT 7`);
+  expect(await rowsOf(sharded, "SELECT currval('counter')::int")).toEqual([[2]]);
+});
+
+test.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
+  'changes from a list look their rows up in %s, and do not see themselves',
+  async (level) => {
+    await onBoth(`BEGIN ISOLATION LEVEL ${level}`, 'ROLLBACK');
+    const change = `UPDATE far SET at = (SELECT at FROM far WHERE id = k - 1) + (SELECT count(*) FROM far WHERE person = k)
+      FROM generate_series(2, 90) AS k WHERE far.id = k`;
+    await local.query(change);
+    const plan = (await rowsOf(sharded, `EXPLAIN ANALYZE ${change}`)).join('\n');
+    expect(plan.match(/(?<=Remote SQL: SELECT.*\n *Round Trips: )\d+/g), plan).toEqual(['1', '1', '1']);
+    const changed = 'SELECT id, at FROM far WHERE id < 100 ORDER BY 1';
+    expect(await rowsOf(sharded, changed)).toEqual(await rowsOf(local, changed));
+  },
+);
+
+test('rows behind a limit are not locked', async () => {
+  const other = await node.session();
+  await onBoth('BEGIN', 'ROLLBACK');
+  await sharded.query(
+    `SELECT k FROM generate_series(1, 50) AS k, LATERAL (SELECT FROM far WHERE person = k FOR UPDATE) e LIMIT 7`,
+  );
+  const free =
+    'SELECT count(*)::int FROM (SELECT FROM far WHERE id BETWEEN 1 AND 50 FOR UPDATE SKIP LOCKED) AS s';
+  expect(await rowsOf(other, free)).toEqual([[48]]);
+});
+
+test('SERIALIZABLE notices a change of a row that was looked up', async () => {
+  const other = await node.session();
+  await onBoth('BEGIN ISOLATION LEVEL SERIALIZABLE', 'ROLLBACK');
+  await sharded.query('SELECT (SELECT note FROM far WHERE id = k) FROM generate_series(1, 9) AS k');
+  await other.query("UPDATE far SET note = 'changed' WHERE id = 8");
+  await expect(sharded.query('UPDATE pair SET n = 0 WHERE a = 1; COMMIT')).rejects.toMatchObject({
+    code: '40001',
+  });
+  await other.query("UPDATE far SET note = 'n8' WHERE id = 8");
+});
+
+test('a cursor with lookups goes back, and misses later changes', async () => {
+  await onBoth(
+    `BEGIN; DECLARE c SCROLL CURSOR FOR SELECT k, (SELECT note FROM far WHERE id = k) FROM generate_series(1, 90) AS k;
+      DECLARE d NO SCROLL CURSOR FOR SELECT k, note FROM generate_series(1, 90) AS k LEFT JOIN far ON id = k`,
+    'ROLLBACK',
+  );
+  const steps = [
+    'FETCH 12 c',
+    'FETCH BACKWARD 5 c',
+    'FETCH 3 d',
+    "UPDATE far SET note = '' WHERE id < 99",
+    'FETCH ALL c',
+    'FETCH ALL d',
+  ];
+  for (const step of steps) expect(await rowsOf(sharded, step)).toEqual(await rowsOf(local, step));
+});
+
+async function shownWork(text: string): Promise<string[]> {
+  const plan = (await rowsOf(sharded, `EXPLAIN ANALYZE ${text}`)).join('\n');
+  return [...plan.matchAll(/Round Trips: (\d+)\s+Shard Rows Read: (\d+)/g)].map((found) =>
+    found.slice(1).join(' '),
+  );
+}
+
+test('EXPLAIN ANALYZE shows the round trips and the rows that the shards have read', async () => {
+  await onBoth('BEGIN', 'ROLLBACK');
+  expect(
+    await shownWork('SELECT (SELECT note FROM near WHERE id = p.id) FROM person p WHERE id IN (1, 2, 3)'),
+  ).toEqual(['1 3', '1 3']);
+  expect(await shownWork('UPDATE far SET at = 1 WHERE id IN (1, 2)')).toEqual(['1 2']);
+  expect(await shownWork('INSERT INTO far VALUES (-1, 1, 1), (-2, 1, 1)')).toEqual(['1 0']);
+  const read = (await shownWork("SELECT FROM parted WHERE note = ''")).map((work) =>
+    Number(work.split(' ')[1]),
+  );
+  expect(read.map((rows) => Math.round(rows / 500))).toEqual([5, 5]);
+  expect((await rowsOf(sharded, 'EXPLAIN SELECT FROM far')).join()).not.toContain('Round Trips');
+});
+
+test('EXPLAIN ANALYZE counts the rows of a scan that is not read to its end', async () => {
+  expect(await shownWork('SELECT FROM far WHERE random() < 2 LIMIT 1')).toEqual([
+    expect.stringMatching(/^1 [1-9]/),
+  ]);
+});
