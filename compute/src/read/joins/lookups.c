@@ -128,6 +128,8 @@ asking_of(Batch *batch)
 
 	for (int i = 0; i < scan->fields; i++)
 		asking.fields += scan->kinds[i] == KLUSTER_ONE_FIELD ? 1 : 2;
+	if (scan->order != NULL)
+		asking.fields = Max(asking.fields, 1) + 1;
 	return asking;
 }
 
@@ -163,8 +165,9 @@ note_overflow(KlusterLookups *lookups, int keys)
 
 /* Returns false if the rows cannot be kept. */
 static bool
-receive(KlusterLookups *lookups, KlusterResult *result, const KlusterRequest *request, KlusterAnswer *answers)
+receive(const KlusterScan *scan, KlusterResult *result, const KlusterRequest *request, KlusterAnswer *answers)
 {
+	KlusterLookups *lookups = scan->lookups;
 	char **values;
 	unsigned long *lengths;
 
@@ -177,6 +180,12 @@ receive(KlusterLookups *lookups, KlusterResult *result, const KlusterRequest *re
 		if (number < 0)
 		{
 			lookups->is_by_statement = true;
+			return false;
+		}
+		/* Only the scan itself brings rows with long values into their order (long_order.h). */
+		if (scan->order != NULL && values[request->fields - 1] != NULL)
+		{
+			lookups->pause = PG_INT32_MAX;
 			return false;
 		}
 		if (MemoryContextMemAllocated(lookups->memory, false) > work_mem * (Size) 1024)
@@ -228,7 +237,7 @@ send_batch(Batch *batch, const KlusterAsking *asking)
 	CurrentResourceOwner = scan->owner;
 	result = kluster_query_start(batch->connection, request.sql, scan->level);
 	CurrentResourceOwner = owner;
-	if (receive(lookups, result, &request, answers))
+	if (receive(scan, result, &request, answers))
 	{
 		keep_answers(lookups, batch->statements, answers, request.count);
 		lookups->is_full = request.count == lookups->size;
