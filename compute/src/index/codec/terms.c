@@ -14,7 +14,13 @@
  * For all multi-valued indexes of a row together. An UPDATE writes each value three times into one undo record, with 6 bytes each. The
  * record must fit into a page of 16 KiB, and the other columns can take half of it (MySQL bug 108828).
  */
-#define MOST_TERMS 380
+#define MOST_TERMS_IN_ROW 320
+
+/*
+ * InnoDB compares only the first 3,072 bytes of the old and the new array, which has 12 bytes for a value. If an UPDATE changes nothing
+ * else, the index keeps the old values, and nothing reports it.
+ */
+#define MOST_TERMS_IN_INDEX 240
 
 /* The needs after the first one only filter the rows that the shard has read. */
 #define MOST_FILTERS 8
@@ -131,7 +137,8 @@ append_array(StringInfo out, const List *numbers)
 void
 kluster_append_terms(StringInfo out, KlusterIndexCodec *codec, const Datum *values, const bool *nulls)
 {
-	int room = Max(1, MOST_TERMS / Max(1, codec->definition->term_indexes) - 2);
+	int share = Min(MOST_TERMS_IN_INDEX, MOST_TERMS_IN_ROW / Max(1, codec->definition->term_indexes));
+	int room = Max(1, share - 2); /* without IN_PREDICATE and WITHOUT_PREFIXES */
 	List *terms = NIL;
 	List *prefixes = NIL;
 	List *numbers = NIL;
