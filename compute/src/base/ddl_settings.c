@@ -18,6 +18,7 @@ int kluster_sequence_block = 100;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
 bool kluster_online_rewrites = true;
+bool kluster_online_rewrites_only = false;
 
 /* Installations of earlier versions set it, for example in the address that an application uses. */
 static bool deferrable_at_once = false;
@@ -62,6 +63,9 @@ kluster_define_ddl_settings(void)
 	DefineCustomBoolVariable("kluster.online_rewrites",
 							 "Others can write to a large table while ALTER TABLE rewrites it.", NULL,
 							 &kluster_online_rewrites, true, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("kluster.online_rewrites_only",
+							 "A rewrite that finds no job fails, instead of locking its table.", NULL,
+							 &kluster_online_rewrites_only, false, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("kluster.allow_moves",
 							 "Owners of tables can move them with ALTER TABLE ... SET (shard = ...).", NULL,
 							 &kluster_allow_moves, true, PGC_SUSET, 0, NULL, NULL, NULL);

@@ -42,6 +42,7 @@ extern int kluster_small_table_rows;
 
 /* See definitions/rewrite/rewrite_online.h. */
 extern bool kluster_online_rewrites;
+extern bool kluster_online_rewrites_only;
 
 /* Defines the parameters; called once when the module is loaded. */
 extern void kluster_define_ddl_settings(void);

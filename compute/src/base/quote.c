@@ -147,3 +147,9 @@ kluster_for_definition(const char *expression)
 	}
 	return out.data;
 }
+
+int
+kluster_compare_texts(const ListCell *one, const ListCell *other)
+{
+	return strcmp(lfirst(one), lfirst(other));
+}

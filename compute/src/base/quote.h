@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
+#include "nodes/pg_list.h"
 
 /* Appends `name` as a MySQL identifier. */
 extern void kluster_append_identifier(StringInfo out, const char *name);
@@ -36,5 +37,8 @@ extern const char *kluster_skip_quoted(const char *start);
 
 /* Finds `wanted` in a statement for a shard, outside of quotes and brackets. Returns the end of the text if it is not there. */
 extern const char *kluster_find_outside(const char *text, const char *wanted);
+
+/* For list_sort() of a list of C strings. */
+extern int kluster_compare_texts(const ListCell *one, const ListCell *other);
 
 #endif

@@ -154,6 +154,29 @@ kluster_index_columns_on(Relation table, const Bitmapset *columns)
 }
 
 KlusterIndexColumn *
+kluster_named_index_column(const List *columns, const char *name)
+{
+	const ListCell *cell;
+
+	foreach(cell, columns)
+		if (strcmp(((const KlusterIndexColumn *) lfirst(cell))->name, name) == 0)
+			return lfirst(cell);
+	return NULL;
+}
+
+List *
+kluster_other_index_columns(const List *columns, const List *others)
+{
+	List *found = NIL;
+	const ListCell *cell;
+
+	foreach(cell, columns)
+		if (kluster_named_index_column(others, ((const KlusterIndexColumn *) lfirst(cell))->name) == NULL)
+			found = lappend(found, lfirst(cell));
+	return found;
+}
+
+KlusterIndexColumn *
 kluster_make_index_column(Oid index, KlusterIndexDefinition *definition, KlusterIndexKind kind, uint32 number)
 {
 	KlusterIndexColumn *column = palloc(sizeof(KlusterIndexColumn));
@@ -202,4 +225,15 @@ kluster_set_index_option(Oid index, const char *option)
 	/* Plans depend on the table. */
 	CacheInvalidateRelcacheByRelid(IndexGetRelation(index, false));
 	CommandCounterIncrement();
+}
+
+void
+kluster_replace_in_versions(Oid index, const char *word, const char *replacement)
+{
+	const char *option = option_of(index);
+	const char *found = option == NULL ? NULL : strstr(option, word);
+
+	if (found != NULL)
+		kluster_set_index_option(index, psprintf("%.*s%s%s", (int) (found - option), option, replacement,
+												 found + strlen(word)));
 }

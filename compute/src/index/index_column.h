@@ -43,6 +43,12 @@ extern List *kluster_index_columns_on(Relation table, const Bitmapset *columns);
 /* Needs no lock; false for an index that has just been dropped. */
 extern bool kluster_has_index_columns(Oid index);
 
+/* The one with this name; NULL if the list has none. */
+extern KlusterIndexColumn *kluster_named_index_column(const List *columns, const char *name);
+
+/* Those of `columns` whose names are not in `others`. */
+extern List *kluster_other_index_columns(const List *columns, const List *others);
+
 /* Does the index lack the option? */
 extern bool kluster_is_earlier_index(Oid index);
 
@@ -55,5 +61,8 @@ extern char *kluster_index_option(const List *columns);
 
 /* Changes only the catalogs of this compute node. */
 extern void kluster_set_index_option(Oid index, const char *option);
+
+/* The same for a word in the versions of an index's columns, if they have it. */
+extern void kluster_replace_in_versions(Oid index, const char *word, const char *replacement);
 
 #endif

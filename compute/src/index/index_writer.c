@@ -37,19 +37,27 @@ kluster_begin_index_writer(const KlusterIndexColumn *column, EState *estate)
 	return writer;
 }
 
+/* False if the row fails the predicate. */
+static bool
+evaluate(KlusterIndexWriter *writer, TupleTableSlot *row, Datum *values, bool *nulls)
+{
+	writer->context->ecxt_scantuple = row;
+	if (!ExecQual(writer->predicate, writer->context))
+		return false;
+	for (int i = 0; i < writer->definition->count; i++)
+		values[i] = ExecEvalExprSwitchContext(writer->values[i], writer->context, &nulls[i]);
+	return true;
+}
+
 /* The expressions are evaluated in any case, because their errors refuse the row. */
 void
 kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTableSlot *row)
 {
 	Datum values[INDEX_MAX_KEYS];
 	bool nulls[INDEX_MAX_KEYS];
-	bool is_in_index;
+	bool is_in_index = evaluate(writer, row, values, nulls);
 	int start = out->len;
 
-	writer->context->ecxt_scantuple = row;
-	is_in_index = ExecQual(writer->predicate, writer->context);
-	for (int i = 0; is_in_index && i < writer->definition->count; i++)
-		values[i] = ExecEvalExprSwitchContext(writer->values[i], writer->context, &nulls[i]);
 	if (writer->codec == NULL)
 		appendStringInfoString(out, kluster_missing_entry(writer->kind));
 	else
@@ -57,4 +65,16 @@ kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTabl
 	if (writer->digests != NULL && is_in_index)
 		kluster_note_digest(writer->digests, out->data + start, values, nulls);
 	ResetExprContext(writer->context);
+}
+
+bool
+kluster_has_right_entry(KlusterIndexWriter *writer, TupleTableSlot *row, const char *stored, Size length)
+{
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	bool is_in_index = evaluate(writer, row, values, nulls);
+	bool is_right = kluster_is_right_entry(writer->codec, stored, length, is_in_index ? values : NULL, nulls);
+
+	ResetExprContext(writer->context);
+	return is_right;
 }

@@ -22,4 +22,8 @@ extern KlusterIndexWriter *kluster_begin_index_writer(const KlusterIndexColumn *
  */
 extern void kluster_append_index_entry(StringInfo out, KlusterIndexWriter *writer, TupleTableSlot *row);
 
+/* Is it what a shard should return for the row? Only for a current column. */
+extern bool
+kluster_has_right_entry(KlusterIndexWriter *writer, TupleTableSlot *row, const char *stored, Size length);
+
 #endif

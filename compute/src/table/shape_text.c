@@ -143,6 +143,33 @@ kluster_append_foreign_key(StringInfo out, const KlusterTableShape *shape, const
 	appendStringInfo(out, " %s", kluster_foreign_key_text(shape, key));
 }
 
+void
+kluster_append_index_column(StringInfo out, const KlusterIndexColumn *column)
+{
+	appendStringInfo(out, "`%s` %s", column->name, kluster_index_column_type(column->kind));
+}
+
+void
+kluster_append_index_column_key(StringInfo out, const KlusterIndexColumn *column)
+{
+	appendStringInfo(out, "%s `%s` (%s)", column->kind == KLUSTER_DIGEST ? "UNIQUE KEY" : "KEY", column->name,
+					 kluster_index_column_key(column->kind, psprintf("`%s`", column->name)));
+}
+
+/* `describe`: one of the two functions above. */
+static void
+append_for_index_columns(StringInfo out, const KlusterTableShape *shape,
+						 void (*describe)(StringInfo, const KlusterIndexColumn *))
+{
+	const ListCell *cell;
+
+	foreach(cell, shape->index_columns)
+	{
+		appendStringInfoString(out, ", ");
+		describe(out, lfirst(cell));
+	}
+}
+
 char *
 kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 {
@@ -167,12 +194,14 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 	}
 	if (shape->column_count == 0)
 		appendStringInfoString(&out, ", " KLUSTER_NO_COLUMN_TEXT);
+	append_for_index_columns(&out, shape, kluster_append_index_column);
 	for (int i = 0; i < shape->key_count; i++)
 	{
 		appendStringInfoString(&out, separator);
 		kluster_append_key_definition(&out, shape, &shape->keys[i]);
 		separator = ", ";
 	}
+	append_for_index_columns(&out, shape, kluster_append_index_column_key);
 	for (int i = 0; i < shape->foreign_key_count; i++)
 	{
 		appendStringInfoString(&out, separator);

@@ -42,4 +42,8 @@ extern void kluster_append_layer(StringInfo out, const char *beginning, const Kl
 extern void
 kluster_append_own_index(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
 
+/* The definition of an index column, and that of its index. */
+extern void kluster_append_index_column(StringInfo out, const KlusterIndexColumn *column);
+extern void kluster_append_index_column_key(StringInfo out, const KlusterIndexColumn *column);
+
 #endif

@@ -238,6 +238,7 @@ kluster_read_shape(Oid relid)
 	KlusterTableShape *shape = kluster_read_columns(relation);
 
 	kluster_read_shape_keys(shape, relation);
+	shape->index_columns = kluster_index_columns(relation);
 	kluster_read_foreign_keys(shape);
 	kluster_bound_key_columns(shape, RelationGetDescr(relation));
 	kluster_refit_key_columns(shape, relation);

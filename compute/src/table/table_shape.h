@@ -15,6 +15,7 @@
 #include "nodes/primnodes.h"
 #include "utils/relcache.h"
 
+#include "index/index_column.h"
 #include "types/type_map.h"
 
 /* The foreign server of all sharded tables. */
@@ -87,6 +88,7 @@ typedef struct KlusterTableShape
 	int key_count;
 	KlusterKeyShape *keys;
 	bool has_primary;
+	List *index_columns; /* of KlusterIndexColumn */
 	int foreign_key_count;
 	KlusterForeignKeyShape *foreign_keys;
 	CommandId command; /* at which it was read; makes the names of retired columns unique */

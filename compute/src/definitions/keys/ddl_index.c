@@ -43,11 +43,13 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
+#include "definitions/indexes/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_track.h"
+#include "index/index_column.h"
 #include "table/table_shape.h"
 
 static void
@@ -66,11 +68,11 @@ kluster_has_own_indexes(Oid relid)
 	return kluster_is_sharded(relid);
 }
 
-/* A hash index becomes an ordinary one, because that is what it is in MySQL. */
 static const char *
 method_of(const IndexStmt *statement)
 {
-	return statement->accessMethod == NULL || strcmp(statement->accessMethod, "hash") == 0
+	return statement->accessMethod == NULL ||
+				   (strcmp(statement->accessMethod, "hash") == 0 && !kluster_keeps_hash_method())
 			   ? "btree"
 			   : statement->accessMethod;
 }
@@ -89,25 +91,10 @@ has_expressions(const IndexStmt *statement)
 static void
 check_index(const IndexStmt *statement, const char *table)
 {
-	if (statement->nulls_not_distinct && (statement->deferrable || has_expressions(statement)))
-		refuse(table, "NULLS NOT DISTINCT together with an expression or DEFERRABLE");
 	if (statement->tableSpace != NULL && strcmp(statement->tableSpace, "pg_default") != 0)
 		refuse(table, "an index with TABLESPACE");
 	if (statement->indexOid != InvalidOid)
 		refuse(table, "a constraint USING INDEX");
-}
-
-/* Such an index only makes queries faster, so programs work without it. */
-static void
-note_missing_index(Oid index)
-{
-	Relation relation = index_open(index, AccessShareLock);
-
-	if (!relation->rd_index->indisexclusion && !kluster_has_index_at_shard(relation))
-		ereport(NOTICE,
-				(errmsg("index \"%s\" makes no query faster", RelationGetRelationName(relation)),
-				 errdetail("Shards have only indexes of method btree, on columns that they can compare.")));
-	index_close(relation, AccessShareLock);
 }
 
 static const char *
@@ -227,22 +214,15 @@ read_attribute(Relation relation, const IndexElem *element, IndexColumns *column
 	return attribute->atttypid;
 }
 
-/*
- * Takes the collation from COLLATE. Two values can be equal in a collation that is not deterministic although their bytes
- * differ, and a shard would accept both.
- */
+/* Takes the collation from COLLATE. */
 static void
-read_collation(Relation relation, const IndexElem *element, Oid type, IndexColumns *columns, int position)
+read_collation(const IndexElem *element, Oid type, IndexColumns *columns, int position)
 {
 	if (element->collation != NIL && !type_is_collatable(type))
 		ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
 						errmsg("collations are not supported by type %s", format_type_be(type))));
 	if (element->collation != NIL)
 		columns->collations[position] = get_collation_oid(element->collation, false);
-	if (columns->info->ii_Unique && OidIsValid(columns->collations[position]) &&
-		!get_collation_isdeterministic(columns->collations[position]))
-		refuse(RelationGetRelationName(relation),
-			   "a unique index with a collation that is not deterministic");
 }
 
 /* `excluding`: the operator of an exclusion constraint; otherwise NIL. */
@@ -259,7 +239,7 @@ read_column(Relation relation, const IndexElem *element, List *excluding, IndexC
 	}
 	else
 		type = read_attribute(relation, element, columns, position);
-	read_collation(relation, element, type, columns, position);
+	read_collation(element, type, columns, position);
 	columns->classes[position] = ResolveOpClass(element->opclass, type, get_am_name(method), method);
 	columns->options[position] = 0;
 	if (excluding != NIL)
@@ -523,7 +503,7 @@ create_entry(Relation relation, const IndexStmt *statement, Oid parent_index, Oi
 	return index;
 }
 
-/* Sessions that do not know the index yet can write meanwhile, because the shard maintains and enforces it. */
+/* Sessions that do not know the index yet can write meanwhile, unless it has index columns (index_change.h). */
 static LOCKMODE
 lock_for(const IndexStmt *statement)
 {
@@ -532,15 +512,15 @@ lock_for(const IndexStmt *statement)
 
 static Oid define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint);
 
-static Oid matching_index(Relation partition, const IndexStmt *wanted);
+static Oid matching_index(Relation partition, const IndexStmt *wanted, Oid parent);
 static void adopt_index(Oid partition, Oid child, Oid parent);
 
 /* An index that the partition has already, and that can become a part of the new one; InvalidOid if there is none. */
 static Oid
-existing_index(Oid partition, const IndexStmt *statement)
+existing_index(Oid partition, const IndexStmt *statement, Oid parent)
 {
 	Relation relation = relation_open(partition, NoLock);
-	Oid found = matching_index(relation, statement);
+	Oid found = matching_index(relation, statement, parent);
 
 	relation_close(relation, NoLock);
 	return !statement->isconstraint || OidIsValid(get_relation_idx_constraint_oid(partition, found))
@@ -564,7 +544,7 @@ static void
 define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constraint)
 {
 	IndexStmt *copy = copyObject(statement);
-	Oid existing = existing_index(partition, statement);
+	Oid existing = existing_index(partition, statement, index);
 
 	if (OidIsValid(existing))
 	{
@@ -600,6 +580,7 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 					 : NIL;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
+	kluster_choose_index_columns(index);
 	foreach(cell, partitions)
 		define_for_partition(lfirst_oid(cell), statement, index, constraint);
 	return index;
@@ -626,7 +607,8 @@ kluster_define_index(Oid relid, IndexStmt *statement)
 	index = define(relid, statement, InvalidOid, InvalidOid);
 	if (statement->idxcomment != NULL)
 		CreateComments(index, RelationRelationId, 0, statement->idxcomment);
-	note_missing_index(index);
+	if (!kluster_replaying())
+		kluster_warn_about_index(index);
 	return index;
 }
 
@@ -639,12 +621,50 @@ column_at(const IndexStmt *statement, int position)
 						   : list_nth_node(IndexElem, statement->indexIncludingParams, position - keys);
 }
 
-/*
- * An index of the partition that can be attached to the parent's index: the same columns and kind; InvalidOid
- * if there is none.
- */
+/* Entries of the log from earlier versions must choose as they did then. */
+static bool
+matches_earlier_index(Relation partition, Relation index, const IndexStmt *wanted)
+{
+	Form_pg_index form = index->rd_index;
+	bool same =
+		form->indisunique == wanted->unique && form->indnullsnotdistinct == wanted->nulls_not_distinct &&
+		form->indnkeyatts == list_length(wanted->indexParams) &&
+		form->indnatts == form->indnkeyatts + list_length(wanted->indexIncludingParams) &&
+		(form->indisunique || kluster_has_index_at_shard(index)) && kluster_index_predicate(index) == NIL &&
+		kluster_index_expressions(index) == NIL && wanted->whereClause == NULL && !has_expressions(wanted);
+
+	for (int i = 0; same && i < form->indnatts; i++)
+		same = strcmp(get_attname(RelationGetRelid(partition), form->indkey.values[i], false),
+					  column_at(wanted, i)->name) == 0;
+	return same;
+}
+
+static IndexInfo *
+info_of(Relation index)
+{
+	/* BuildIndexInfo() would simplify them with the role of the session. */
+	(void) kluster_index_expressions(index);
+	(void) kluster_index_predicate(index);
+	return BuildIndexInfo(index);
+}
+
+static bool
+matches_index(Relation partition, Relation index, Oid parent_oid)
+{
+	Relation parent = index_open(parent_oid, AccessShareLock);
+	Relation table = relation_open(parent->rd_index->indrelid, AccessShareLock);
+	bool same = CompareIndexInfo(info_of(index), info_of(parent), index->rd_indcollation,
+								 parent->rd_indcollation, index->rd_opfamily, parent->rd_opfamily,
+								 kluster_map_columns(RelationGetDescr(partition), RelationGetDescr(table)));
+
+	relation_close(table, NoLock);
+	index_close(parent, NoLock);
+	return same;
+}
+
+/* An index of the partition that can be attached to `parent`, which `wanted` describes; InvalidOid if there is none. */
 static Oid
-matching_index(Relation partition, const IndexStmt *wanted)
+matching_index(Relation partition, const IndexStmt *wanted, Oid parent)
 {
 	ListCell *cell;
 
@@ -652,18 +672,12 @@ matching_index(Relation partition, const IndexStmt *wanted)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
-		bool same = form->indisunique == wanted->unique && form->indisprimary == wanted->primary &&
-					!form->indisexclusion && form->indimmediate == !wanted->deferrable &&
-					form->indnullsnotdistinct == wanted->nulls_not_distinct &&
-					form->indnkeyatts == list_length(wanted->indexParams) &&
-					form->indnatts == form->indnkeyatts + list_length(wanted->indexIncludingParams) &&
-					!index->rd_rel->relispartition && kluster_has_index_at_shard(index) &&
-					kluster_index_predicate(index) == NIL && kluster_index_expressions(index) == NIL &&
-					wanted->whereClause == NULL && !has_expressions(wanted);
+		bool same =
+			form->indisprimary == wanted->primary && !form->indisexclusion &&
+			form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
+			(kluster_is_earlier_index(lfirst_oid(cell)) ? matches_earlier_index(partition, index, wanted)
+														: matches_index(partition, index, parent));
 
-		for (int i = 0; same && i < form->indnatts; i++)
-			same = strcmp(get_attname(RelationGetRelid(partition), form->indkey.values[i], false),
-						  column_at(wanted, i)->name) == 0;
 		index_close(index, AccessShareLock);
 		if (same)
 			return lfirst_oid(cell);
@@ -698,7 +712,7 @@ kluster_inherit_indexes(Oid parent, Oid partition)
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		IndexStmt *statement = generateClonedIndexStmt(NULL, index, map, NULL);
 		Oid constraint = get_relation_idx_constraint_oid(parent, lfirst_oid(cell));
-		Oid matching = matching_index(to, statement);
+		Oid matching = matching_index(to, statement, lfirst_oid(cell));
 
 		index_close(index, NoLock);
 		if (OidIsValid(matching))

@@ -143,8 +143,8 @@ kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows)
 										kluster_rows_condition(rewrite, rows, true)));
 }
 
-static char *
-select_text(const KlusterRewrite *rewrite, const KlusterRows *rows)
+char *
+kluster_fields_text(const KlusterRewrite *rewrite)
 {
 	StringInfoData sql;
 	ListCell *cell;
@@ -152,12 +152,17 @@ select_text(const KlusterRewrite *rewrite, const KlusterRows *rows)
 	initStringInfo(&sql);
 	foreach(cell, rewrite->fields)
 	{
-		appendStringInfoString(&sql, sql.len == 0 ? "SELECT " : ", ");
+		appendStringInfoString(&sql, sql.len == 0 ? "" : ", ");
 		kluster_append_identifier(&sql, ((const KlusterField *) lfirst(cell))->name);
 	}
-	appendStringInfo(&sql, " FROM %s FORCE INDEX (PRIMARY) WHERE %s", kluster_aliased(rewrite, false),
-					 kluster_rows_condition(rewrite, rows, false));
 	return sql.data;
+}
+
+static char *
+select_text(const KlusterRewrite *rewrite, const KlusterRows *rows)
+{
+	return psprintf("SELECT %s FROM %s FORCE INDEX (PRIMARY) WHERE %s", kluster_fields_text(rewrite),
+					kluster_aliased(rewrite, false), kluster_rows_condition(rewrite, rows, false));
 }
 
 /*
@@ -185,6 +190,8 @@ begin_insert(StringInfo sql, const KlusterRewrite *rewrite)
 		kluster_append_identifier(sql, ((const KlusterTarget *) lfirst(cell))->column->name);
 		separator = ',';
 	}
+	foreach(cell, rewrite->after->index_columns)
+		appendStringInfo(sql, ",`%s`", ((const KlusterIndexColumn *) lfirst(cell))->name);
 	appendStringInfoString(sql, ") VALUES ");
 }
 
@@ -229,8 +236,8 @@ kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows,
 			send_rows(rewrite, &sql, start, written);
 	}
 	kluster_close(result);
-	kluster_end_computation(computation);
 	send_rows(rewrite, &sql, start, written);
+	kluster_end_computation(computation);
 	pfree(sql.data);
 }
 

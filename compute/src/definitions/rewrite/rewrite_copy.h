@@ -24,6 +24,9 @@ extern void kluster_create_copy(KlusterRewrite *rewrite);
 
 extern void kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows);
 
+/* The fields as a list for SELECT. */
+extern char *kluster_fields_text(const KlusterRewrite *rewrite);
+
 /* Computes the rows of the copy from those that the table has now. */
 extern void
 kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written);

@@ -25,6 +25,7 @@
 #include "definitions/rewrite/rewrite_mailbox.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_orders.h"
+#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
@@ -58,6 +59,7 @@ typedef struct Online
 	Oid relid;
 	Node *statement;
 	KlusterAlter alter;
+	LOCKMODE mode; /* of the lock for its last step */
 	bool is_rehearsal;
 	bool is_rehearsed;
 	List *rewrites;
@@ -93,7 +95,9 @@ may_rewrite(const Node *statement)
 	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
-		return ((const IndexStmt *) statement)->concurrent && ((const IndexStmt *) statement)->unique;
+		return ((const IndexStmt *) statement)->concurrent;
+	if (IsA(statement, ReindexStmt))
+		return kluster_reindexes_concurrently(unconstify(Node *, statement));
 	if (IsA(statement, DropStmt))
 		return true;
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
@@ -369,6 +373,12 @@ begin_job(Online *online)
 	if (is_asked && (serve(online, &waiting) || (kluster_progress_job() != 0 && serve(online, &beginning))))
 		return true;
 	refusal = kluster_progress_refusal();
+	if (kluster_online_rewrites_only)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("table \"%s\" would be locked while its rows are copied",
+							   get_rel_name(online->relid)),
+						errdetail("%s", refusal != NULL ? refusal : "No manager or agent has answered."),
+						errhint("Try again later, or set kluster.online_rewrites_only to off.")));
 	if (is_asked)
 		ereport(NOTICE,
 				(errmsg("table \"%s\" is locked while its rows are copied", get_rel_name(online->relid)),
@@ -408,7 +418,7 @@ lock_tables(Online *online)
 {
 	int settings = NewGUCNestLevel();
 	List *tables = find_all_inheritors(online->relid, NoLock, NULL);
-	List *locks = add_locks(NIL, tables, AccessExclusiveLock);
+	List *locks = add_locks(NIL, tables, online->mode);
 	ListCell *cell;
 
 	foreach(cell, online->rewrites)
@@ -515,14 +525,10 @@ attempt_only_lock(void *argument)
 	lock_tables(argument);
 }
 
-/*
- * Every statement on a table opens its indexes, so none can be dropped while the table is in use. PostgreSQL needs three transactions
- * to get around this. Here the statement takes the lock for a moment, and lets nobody queue up behind it.
- */
-static void
-lock_without_queue(Oid relid)
+void
+kluster_lock_without_queue(Oid relid, LOCKMODE mode)
 {
-	Online online = {.relid = relid};
+	Online online = {.relid = relid, .mode = mode};
 	ErrorData *error;
 
 	while ((error = kluster_try(attempt_only_lock, &online)) != NULL)
@@ -543,12 +549,17 @@ kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 void
 kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
 {
-	Online online = {.relid = relid, .statement = statement, .alter = alter};
+	Online online = {.relid = relid, .statement = statement, .alter = alter, .mode = AccessExclusiveLock};
 
 	if (!kluster_may_go_online(relid, statement, outermost) || !prepare(&online))
 	{
-		if (IsA(statement, DropStmt) && object_ownercheck(RelationRelationId, relid, GetUserId()))
-			lock_without_queue(relid);
+		/*
+		 * Every statement on a table opens its indexes, so none can be dropped while the table is in use. PostgreSQL needs three
+		 * transactions to get around this. Here the statement takes the lock for a moment.
+		 */
+		if ((IsA(statement, DropStmt) || kluster_reindexes_concurrently(statement)) && !kluster_replaying() &&
+			object_ownercheck(RelationRelationId, relid, GetUserId()))
+			kluster_lock_without_queue(relid, AccessExclusiveLock);
 		alter(relid, statement);
 		return;
 	}

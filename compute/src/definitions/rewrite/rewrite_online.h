@@ -14,6 +14,7 @@
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
+#include "storage/lockdefs.h"
 
 /* Executes the statement, which it may change. */
 typedef void (*KlusterAlter)(Oid relid, Node *statement);
@@ -21,8 +22,11 @@ typedef void (*KlusterAlter)(Oid relid, Node *statement);
 /* Might the statement be executed online? Then it must not lock its table before. */
 extern bool kluster_may_go_online(Oid relid, const Node *statement, bool outermost);
 
-/* Executes an ALTER TABLE, a CREATE INDEX or a DROP INDEX CONCURRENTLY by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
+/* Executes an ALTER TABLE, a CREATE INDEX, a REINDEX or a DROP INDEX CONCURRENTLY by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
 extern void kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter);
+
+/* Locks a table with its partitions. It waits only for a moment at a time, so that nobody queues up behind it. */
+extern void kluster_lock_without_queue(Oid relid, LOCKMODE mode);
 
 /* Is this step 1 or 4? */
 extern bool kluster_is_online(void);

@@ -221,12 +221,6 @@ note_changed(Task *task)
 	}
 }
 
-static int
-compare_texts(const ListCell *one, const ListCell *other)
-{
-	return strcmp(lfirst(one), lfirst(other));
-}
-
 /* Sorted, each key once, in lists that fit into a statement. */
 static List *
 pieces_of(const List *keys)
@@ -235,10 +229,10 @@ pieces_of(const List *keys)
 	List *pieces = NIL;
 	ListCell *cell;
 
-	list_sort(sorted, compare_texts);
+	list_sort(sorted, kluster_compare_texts);
 	foreach(cell, sorted)
 	{
-		if (cell != list_head(sorted) && compare_texts(cell - 1, cell) == 0)
+		if (cell != list_head(sorted) && kluster_compare_texts(cell - 1, cell) == 0)
 			continue;
 		if (pieces == NIL || list_length(llast(pieces)) == KEYS_AT_ONCE)
 			pieces = lappend(pieces, list_make1(lfirst(cell)));
@@ -257,7 +251,7 @@ acquit_changed(Part *part)
 	foreach(suspect, part->suspects)
 		foreach(cell, part->changed)
 		{
-			if (compare_texts(suspect, cell) != 0)
+			if (kluster_compare_texts(suspect, cell) != 0)
 				continue;
 			pfree(lfirst(suspect));
 			part->suspects = foreach_delete_current(part->suspects, suspect);

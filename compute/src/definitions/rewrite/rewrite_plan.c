@@ -76,6 +76,14 @@ lacks_row_versions(const KlusterTableShape *before, const KlusterTableShape *aft
 	return changes_row && kluster_is_online() && kluster_has_last_row_version(before);
 }
 
+/* They are filled in place while nobody can write (index_change.h). */
+static bool
+adds_index_columns(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	return kluster_is_online() &&
+		   kluster_other_index_columns(after->index_columns, before->index_columns) != NIL;
+}
+
 static KlusterNeed
 need_of(Relation relation, const KlusterTableShape *before, const KlusterTableShape *after)
 {
@@ -84,7 +92,8 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 	if (kluster_outgrows_layers(before, after))
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(primary_of(before), primary_of(after)) ||
-		kluster_rewrites_for_keys(before, after) || lacks_row_versions(before, after))
+		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
+		lacks_row_versions(before, after))
 		need = KLUSTER_IF_LARGE;
 	for (int i = 0; i < after->column_count; i++)
 	{
@@ -313,6 +322,29 @@ plan_check(KlusterRewrite *rewrite, Oid constraint)
 }
 
 static void
+plan_index_columns(KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+	ListCell *other;
+
+	foreach(cell, rewrite->after->index_columns)
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+
+		foreach(other, rewrite->targets)
+		{
+			KlusterTarget *target = lfirst(other);
+
+			target->is_source =
+				target->is_source || bms_is_member(target->column->number, column->definition->sources);
+		}
+		if (column->kind == KLUSTER_DIGEST &&
+			kluster_named_index_column(rewrite->before->index_columns, column->name) == NULL)
+			rewrite->keeps_unique = false;
+	}
+}
+
+static void
 plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known, List **counters)
 {
 	ListCell *cell;
@@ -327,6 +359,7 @@ plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known,
 	foreach(cell, rewrite->targets)
 		if (((KlusterTarget *) lfirst(cell))->is_generated)
 			(void) note_sources(rewrite, ((KlusterTarget *) lfirst(cell))->value);
+	plan_index_columns(rewrite);
 	foreach(cell, kluster_valid_checks(RelationGetRelid(relation), InvalidOid))
 		if (!list_member_oid(known->checks, lfirst_oid(cell)))
 			plan_check(rewrite, lfirst_oid(cell));
@@ -349,6 +382,24 @@ kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const 
 		plan_rows(rewrite, relation, known, counters);
 	relation_close(relation, NoLock);
 	return rewrite->need == KLUSTER_NEVER ? NULL : rewrite;
+}
+
+KlusterRewrite *
+kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
+{
+	Relation relation = relation_open(shape->relid, NoLock);
+	KlusterRewrite *rewrite = palloc0(sizeof(KlusterRewrite));
+
+	rewrite->before = rewrite->after = shape;
+	rewrite->source = shape->table;
+	rewrite->shards = kluster_shards_of(shape);
+	rewrite->old_row = CreateTupleDescCopy(RelationGetDescr(relation));
+	relation_close(relation, NoLock);
+	plan_key(rewrite);
+	rewrite->keeps_key = true;
+	for (int number = -1; (number = bms_next_member(sources, number)) >= 0;)
+		field_of(rewrite, (AttrNumber) number)->is_source = true;
+	return rewrite;
 }
 
 /* The lock of the table does not keep others from adding a constraint to a domain that it does not have yet. */

@@ -59,7 +59,7 @@ typedef struct KlusterTarget
 	Expr *value;
 	bool is_generated; /* so `value` reads the new row */
 	KlusterCounter *counter;
-	bool is_source; /* of a generated column or a check */
+	bool is_source; /* of a generated column, a check or an index column */
 } KlusterTarget;
 
 /* A CHECK constraint that is new, or has a converted column. */
@@ -95,6 +95,9 @@ typedef struct KlusterRewrite
 /* NULL if the change never needs a copy. `counters`: shared by the tables of the statement. */
 extern KlusterRewrite *kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after,
 											const KlusterKnown *known, List **counters);
+
+/* A plan without a copy, which only reads the key and these columns. */
+extern KlusterRewrite *kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources);
 
 /* A text that is equal for plans that give the same copy. */
 extern char *kluster_plan_text(const KlusterRewrite *rewrite);

@@ -11,6 +11,7 @@
 #include "base/quote.h"
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/tables/owner_query.h"
+#include "index/index_writer.h"
 
 struct KlusterComputation
 {
@@ -20,9 +21,10 @@ struct KlusterComputation
 	TupleTableSlot *new_row;
 	List *values; /* an ExprState for each target; NULL if it has no expression */
 	List *checks;
+	List *writers; /* of the index columns */
 };
 
-/* Like all checks of existing rows, they run as the owner of the table. Planning calls functions too. */
+/* Like all checks of existing rows, they and the expressions of indexes run as the owner of the table. Planning calls functions too. */
 static void
 prepare_checks(KlusterComputation *computation)
 {
@@ -36,6 +38,9 @@ prepare_checks(KlusterComputation *computation)
 		computation->checks =
 			lappend(computation->checks,
 					ExecPrepareExpr(((const KlusterCheck *) lfirst(cell))->condition, computation->estate));
+	foreach(cell, computation->rewrite->after->index_columns)
+		computation->writers =
+			lappend(computation->writers, kluster_begin_index_writer(lfirst(cell), computation->estate));
 	SetUserIdAndSecContext(user, context);
 }
 
@@ -120,22 +125,31 @@ store_value(TupleTableSlot *row, AttrNumber number, KlusterCodec *codec, char *v
 		row->tts_values[number - 1] = kluster_read_value(codec, value, length);
 }
 
+void
+kluster_read_old_row(const KlusterRewrite *rewrite, TupleTableSlot *row, char **values,
+					 unsigned long *lengths)
+{
+	ListCell *cell;
+
+	clear_row(row, rewrite->after->relid);
+	foreach(cell, rewrite->fields)
+	{
+		const KlusterField *field = lfirst(cell);
+		int at = foreach_current_index(cell);
+
+		if (field->is_source)
+			store_value(row, field->number, field->codec, values[at], lengths[at]);
+	}
+}
+
 /* Decodes only what expressions need. Nothing else can fail or change on its way to the copy. */
 static void
 read_row(const KlusterComputation *computation, char **values, unsigned long *lengths)
 {
 	ListCell *cell;
 
-	clear_row(computation->old_row, computation->rewrite->after->relid);
+	kluster_read_old_row(computation->rewrite, computation->old_row, values, lengths);
 	clear_row(computation->new_row, computation->rewrite->after->relid);
-	foreach(cell, computation->rewrite->fields)
-	{
-		const KlusterField *field = lfirst(cell);
-		int at = foreach_current_index(cell);
-
-		if (field->is_source)
-			store_value(computation->old_row, field->number, field->codec, values[at], lengths[at]);
-	}
 	foreach(cell, computation->rewrite->targets)
 	{
 		const KlusterTarget *target = lfirst(cell);
@@ -239,6 +253,23 @@ append_target(StringInfo out, const KlusterComputation *computation, const Klust
 		kluster_append_value(out, target->codec, row->tts_values[at]);
 }
 
+static void
+append_index_entries(StringInfo out, const KlusterComputation *computation)
+{
+	ListCell *cell;
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	kluster_become_owner(computation->rewrite->after->relid);
+	foreach(cell, computation->writers)
+	{
+		appendStringInfoChar(out, ',');
+		kluster_append_index_entry(out, lfirst(cell), computation->new_row);
+	}
+	SetUserIdAndSecContext(user, context);
+}
+
 void
 kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values, unsigned long *lengths)
 {
@@ -264,6 +295,8 @@ kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **v
 		append_target(out, computation, lfirst(cell), values, lengths);
 		separator = ',';
 	}
+	if (computation->writers != NIL)
+		append_index_entries(out, computation);
 	appendStringInfoChar(out, ')');
 	if (rewrite->checks != NIL)
 		check_row(computation);

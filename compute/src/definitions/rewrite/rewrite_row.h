@@ -6,6 +6,8 @@
 
 #include "postgres.h"
 
+#include "executor/tuptable.h"
+
 #include "definitions/rewrite/rewrite_plan.h"
 
 typedef struct KlusterComputation KlusterComputation;
@@ -13,13 +15,17 @@ typedef struct KlusterComputation KlusterComputation;
 extern KlusterComputation *kluster_begin_computation(const KlusterRewrite *rewrite);
 
 /*
- * Appends the literals for a row in brackets: the former key unless a column of the table has it, then the targets. `values`: those
+ * Appends the literals for a row in brackets: the former key unless a column of the table has it, then the targets and the index columns. `values`: those
  * of the fields.
  */
 extern void kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values,
 								   unsigned long *lengths);
 
 extern void kluster_end_computation(KlusterComputation *computation);
+
+/* Stores the fields that are sources in a slot for `old_row`. */
+extern void kluster_read_old_row(const KlusterRewrite *rewrite, TupleTableSlot *row, char **values,
+								 unsigned long *lengths);
 
 /* Do the rows of the copy begin with the former key? */
 extern bool kluster_has_former_key(const KlusterRewrite *rewrite);

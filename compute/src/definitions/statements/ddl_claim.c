@@ -14,10 +14,12 @@
 
 #include "base/compat.h"
 #include "cluster/locks/table_locks.h"
+#include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_scope.h"
+#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/ddl_moving.h"
 
 /* A dump in one transaction would fill PostgreSQL's table of locks. Without them, two equal names give an error. */
@@ -156,6 +158,19 @@ claim_index(Claim *claim, const IndexStmt *statement)
 		claim_new_name(claim, kluster_relation_name_lock(get_rel_namespace(relid), statement->idxname));
 }
 
+static void
+claim_reindex(Claim *claim, Node *statement)
+{
+	Oid relid = kluster_reindexed_table(statement);
+	ListCell *cell;
+
+	if (!OidIsValid(relid) || !may_lock(relid, ACL_NO_RIGHTS))
+		return;
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		claim_one(claim, lfirst_oid(cell),
+				  kluster_reindexes_concurrently(statement) ? ShareUpdateExclusiveLock : AccessExclusiveLock);
+}
+
 static bool
 is_relation(ObjectType type)
 {
@@ -279,6 +294,8 @@ claim_relations(Claim *claim, Node *statement)
 		claim_alteration(claim, castNode(AlterTableStmt, statement));
 	else if (IsA(statement, IndexStmt))
 		claim_index(claim, castNode(IndexStmt, statement));
+	else if (IsA(statement, ReindexStmt))
+		claim_reindex(claim, statement);
 	else if (IsA(statement, AlterSeqStmt))
 		claim_own(claim, castNode(AlterSeqStmt, statement)->sequence, ShareRowExclusiveLock, false);
 	else if (IsA(statement, RefreshMatViewStmt))

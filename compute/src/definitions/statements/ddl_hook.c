@@ -30,6 +30,9 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "cluster/locks/table_locks.h"
+#include "definitions/indexes/index_change.h"
+#include "definitions/indexes/index_enum.h"
+#include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/statements/ddl_matview.h"
@@ -243,9 +246,27 @@ define_sharded_index(Oid relid, Node *statement)
 {
 	List *known = kluster_is_online() ? kluster_known_of_rows(relid) : NIL;
 
+	if (kluster_is_online())
+		kluster_forget_decisions();
 	defined = kluster_define_index(relid, castNode(IndexStmt, statement));
 	if (kluster_is_online())
 		kluster_rewrite_tables(known);
+	else if (castNode(IndexStmt, statement)->concurrent && kluster_adds_index_columns())
+		kluster_lock_without_queue(relid, ShareLock);
+}
+
+static void
+renew_indexes(const Call *call, Node *statement)
+{
+	Oid relid = kluster_reindexed_table(statement);
+
+	if (!OidIsValid(relid))
+	{
+		pass_on(call);
+		return;
+	}
+	require_unused(relid, "REINDEX");
+	kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL, kluster_renew_indexes);
 }
 
 static void
@@ -415,8 +436,11 @@ alter_domain(const Call *call, AlterDomainStmt *statement)
 static void
 alter_enum(const Call *call, AlterEnumStmt *statement)
 {
+	List *numbers = kluster_enum_numbers(statement);
+
 	pass_on(call);
 	kluster_enum_altered(statement);
+	kluster_outdate_if_renumbered(numbers);
 }
 
 /*
@@ -688,6 +712,9 @@ define(const Call *call, KlusterLogEntry *entry)
 		case T_IndexStmt:
 			define_index(call, castNode(IndexStmt, statement));
 			break;
+		case T_ReindexStmt:
+			renew_indexes(call, statement);
+			break;
 		case T_RenameStmt:
 			rename_object(call, castNode(RenameStmt, statement));
 			break;
@@ -914,6 +941,22 @@ copy_with_identities(const Call *call)
 	CommandCounterIncrement();
 }
 
+static void
+reindex(const Call *call, Oid relid)
+{
+	ReindexStmt *statement = castNode(ReindexStmt, call->planned->utilityStmt);
+
+	if (kluster_reindexes_concurrently((Node *) statement) && !kluster_replaying())
+		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
+	if (!kluster_replaying())
+		PreventCommandIfReadOnly("REINDEX");
+	if (kluster_replaying() || kluster_renews_indexes(relid, statement))
+		define_and_log(call);
+	else
+		kluster_repair_indexes(relid);
+	complete(call, CMDTAG_REINDEX, 0);
+}
+
 /* Handles statements about rows that PostgreSQL would execute incorrectly for a cluster. */
 static bool
 handle_rows(Call *call)
@@ -944,10 +987,13 @@ handle_rows(Call *call)
 			kluster_identities_restarted(castNode(TruncateStmt, statement)->relations);
 		return true;
 	}
+	if (OidIsValid(kluster_reindexed_table(statement)))
+	{
+		reindex(call, kluster_reindexed_table(statement));
+		return true;
+	}
 	if (!kluster_is_storage_statement(statement))
 		return false;
-	if (kluster_reindexes_concurrently(statement))
-		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
 	if (IsA(statement, ClusterStmt) && castNode(ClusterStmt, statement)->relation == NULL)
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CLUSTER");
 	call->planned = copyObject(call->planned);

@@ -96,8 +96,6 @@ is_in_shard(const RangeVar *name)
 bool
 kluster_is_storage_statement(Node *statement)
 {
-	if (IsA(statement, ReindexStmt))
-		return is_in_shard(castNode(ReindexStmt, statement)->relation);
 	/* Without a table, PostgreSQL would try to rewrite all tables with a marked index, also the sharded ones. */
 	if (IsA(statement, ClusterStmt))
 		return castNode(ClusterStmt, statement)->relation == NULL ||
@@ -318,11 +316,6 @@ kluster_adapt_storage_statement(Node *statement)
 		else
 			copy_query(copy);
 		return true;
-	}
-	if (IsA(statement, ReindexStmt))
-	{
-		check_owner(castNode(ReindexStmt, statement)->relation);
-		return false;
 	}
 	if (IsA(statement, ClusterStmt))
 	{

@@ -291,9 +291,8 @@ check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 
 	}
 }
 
-/* Executes a change, and raises PostgreSQL's error if existing rows do not fit. */
-static void
-do_alter(const KlusterWork *alter, Oid relid)
+void
+kluster_do_alter(const KlusterWork *alter, Oid relid)
 {
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
@@ -409,7 +408,7 @@ alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, 
 			alter.put_off = change.at_commit;
 			alter.doubts = kluster_shape_doubts(before, after);
 		}
-		do_alter(&alter, after->relid);
+		kluster_do_alter(&alter, after->relid);
 	}
 	check_foreign_keys(after, foreign_keys, shard, alter.mark);
 }

@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "definitions/log/ddl_work.h"
 #include "table/table_shape.h"
 
 extern void kluster_create_at_shards(const KlusterTableShape *shape);
@@ -32,5 +33,8 @@ extern void kluster_drop_at_shards(const KlusterTableShape *place);
 
 /* Drops all tables of a deleted database when the transaction commits. */
 extern void kluster_drop_database_at_shards(const char *name);
+
+/* Executes a change, and raises PostgreSQL's error if existing rows do not fit. */
+extern void kluster_do_alter(const KlusterWork *alter, Oid relid);
 
 #endif

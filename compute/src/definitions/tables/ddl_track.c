@@ -14,10 +14,12 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_policy.h"
+#include "common/pg_prng.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "definitions/indexes/index_change.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/atomic/branch_locks.h"
@@ -40,6 +42,7 @@ typedef struct Tracked
 } Tracked;
 
 static int depth = 0;
+static uint64 seed = 0;
 static List *tracked = NIL;
 static MemoryContext context = NULL;
 
@@ -57,6 +60,7 @@ kluster_track_begin(void)
 	if (depth++ > 0)
 		return;
 	kluster_track_forget();
+	seed = pg_prng_uint64(&pg_global_prng_state);
 	/* Not below the transaction, because CREATE INDEX CONCURRENTLY has several. */
 	context = AllocSetContextCreate(CurrentMemoryContext, "kluster statement", ALLOCSET_SMALL_SIZES);
 }
@@ -181,7 +185,14 @@ settle_table(const Tracked *entry)
 	between = kluster_common_foreign_keys(after, entry->before);
 	kluster_keep_own_indexes(between, entry->before, after);
 	kluster_alter_at_shards(entry->before, between);
+	kluster_change_index_columns(entry->before, between);
 	kluster_alter_at_shards(between, after);
+}
+
+uint64
+kluster_track_seed(void)
+{
+	return seed;
 }
 
 MemoryContext

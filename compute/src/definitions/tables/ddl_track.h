@@ -25,6 +25,9 @@ extern void kluster_track_forget(void);
 /* The OIDs of the tables that the statement has changed so far. */
 extern List *kluster_tracked_tables(void);
 
+/* A random number that is the same until the end of the statement. */
+extern uint64 kluster_track_seed(void);
+
 /* Memory that lasts until the end of the statement. */
 extern MemoryContext kluster_track_context(void);
 

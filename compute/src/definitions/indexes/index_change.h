@@ -1,0 +1,20 @@
+/*
+ * index_change.h: adds and drops index columns on the shards.
+ *
+ * A new column is added, filled and then indexed, while nobody can write to the table. A statement that lets others write gets
+ * its columns from a copy of the table instead (rewrite_online.h). A column is dropped at the commit, so a rollback takes a moment.
+ */
+#ifndef KLUSTER_INDEX_CHANGE_H
+#define KLUSTER_INDEX_CHANGE_H
+
+#include "postgres.h"
+
+#include "table/table_shape.h"
+
+/* Call it when the shards have all other columns of `after`. */
+extern void kluster_change_index_columns(const KlusterTableShape *before, KlusterTableShape *after);
+
+/* Has the running statement given a table, or one of its partitions, a column that the shards do not have yet? */
+extern bool kluster_adds_index_columns(void);
+
+#endif

@@ -1,0 +1,231 @@
+/*
+ * index_choice.c: decides which index columns an index gets.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/table.h"
+#include "catalog/pg_class.h"
+#include "commands/defrem.h"
+#include "common/hashfn.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "storage/lmgr.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "base/compat.h"
+#include "base/relation_facts.h"
+#include "definitions/indexes/index_choice.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_track.h"
+#include "definitions/tables/table_size.h"
+#include "index/index_column.h"
+#include "table/keys/earlier_key.h"
+#include "table/keys/key_form.h"
+#include "table/watched_action.h"
+
+#define HASH_DECISION "hash indexes"
+
+/* A longer varchar, or text in its place, changes no value. */
+static Node *
+without_labels(Node *node, void *context)
+{
+	if (node == NULL)
+		return NULL;
+	if (IsA(node, RelabelType))
+		return without_labels((Node *) castNode(RelabelType, node)->arg, context);
+	if (IsA(node, Var))
+		return (Node *) makeVar(1, castNode(Var, node)->varattno, InvalidOid, -1, InvalidOid, 0);
+	return expression_tree_mutator(node, without_labels, context);
+}
+
+static bool
+are_alike(void *one, void *other)
+{
+	return equal(without_labels(one, NULL), without_labels(other, NULL));
+}
+
+static bool
+have_same_entries(const KlusterIndexDefinition *one, const KlusterIndexDefinition *other)
+{
+	bool same = one->method == other->method && one->count == other->count &&
+				one->nulls_not_distinct == other->nulls_not_distinct &&
+				are_alike(one->predicate, other->predicate);
+
+	for (int i = 0; same && i < one->count; i++)
+	{
+		const KlusterIndexPart *a = &one->parts[i];
+		const KlusterIndexPart *b = &other->parts[i];
+
+		same = a->class == b->class && a->collation == b->collation && a->is_descending == b->is_descending &&
+			   a->has_nulls_first == b->has_nulls_first && are_alike(a->value, b->value);
+	}
+	return same;
+}
+
+static bool
+keeps_values(Oid relid, const Bitmapset *columns)
+{
+	for (int column = -1; (column = bms_next_member(columns, column)) >= 0;)
+	{
+		const KlusterRetyping *retyping = kluster_retyping_of(relid, (AttrNumber) column);
+
+		if (retyping != NULL && !kluster_only_relabels(retyping))
+			return false;
+	}
+	return true;
+}
+
+/* ALTER TABLE drops and creates an index for USING INDEX or a longer varchar. Its columns need not be filled again. */
+static const KlusterIndexColumn *
+abandoned_column(Relation table, const KlusterIndexColumn *wanted)
+{
+	const KlusterTableShape *before = kluster_shape_at_shards(RelationGetRelid(table));
+	ListCell *cell;
+
+	foreach(cell, before == NULL ? NIL : before->index_columns)
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+
+		if (column->kind == wanted->kind && strcmp(column->version, wanted->version) == 0 &&
+			!SearchSysCacheExists1(RELOID, ObjectIdGetDatum(column->index)) &&
+			have_same_entries(column->definition, wanted->definition) &&
+			keeps_values(before->relid, wanted->definition->sources) &&
+			kluster_named_index_column(kluster_index_columns(table), column->name) == NULL)
+			return column;
+	}
+	return NULL;
+}
+
+/* The shard keeps a dropped column until the commit, so each statement needs other names. Its rehearsal needs the same. */
+static uint32
+number_for(const char *name)
+{
+	return (uint32) hash_bytes_extended((const unsigned char *) name, (int) strlen(name),
+										kluster_track_seed());
+}
+
+static List *
+new_columns(Relation index)
+{
+	Relation table = table_open(index->rd_index->indrelid, NoLock);
+	const KlusterTableShape *before = kluster_shape_at_shards(RelationGetRelid(table));
+	KlusterIndexDefinition *definition = kluster_index_definition(index);
+	bool is_large = index->rd_index->indisunique && before != NULL && kluster_is_large(before);
+	List *columns = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_wanted_kinds(index, before, is_large))
+	{
+		KlusterIndexColumn *column = kluster_make_index_column(RelationGetRelid(index), definition,
+															   (KlusterIndexKind) lfirst_int(cell),
+															   number_for(RelationGetRelationName(index)));
+		const KlusterIndexColumn *abandoned = abandoned_column(table, column);
+
+		if (abandoned != NULL)
+			column->name = abandoned->name;
+		columns = lappend(columns, column);
+	}
+	table_close(table, NoLock);
+	return columns;
+}
+
+/* The writers of tables whose foreign keys change this one must learn of the columns too. */
+static void
+take_option(Oid index, const char *option)
+{
+	ListCell *cell;
+
+	kluster_set_index_option(index, option);
+	foreach(cell, *option == '\0' ? NIL : kluster_acting_on(kluster_table_of_index(index)))
+	{
+		LockRelationOid(lfirst_oid(cell), ShareLock);
+		CacheInvalidateRelcacheByRelid(lfirst_oid(cell));
+	}
+}
+
+void
+kluster_choose_index_columns(Oid index_oid)
+{
+	Relation index = index_open(index_oid, AccessShareLock);
+	char *decision = psprintf("index %s has ", kluster_quoted_name(index_oid));
+	const char *option = NULL;
+
+	if (kluster_replaying())
+		option = kluster_decision_after(decision);
+	else if (kluster_is_managed(index->rd_index->indrelid) && kluster_may_add_columns())
+	{
+		option = kluster_index_option(new_columns(index));
+		kluster_decide(psprintf("%s%s", decision, option));
+	}
+	index_close(index, NoLock);
+	if (option != NULL)
+		take_option(index_oid, option);
+	else if (!kluster_replaying() && kluster_is_managed(kluster_table_of_index(index_oid)))
+		kluster_check_earlier_index(index_oid);
+}
+
+bool
+kluster_keeps_hash_method(void)
+{
+	if (!kluster_is_decided(HASH_DECISION) && kluster_may_add_columns())
+		kluster_decide(HASH_DECISION);
+	return kluster_is_decided(HASH_DECISION);
+}
+
+bool
+kluster_gains_by_renewal(Relation index)
+{
+	return kluster_is_earlier_index(RelationGetRelid(index)) &&
+		   kluster_wanted_kinds(index, kluster_read_shape(index->rd_index->indrelid), true) != NIL;
+}
+
+const KlusterIndexColumn *
+kluster_outdated_column(Relation index)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_index_columns_of(index))
+		if (!((const KlusterIndexColumn *) lfirst(cell))->is_current)
+			return lfirst(cell);
+	return NULL;
+}
+
+bool
+kluster_is_unusable(Relation index)
+{
+	KlusterIndexDefinition *definition;
+
+	/* These are constraints, which hold in any case. */
+	if (index->rd_index->indisunique || index->rd_index->indisexclusion || kluster_has_index_at_shard(index))
+		return false;
+	definition = kluster_index_definition(index);
+	return !kluster_can_encode(definition, KLUSTER_SORT_KEY) &&
+		   !kluster_can_encode(definition, KLUSTER_SPAN) && !kluster_can_encode(definition, KLUSTER_TERMS);
+}
+
+void
+kluster_warn_about_index(Oid index_oid)
+{
+	Relation index = index_open(index_oid, AccessShareLock);
+	const char *name = RelationGetRelationName(index);
+
+	if (kluster_is_unusable(index))
+		ereport(WARNING,
+				(errcode(ERRCODE_WARNING), errmsg("index \"%s\" makes no query faster", name),
+				 errdetail("Shards cannot search by these operator classes of the method %s.",
+						   get_am_name(index->rd_rel->relam)),
+				 errhint(
+					 "Queries give the right rows, but read the whole table. The index can be dropped.")));
+	else if (kluster_is_managed(index->rd_index->indrelid) && kluster_is_earlier_index(index_oid) &&
+			 !kluster_has_index_at_shard(index))
+		ereport(WARNING, (errcode(ERRCODE_WARNING), errmsg("index \"%s\" makes no query faster yet", name),
+						  errdetail("A compute node of the cluster has an earlier version."),
+						  errhint("The index is built in the background when all of them are updated.")));
+	index_close(index, AccessShareLock);
+}

@@ -1,0 +1,249 @@
+/*
+ * index_rows.c: computes the index columns of rows that exist already.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "utils/memutils.h"
+
+#include "base/elevation.h"
+#include "base/quote.h"
+#include "base/relation_facts.h"
+#include "constraints/violation.h"
+#include "definitions/indexes/index_rows.h"
+#include "definitions/rewrite/rewrite_attempt.h"
+#include "definitions/rewrite/rewrite_copy.h"
+#include "definitions/rewrite/rewrite_pace.h"
+#include "definitions/rewrite/rewrite_row.h"
+#include "definitions/tables/table_size.h"
+#include "index/index_writer.h"
+#include "remote/connection.h"
+#include "remote/statements/progress.h"
+#include "remote/statements/result.h"
+
+/* A statement is sent when it has this size. */
+#define STATEMENT_BYTES (1024 * 1024)
+
+KlusterIndexRows *
+kluster_begin_index_rows(KlusterTableShape *shape, const List *columns)
+{
+	KlusterIndexRows *rows = palloc0(sizeof(KlusterIndexRows));
+	Bitmapset *sources = NULL;
+	const ListCell *cell;
+
+	foreach(cell, columns)
+		sources = bms_add_members(sources, ((const KlusterIndexColumn *) lfirst(cell))->definition->sources);
+	rows->table = kluster_plan_reading(shape, sources);
+	rows->columns = columns;
+	return rows;
+}
+
+static char *
+select_text(const KlusterIndexRows *rows, const char *index, const char *rest)
+{
+	StringInfoData sql;
+	const ListCell *cell;
+
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "SELECT %s", kluster_fields_text(rows->table));
+	foreach(cell, rows->columns)
+	{
+		appendStringInfoString(&sql, ", ");
+		kluster_append_identifier(&sql, ((const KlusterIndexColumn *) lfirst(cell))->name);
+	}
+	appendStringInfo(&sql, " FROM %s FORCE INDEX (", kluster_aliased(rows->table, false));
+	kluster_append_identifier(&sql, index);
+	appendStringInfo(&sql, ") WHERE %s", rest);
+	return sql.data;
+}
+
+/* `values` and `lengths`: those of the index columns. The garbage of the expressions stays in the memory of `estate`. */
+static void
+compute_row(KlusterIndexRow *row, const KlusterIndexRows *rows, const List *writers, TupleTableSlot *slot,
+			EState *estate, char **values, unsigned long *lengths)
+{
+	int count = list_length(writers);
+
+	row->entries = palloc(sizeof(char *) * count);
+	row->differs = palloc(sizeof(bool) * count);
+	row->is_missing = palloc(sizeof(bool) * count);
+	for (int i = 0; i < count; i++)
+	{
+		MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+		StringInfoData entry;
+
+		initStringInfo(&entry);
+		kluster_append_index_entry(&entry, list_nth(writers, i), slot);
+		row->differs[i] =
+			!rows->compares || !kluster_has_right_entry(list_nth(writers, i), slot, values[i], lengths[i]);
+		row->is_missing[i] = row->differs[i] && values[i] == NULL;
+		MemoryContextSwitchTo(caller);
+		row->entries[i] = pstrdup(entry.data);
+	}
+}
+
+static List *
+compute_rows(const KlusterIndexRows *rows, KlusterResult *result)
+{
+	EState *estate = CreateExecutorState();
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(rows->table->old_row, &TTSOpsVirtual);
+	int fields = list_length(rows->table->fields);
+	List *writers = NIL;
+	List *computed = NIL;
+	const ListCell *cell;
+	char **values;
+	unsigned long *lengths;
+
+	foreach(cell, rows->columns)
+		writers = lappend(writers, kluster_begin_index_writer(lfirst(cell), estate));
+	while (kluster_fetch(result, &values, &lengths))
+	{
+		KlusterIndexRow *row = palloc(sizeof(KlusterIndexRow));
+		MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+		List *key = kluster_stored_key(rows->table, values, lengths);
+
+		CHECK_FOR_INTERRUPTS();
+		kluster_read_old_row(rows->table, slot, values, lengths);
+		MemoryContextSwitchTo(caller);
+		row->key = NIL;
+		foreach(cell, key)
+			row->key = lappend(row->key, pstrdup(lfirst(cell)));
+		compute_row(row, rows, writers, slot, estate, values + fields, lengths + fields);
+		computed = lappend(computed, row);
+		ResetPerTupleExprContext(estate);
+	}
+	ExecDropSingleTupleTableSlot(slot);
+	/* The memory stays, because the error about a duplicate needs its values (recent_digests.h). */
+	while (estate->es_exprcontexts != NIL)
+		FreeExprContext(linitial(estate->es_exprcontexts), true);
+	return computed;
+}
+
+List *
+kluster_read_index_rows(const KlusterIndexRows *rows, const char *index, const char *rest)
+{
+	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rows->table->shards));
+	KlusterResult *result = kluster_query(connection, select_text(rows, index, rest));
+	KlusterElevation owner;
+	List *computed;
+
+	/* The shard must not wait for slow expressions. */
+	kluster_keep_rows(connection);
+	owner = kluster_act_as(kluster_owner_of(rows->table->before->relid));
+	computed = compute_rows(rows, result);
+	kluster_end_elevation(&owner);
+	kluster_close(result);
+	return computed;
+}
+
+List *
+kluster_next_index_rows(const KlusterIndexRows *rows, const char *index, const char *condition,
+						const List *after)
+{
+	KlusterRows rest = {.after = after};
+
+	return kluster_read_index_rows(rows, index,
+								   psprintf("%s AND %s ORDER BY %s LIMIT %d", condition,
+											kluster_rows_condition(rows->table, &rest, false),
+											kluster_key_list(rows->table, false), KLUSTER_INDEX_BATCH_ROWS));
+}
+
+/* Ends the statement behind its rows, and sends it. */
+static void
+send_rows(const KlusterIndexRows *rows, StringInfo sql)
+{
+	int keys = list_length(rows->table->key);
+	const ListCell *cell;
+
+	appendStringInfo(sql, ") AS n STRAIGHT_JOIN %s FORCE INDEX (PRIMARY)",
+					 kluster_aliased(rows->table, false));
+	for (int i = 0; i < keys; i++)
+	{
+		appendStringInfoString(sql, i == 0 ? " ON t." : " AND t.");
+		kluster_append_identifier(sql, kluster_key_in_copy(rows->table, i));
+		appendStringInfo(sql, " = n.column_%d", i);
+	}
+	foreach(cell, rows->columns)
+	{
+		appendStringInfoString(sql, foreach_current_index(cell) == 0 ? " SET t." : ", t.");
+		kluster_append_identifier(sql, ((const KlusterIndexColumn *) lfirst(cell))->name);
+		appendStringInfo(sql, " = n.column_%d", keys + foreach_current_index(cell));
+	}
+	foreach(cell, rows->table->shards)
+		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql->data, NULL);
+	resetStringInfo(sql);
+}
+
+void
+kluster_store_index_rows(const KlusterIndexRows *rows, const List *computed)
+{
+	StringInfoData sql;
+	const ListCell *cell;
+	const ListCell *part;
+
+	initStringInfo(&sql);
+	foreach(cell, computed)
+	{
+		const KlusterIndexRow *row = lfirst(cell);
+
+		appendStringInfoString(&sql, sql.len == 0 ? "UPDATE (VALUES ROW(" : ", ROW(");
+		foreach(part, row->key)
+			appendStringInfo(&sql, "%s, ", (char *) lfirst(part));
+		for (int i = 0; i < list_length(rows->columns); i++)
+			appendStringInfo(&sql, "%s%s", i == 0 ? "" : ", ", row->entries[i]);
+		appendStringInfoChar(&sql, ')');
+		if (sql.len >= STATEMENT_BYTES || cell == list_last_cell(computed))
+			send_rows(rows, &sql);
+	}
+}
+
+typedef struct Batch
+{
+	const KlusterIndexRows *rows;
+	const List *after;
+	List *computed;
+} Batch;
+
+/* After a lost connection, the shards of a mirrored table may differ. So all rows are stored, also those that seem right. */
+static void
+fill_batch(void *argument)
+{
+	Batch *batch = argument;
+
+	batch->computed = kluster_next_index_rows(batch->rows, "PRIMARY", "TRUE", batch->after);
+	kluster_store_index_rows(batch->rows, batch->computed);
+}
+
+void
+kluster_fill_index_columns(KlusterTableShape *shape, const List *columns)
+{
+	Batch batch = {.rows = kluster_begin_index_rows(shape, columns)};
+	KlusterPace *pace = kluster_begin_pace();
+	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext former = NULL;
+
+	kluster_progress_begin(shape->relid, "computing an index");
+	kluster_progress_report(NULL, 0, kluster_estimated_rows(shape));
+	do
+	{
+		/* The last key of a batch is needed until the next one is done. */
+		MemoryContext own = AllocSetContextCreate(caller, "kluster index rows", ALLOCSET_DEFAULT_SIZES);
+		ErrorData *error;
+
+		MemoryContextSwitchTo(own);
+		error = kluster_try_through_failover(fill_batch, &batch);
+		if (error != NULL && error->sqlerrcode == ERRCODE_UNIQUE_VIOLATION)
+			kluster_raise_unfit_rows(shape->relid, error->sqlerrcode, error->message);
+		if (error != NULL)
+			ReThrowError(error);
+		kluster_progress_add(list_length(batch.computed));
+		kluster_keep_pace(pace, batch.rows->table->shards);
+		batch.after = batch.computed == NIL ? NIL : ((const KlusterIndexRow *) llast(batch.computed))->key;
+		if (former != NULL)
+			MemoryContextDelete(former);
+		former = own;
+	} while (list_length(batch.computed) == KLUSTER_INDEX_BATCH_ROWS);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(former);
+}

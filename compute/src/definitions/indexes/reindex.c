@@ -1,0 +1,176 @@
+/*
+ * reindex.c: REINDEX of sharded tables.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/table.h"
+#include "catalog/index.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "base/compat.h"
+#include "definitions/indexes/index_check.h"
+#include "definitions/indexes/index_choice.h"
+#include "definitions/indexes/reindex.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/keys/ddl_index.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/rewrite/rewrite.h"
+#include "definitions/rewrite/rewrite_online.h"
+#include "definitions/tables/ddl_rows.h"
+#include "definitions/tables/ddl_track.h"
+#include "index/index_column.h"
+#include "table/table_shape.h"
+
+Oid
+kluster_reindexed_table(const Node *statement)
+{
+	const ReindexStmt *reindex = (const ReindexStmt *) statement;
+	Oid relid;
+
+	if (!IsA(statement, ReindexStmt) || reindex->relation == NULL)
+		return InvalidOid;
+	relid = RangeVarGetRelid(reindex->relation, NoLock, true);
+	if (OidIsValid(relid) && reindex->kind == REINDEX_OBJECT_INDEX)
+		relid = IndexGetRelation(relid, true);
+	return OidIsValid(relid) && kluster_has_own_indexes(relid) ? relid : InvalidOid;
+}
+
+/* The managed tables with the rows. The caller has locked `relid`. */
+static List *
+tables_of(Oid relid, LOCKMODE mode)
+{
+	List *tables = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
+					   ? find_all_inheritors(relid, mode, NULL)
+					   : list_make1_oid(relid);
+	ListCell *cell;
+
+	foreach(cell, tables)
+		if (!kluster_is_managed(lfirst_oid(cell)))
+			tables = foreach_delete_current(tables, cell);
+	return tables;
+}
+
+bool
+kluster_needs_renewal(Relation table, Relation index)
+{
+	return kluster_outdated_column(index) != NULL || kluster_gains_by_renewal(index);
+}
+
+/* `only_needed`: otherwise also the earlier ones that would keep their shape. */
+static List *
+indexes_to_renew(Oid relid, bool only_needed)
+{
+	Relation table = table_open(relid, NoLock);
+	List *indexes = RelationGetIndexList(table);
+	ListCell *cell;
+
+	foreach(cell, indexes)
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		bool is_wanted = kluster_needs_renewal(table, index) ||
+						 (!only_needed && kluster_is_earlier_index(lfirst_oid(cell)));
+
+		index_close(index, AccessShareLock);
+		if (!is_wanted)
+			indexes = foreach_delete_current(indexes, cell);
+	}
+	table_close(table, NoLock);
+	return indexes;
+}
+
+/* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
+bool
+kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
+{
+	bool renews = false;
+	ListCell *cell;
+
+	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		aclcheck_error(ACLCHECK_NOT_OWNER,
+					   statement->kind == REINDEX_OBJECT_INDEX ? OBJECT_INDEX : OBJECT_TABLE,
+					   statement->relation->relname);
+	foreach(cell, tables_of(relid, NoLock))
+	{
+		LockRelationOid(lfirst_oid(cell), AccessShareLock);
+		renews = renews ||
+				 (kluster_is_managed(lfirst_oid(cell)) && indexes_to_renew(lfirst_oid(cell), true) != NIL);
+		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
+	}
+	return renews && kluster_may_add_columns();
+}
+
+/* All indexes of the table, also if the statement names only one: its rows are written anyway. */
+static void
+renew_table(Oid relid)
+{
+	ListCell *cell;
+
+	kluster_track_change(relid);
+	foreach(cell, indexes_to_renew(relid, false))
+		kluster_choose_index_columns(lfirst_oid(cell));
+}
+
+/* The entry says which indexes are renewed, because this server may have another version of a collation. */
+static void
+follow_renewal(Oid relid)
+{
+	Relation table = table_open(relid, NoLock);
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(table))
+		kluster_choose_index_columns(lfirst_oid(cell));
+	table_close(table, NoLock);
+}
+
+void
+kluster_renew_indexes(Oid relid, Node *statement)
+{
+	List *known = NIL;
+	ListCell *cell;
+
+	if (kluster_is_online())
+		kluster_forget_decisions();
+	LockRelationOid(relid, AccessExclusiveLock);
+	foreach(cell, tables_of(relid, AccessExclusiveLock))
+	{
+		if (kluster_replaying())
+			follow_renewal(lfirst_oid(cell));
+		else if (indexes_to_renew(lfirst_oid(cell), true) != NIL)
+		{
+			known = lappend(known, linitial(kluster_known_of_rows(lfirst_oid(cell))));
+			renew_table(lfirst_oid(cell));
+		}
+		kluster_review_keys(lfirst_oid(cell));
+	}
+	if (!kluster_replaying())
+		kluster_rewrite_tables(known);
+}
+
+void
+kluster_repair_indexes(Oid relid)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	LockRelationOid(relid, RowExclusiveLock);
+	foreach(table, tables_of(relid, RowExclusiveLock))
+		foreach(cell, kluster_check_index_columns(lfirst_oid(table), true, false))
+		{
+			const KlusterIndexFinding *finding = lfirst(cell);
+
+			if (finding->duplicates > 0)
+				ereport(ERROR, (errcode(ERRCODE_UNIQUE_VIOLATION),
+								errmsg("could not create unique index \"%s\"", get_rel_name(finding->index)),
+								errdetail("A program has stored duplicates directly on the shard."),
+								errhint("Delete or change them, and repeat the statement.")));
+		}
+}

@@ -1,0 +1,30 @@
+/*
+ * reindex.h: REINDEX of sharded tables.
+ *
+ * Earlier and outdated indexes are renewed, which is DDL and gives them new columns. The columns of other indexes are compared with their
+ * rows and repaired (index_check.h). MySQL's own indexes need no maintenance.
+ */
+#ifndef KLUSTER_REINDEX_H
+#define KLUSTER_REINDEX_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+#include "utils/relcache.h"
+
+/* The sharded or partitioned table that the statement names, itself or by an index; InvalidOid for all other statements. */
+extern Oid kluster_reindexed_table(const Node *statement);
+
+/* Would REINDEX give the index, or its columns, another shape? */
+extern bool kluster_needs_renewal(Relation table, Relation index);
+
+/* Has the statement something to renew, and can it do so? Raises an error unless the user owns the table. */
+extern bool kluster_renews_indexes(Oid relid, const ReindexStmt *statement);
+
+/* Executes such a statement, or applies its entry of the log. */
+extern void kluster_renew_indexes(Oid relid, Node *statement);
+
+/* Executes any other one. */
+extern void kluster_repair_indexes(Oid relid);
+
+#endif
