@@ -8,27 +8,20 @@
 
 #include "read/row_digest.h"
 
-/* With 128 bits, two different rows practically never have the same digest. */
-typedef struct RowDigest
-{
-	uint64 high;
-	uint64 low;
-} RowDigest;
-
 HTAB *
 kluster_make_digests(void)
 {
-	HASHCTL control = {.keysize = sizeof(RowDigest),
-					   .entrysize = sizeof(RowDigest),
+	HASHCTL control = {.keysize = sizeof(KlusterRowDigest),
+					   .entrysize = sizeof(KlusterRowDigest),
 					   .hcxt = CurrentMemoryContext};
 
 	return hash_create("kluster changed rows", 1024, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 }
 
-static RowDigest
-digest_of(const char *text, int length)
+KlusterRowDigest
+kluster_row_digest(const char *text, int length)
 {
-	RowDigest digest = {
+	KlusterRowDigest digest = {
 		.high = DatumGetUInt64(hash_any_extended((const unsigned char *) text, length, 1)),
 		.low = DatumGetUInt64(hash_any_extended((const unsigned char *) text, length, 2)),
 	};
@@ -39,7 +32,7 @@ digest_of(const char *text, int length)
 bool
 kluster_is_noted(HTAB *digests, const char *text, int length)
 {
-	RowDigest digest = digest_of(text, length);
+	KlusterRowDigest digest = kluster_row_digest(text, length);
 
 	return hash_search(digests, &digest, HASH_FIND, NULL) != NULL;
 }
@@ -47,7 +40,7 @@ kluster_is_noted(HTAB *digests, const char *text, int length)
 bool
 kluster_note(HTAB *digests, const char *text, int length)
 {
-	RowDigest digest = digest_of(text, length);
+	KlusterRowDigest digest = kluster_row_digest(text, length);
 	bool found;
 
 	(void) hash_search(digests, &digest, HASH_ENTER, &found);

@@ -8,6 +8,15 @@
 
 #include "utils/hsearch.h"
 
+/* With 128 bits, two different rows practically never have the same digest. */
+typedef struct KlusterRowDigest
+{
+	uint64 high;
+	uint64 low;
+} KlusterRowDigest;
+
+extern KlusterRowDigest kluster_row_digest(const char *text, int length);
+
 /* In the current memory context. */
 extern HTAB *kluster_make_digests(void);
 

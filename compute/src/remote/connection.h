@@ -82,7 +82,7 @@ extern MYSQL *kluster_mysql(KlusterConnection *connection);
 extern void kluster_execute(KlusterConnection *connection, const char *sql, uint64 *affected);
 
 /*
- * Sends an INSERT of given rows and returns while the shard executes it. An error is raised by the next use
+ * Sends a change of given rows and returns while the shard executes it. An error is raised by the next use
  * of the connection, at the latest by kluster_await(). The first statement of a remote transaction is
  * executed synchronously, because it may have to be repeated.
  */

@@ -12,7 +12,6 @@
 #include "utils/rel.h"
 
 #include "base/assertion.h"
-#include "read/row_digest.h"
 #include "write/changed_rows.h"
 #include "write/modify.h"
 
@@ -21,7 +20,7 @@ typedef struct ChangedRows
 	dlist_node link;
 	EState *estate;
 	Oid relid;
-	HTAB *digests;
+	KlusterRowSet *set;
 	MemoryContextCallback forget;
 } ChangedRows;
 
@@ -83,7 +82,7 @@ forget(void *argument)
 	dlist_delete(&((ChangedRows *) argument)->link);
 }
 
-HTAB *
+KlusterRowSet *
 kluster_changed_rows(EState *estate, Oid relid)
 {
 	MemoryContext caller;
@@ -94,18 +93,18 @@ kluster_changed_rows(EState *estate, Oid relid)
 	{
 		rows = dlist_container(ChangedRows, link, at.cur);
 		if (rows->estate == estate && rows->relid == relid)
-			return rows->digests;
+			return rows->set;
 	}
 	caller = MemoryContextSwitchTo(estate->es_query_cxt);
 	rows = palloc0(sizeof(ChangedRows));
 	*rows = (ChangedRows){.estate = estate,
 						  .relid = relid,
-						  .digests = kluster_make_digests(),
+						  .set = kluster_make_row_set(estate),
 						  .forget = {forget, rows}};
 	dlist_push_tail(&tables, &rows->link);
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &rows->forget);
 	MemoryContextSwitchTo(caller);
-	return rows->digests;
+	return rows->set;
 }
 
 void
@@ -119,7 +118,8 @@ kluster_begin_stored_rows(KlusterModify *modify)
 }
 
 static bool
-look_up(KlusterModify *modify, TupleTableSlot *row, bool (*use)(HTAB *digests, const char *text, int length))
+look_up(KlusterModify *modify, TupleTableSlot *row,
+		bool (*use)(KlusterRowSet *set, const char *text, int length))
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	StringInfoData condition;
@@ -136,13 +136,13 @@ void
 kluster_note_stored(KlusterModify *modify, TupleTableSlot *row)
 {
 	if (modify->stored_key != NULL)
-		(void) look_up(modify, row, kluster_note);
+		(void) look_up(modify, row, kluster_set_add);
 }
 
 bool
 kluster_was_stored(KlusterModify *modify, TupleTableSlot *row)
 {
-	return modify->stored_key != NULL && look_up(modify, row, kluster_is_noted);
+	return modify->stored_key != NULL && look_up(modify, row, kluster_set_has);
 }
 
 /* The state of a table whose rows can come twice and have BEFORE triggers; otherwise NULL. */
@@ -180,7 +180,7 @@ is_changed(ModifyTableState *state, TupleTableSlot *delivered)
 	appendStringInfoString(&condition, " WHERE ");
 	kluster_append_identity(&condition, modify->identity, delivered);
 	MemoryContextSwitchTo(caller);
-	return kluster_is_noted(modify->changed, condition.data, condition.len);
+	return kluster_set_has(modify->changed, condition.data, condition.len);
 }
 
 static TupleTableSlot *

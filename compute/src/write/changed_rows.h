@@ -8,15 +8,14 @@
 
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
-#include "utils/hsearch.h"
 
 #include "write/modify_state.h"
 
 /* Does another part of the statement insert, update or delete rows of the table that this part changes? */
 extern bool kluster_shares_table(PlannerInfo *root);
 
-/* The rows of the table that any part of the statement has changed, by their WHERE clause (row_digest.h). */
-extern HTAB *kluster_changed_rows(EState *estate, Oid relid);
+/* The rows of the table that any part of the statement has changed, by their WHERE clause. */
+extern KlusterRowSet *kluster_changed_rows(EState *estate, Oid relid);
 
 /* Prepares the next two functions, if other parts of the statement or a join can come upon the rows that it stores. */
 extern void kluster_begin_stored_rows(KlusterModify *modify);

@@ -22,7 +22,9 @@ typedef enum Field
 	FIELD_SHARD,
 	FIELD_RELATION,
 	FIELD_OPERATION,
-	FIELD_ONE_ROW,
+	FIELD_NAMES_KEY,
+	FIELD_ROWS,
+	FIELD_HINT,
 	FIELD_SQL,
 	FIELD_KEYS,
 	FIELDS
@@ -71,7 +73,9 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_SHARD + 1, "shard", INT8OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_RELATION + 1, "relation", OIDOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_OPERATION + 1, "operation", INT4OID, -1, 0);
-	TupleDescInitEntry(fields, FIELD_ONE_ROW + 1, "one_row", BOOLOID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_NAMES_KEY + 1, "names_key", BOOLOID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_ROWS + 1, "rows", INT4OID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_HINT + 1, "hint", CSTRINGOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_KEYS + 1, "keys", BYTEAOID, -1, 0);
 	deferral->estate = estate;
@@ -85,7 +89,7 @@ begin(EState *estate)
 }
 
 void
-kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
+kluster_defer(EState *estate, const KlusterChange *change)
 {
 	Deferral *deferral = find(estate);
 	text *sql = cstring_to_text(change->sql);
@@ -105,7 +109,10 @@ kluster_defer(EState *estate, const KlusterChange *change, bool one_row)
 	values[FIELD_SHARD] = Int64GetDatum((int64) change->shard);
 	values[FIELD_RELATION] = ObjectIdGetDatum(change->relation);
 	values[FIELD_OPERATION] = Int32GetDatum(change->operation);
-	values[FIELD_ONE_ROW] = BoolGetDatum(one_row);
+	values[FIELD_NAMES_KEY] = BoolGetDatum(change->names_key);
+	values[FIELD_ROWS] = Int32GetDatum(change->rows);
+	values[FIELD_HINT] = CStringGetDatum(change->hint);
+	nulls[FIELD_HINT] = change->hint == NULL;
 	values[FIELD_SQL] = PointerGetDatum(sql);
 	values[FIELD_KEYS] = PointerGetDatum(keys);
 	tuplestore_putvalues(deferral->changes, deferral->slot->tts_tupleDescriptor, values, nulls);
@@ -138,10 +145,12 @@ send_kept(TupleTableSlot *slot, EState *estate)
 		.estate = estate,
 		.key_values = kluster_unpack_keys(DatumGetByteaPP(slot->tts_values[FIELD_KEYS])),
 		.sql = sql,
-		.names_key = DatumGetBool(slot->tts_values[FIELD_ONE_ROW]),
+		.hint = slot->tts_isnull[FIELD_HINT] ? NULL : DatumGetCString(slot->tts_values[FIELD_HINT]),
+		.names_key = DatumGetBool(slot->tts_values[FIELD_NAMES_KEY]),
+		.rows = DatumGetInt32(slot->tts_values[FIELD_ROWS]),
 	};
 	affected = kluster_change(&change);
-	if (DatumGetBool(slot->tts_values[FIELD_ONE_ROW]))
+	if (change.names_key && change.rows == 1)
 		kluster_require_one_row(change.relation, affected);
 }
 

@@ -15,8 +15,8 @@
 
 #include "write/targets.h"
 
-/* Defers a change to the end of the statement. `one_row`: raise an error if it affects more than one row. */
-extern void kluster_defer(EState *estate, const KlusterChange *change, bool one_row);
+/* Defers a change to the end of the statement. */
+extern void kluster_defer(EState *estate, const KlusterChange *change);
 
 /* Sends the deferred changes, if there are any. pending.h says when. */
 extern void kluster_send_deferred(EState *estate);

@@ -405,7 +405,7 @@ kluster_iterate_direct(ForeignScanState *node)
 	kluster_send_collected(node->ss.ps.state);
 	if (defers)
 	{
-		kluster_defer(node->ss.ps.state, &change, false);
+		kluster_defer(node->ss.ps.state, &change);
 		return ExecClearTuple(node->ss.ss_ScanTupleSlot);
 	}
 	kluster_send_deferred(node->ss.ps.state);

@@ -31,9 +31,6 @@
 #include "write/arbiter.h"
 #include "write/upsert.h"
 
-/* Maximum size of a statement in bytes, before it is sent. */
-#define STATEMENT_BYTES (1024 * 1024)
-
 /* The index of a table for an index of a partitioned table above it, at any level; InvalidOid if there is none. */
 static Oid
 own_index(Relation relation, Oid index)
@@ -436,7 +433,7 @@ kluster_send_rows(KlusterModify *modify)
 	if (modify->rows > 0)
 		kluster_before_change(modify);
 	if (modify->rows > 0 && modify->defers)
-		kluster_defer(modify->estate, &change, false);
+		kluster_defer(modify->estate, &change);
 	else if (modify->rows > 0 && modify->conflicts != NULL)
 		stored = kluster_change(&change);
 	else if (modify->rows > 0)
@@ -498,7 +495,7 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 static bool
 is_full(KlusterModify *modify)
 {
-	return modify->rows >= kluster_batch_size || modify->statement.len >= STATEMENT_BYTES;
+	return modify->rows >= kluster_batch_size || modify->statement.len >= KLUSTER_STATEMENT_BYTES;
 }
 
 /* Does a constraint of the compute node forbid the row, so that ON CONFLICT DO NOTHING skips it? */
@@ -538,6 +535,7 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 		kluster_capture_insert(modify, target, slot);
 		return slot;
 	}
+	kluster_send_interfering(modify);
 	append_row(modify, &modify->insert, slot);
 	if (is_full(modify))
 		kluster_send_waiting(estate, modify);

@@ -1,5 +1,5 @@
 /*
- * modify.c: row-by-row UPDATE and DELETE, and functions that INSERT uses too.
+ * modify.c: UPDATE and DELETE of rows that the compute node has read, and functions that INSERT uses too.
  */
 #include "postgres.h"
 
@@ -19,6 +19,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "constraints/deferred_trigger.h"
@@ -27,7 +28,6 @@
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
-#include "read/row_digest.h"
 #include "read/row_identity.h"
 #include "write/pending.h"
 #include "constraints/reference_log.h"
@@ -146,13 +146,16 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (state->operation == CMD_INSERT)
 		kluster_prepare_insert(modify, (ModifyTable *) state->ps.plan, target);
 	else
+	{
 		modify->identity = kluster_identity(modify->relation, modify->table, below->targetlist);
+		modify->batch = kluster_begin_batch(modify);
+		modify->collects = modify->batch != NULL;
+		kluster_keep_modify(modify);
+	}
 	/* A plan lacks the former row if it is older than a trigger that was committed just now. */
 	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row))
 		modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, state->operation,
 														   boolVal(lsecond(private)));
-	if (state->operation != CMD_INSERT && modify->written_keys != NIL)
-		kluster_keep_modify(modify);
 	if (state->operation != CMD_INSERT &&
 		(!IsA(below, ForeignScan) || modify->estate->es_plannedstmt->hasModifyingCTE))
 		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
@@ -198,45 +201,26 @@ kluster_before_change(KlusterModify *modify)
 		kluster_send_deferred(modify->estate);
 }
 
-static void
-start_change(KlusterModify *modify, const char *verb)
-{
-	resetStringInfo(&modify->statement);
-	appendStringInfoString(&modify->statement, verb);
-	kluster_append_table(&modify->statement, modify->table);
-}
-
-static void
-append_assignments(KlusterModify *modify, TupleTableSlot *slot)
-{
-	ListCell *cell;
-
-	foreach(cell, modify->columns)
-	{
-		appendStringInfoString(&modify->statement, foreach_current_index(cell) == 0 ? " SET " : ", ");
-		kluster_append_assignment(&modify->statement, lfirst(cell), slot);
-	}
-}
-
 /*
- * Appends the condition for the row. Returns false if this statement has already changed the row, which must
+ * Sets `statement` to the condition for the row. Returns false if this statement has already changed the row, which must
  * happen only once.
  */
 static bool
-append_condition(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot)
+identify_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot)
 {
-	int start = modify->statement.len;
+	StringInfo condition = &modify->statement;
 	HeapTupleData before;
 
-	appendStringInfoString(&modify->statement, " WHERE ");
-	kluster_append_identity(&modify->statement, modify->identity, plan_slot);
+	resetStringInfo(condition);
+	appendStringInfoString(condition, " WHERE ");
+	kluster_append_identity(condition, modify->identity, plan_slot);
 	if (modify->changed != NULL && !modify->identity->whole &&
-		!kluster_note(modify->changed, modify->statement.data + start, modify->statement.len - start))
+		!kluster_set_add(modify->changed, condition->data, condition->len))
 		return false;
 	if (AttributeNumberIsValid(modify->identity->whole_row) && kluster_has_inner_changes(modify))
 	{
 		before = kluster_former_row(modify, target, plan_slot);
-		kluster_require_unchanged(modify, modify->owner->operation, modify->statement.data + start, &before);
+		kluster_require_unchanged(modify, modify->owner->operation, condition->data, &before);
 	}
 	return true;
 }
@@ -254,50 +238,86 @@ takes_over_checks(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *
 	return kluster_takes_over_checks(modify->watched, &before, after);
 }
 
-/* `row`: the new values of an UPDATE; NULL for a DELETE. */
-static uint64
+static char *
+change_text(const KlusterModify *modify, TupleTableSlot *row)
+{
+	StringInfoData sql;
+	const ListCell *cell;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, row == NULL ? "DELETE FROM " : "UPDATE ");
+	kluster_append_table(&sql, modify->table);
+	foreach(cell, row == NULL ? NIL : modify->columns)
+	{
+		appendStringInfoString(&sql, foreach_current_index(cell) == 0 ? " SET " : ", ");
+		kluster_append_assignment(&sql, lfirst(cell), row);
+	}
+	appendStringInfoString(&sql, modify->statement.data);
+	return sql.data;
+}
+
+/* For a table without batches; false if the row does not exist any more. */
+static bool
 send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 {
-	char *without_checks = unchecked ? kluster_unchecked_text(modify->statement.data) : NULL;
+	char *sql = change_text(modify, row);
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
 		.operation = row == NULL ? CMD_DELETE : CMD_UPDATE,
 		.estate = modify->estate,
-		.sql = unchecked ? without_checks : modify->statement.data,
+		.sql = unchecked ? kluster_unchecked_text(sql) : sql,
 		.names_key = true,
+		.row = row,
+		.rows = 1,
 	};
 	uint64 affected = 1;
 
-	kluster_before_change(modify);
 	if (modify->defers)
-		kluster_defer(modify->estate, &change, true);
+		kluster_defer(modify->estate, &change);
 	else
-	{
-		change.row = row;
 		affected = kluster_change(&change);
-	}
 	kluster_require_one_row(change.relation, affected);
-	if (unchecked)
-		pfree(without_checks);
-	return affected;
+	return affected > 0;
+}
+
+static void
+collect_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
+			   bool unchecked)
+{
+	KlusterRowChange change = {modify->statement.data + strlen(" WHERE "), after, NULL, unchecked};
+	HeapTupleData before;
+
+	if (after != NULL)
+	{
+		before = kluster_former_row(modify, target, plan_slot);
+		change.changed = kluster_changed_columns(modify, &before, after);
+	}
+	kluster_collect_change(modify->batch, &change);
 }
 
 /*
- * Deletes the row from the subplan; false if it does not exist any more, or this statement has already
- * changed it.
+ * Updates the row from the subplan, or deletes it if `after` is NULL. Returns false if it does not exist any more, or this
+ * statement has already changed it.
  */
 static bool
-delete_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, bool unchecked)
+change_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
+		   bool unchecked)
 {
-	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
-	bool is_new;
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	bool is_changed = identify_row(modify, target, plan_slot);
 
-	start_change(modify, "DELETE FROM ");
-	is_new = append_condition(modify, target, plan_slot);
+	/* Without columns to change, the row still counts as updated. */
+	if (is_changed && (after == NULL || modify->columns != NIL))
+	{
+		kluster_before_change(modify);
+		if (modify->batch != NULL)
+			collect_change(modify, target, plan_slot, after, unchecked);
+		else
+			is_changed = send_change(modify, after, unchecked);
+	}
 	MemoryContextSwitchTo(caller);
-	MemoryContextReset(modify->scratch);
-	return is_new && send_change(modify, NULL, unchecked) > 0;
+	return is_changed;
 }
 
 /* `after`: NULL for a DELETE. */
@@ -332,7 +352,7 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 		if (triggers->trig_delete_before_row && !kluster_fire_before_delete(modify->estate, target, &before))
 			return NULL;
 	}
-	if (!delete_row(modify, target, plan_slot, false))
+	if (!change_row(modify, target, plan_slot, NULL, false))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, slot);
 	kluster_log_move(modify->references, &before, slot,
@@ -348,14 +368,13 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 {
 	KlusterModify *modify = target->ri_FdwState;
 	MemoryContext caller;
-	bool is_new;
 	bool unchecked;
 
 	modify->moved_to = InvalidOid;
 	/* PostgreSQL reads its own copy of this flag after the row. */
 	if (modify->has_update_triggers)
 		target->ri_TrigDesc->trig_update_after_row = true;
-	caller = MemoryContextSwitchTo(modify->scratch);
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
 	if (modify->relation->rd_rel->relispartition && !ExecPartitionCheck(target, slot, estate, false) &&
 		target->ri_RootResultRelInfo != NULL)
 	{
@@ -365,15 +384,10 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	}
 	kluster_check_policies(modify, target, slot, WCO_RLS_UPDATE_CHECK);
 	kluster_check_row(modify, target, slot, estate);
-	start_change(modify, "UPDATE ");
-	append_assignments(modify, slot);
 	kluster_add_written_keys(modify->written_keys, slot);
-	is_new = append_condition(modify, target, plan_slot);
 	MemoryContextSwitchTo(caller);
-	MemoryContextReset(modify->scratch);
 	unchecked = takes_over_checks(modify, target, plan_slot, slot);
-	/* Without columns to change, the row still counts as updated. */
-	if (modify->columns != NIL && (!is_new || send_change(modify, slot, unchecked) == 0))
+	if (!change_row(modify, target, plan_slot, slot, unchecked))
 		return NULL;
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
@@ -401,7 +415,7 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	KlusterModify *modify = target->ri_FdwState;
 	bool unchecked = takes_over_checks(modify, target, plan_slot, NULL);
 
-	if (!delete_row(modify, target, plan_slot, unchecked))
+	if (!change_row(modify, target, plan_slot, NULL, unchecked))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, NULL);
 	log_references(modify, target, plan_slot, NULL, unchecked);

@@ -6,7 +6,11 @@
 
 #include "executor/executor.h"
 #include "lib/ilist.h"
+#include "utils/rel.h"
 
+#include "table/foreign_key.h"
+#include "table/foreign_key_entry.h"
+#include "write/batch.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -14,7 +18,7 @@
 #include "constraints/reference_log.h"
 
 /*
- * The tables of all running statements that get new rows, or other values in deferrable keys. Tables with collected
+ * The tables of all running statements that collect rows, or get other values in deferrable keys. Tables with collected
  * rows are in the order of their first rows.
  */
 static dlist_head kept = DLIST_STATIC_INIT(kept);
@@ -66,6 +70,20 @@ kluster_begin_waiting(KlusterModify *modify)
 	dlist_move_tail(&kept, &modify->link);
 }
 
+static bool
+has_new_rows(const KlusterModify *modify)
+{
+	return modify->collects && modify->rows > 0 && !modify->is_sending;
+}
+
+static void
+send_collected(KlusterModify *modify)
+{
+	if (has_new_rows(modify))
+		(void) kluster_send_rows(modify);
+	kluster_send_batch(modify->batch);
+}
+
 void
 kluster_send_waiting(EState *estate, KlusterModify *last)
 {
@@ -76,9 +94,50 @@ kluster_send_waiting(EState *estate, KlusterModify *last)
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
 
 		if (modify->estate == estate)
-			(void) kluster_send_rows(modify);
+			send_collected(modify);
 		if (modify == last)
 			return;
+	}
+}
+
+static const List *
+related_tables(KlusterModify *modify)
+{
+	Oid relid = RelationGetRelid(modify->relation);
+	MemoryContext caller;
+	ListCell *cell;
+
+	if (modify->related != NIL)
+		return modify->related;
+	caller = MemoryContextSwitchTo(modify->estate->es_query_cxt);
+	modify->related = list_make1_oid(relid);
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
+
+		modify->related = lappend_oid(modify->related, key->relid == relid ? key->referenced : key->relid);
+	}
+	MemoryContextSwitchTo(caller);
+	return modify->related;
+}
+
+void
+kluster_send_interfering(KlusterModify *modify)
+{
+	const PlannedStmt *statement = modify->estate->es_plannedstmt;
+	dlist_iter at;
+
+	if (statement == NULL || !statement->hasModifyingCTE)
+		return;
+	dlist_foreach(at, &kept)
+	{
+		KlusterModify *other = dlist_container(KlusterModify, link, at.cur);
+
+		/* Among new rows the order of the first ones is enough. */
+		if (other->estate == modify->estate && other->owner != modify->owner &&
+			(kluster_batch_waits(other->batch) || (modify->batch != NULL && has_new_rows(other))) &&
+			list_member_oid(related_tables(modify), RelationGetRelid(other->relation)))
+			kluster_send_waiting(modify->estate, other);
 	}
 }
 
@@ -91,8 +150,8 @@ kluster_send_collected(EState *estate)
 	{
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
 
-		if (modify->estate == estate && modify->collects && modify->rows > 0 && !modify->is_sending)
-			(void) kluster_send_rows(modify);
+		if (modify->estate == estate)
+			send_collected(modify);
 	}
 }
 

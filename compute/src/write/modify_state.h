@@ -8,7 +8,6 @@
 
 #include "lib/ilist.h"
 #include "nodes/execnodes.h"
-#include "utils/hsearch.h"
 
 #include "table/options.h"
 #include "read/row_identity.h"
@@ -16,7 +15,11 @@
 #include "write/targets.h"
 #include "constraints/written_keys.h"
 #include "types/value.h"
+#include "write/row_set.h"
 #include "write/written_column.h"
+
+/* Maximum size of a statement in bytes, before it is sent. */
+#define KLUSTER_STATEMENT_BYTES (1024 * 1024)
 
 typedef struct KlusterModify
 {
@@ -28,20 +31,22 @@ typedef struct KlusterModify
 	List *searched;				  /* KlusterArbiters for KlusterConflicts.searches */
 	List *compared;				  /* those for KlusterConflicts.conditions */
 	struct KlusterUpsert *upsert; /* DO UPDATE; NULL: DO NOTHING, or without */
-	bool collects;				  /* rows wait in `statement`, also when PostgreSQL gives them one by one */
-	bool is_sending;			  /* they are on their way, and must not be sent again */
-	int rows;					  /* that wait */
-	bool unanswered;			  /* rows were sent, and nobody has asked whether they are stored */
-	TupleTableSlot *first;		  /* a copy of the first of them, for errors */
-	TupleTableSlot *sent;		  /* the same of those that are unanswered */
-	StringInfoData insert;		  /* INSERT INTO ... VALUES */
-	StringInfoData claim;		  /* the same for kluster_claim_row() */
+	struct KlusterBatch *batch; /* the rows that wait to be updated or deleted; NULL: each is sent at once */
+	bool collects;	 /* rows wait in `statement` or `batch`, also when PostgreSQL gives them one by one */
+	bool is_sending; /* they are on their way, and must not be sent again */
+	int rows;		 /* that wait */
+	bool unanswered; /* rows were sent, and nobody has asked whether they are stored */
+	TupleTableSlot *first; /* a copy of the first of them, for errors */
+	TupleTableSlot *sent;  /* the same of those that are unanswered */
+	StringInfoData insert; /* INSERT INTO ... VALUES */
+	StringInfoData claim;  /* the same for kluster_claim_row() */
 	StringInfoData statement;
 	List *key_values;	/* INSERT: see KlusterChange */
 	KlusterSpan *spans; /* of the values of the last row in `statement`, if there are key_values */
 	List *written_keys; /* constraints of which the compute node checks the rows (written_keys.h) */
 	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
 	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
+	List *related;		/* this table, and those that share a foreign key with it; NIL: not needed yet */
 	KlusterIdentity *identity;
 	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
@@ -53,10 +58,11 @@ typedef struct KlusterModify
 	bool returns_xmax;
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
-	bool has_triggers;		  /* they may look at the table, so rows are not collected */
+	bool has_triggers;		  /* they may look at the table, so new rows are not collected */
 	bool has_update_triggers; /* AFTER UPDATE ... FOR EACH ROW */
 	Oid moved_to;			  /* the partition into which the last row has moved; InvalidOid: it has stayed */
-	HTAB *changed; /* rows changed by this statement, when a join or a WITH query can deliver them again */
+	KlusterRowSet
+		*changed; /* rows changed by this statement, when a join or a WITH query can deliver them again */
 	MemoryContext scratch;
 	dlist_node link; /* among the states with something to do at the end (modify_end.c) */
 	MemoryContextCallback forget;
@@ -101,7 +107,7 @@ extern uint64 kluster_send_rows(KlusterModify *modify);
 extern void kluster_begin_changing(EState *estate);
 
 /*
- * modify_end.c: adds the state to the list of those that insert rows or write deferrable keys, until its memory is
+ * modify_end.c: adds the state to the list of those that collect rows or write deferrable keys, until its memory is
  * released.
  */
 extern void kluster_keep_modify(KlusterModify *modify);
@@ -115,7 +121,13 @@ extern void kluster_begin_waiting(KlusterModify *modify);
  */
 extern void kluster_send_waiting(EState *estate, KlusterModify *last);
 
-/* The same for all tables, as far as their rows only wait to be sent together. */
+/*
+ * Call it before a row is collected. Batches change the order of rows. So this sends those of other parts of the statement that
+ * could make a key accept or refuse the row.
+ */
+extern void kluster_send_interfering(KlusterModify *modify);
+
+/* Sends the rows of all tables, as far as they only wait to be sent together. */
 extern void kluster_send_collected(EState *estate);
 
 /* Waits until the shards have stored the rows that the statement has sent. */

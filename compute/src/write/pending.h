@@ -1,7 +1,7 @@
 /*
  * pending.h: the one rule for changes that are not sent yet.
  *
- * Rows of an INSERT are collected (insert.c), and changes can be deferred (deferral.h). Whatever would see them in
+ * Rows are collected (insert.c, batch.h), and changes can be deferred (deferral.h). Whatever would see them in
  * PostgreSQL sends them first, in their order:
  *
  * - another change of their statement that does not wait behind them (kluster_before_change);

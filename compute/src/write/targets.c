@@ -14,6 +14,7 @@
 
 #include "read/own_changes.h"
 #include "remote/connection.h"
+#include "remote/connections/failure.h"
 #include "remote/statements/journal.h"
 #include "table/mirrors.h"
 #include "table/options.h"
@@ -22,6 +23,7 @@
 #include "base/quote.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/batch.h"
 #include "write/snapshot_change.h"
 #include "write/targets.h"
 #include "write/unchecked.h"
@@ -136,7 +138,7 @@ check_nothing_cut(KlusterConnection *connection, const KlusterChange *change)
 	kluster_close(notes);
 }
 
-/* Could a literal of this INSERT end with white space? */
+/* Could a literal of this statement end with white space? */
 static bool
 may_be_cut(const char *sql)
 {
@@ -154,6 +156,17 @@ kluster_append_duplicate_lock(StringInfo out, const char *column)
 	appendStringInfo(out, " = IF(LAST_INSERT_ID(" UINT64_FORMAT ") = 0, NULL, ", DUPLICATE_ID);
 	kluster_append_identifier(out, column);
 	appendStringInfoChar(out, ')');
+}
+
+void
+kluster_append_duplicate_failure(StringInfo out, const char *column)
+{
+	StringInfoData name;
+
+	initStringInfo(&name);
+	kluster_append_identifier(&name, column);
+	/* It overflows. With the column in it, MySQL cannot find that out in advance. */
+	appendStringInfo(out, " ON DUPLICATE KEY UPDATE %s = ~0 + (%s <=> %s)", name.data, name.data, name.data);
 }
 
 /* The connection for the change. From now on its errors are reported for this table. */
@@ -177,6 +190,35 @@ with_hint(const KlusterChange *change, const char *sql)
 	return change->hint == NULL ? sql : kluster_hinted_text(sql, change->hint);
 }
 
+static bool
+is_refused(KlusterConnection *connection)
+{
+	return kluster_violates_foreign_key(connection) || kluster_error_code(connection) == ER_DUP_ENTRY;
+}
+
+static bool
+is_failed_attempt(KlusterConnection *connection)
+{
+	return is_refused(connection) || kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE;
+}
+
+static uint64 execute(const KlusterChange *change, uint32 shard, KlusterAccess access);
+
+static uint64
+execute_singly(const KlusterChange *change, uint32 shard)
+{
+	uint64 affected = 0;
+
+	for (int i = 0; i < change->rows; i++)
+	{
+		KlusterChange single = kluster_single_change(change->batch, i);
+
+		single.keeps_keys = change->keeps_keys;
+		affected += execute(&single, shard, KLUSTER_WRITE);
+	}
+	return affected;
+}
+
 static uint64
 execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
@@ -187,8 +229,20 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 
 	if (change->conflicts != NULL && change->key_values != NIL)
 		unchecked = kluster_insert_without_checks(change);
-	else if (!kluster_execute_unless_linked(connection, with_hint(change, sql), &affected))
+	else if (!kluster_execute_unless(connection, with_hint(change, sql), &affected,
+									 change->is_attempt ? is_failed_attempt : is_refused))
+	{
+		if (change->is_attempt)
+		{
+			kluster_blame(connection, NULL);
+			return 0;
+		}
 		unchecked = kluster_without_checks(change, connection);
+		if (unchecked == NULL && change->batch != NULL)
+			return execute_singly(change, shard);
+		if (unchecked == NULL)
+			kluster_fail(connection, sql);
+	}
 	if (unchecked != NULL)
 	{
 		sql = unchecked->sql;
@@ -268,10 +322,13 @@ static uint64
 change_all(const KlusterChange *change)
 {
 	uint32 shard = kluster_reading_shard(change->shard);
-	uint64 affected = change_one(change, shard);
+	uint64 affected = execute(change, shard, change->is_attempt ? KLUSTER_INSERT : KLUSTER_WRITE);
+	KlusterChange certain = *change;
 
-	if (change->shard == KLUSTER_ALL_SHARDS)
-		change_others(change, shard, affected);
+	/* The first shard decides for all. */
+	certain.is_attempt = false;
+	if (change->shard == KLUSTER_ALL_SHARDS && (affected > 0 || !change->is_attempt))
+		change_others(&certain, shard, affected);
 	if (affected > 0)
 		note(change);
 	return affected;
@@ -284,8 +341,22 @@ kluster_change(const KlusterChange *change)
 											: change_all(change);
 }
 
-void
-kluster_change_later(const KlusterChange *change)
+static void
+change_rows_later(const KlusterChange *change)
+{
+	if (change->batch != NULL || change->shard == KLUSTER_ALL_SHARDS || kluster_changes_snapshot(change) ||
+		may_be_cut(change->sql))
+	{
+		(void) kluster_change(change);
+		return;
+	}
+	note(change);
+	kluster_execute_later(connection_for(change, change->shard, KLUSTER_WRITE),
+						  with_hint(change, change->sql));
+}
+
+static void
+insert_later(const KlusterChange *change)
 {
 	uint32 first = kluster_reading_shard(change->shard);
 	List *others;
@@ -313,6 +384,15 @@ kluster_change_later(const KlusterChange *change)
 	foreach(cell, others)
 		kluster_execute_later(connection_for(change, (uint32) lfirst_int(cell), KLUSTER_WRITE), change->sql);
 	list_free(others);
+}
+
+void
+kluster_change_later(const KlusterChange *change)
+{
+	if (change->operation == CMD_INSERT)
+		insert_later(change);
+	else
+		change_rows_later(change);
 }
 
 static void

@@ -40,7 +40,7 @@ typedef struct KlusterChange
 	EState *estate; /* of its statement; NULL: DDL or TRUNCATE */
 	const char *sql;
 	const char *hint;	 /* for MySQL's optimizer; NULL: none */
-	bool names_key;		 /* its condition identifies one row (row_identity.h) */
+	bool names_key;		 /* its condition identifies each of its rows (row_identity.h) */
 	bool keeps_keys;	 /* it is known to assign no column of a unique key */
 	TupleTableSlot *row; /* the only stored row, for errors; NULL: several or none */
 
@@ -49,10 +49,14 @@ typedef struct KlusterChange
 	 * about anything else are treated as errors.
 	 */
 	const KlusterConflicts *conflicts;
-	int rows; /* that such an INSERT has */
+	int rows; /* that an INSERT has, or that are named by their keys */
+	struct KlusterBatch
+		*batch; /* has its rows, to send them one by one if a key refuses them together; NULL: none can */
 
 	bool
 		locks_duplicate; /* its end is of kluster_append_duplicate_lock(): a row that was there does not count */
+	bool
+		is_attempt; /* its end is of kluster_append_duplicate_failure(): it affects no row if a key refuses one */
 
 	List *key_values; /* of an INSERT, for each foreign key of the table, see kluster_begin_keys() */
 } KlusterChange;
@@ -63,6 +67,9 @@ typedef struct KlusterChange
  * column of the table.
  */
 extern void kluster_append_duplicate_lock(StringInfo out, const char *column);
+
+/* The same for an INSERT of several rows. An existing row is locked, and makes the statement fail. */
+extern void kluster_append_duplicate_failure(StringInfo out, const char *column);
 
 /* Executes the change. Returns the number of affected rows on one shard. */
 extern uint64 kluster_change(const KlusterChange *change);

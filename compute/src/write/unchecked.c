@@ -187,15 +187,17 @@ kluster_insert_without_checks(const KlusterChange *change)
 KlusterUnchecked *
 kluster_without_checks(const KlusterChange *change, KlusterConnection *connection)
 {
-	const char *message = pstrdup(mysql_error(kluster_mysql(connection)));
-	KlusterForeignKey *violated = kluster_violated_key(change->relation, message);
+	KlusterForeignKey *violated =
+		kluster_violates_foreign_key(connection)
+			? kluster_violated_key(change->relation, pstrdup(mysql_error(kluster_mysql(connection))))
+			: NULL;
 	KlusterChangeText *text = kluster_read_change(change->sql);
 	List *values = text == NULL ? change->key_values : concerned_keys(change->relation, text);
 	KlusterUnchecked *unchecked;
 	ListCell *cell;
 
 	if (violated == NULL || !kluster_can_hold_later(violated, change->estate) || values == NIL)
-		kluster_fail(connection, change->sql);
+		return NULL;
 	unchecked = kluster_insert_without_checks(change);
 	unchecked->values = values;
 	unchecked->has_locked = text != NULL;

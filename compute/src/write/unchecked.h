@@ -35,7 +35,7 @@ typedef struct KlusterUnchecked
 } KlusterUnchecked;
 
 /*
- * How to repeat the statement that has just failed on this connection. Raises its error if no such foreign key is
+ * How to repeat the statement that has just failed on this connection. Returns NULL if no such foreign key is
  * the reason, or if it cannot be repeated.
  */
 extern KlusterUnchecked *kluster_without_checks(const KlusterChange *change, KlusterConnection *connection);

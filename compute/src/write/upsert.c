@@ -23,7 +23,6 @@
 #include "base/compat.h"
 #include "read/deparse.h"
 #include "base/quote.h"
-#include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
@@ -41,7 +40,7 @@
 typedef struct KlusterUpsert
 {
 	KlusterArbiter *arbiter;
-	HTAB *touched;			  /* keys that this statement has stored */
+	KlusterRowSet *touched;	  /* keys that this statement has stored */
 	bool has_insert_triggers; /* AFTER ... FOR EACH ROW */
 } KlusterUpsert;
 
@@ -178,7 +177,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	HeapTuple before;
 	bool unchecked;
 
-	if (kluster_is_noted(modify->upsert->touched, key->data, key->len) ||
+	if (kluster_set_has(modify->upsert->touched, key->data, key->len) ||
 		kluster_was_stored(modify, set->oc_Existing))
 		ereport(
 			ERROR,
@@ -194,7 +193,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
 	after = ExecProject(set->oc_ProjInfo);
 	/* SET can read a WITH query that changes the row first. */
-	if (!kluster_note(modify->upsert->touched, key->data, key->len) ||
+	if (!kluster_set_add(modify->upsert->touched, key->data, key->len) ||
 		kluster_was_stored(modify, set->oc_Existing))
 		return NULL;
 	before = ExecFetchSlotHeapTuple(set->oc_Existing, false, NULL);
@@ -227,8 +226,8 @@ stored_as_new(KlusterModify *modify, ResultRelInfo *target, bool has_key, TupleT
 	if (modify->upsert->arbiter->check != NULL)
 		has_key = kluster_make_key(modify, modify->upsert->arbiter, proposed);
 	if (has_key)
-		(void) kluster_note(modify->upsert->touched, modify->upsert->arbiter->key.data,
-							modify->upsert->arbiter->key.len);
+		(void) kluster_set_add(modify->upsert->touched, modify->upsert->arbiter->key.data,
+							   modify->upsert->arbiter->key.len);
 	return proposed;
 }
 

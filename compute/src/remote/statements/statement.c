@@ -63,7 +63,8 @@ make_free(KlusterConnection *connection)
 }
 
 bool
-kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, uint64 *affected)
+kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *affected,
+					   bool (*is_expected)(KlusterConnection *))
 {
 	bool first = !connection->begun;
 	TimestampTz since = 0;
@@ -73,7 +74,7 @@ kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, ui
 	text = with_preamble(connection, sql);
 	while (!kluster_try_execute(connection, text, 0))
 	{
-		if (kluster_violates_foreign_key(connection))
+		if (is_expected != NULL && is_expected(connection))
 			return false;
 		if (!kluster_prepare_repetition(connection, first, &since))
 			kluster_fail(connection, sql);
@@ -90,8 +91,7 @@ kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, ui
 void
 kluster_execute(KlusterConnection *connection, const char *sql, uint64 *affected)
 {
-	if (!kluster_execute_unless_linked(connection, sql, affected))
-		kluster_fail(connection, sql);
+	(void) kluster_execute_unless(connection, sql, affected, NULL);
 }
 
 void

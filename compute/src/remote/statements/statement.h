@@ -7,9 +7,10 @@
 #include "remote/connection.h"
 
 /*
- * Like kluster_execute(), but returns false if a foreign key refuses the statement. The transaction is then as
- * it was before. Call kluster_fail() to raise the error.
+ * Like kluster_execute(), but returns false after an error that `is_expected` (may be NULL) accepts. That must be one
+ * after which the transaction is as it was before. Call kluster_fail() to raise the error.
  */
-extern bool kluster_execute_unless_linked(KlusterConnection *connection, const char *sql, uint64 *affected);
+extern bool kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *affected,
+								   bool (*is_expected)(KlusterConnection *));
 
 #endif

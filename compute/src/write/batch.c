@@ -1,0 +1,325 @@
+/*
+ * batch.c: collects the rows of an UPDATE, a DELETE or an upsert, and sends them.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "executor/executor.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "base/settings.h"
+#include "table/foreign_key.h"
+#include "table/foreign_key_entry.h"
+#include "table/table_shape.h"
+#include "write/batch.h"
+#include "write/batch_text.h"
+#include "write/deferral.h"
+#include "write/unchecked.h"
+
+/* The copies of the rows also have the columns that are not written. */
+#define COPIED_BYTES (4 * KLUSTER_STATEMENT_BYTES)
+
+/* What can refuse a change on the shard. */
+typedef struct Constraints
+{
+	Bitmapset *primary; /* attribute numbers */
+	Bitmapset *unique;
+	Bitmapset *linked; /* at either end of a foreign key */
+	bool is_referenced;
+	bool refers_to_itself;
+} Constraints;
+
+struct KlusterBatch
+{
+	KlusterModify *modify;
+	Constraints *constraints; /* NULL: not needed yet */
+	TupleTableSlot *slot;
+	bool is_busy; /* with adding or sending rows; both can run queries */
+
+	MemoryContext context; /* of all that follows */
+	KlusterBatchRows rows;
+	List *copies;				  /* of the new rows; NIL for a DELETE */
+	KlusterAssignment **assigned; /* for each written column; NULL while no row changes it */
+	Bitmapset *changed;
+	bool unchecked;
+	Size text_bytes;
+	Size copied_bytes;
+};
+
+KlusterBatch *
+kluster_begin_batch(KlusterModify *modify)
+{
+	KlusterBatch *batch;
+
+	if (!kluster_is_managed(RelationGetRelid(modify->relation)))
+		return NULL;
+	batch = palloc0(sizeof(KlusterBatch));
+	batch->modify = modify;
+	batch->slot =
+		ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsHeapTuple);
+	batch->context = AllocSetContextCreate(CurrentMemoryContext, "kluster batch", ALLOCSET_DEFAULT_SIZES);
+	batch->rows.table = modify->table;
+	return batch;
+}
+
+Bitmapset *
+kluster_changed_columns(const KlusterModify *modify, HeapTuple before, TupleTableSlot *after)
+{
+	TupleDesc description = RelationGetDescr(modify->relation);
+	Datum *values = palloc(sizeof(Datum) * (description->natts + 1));
+	bool *nulls = palloc(sizeof(bool) * (description->natts + 1));
+	Bitmapset *changed = NULL;
+	const ListCell *cell;
+
+	heap_deform_tuple(before, description, values, nulls);
+	slot_getallattrs(after);
+	foreach(cell, modify->columns)
+	{
+		int i = ((const KlusterWrittenColumn *) lfirst(cell))->attribute - 1;
+
+		if (i >= 0 && (nulls[i] != after->tts_isnull[i] ||
+					   (!nulls[i] && !datum_image_eq(values[i], after->tts_values[i],
+													 TupleDescAttr(description, i)->attbyval,
+													 TupleDescAttr(description, i)->attlen))))
+			changed = bms_add_member(changed, i + 1);
+	}
+	return changed;
+}
+
+bool
+kluster_batch_waits(const KlusterBatch *batch)
+{
+	return batch != NULL && batch->rows.conditions != NIL && !batch->is_busy;
+}
+
+/* Brings the literals of a column up to the last row. It is left out as long as no row changes it, which saves its index entries. */
+static void
+add_literals(KlusterBatch *batch, int number)
+{
+	KlusterModify *modify = batch->modify;
+	const KlusterWrittenColumn *column = list_nth(modify->columns, number);
+	KlusterAssignment *assignment = batch->assigned[number];
+
+	if (assignment == NULL)
+	{
+		assignment = batch->assigned[number] = palloc0(sizeof(KlusterAssignment));
+		assignment->name = column->name;
+	}
+	for (int row = list_length(assignment->literals); row < list_length(batch->copies); row++)
+	{
+		StringInfoData literal;
+
+		MemoryContextSwitchTo(modify->scratch);
+		initStringInfo(&literal);
+		if (ExecFetchSlotHeapTuple(batch->slot, false, NULL) != list_nth(batch->copies, row))
+			ExecStoreHeapTuple(list_nth(batch->copies, row), batch->slot, false);
+		kluster_append_written(&literal, column, batch->slot);
+		MemoryContextSwitchTo(batch->context);
+		assignment->literals = lappend(assignment->literals, pstrdup(literal.data));
+		batch->text_bytes += literal.len + 2 * strlen(list_nth(batch->rows.conditions, row));
+		MemoryContextReset(modify->scratch);
+	}
+}
+
+static void
+add_values(KlusterBatch *batch, const KlusterRowChange *change)
+{
+	HeapTuple copy = ExecCopySlotHeapTuple(change->after);
+	const ListCell *cell;
+
+	if (batch->copies == NIL)
+		batch->assigned = palloc0(sizeof(KlusterAssignment *) * list_length(batch->modify->columns));
+	batch->copies = lappend(batch->copies, copy);
+	batch->copied_bytes += copy->t_len;
+	batch->changed = bms_add_members(batch->changed, change->changed);
+	ExecStoreHeapTuple(copy, batch->slot, false);
+	foreach(cell, batch->modify->columns)
+		if (bms_overlap(((const KlusterWrittenColumn *) lfirst(cell))->sources, batch->changed))
+			add_literals(batch, foreach_current_index(cell));
+}
+
+void
+kluster_collect_change(KlusterBatch *batch, const KlusterRowChange *change)
+{
+	KlusterModify *modify = batch->modify;
+	MemoryContext caller;
+
+	kluster_send_interfering(modify);
+	if (kluster_batch_waits(batch) &&
+		(batch->unchecked != change->unchecked || (batch->copies == NIL) != (change->after == NULL)))
+		kluster_send_waiting(modify->estate, modify);
+	if (batch->rows.conditions == NIL)
+		kluster_begin_waiting(modify);
+	caller = MemoryContextSwitchTo(batch->context);
+	batch->is_busy = true;
+	batch->unchecked = change->unchecked;
+	batch->rows.conditions = lappend(batch->rows.conditions, pstrdup(change->condition));
+	batch->text_bytes += strlen(change->condition);
+	if (change->after != NULL)
+		add_values(batch, change);
+	batch->is_busy = false;
+	MemoryContextSwitchTo(caller);
+	if (list_length(batch->rows.conditions) >= kluster_batch_size ||
+		batch->text_bytes >= KLUSTER_STATEMENT_BYTES || batch->copied_bytes >= COPIED_BYTES)
+		kluster_send_waiting(modify->estate, modify);
+}
+
+static void
+add_foreign_key(Constraints *constraints, const KlusterForeignKeyEntry *key, Oid relid)
+{
+	for (int i = 0; i < key->count; i++)
+	{
+		if (key->relid == relid)
+			constraints->linked = bms_add_member(constraints->linked, key->columns[i]);
+		if (key->referenced == relid)
+			constraints->linked = bms_add_member(constraints->linked, key->referenced_columns[i]);
+	}
+	constraints->is_referenced = constraints->is_referenced || key->referenced == relid;
+	constraints->refers_to_itself = constraints->refers_to_itself || key->referenced == key->relid;
+}
+
+static const Constraints *
+constraints_of(KlusterBatch *batch)
+{
+	Relation relation = batch->modify->relation;
+	MemoryContext caller;
+	Constraints *constraints;
+	ListCell *cell;
+
+	if (batch->constraints != NULL)
+		return batch->constraints;
+	caller = MemoryContextSwitchTo(batch->modify->estate->es_query_cxt);
+	constraints = batch->constraints = palloc0(sizeof(Constraints));
+	constraints->primary = kluster_key_columns(RelationGetRelid(relation));
+	foreach(cell, RelationGetIndexList(relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		if (index->rd_index->indisunique)
+			constraints->unique =
+				bms_add_members(constraints->unique, kluster_index_definition(index)->sources);
+		index_close(index, AccessShareLock);
+	}
+	foreach(cell, kluster_foreign_keys_of(RelationGetRelid(relation), 0))
+		add_foreign_key(constraints, kluster_read_foreign_key_entry(lfirst_oid(cell)),
+						RelationGetRelid(relation));
+	MemoryContextSwitchTo(caller);
+	return constraints;
+}
+
+/* Those of the primary key come last. Returns their number. */
+static int
+list_assignments(KlusterBatch *batch, const Bitmapset *primary)
+{
+	List *last = NIL;
+	const ListCell *cell;
+
+	/* Rows that stay as they are must still be compared with the snapshot. */
+	if (batch->changed == NULL)
+		add_literals(batch, 0);
+	foreach(cell, batch->modify->columns)
+	{
+		KlusterAssignment *assignment = batch->assigned[foreach_current_index(cell)];
+
+		if (assignment == NULL)
+			continue;
+		if (bms_is_member(((const KlusterWrittenColumn *) lfirst(cell))->attribute, primary))
+			last = lappend(last, assignment);
+		else
+			batch->rows.assignments = lappend(batch->rows.assignments, assignment);
+	}
+	batch->rows.assignments = list_concat(batch->rows.assignments, last);
+	return list_length(last);
+}
+
+static KlusterChange
+change_of(const KlusterBatch *batch, const char *sql, int rows)
+{
+	return (KlusterChange){
+		.shard = batch->modify->table->shard,
+		.relation = RelationGetRelid(batch->modify->relation),
+		.operation = batch->copies == NIL ? CMD_DELETE : CMD_UPDATE,
+		.estate = batch->modify->estate,
+		.sql = batch->unchecked ? kluster_unchecked_text(sql) : sql,
+		.names_key = true,
+		.rows = rows,
+	};
+}
+
+KlusterChange
+kluster_single_change(KlusterBatch *batch, int number)
+{
+	KlusterChange change = change_of(batch, kluster_single_text(&batch->rows, number), 1);
+
+	if (batch->copies != NIL)
+		change.row = ExecStoreHeapTuple(list_nth(batch->copies, number), batch->slot, false);
+	return change;
+}
+
+static void
+send_singly(KlusterBatch *batch)
+{
+	for (int i = 0; i < list_length(batch->rows.conditions); i++)
+	{
+		KlusterChange change = kluster_single_change(batch, i);
+
+		if (batch->modify->defers)
+			kluster_defer(batch->modify->estate, &change);
+		else
+			(void) kluster_change(&change);
+	}
+}
+
+static void
+send_together(KlusterBatch *batch, const Constraints *constraints)
+{
+	bool deletes = batch->copies == NIL;
+	bool is_ordered =
+		deletes ? constraints->refers_to_itself : bms_overlap(batch->changed, constraints->unique);
+	bool may_be_refused = is_ordered || (deletes ? constraints->is_referenced
+												 : bms_overlap(batch->changed, constraints->linked));
+	KlusterChange change =
+		change_of(batch, kluster_batch_text(&batch->rows, is_ordered), list_length(batch->rows.conditions));
+
+	change.hint = KLUSTER_BATCH_HINT;
+	change.batch = may_be_refused ? batch : NULL;
+	if (batch->modify->defers)
+		kluster_defer(batch->modify->estate, &change);
+	else
+	{
+		kluster_change_later(&change);
+		batch->modify->unanswered = true;
+	}
+}
+
+void
+kluster_send_batch(KlusterBatch *batch)
+{
+	MemoryContext caller;
+	const Constraints *constraints;
+	int changed_keys = 0;
+
+	if (!kluster_batch_waits(batch))
+		return;
+	batch->is_busy = true;
+	kluster_before_change(batch->modify);
+	constraints = list_length(batch->rows.conditions) > 1 ? constraints_of(batch) : NULL;
+	caller = MemoryContextSwitchTo(batch->context);
+	if (batch->copies != NIL)
+		changed_keys = list_assignments(batch, constraints == NULL ? NULL : constraints->primary);
+	if (constraints == NULL || changed_keys > 1)
+		send_singly(batch);
+	else
+		send_together(batch, constraints);
+	MemoryContextSwitchTo(caller);
+	ExecClearTuple(batch->slot);
+	MemoryContextReset(batch->context);
+	*batch = (KlusterBatch){.modify = batch->modify,
+							.constraints = batch->constraints,
+							.slot = batch->slot,
+							.context = batch->context,
+							.rows = {.table = batch->rows.table}};
+}
