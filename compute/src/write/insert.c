@@ -467,24 +467,28 @@ kluster_insert_row(KlusterModify *modify, TupleTableSlot *row)
 	return stored;
 }
 
-uint64
-kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
+/* `is_attempt`: a duplicate makes the statement fail. Otherwise it is skipped. */
+static uint64
+send_locking(KlusterModify *modify, bool is_attempt)
 {
+	const char *column = ((KlusterWrittenColumn *) linitial(modify->columns))->name;
 	KlusterChange change = {
 		.shard = modify->table->shard,
 		.relation = RelationGetRelid(modify->relation),
 		.operation = CMD_INSERT,
 		.estate = modify->estate,
-		.locks_duplicate = true,
+		.row = modify->rows == 1 ? modify->first : NULL,
+		.locks_duplicate = !is_attempt,
+		.is_attempt = is_attempt,
 		.key_values = modify->key_values,
 	};
 	uint64 stored;
 
-	append_row(modify, &modify->claim, row);
-	kluster_append_duplicate_lock(&modify->statement,
-								  ((KlusterWrittenColumn *) linitial(modify->columns))->name);
+	if (is_attempt)
+		kluster_append_duplicate_failure(&modify->statement, column);
+	else
+		kluster_append_duplicate_lock(&modify->statement, column);
 	change.sql = modify->statement.data;
-	change.row = modify->first;
 	stored = kluster_change(&change);
 	resetStringInfo(&modify->statement);
 	kluster_clear_keys(modify->key_values);
@@ -492,10 +496,30 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 	return stored;
 }
 
+uint64
+kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
+{
+	append_row(modify, &modify->claim, row);
+	return send_locking(modify, false);
+}
+
 static bool
 is_full(KlusterModify *modify)
 {
 	return modify->rows >= kluster_batch_size || modify->statement.len >= KLUSTER_STATEMENT_BYTES;
+}
+
+bool
+kluster_add_to_attempt(KlusterModify *modify, TupleTableSlot *row)
+{
+	append_row(modify, &modify->claim, row);
+	return is_full(modify);
+}
+
+bool
+kluster_attempt_rows(KlusterModify *modify)
+{
+	return send_locking(modify, true) > 0;
 }
 
 /* Does a constraint of the compute node forbid the row, so that ON CONFLICT DO NOTHING skips it? */
@@ -515,15 +539,22 @@ is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 	return excluded;
 }
 
+void
+kluster_check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
+{
+	kluster_check_policies(modify, target, row,
+						   modify->owner->operation == CMD_UPDATE ? WCO_RLS_UPDATE_CHECK
+																  : WCO_RLS_INSERT_CHECK);
+	kluster_check_row(modify, target, row, modify->estate);
+}
+
 static TupleTableSlot *
 store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 {
 	KlusterModify *modify = kluster_inserter(target);
 
-	kluster_check_policies(modify, target, slot,
-						   modify->owner->operation == CMD_UPDATE ? WCO_RLS_UPDATE_CHECK
-																  : WCO_RLS_INSERT_CHECK);
-	kluster_check_row(modify, target, slot, estate);
+	if (modify->proposal == NULL)
+		kluster_check_new_row(modify, target, slot);
 	if (modify->upsert != NULL)
 		return kluster_upsert(modify, target, slot);
 	if (is_excluded(modify, slot))

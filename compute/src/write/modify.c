@@ -156,8 +156,8 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row))
 		modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, state->operation,
 														   boolVal(lsecond(private)));
-	if (state->operation != CMD_INSERT &&
-		(!IsA(below, ForeignScan) || modify->estate->es_plannedstmt->hasModifyingCTE))
+	if (state->operation != CMD_INSERT && (!IsA(below, ForeignScan) || ((Scan *) below)->scanrelid == 0 ||
+										   modify->estate->es_plannedstmt->hasModifyingCTE))
 		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 	if (state->operation == CMD_UPDATE)
 		kluster_begin_stored_rows(modify);

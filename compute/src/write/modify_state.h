@@ -25,12 +25,13 @@ typedef struct KlusterModify
 {
 	KlusterTable *table;
 	Relation relation;
-	List *columns;				  /* KlusterWrittenColumn */
-	KlusterConflicts *conflicts;  /* ON CONFLICT; NULL: without */
-	List *arbiters;				  /* indexes that it names; NIL: all */
-	List *searched;				  /* KlusterArbiters for KlusterConflicts.searches */
-	List *compared;				  /* those for KlusterConflicts.conditions */
-	struct KlusterUpsert *upsert; /* DO UPDATE; NULL: DO NOTHING, or without */
+	List *columns;					  /* KlusterWrittenColumn */
+	KlusterConflicts *conflicts;	  /* ON CONFLICT; NULL: without */
+	List *arbiters;					  /* indexes that it names; NIL: all */
+	List *searched;					  /* KlusterArbiters for KlusterConflicts.searches */
+	List *compared;					  /* those for KlusterConflicts.conditions */
+	struct KlusterUpsert *upsert;	  /* DO UPDATE; NULL: DO NOTHING, or without */
+	struct KlusterProposal *proposal; /* for the row that comes next; NULL: it was not read ahead */
 	struct KlusterBatch *batch; /* the rows that wait to be updated or deleted; NULL: each is sent at once */
 	bool collects;	 /* rows wait in `statement` or `batch`, also when PostgreSQL gives them one by one */
 	bool is_sending; /* they are on their way, and must not be sent again */
@@ -85,6 +86,9 @@ kluster_check_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *
 /* insert.c: prepares the state for INSERT; `plan` is NULL for COPY. */
 extern void kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target);
 
+/* insert.c: checks the policies and constraints for a new row. */
+extern void kluster_check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
+
 /* The state for inserts into the table. */
 extern KlusterModify *kluster_inserter(ResultRelInfo *target);
 
@@ -96,6 +100,12 @@ extern uint64 kluster_insert_row(KlusterModify *modify, TupleTableSlot *row);
 
 /* The same, but locks the existing row of a conflict, regardless of the key. */
 extern uint64 kluster_claim_row(KlusterModify *modify, TupleTableSlot *row);
+
+/* Adds a row for the next function; true if the statement is full. */
+extern bool kluster_add_to_attempt(KlusterModify *modify, TupleTableSlot *row);
+
+/* Stores all added rows. If a key refuses one, it stores none and returns false; an existing row is locked then. */
+extern bool kluster_attempt_rows(KlusterModify *modify);
 
 /*
  * Sends the collected rows. Returns how many were or will be stored: without possible conflicts, the shard

@@ -21,6 +21,7 @@
 #include "write/deferral.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
+#include "write/proposal.h"
 
 /* A running statement that changes rows. */
 typedef struct Writer
@@ -254,6 +255,8 @@ prepare_part(PlanState *node, KlusterCalls calls)
 		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
 		kluster_read_ahead_at_start(outerPlanState(node));
 	kluster_skip_changed_rows((ModifyTableState *) node);
+	if (calls.volatiles == 0)
+		kluster_read_proposals_ahead((ModifyTableState *) node);
 }
 
 static bool

@@ -17,9 +17,16 @@
 
 typedef struct KlusterRowReader
 {
-	StringInfoData select; /* up to the condition */
+	StringInfoData select; /* up to the table */
 	KlusterCodec **codecs; /* by attribute; NULL for a dropped one */
 } KlusterRowReader;
+
+static bool
+has_row_numbers(const KlusterModify *modify)
+{
+	return modify->table->row_column != NULL &&
+		   bms_is_empty(kluster_key_columns(RelationGetRelid(modify->relation)));
+}
 
 static KlusterRowReader *
 begin_reader(const KlusterModify *modify)
@@ -43,20 +50,33 @@ begin_reader(const KlusterModify *modify)
 		appendStringInfoChar(&reader->select, ',');
 	}
 	/* A table can be without columns. */
-	appendStringInfoString(&reader->select, "1 FROM ");
-	kluster_append_table(&reader->select, modify->table);
+	if (has_row_numbers(modify))
+		kluster_append_identifier(&reader->select, modify->table->row_column);
+	else
+		appendStringInfoChar(&reader->select, '0');
+	appendStringInfoString(&reader->select, " FROM ");
 	MemoryContextSwitchTo(caller);
 	return reader;
 }
 
-static HeapTuple
-form_row(const KlusterModify *modify, char **fields, const unsigned long *lengths)
+const char *
+kluster_stored_row_select(KlusterModify *modify)
+{
+	if (modify->reader == NULL)
+		modify->reader = begin_reader(modify);
+	return modify->reader->select.data;
+}
+
+HeapTuple
+kluster_form_stored_row(const KlusterModify *modify, char **fields, const unsigned long *lengths)
 {
 	TupleDesc description = RelationGetDescr(modify->relation);
 	Datum *values = palloc0(sizeof(Datum) * (description->natts + 1));
 	bool *nulls = palloc(sizeof(bool) * (description->natts + 1));
+	int field = 0;
+	HeapTuple row;
 
-	for (int i = 0, field = 0; i < description->natts; i++)
+	for (int i = 0; i < description->natts; i++)
 	{
 		KlusterCodec *codec = modify->reader->codecs[i];
 
@@ -65,24 +85,29 @@ form_row(const KlusterModify *modify, char **fields, const unsigned long *length
 			values[i] = kluster_read_value(codec, fields[field], lengths[field]);
 		field += codec != NULL;
 	}
-	return heap_form_tuple(description, values, nulls);
+	row = heap_form_tuple(description, values, nulls);
+	kluster_set_row_number(&row->t_self, strtoull(fields[field], NULL, 10));
+	return row;
 }
 
 HeapTuple
 kluster_lock_stored_row(KlusterModify *modify, const char *condition)
 {
+	StringInfoData sql;
 	KlusterResult *result;
 	char **fields;
 	unsigned long *lengths;
 	HeapTuple row = NULL;
 
-	if (modify->reader == NULL)
-		modify->reader = begin_reader(modify);
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, kluster_stored_row_select(modify));
+	kluster_append_table(&sql, modify->table);
+	appendStringInfo(&sql, "%s FOR UPDATE", condition);
 	result = kluster_query(kluster_connection(kluster_reading_shard(modify->table->shard), KLUSTER_WRITE),
-						   psprintf("%s%s FOR UPDATE", modify->reader->select.data, condition));
+						   sql.data);
 	while (kluster_fetch(result, &fields, &lengths))
 		if (row == NULL)
-			row = form_row(modify, fields, lengths);
+			row = kluster_form_stored_row(modify, fields, lengths);
 	kluster_close(result);
 	return row;
 }

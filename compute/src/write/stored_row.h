@@ -11,6 +11,11 @@
 /* Locks and reads the row, into the current memory context; NULL if there is none. `condition` begins with " WHERE". */
 extern HeapTuple kluster_lock_stored_row(KlusterModify *modify, const char *condition);
 
+/* "SELECT ... FROM " for such rows, and a row of its result. Without a primary key, t_self is the number of the row. */
+extern const char *kluster_stored_row_select(KlusterModify *modify);
+extern HeapTuple
+kluster_form_stored_row(const KlusterModify *modify, char **fields, const unsigned long *lengths);
+
 /* Have functions or triggers of the statement changed its table? */
 extern bool kluster_has_inner_changes(const KlusterModify *modify);
 

@@ -2,14 +2,16 @@
  * upsert.c: INSERT ... ON CONFLICT DO UPDATE.
  *
  * For each row, the existing row with the same values in the conflict columns is searched and locked. If
- * there is one, PostgreSQL evaluates WHERE and SET with it and with the proposed row, and it is updated by
- * the same key. Otherwise the row is inserted. If another session has inserted it meanwhile, everything
+ * there is one, PostgreSQL evaluates WHERE and SET with it and with the proposed row, and its update is
+ * collected (batch.h). Otherwise the row is inserted. If another session has inserted it meanwhile, everything
  * starts again. MySQL's ON DUPLICATE KEY UPDATE cannot be used: it reacts to any unique key, and evaluates
  * the expressions itself.
  *
  * The search comes first, even if most rows are new, because it uses the requested key, while an INSERT fails
  * because of whichever key is checked first. The INSERT also locks an existing row of another session, so the
  * next search finds it. If the search finds none, another key is in conflict, which is an error.
+ *
+ * If a statement has many rows, most of them are searched and inserted before they come here (proposal.h).
  */
 #include "postgres.h"
 
@@ -17,7 +19,6 @@
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
-#include "utils/datum.h"
 #include "utils/rel.h"
 
 #include "base/compat.h"
@@ -26,29 +27,30 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
-#include "write/arbiter.h"
+#include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
+#include "write/proposal.h"
 #include "write/stored_row.h"
 #include "write/transition.h"
-#include "write/unchecked.h"
 #include "write/upsert.h"
 
 /* Maximum number of attempts while another session repeatedly inserts and deletes the row. */
 #define MOST_ATTEMPTS 20
-
-typedef struct KlusterUpsert
-{
-	KlusterArbiter *arbiter;
-	KlusterRowSet *touched;	  /* keys that this statement has stored */
-	bool has_insert_triggers; /* AFTER ... FOR EACH ROW */
-} KlusterUpsert;
 
 KlusterUpsert *
 kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 {
 	KlusterUpsert *upsert = palloc0(sizeof(KlusterUpsert));
 
+	modify->batch = kluster_begin_batch(modify);
+	if (modify->batch == NULL)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("ON CONFLICT DO UPDATE is not supported for foreign table \"%s\"",
+							   RelationGetRelationName(modify->relation)),
+						errhint("It needs a table that was made by CREATE TABLE.")));
+	upsert->slot =
+		ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsHeapTuple);
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
@@ -82,72 +84,49 @@ lock_in_snapshot(KlusterModify *modify, const char *key, bool has_conflicted)
 	return row;
 }
 
-/* Locks and reads the row with the key. */
-static bool
-find_existing(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *existing, bool has_conflicted)
+/* Locks and reads the row with the key; NULL if there is none. */
+static HeapTuple
+find_existing(KlusterModify *modify, bool has_conflicted)
 {
-	const char *key = upsert->arbiter->key.data;
-	HeapTuple row;
+	const char *key = modify->upsert->arbiter->key.data;
 
 	kluster_require_snapshot(kluster_reading_shard(modify->table->shard));
-	row = kluster_uses_snapshots() ? lock_in_snapshot(modify, key, has_conflicted)
-								   : kluster_lock_stored_row(modify, key);
-
-	if (row == NULL)
-		return false;
-	ExecForceStoreHeapTuple(row, existing, false);
-	existing->tts_tableOid = RelationGetRelid(modify->relation);
-	return true;
+	return kluster_uses_snapshots() ? lock_in_snapshot(modify, key, has_conflicted)
+									: kluster_lock_stored_row(modify, key);
 }
 
+static void
+raise_second_time(void)
+{
+	ereport(
+		ERROR,
+		(errcode(ERRCODE_CARDINALITY_VIOLATION),
+		 errmsg("ON CONFLICT DO UPDATE command cannot affect row a second time"),
+		 errhint(
+			 "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")));
+}
+
+/* Returns whether the compute node enforces all foreign keys for the change. */
 static bool
-is_changed(Form_pg_attribute column, TupleTableSlot *before, TupleTableSlot *after)
+collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after)
 {
-	bool was_null;
-	bool is_null;
-	Datum old = slot_getattr(before, column->attnum, &was_null);
-	Datum new = slot_getattr(after, column->attnum, &is_null);
+	KlusterRowChange change = {.after = after, .changed = kluster_changed_columns(modify, existing, after)};
+	StringInfoData condition;
 
-	if (was_null || is_null)
-		return was_null != is_null;
-	return !datum_image_eq(old, new, column->attbyval, column->attlen);
-}
-
-static Bitmapset *
-changed_columns(TupleDesc description, TupleTableSlot *before, TupleTableSlot *after)
-{
-	Bitmapset *changed = NULL;
-
-	for (int i = 0; i < description->natts; i++)
-		if (!TupleDescAttr(description, i)->attisdropped &&
-			is_changed(TupleDescAttr(description, i), before, after))
-			changed = bms_add_member(changed, i + 1);
-	return changed;
-}
-
-/* An UPDATE of the changed columns; NULL if nothing has changed. */
-static char *
-update_text(KlusterModify *modify, KlusterUpsert *upsert, TupleTableSlot *before, TupleTableSlot *after)
-{
-	Bitmapset *changed = changed_columns(RelationGetDescr(modify->relation), before, after);
-	StringInfoData sql;
-	bool changes = false;
-	ListCell *cell;
-
-	initStringInfo(&sql);
-	appendStringInfo(&sql, "UPDATE %s", upsert->arbiter->table);
-	foreach(cell, modify->columns)
+	if (change.changed == NULL)
+		return false;
+	initStringInfo(&condition);
+	if (modify->stored_key != NULL)
+		kluster_append_key(&condition, modify->stored_key, before);
+	else
 	{
-		const KlusterWrittenColumn *column = lfirst(cell);
-
-		if (!bms_overlap(column->sources, changed))
-			continue;
-		appendStringInfoString(&sql, changes ? ", " : " SET ");
-		changes = true;
-		kluster_append_assignment(&sql, column, after);
+		kluster_append_identifier(&condition, modify->table->row_column);
+		appendStringInfo(&condition, " = " UINT64_FORMAT, kluster_row_number(&existing->t_self));
 	}
-	appendBinaryStringInfo(&sql, upsert->arbiter->key.data, upsert->arbiter->key.len);
-	return changes ? sql.data : NULL;
+	change.condition = condition.data;
+	change.unchecked = kluster_takes_over_checks(modify->watched, existing, after);
+	kluster_collect_change(modify->batch, &change);
+	return change.unchecked;
 }
 
 static void
@@ -164,27 +143,20 @@ check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 }
 
 static TupleTableSlot *
-update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed)
+update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed, HeapTuple existing)
 {
 	OnConflictSetState *set = target->ri_onConflict;
 	ExprContext *context = set->oc_ProjInfo->pi_exprContext;
-	KlusterChange change = {.shard = modify->table->shard,
-							.relation = RelationGetRelid(modify->relation),
-							.operation = CMD_UPDATE,
-							.estate = modify->estate};
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
 	bool unchecked;
 
+	ExecForceStoreHeapTuple(existing, set->oc_Existing, false);
+	set->oc_Existing->tts_tableOid = RelationGetRelid(modify->relation);
 	if (kluster_set_has(modify->upsert->touched, key->data, key->len) ||
 		kluster_was_stored(modify, set->oc_Existing))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_CARDINALITY_VIOLATION),
-			 errmsg("ON CONFLICT DO UPDATE command cannot affect row a second time"),
-			 errhint(
-				 "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")));
+		raise_second_time();
 	context->ecxt_scantuple = set->oc_Existing;
 	context->ecxt_innertuple = proposed;
 	context->ecxt_outertuple = NULL;
@@ -204,14 +176,11 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 		kluster_require_unchanged(modify, CMD_UPDATE, key->data, before);
 	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
 	check_new_row(modify, target, after);
-	change.row = after;
 	kluster_add_written_keys(modify->written_keys, after);
-	change.sql = update_text(modify, modify->upsert, set->oc_Existing, after);
-	unchecked = change.sql != NULL && kluster_takes_over_checks(modify->watched, before, after);
-	if (unchecked)
-		change.sql = kluster_unchecked_text(change.sql);
-	if (change.sql != NULL)
-		(void) kluster_change(&change);
+	/* In PostgreSQL that row would conflict with this one when its turn has come. */
+	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
+		raise_second_time();
+	unchecked = collect_update(modify, existing, set->oc_Existing, after);
 	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
 	kluster_capture_upsert(modify, target, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL, NULL, false);
@@ -234,14 +203,20 @@ stored_as_new(KlusterModify *modify, ResultRelInfo *target, bool has_key, TupleT
 static TupleTableSlot *
 upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed)
 {
-	KlusterUpsert *upsert = modify->upsert;
-	bool has_key = kluster_make_key(modify, upsert->arbiter, proposed);
+	const KlusterProposal *proposal = modify->proposal;
+	bool has_key = kluster_make_key(modify, modify->upsert->arbiter, proposed);
 
+	if (proposal != NULL && proposal->fate == KLUSTER_STORED)
+		return stored_as_new(modify, target, has_key, proposed);
+	if (proposal != NULL && proposal->fate == KLUSTER_EXISTS)
+		return update_existing(modify, target, proposed, proposal->existing);
 	kluster_before_change(modify);
 	for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++)
 	{
-		if (has_key && find_existing(modify, upsert, target->ri_onConflict->oc_Existing, attempt > 0))
-			return update_existing(modify, target, proposed);
+		HeapTuple existing = has_key ? find_existing(modify, attempt > 0) : NULL;
+
+		if (existing != NULL)
+			return update_existing(modify, target, proposed, existing);
 		/*
 		 * kluster_claim_row() locks the conflicting row for the next search. If the search does not find it,
 		 * a plain INSERT raises the error.
@@ -268,6 +243,7 @@ kluster_upsert(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pro
 							   RelationGetRelationName(target->ri_RelationDesc))));
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	stored = upsert_row(modify, target, proposed);
+	modify->proposal = NULL;
 
 	/* PostgreSQL treats every returned row as a new one, and reads its own copy of the trigger flags. */
 	if (modify->upsert->has_insert_triggers)

@@ -6,10 +6,19 @@
 
 #include "postgres.h"
 
+#include "write/arbiter.h"
 #include "write/modify_state.h"
 
+typedef struct KlusterUpsert
+{
+	KlusterArbiter *arbiter;
+	KlusterRowSet *touched;	  /* keys that this statement has stored */
+	bool has_insert_triggers; /* AFTER ... FOR EACH ROW */
+	TupleTableSlot *slot;	  /* for proposals and their existing rows */
+} KlusterUpsert;
+
 /* Prepares upserts for the table; `arbiter`: the index in the ON CONFLICT clause. */
-extern struct KlusterUpsert *kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter);
+extern KlusterUpsert *kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter);
 
 /* Stores one row. Returns the current row, or NULL if the WHERE of DO UPDATE has skipped the existing one. */
 extern TupleTableSlot *kluster_upsert(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed);

@@ -76,6 +76,7 @@ kluster_repeat_inserts(KlusterConnection *connection, TimestampTz *since)
 		if (insert_again(connection, depth))
 		{
 			connection->doomed = false;
+			connection->repetitions++;
 			return true;
 		}
 	} while (connection->mysql != NULL && kluster_error_code(connection) == ER_LOCK_DEADLOCK);

@@ -1,0 +1,173 @@
+import { DatabaseError, type Client } from 'pg';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { shardWork } from '../../support/shard-work.ts';
+import {
+  batchCases,
+  batchFunctions,
+  batchTables,
+  keyTypes,
+  valueTypes,
+  type BatchCase,
+} from '../../support/sql/batch-cases.ts';
+
+/** Changes that the compute node computes go to the shards in batches, and have the results of temporary tables. */
+
+let node: ComputeNode;
+let sharded: Client;
+let local: Client;
+
+beforeAll(async () => {
+  node = await startComputeNode(15_921, ['autovacuum=off']);
+  [sharded, local] = [await node.session(), await node.session()];
+  await sharded.query(batchFunctions);
+  await sharded.query(batchTables((shard) => `WITH (shard = ${shard})`));
+  await local.query('SET search_path = pg_temp, public');
+  await local.query(batchTables(() => ''));
+});
+
+interface Outcome {
+  readonly error?: Readonly<Record<string, string | undefined>>;
+  readonly count?: number | null;
+  readonly rows?: readonly string[];
+  readonly tables?: readonly unknown[];
+}
+
+const digestOf = async (session: Client, table: string): Promise<unknown> =>
+  (await session.query(`SELECT count(*), sum(hashtext(r::text)) FROM ${table} AS r`)).rows[0];
+
+async function outcomeOf(session: Client, { statement }: BatchCase): Promise<Outcome> {
+  try {
+    const { rowCount, rows } = await session.query(statement);
+    return { count: rowCount, rows: rows.map((row) => JSON.stringify(row)).toSorted() };
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) throw error;
+    await session.query('ROLLBACK TO start');
+    return { error: { code: error.code, message: error.message, detail: error.detail } };
+  }
+}
+
+async function run(session: Client, level: string, one: BatchCase): Promise<[Outcome, number]> {
+  await session.query(`BEGIN ISOLATION LEVEL ${level}; ${one.before ?? ''}; SAVEPOINT start`);
+  try {
+    let outcome: Outcome = {};
+    const { statements } = await shardWork(session, async () => (outcome = await outcomeOf(session, one)));
+    const tables = [];
+    for (const table of one.tables ?? ['item']) tables.push(await digestOf(session, table));
+    return [{ ...outcome, tables }, statements];
+  } finally {
+    await session.query('ROLLBACK');
+  }
+}
+
+async function expectSameOutcome(level: string, one: BatchCase): Promise<void> {
+  const [expected] = await run(local, level, one);
+  const [outcome, statements] = await run(sharded, level, one);
+  expect(outcome.error?.['code']).toBe(one.fails);
+  expect(outcome).toEqual(expected);
+  expect(statements).toBeLessThanOrEqual(one.most ?? Infinity);
+}
+
+test.each(batchCases)('%s', (_name, one) => expectSameOutcome('READ COMMITTED', one));
+
+test.each(
+  batchCases.filter(([name]) => /new and|a cascade|foreign key|two columns|twice|missing/.test(name)),
+)('with snapshots, %s', (_name, one) =>
+  expectSameOutcome('REPEATABLE READ', { ...one, most: 2 * (one.most ?? Infinity) }),
+);
+
+test('a batch stores the values of every type exactly', async () => {
+  const types = Object.entries(valueTypes);
+  const columns = types.map(([type], i) => `c${String(i)} ${type}`).join(', ');
+  const assignments = types
+    .map(([type], i) => `c${String(i)} = ($${String(i + 1)}::text[])[id % 5 + 1]::${type}`)
+    .join(', ');
+  const contents = [];
+  for (const session of [sharded, local]) {
+    await session.query(`CREATE TABLE typed (id int PRIMARY KEY, ${columns})`);
+    await session.query('INSERT INTO typed SELECT generate_series(1, 70)');
+    await session.query(
+      `UPDATE typed SET ${assignments}`,
+      types.map(([, values]) => values),
+    );
+    contents.push(
+      (await session.query("SELECT replace(t::text, 'xx', '') FROM typed AS t ORDER BY id")).rows,
+    );
+  }
+  expect(contents[0]).toEqual(contents[1]);
+});
+
+test.each(Object.entries(keyTypes))('a batch finds its rows by a key of type %s', async (type, values) => {
+  await sharded.query(`CREATE TABLE keyed (k ${type} PRIMARY KEY, n int)`);
+  onTestFinished(async () => {
+    await sharded.query('DROP TABLE keyed');
+  });
+  const rows = `SELECT k::${type}, n FROM unnest($1::text[]) WITH ORDINALITY AS u(k, n)`;
+  await sharded.query(`INSERT INTO keyed ${rows}`, [values]);
+  await sharded.query('UPDATE keyed SET n = n * 10');
+  await sharded.query(`INSERT INTO keyed ${rows} ON CONFLICT (k) DO UPDATE SET n = keyed.n + excluded.n`, [
+    values,
+  ]);
+  await sharded.query('DELETE FROM keyed WHERE n * n < 500');
+  expect((await sharded.query('SELECT n FROM keyed ORDER BY n')).rows).toEqual([{ n: 33 }, { n: 44 }]);
+});
+
+describe('beside other sessions', () => {
+  const add = (ids: readonly number[]): string =>
+    `INSERT INTO counter SELECT unnest('{${ids.join(',')}}'::int[]), 1 ON CONFLICT (id) DO UPDATE SET n = counter.n + 1`;
+
+  async function createCounters(): Promise<void> {
+    await sharded.query('CREATE TABLE counter (id int PRIMARY KEY, n int) WITH (shard = 1)');
+    await sharded.query(add([1, 2, 3, 4]));
+    onTestFinished(async () => {
+      await sharded.query('ROLLBACK');
+      await sharded.query('DROP TABLE counter');
+    });
+  }
+
+  test('a batch waits for no other rows than its own', async () => {
+    await createCounters();
+    const other = await node.session();
+    await other.query('BEGIN; UPDATE counter SET n = 9 WHERE id = 4');
+    await sharded.query("BEGIN; SET LOCAL lock_timeout = '2s'");
+    const changes = [
+      'UPDATE counter SET n = n * id WHERE id < 3',
+      add([1, 2, 3, 5, 6]),
+      'DELETE FROM counter WHERE id < 3 RETURNING id',
+    ];
+    const counts = [];
+    for (const change of changes) counts.push((await sharded.query(change)).rowCount);
+    expect(counts).toEqual([2, 5, 2]);
+  });
+
+  test('with snapshots, a batch fails for a row that was changed since', async () => {
+    await createCounters();
+    const other = await node.session();
+    for (const change of ['UPDATE counter SET n = n * 1', add([1, 2]), add([20, 21])]) {
+      await sharded.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM counter');
+      await other.query(add([2, 21]));
+      await expect(sharded.query(change)).rejects.toMatchObject({ code: '40001' });
+      await sharded.query('ROLLBACK');
+      await other.query('DELETE FROM counter WHERE id = 21');
+    }
+  });
+
+  test('upserts of the same sorted rows lose no change, and end in no deadlock', async () => {
+    await createCounters();
+    const sessions = await Promise.all([1, 2, 3, 4].map(() => node.session()));
+    const rounds = 40;
+    await Promise.all(
+      sessions.map(async (session) => {
+        for (let round = 1; round <= rounds; round++)
+          await session.query(add([-2 * round - 1, -2 * round, 1]));
+      }),
+    );
+    const { rows } = await sharded.query(
+      'SELECT n, count(*)::int FROM counter WHERE n > 1 GROUP BY n ORDER BY n',
+    );
+    expect(rows).toEqual([
+      { n: sessions.length, count: 2 * rounds },
+      { n: sessions.length * rounds + 1, count: 1 },
+    ]);
+  });
+});
