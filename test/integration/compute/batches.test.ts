@@ -51,7 +51,9 @@ async function run(session: Client, level: string, one: BatchCase): Promise<[Out
   await session.query(`BEGIN ISOLATION LEVEL ${level}; ${one.before ?? ''}; SAVEPOINT start`);
   try {
     let outcome: Outcome = {};
-    const { statements } = await shardWork(session, async () => (outcome = await outcomeOf(session, one)));
+    const execute = async (): Promise<Outcome> => (outcome = await outcomeOf(session, one));
+    const statements =
+      session === local ? await execute().then(() => 0) : (await shardWork(session, execute)).statements;
     const tables = [];
     for (const table of one.tables ?? ['item']) tables.push(await digestOf(session, table));
     return [{ ...outcome, tables }, statements];

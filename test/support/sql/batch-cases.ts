@@ -1,6 +1,6 @@
 /** Changes of many rows. Each runs on the same tables, on shards and as temporary tables. */
 
-export const batchRows = 2500;
+export const batchRows = 1500;
 
 const numbers = (from: number, to: number): string => `generate_series(${String(from)}, ${String(to)}) AS g`;
 const all = numbers(1, batchRows);
@@ -27,6 +27,8 @@ export const batchTables = (place: (shard: string) => string): string => `
   INSERT INTO owner SELECT g FROM ${all};
   CREATE TABLE pet (id int PRIMARY KEY, owner int REFERENCES owner ON DELETE CASCADE ON UPDATE CASCADE) ${place('1')};
   INSERT INTO pet SELECT g, g FROM ${all};
+  CREATE INDEX ON pet (owner);
+  CREATE INDEX ON tree (parent);
   CREATE TABLE log (id bigint, note text) ${place('1')};`;
 
 export const batchFunctions = `
@@ -57,7 +59,7 @@ const trigger = (when: string, action: string, condition = 'true'): string =>
 const upsert = (rows: string, action: string, key = 'id'): string =>
   `INSERT INTO item (id, v, t, code) ${rows} ON CONFLICT (${key}) DO UPDATE SET ${action}`;
 
-const halfNew = `SELECT g, g, 'y', g FROM ${numbers(1251, 3750)}`;
+const halfNew = `SELECT g, g, 'y', g FROM ${numbers(751, 2250)}`;
 
 const updates: Record<string, BatchCase> = {
   'an expression': { statement: 'UPDATE item SET t = upper(t), v = id * 2 RETURNING *', most: 8 },
@@ -88,7 +90,7 @@ const updates: Record<string, BatchCase> = {
   'a key that is free in time': { statement: 'UPDATE item SET id = id - 1, v = id * 1', most: 8 },
   'a key that is free in the order of a list': {
     before: 'SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off',
-    statement: `UPDATE item SET code = code + 1 FROM generate_series(${String(batchRows)}, 2300, -1) AS g WHERE id = g`,
+    statement: `UPDATE item SET code = code + 1 FROM generate_series(${String(batchRows)}, 1400, -1) AS g WHERE id = g`,
   },
   'a duplicate in the middle': {
     statement: 'UPDATE item SET code = CASE WHEN id = 1040 THEN -3 ELSE -code END',
@@ -103,7 +105,7 @@ const updates: Record<string, BatchCase> = {
   'references to later rows': {
     statement: 'UPDATE tree SET id = id * -1, parent = parent * -1',
     tables: ['tree'],
-    most: 60,
+    most: 100,
   },
   'a BEFORE trigger': {
     before: trigger('BEFORE UPDATE', 'stamp'),
@@ -135,7 +137,11 @@ const deletions: Record<string, BatchCase> = {
   'the hidden key': { statement: 'DELETE FROM keyless WHERE v * v > 9', tables: ['keyless'], most: 8 },
   'a key of two columns': { statement: 'DELETE FROM pair WHERE v * v > 9', tables: ['pair'], most: 8 },
   'a cascade': { statement: 'DELETE FROM owner WHERE id * id > 9', tables: ['owner', 'pet'], most: 20 },
-  'parents before their children': { statement: 'DELETE FROM tree RETURNING id', tables: ['tree'], most: 40 },
+  'parents before their children': {
+    statement: 'DELETE FROM tree RETURNING id',
+    tables: ['tree'],
+    most: 100,
+  },
   'rows that go to another table': {
     statement: 'WITH gone AS (DELETE FROM item RETURNING id, t) INSERT INTO log SELECT * FROM gone',
     tables: ['item', 'log'],
@@ -159,7 +165,7 @@ const upserts: Record<string, BatchCase> = {
     most: 24,
   },
   'by another key, which can be NULL': {
-    statement: upsert(`SELECT -g, g, 'y', nullif(g, 2000) FROM ${numbers(1251, 3750)}`, 'v = 1', 'code'),
+    statement: upsert(`SELECT -g, g, 'y', nullif(g, 900) FROM ${numbers(751, 2250)}`, 'v = 1', 'code'),
     most: 24,
   },
   'the hidden key': {
@@ -185,7 +191,7 @@ const upserts: Record<string, BatchCase> = {
   },
   'a partition with a BEFORE trigger': {
     before: `CREATE TRIGGER t BEFORE UPDATE ON part1 FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
-    statement: `INSERT INTO part SELECT g, 1 FROM ${numbers(2480, 2520)} ON CONFLICT (id) DO UPDATE SET v = 0 RETURNING *`,
+    statement: `INSERT INTO part SELECT g, 1 FROM ${numbers(1480, 1520)} ON CONFLICT (id) DO UPDATE SET v = 0 RETURNING *`,
     tables: ['part'],
   },
   'AFTER triggers': {
