@@ -6,6 +6,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "executor/executor.h"
+#include "parser/parsetree.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -37,6 +38,7 @@ struct KlusterBatch
 	KlusterModify *modify;
 	Constraints *constraints; /* NULL: not needed yet */
 	TupleTableSlot *slot;
+	int most_rows;
 	bool is_busy; /* with adding or sending rows; both can run queries */
 
 	MemoryContext context; /* of all that follows */
@@ -49,6 +51,22 @@ struct KlusterBatch
 	Size copied_bytes;
 };
 
+/* FOR UPDATE skips the rows that other parts of its statement have changed, and it asks the shard for them (row_lock.h). */
+static bool
+locks_beside(const PlannedStmt *statement, Oid relid)
+{
+	const ListCell *cell;
+
+	foreach(cell, statement->hasModifyingCTE ? statement->rowMarks : NIL)
+	{
+		const PlanRowMark *mark = lfirst(cell);
+
+		if (mark->strength != LCS_NONE && rt_fetch(mark->rti, statement->rtable)->relid == relid)
+			return true;
+	}
+	return false;
+}
+
 KlusterBatch *
 kluster_begin_batch(KlusterModify *modify)
 {
@@ -58,6 +76,9 @@ kluster_begin_batch(KlusterModify *modify)
 		return NULL;
 	batch = palloc0(sizeof(KlusterBatch));
 	batch->modify = modify;
+	batch->most_rows = locks_beside(modify->estate->es_plannedstmt, RelationGetRelid(modify->relation))
+						   ? 1
+						   : kluster_batch_size;
 	batch->slot =
 		ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsHeapTuple);
 	batch->context = AllocSetContextCreate(CurrentMemoryContext, "kluster batch", ALLOCSET_DEFAULT_SIZES);
@@ -162,7 +183,7 @@ kluster_collect_change(KlusterBatch *batch, const KlusterRowChange *change)
 		add_values(batch, change);
 	batch->is_busy = false;
 	MemoryContextSwitchTo(caller);
-	if (list_length(batch->rows.conditions) >= kluster_batch_size ||
+	if (list_length(batch->rows.conditions) >= batch->most_rows ||
 		batch->text_bytes >= KLUSTER_STATEMENT_BYTES || batch->copied_bytes >= COPIED_BYTES)
 		kluster_send_waiting(modify->estate, modify);
 }
@@ -320,6 +341,7 @@ kluster_send_batch(KlusterBatch *batch)
 	*batch = (KlusterBatch){.modify = batch->modify,
 							.constraints = batch->constraints,
 							.slot = batch->slot,
+							.most_rows = batch->most_rows,
 							.context = batch->context,
 							.rows = {.table = batch->rows.table}};
 }
