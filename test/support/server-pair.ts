@@ -27,7 +27,7 @@ export interface ServerPair {
   compareWith(there: Outcome, statement: Statement): Promise<string | undefined>;
 }
 
-const withoutPlacement = (sql: string): string => sql.replace(/\s*WITH \(shard = \w+\)/gu, '');
+export const withoutPlacement = (sql: string): string => sql.replace(/\s*WITH \(shard = \w+\)/gu, '');
 
 async function plainSession(server: PostgresServer): Promise<Client> {
   const { hostaddr: host, port, user, password } = server.address;

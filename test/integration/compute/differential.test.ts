@@ -1,9 +1,11 @@
 import { beforeAll, expect, test } from 'vitest';
 import { ChangeGenerator, changedRows } from '../../support/sql/change-generator.ts';
 import { generatedTables, tableNames } from '../../support/sql/generated-tables.ts';
+import { IndexGenerator } from '../../support/sql/index-generator.ts';
+import { indexedObjects } from '../../support/sql/indexed-values.ts';
 import { LongValueGenerator, longValueTables } from '../../support/sql/long-value-generator.ts';
 import { QueryGenerator } from '../../support/sql/query-generator.ts';
-import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
+import { startServerPair, withoutPlacement, type ServerPair } from '../../support/server-pair.ts';
 import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
 
 /** Generated SQL must give the same rows and errors on a compute node and on plain PostgreSQL. */
@@ -56,15 +58,15 @@ const errorOfRow = /^(?:23|P0001|21000|27000)/u;
 const isRefusal = ({ error, message = '' }: Outcome): boolean =>
   error === '0A000' && /cannot read table .* again/u.test(message);
 
-async function compareChange(text: string): Promise<string | undefined> {
+async function compareChange(text: string, stored = changedRows): Promise<string | undefined> {
   const there = await outcomeOf(pair.compute, { text });
   if (isRefusal(there)) return undefined;
-  const here = await outcomeOf(pair.plain, { text });
+  const here = await outcomeOf(pair.plain, { text: withoutPlacement(text) });
   const isSame = [there, here].every(({ error }) => errorOfRow.test(error ?? ''));
   const found = isSame ? undefined : difference({ text }, there, here);
   if (found !== undefined) return found;
-  const rows = await pair.compare({ text: changedRows });
-  return rows === undefined ? undefined : `after ${text}${rows.slice(changedRows.length)}`;
+  const rows = await pair.compare({ text: stored });
+  return rows === undefined ? undefined : `after ${text}${rows.slice(stored.length)}`;
 }
 
 test(
@@ -114,3 +116,37 @@ test(
     expect(differences.join('\n')).toBe('');
   },
 );
+
+/** The differences of one table with its indexes. */
+async function compareIndexed(generator: IndexGenerator): Promise<readonly string[]> {
+  const stored = 'SELECT id, md5(indexed::text) FROM indexed';
+  const schema = generator.schema();
+  const found: (string | undefined)[] = [];
+  for (const sql of schema) found.push(await compareChange(sql, 'SELECT'));
+  // Queries on different rows would only repeat the difference.
+  let areEqual = found.every((text) => text === undefined);
+  for (let count = 1; count <= statementsPerSchema * 2 && areEqual; count += 1) {
+    found.push(await pair.compare(generator.query()));
+    if (count % 8 !== 0) continue;
+    found.push(await compareChange(generator.change(), stored));
+    areEqual = found.at(-1) === undefined;
+  }
+  const { rows } = await pair.compute
+    .query(`SELECT checked.* FROM (SELECT DISTINCT table_name FROM kluster.index_columns) own,
+    kluster.check_indexes(table_name) checked WHERE missing + wrong + duplicates > 0`);
+  const shown = [...found.filter((text) => text !== undefined), ...rows.map((row) => JSON.stringify(row))];
+  const definitions = schema.filter((sql) => sql.startsWith('CREATE'));
+  const short = (text: string): string => text.replaceAll(/(?<=^.{500}).+(?=.{200}$)/gmu, ' … ');
+  return shown.length === 0 ? [] : [...definitions, ...shown.slice(0, 4).map(short)];
+}
+
+test('indexes of every kind change no result', { timeout: 3_600_000 }, async () => {
+  const differences: string[] = [];
+  for (const sql of [...indexedObjects, 'SET plan_cache_mode = force_generic_plan']) await pair.run(sql);
+  for (let at = 0; at < schemas && differences.length < 10; at += 1) {
+    const found = await compareIndexed(new IndexGenerator(seed + at));
+    if (found.length > 0) differences.push([`seed ${String(seed + at)}:`, ...found].join('\n'));
+    await pair.run('DROP TABLE IF EXISTS indexed');
+  }
+  expect(differences.join('\n\n')).toBe('');
+});
