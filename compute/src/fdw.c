@@ -11,6 +11,7 @@
 #include "read/async.h"
 #include "read/joins/lookup_cost.h"
 #include "write/modify.h"
+#include "read/indexes/route.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/row_lock.h"
@@ -35,6 +36,7 @@ kluster_fdw_handler(PG_FUNCTION_ARGS)
 	routine->GetForeignJoinPaths = kluster_get_join_paths;
 	routine->GetForeignUpperPaths = kluster_get_upper_paths;
 	routine->GetForeignPlan = kluster_get_plan;
+	routine->ReparameterizeForeignPathByChild = kluster_route_for_child;
 
 	routine->BeginForeignScan = kluster_begin_scan;
 	routine->IterateForeignScan = kluster_iterate_scan;

@@ -15,6 +15,7 @@
 #include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/auth.h"
+#include "optimizer/plancat.h"
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
@@ -38,6 +39,7 @@
 #include "hooks.h"
 #include "read/calls.h"
 #include "read/cursor.h"
+#include "read/indexes/table_index.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/lookups.h"
 #include "read/own_changes.h"
@@ -68,6 +70,7 @@ static ProcessUtility_hook_type next_utility;
 static ClientAuthentication_hook_type other_authentication;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
+static get_relation_info_hook_type other_relation_info;
 
 /* Between the abort of a subtransaction and the release of its locks. */
 static bool is_rolling_back = false;
@@ -121,6 +124,16 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 	if (again != NULL && kluster_should_scroll(planned))
 		return plan_once(again, text, options | CURSOR_OPT_SCROLL, parameters);
 	return planned;
+}
+
+/* The planner has opened a table. */
+static void
+describe_table(PlannerInfo *root, Oid relid, bool has_children, RelOptInfo *rel)
+{
+	if (other_relation_info != NULL)
+		other_relation_info(root, relid, has_children, rel);
+	if (!has_children)
+		kluster_describe_unique_indexes(root, relid, rel);
 }
 
 /* The planner asks this before it inlines a function. */
@@ -408,10 +421,12 @@ kluster_install_hooks(void)
 	other_authentication = ClientAuthentication_hook;
 	other_access = object_access_hook;
 	other_needs_hook = needs_fmgr_hook;
+	other_relation_info = get_relation_info_hook;
 
 	ClientAuthentication_hook = authenticated;
 	planner_hook = plan;
 	needs_fmgr_hook = needs_hook;
+	get_relation_info_hook = describe_table;
 	ExecutorStart_hook = start_executor;
 	ExecutorFinish_hook = finish_executor;
 	ProcessUtility_hook = process_utility;

@@ -25,6 +25,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "optimizer/appendinfo.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "parser/parse_node.h"
@@ -321,6 +322,17 @@ kluster_matching_subplans(PartitionPruneState *state)
 	return ExecFindMatchingSubPlans(state, false, NULL);
 #else
 	return ExecFindMatchingSubPlans(state, false);
+#endif
+}
+
+/* The expression with the columns of a partition, or of a join of partitions, instead of those of the partitioned tables. */
+static inline Node *
+kluster_for_child(PlannerInfo *root, Node *expression, RelOptInfo *child)
+{
+#if PG_VERSION_NUM >= 160000
+	return adjust_appendrel_attrs_multilevel(root, expression, child, child->top_parent);
+#else
+	return adjust_appendrel_attrs_multilevel(root, expression, child->relids, child->top_parent_relids);
 #endif
 }
 

@@ -11,7 +11,9 @@
 
 #include "base/settings.h"
 #include "read/consistent_read.h"
+#include "read/indexes/portions.h"
 #include "read/own_changes.h"
+#include "remote/connections/state.h"
 #include "remote/statements/meter.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
@@ -42,6 +44,7 @@ before_end(void)
 {
 	if (owner != NULL)
 		kluster_start_plain_scans(owner);
+	kluster_complete_scans(NIL);
 	owner = NULL;
 }
 
@@ -51,18 +54,38 @@ only_reads(const PlannedStmt *statement)
 	return statement->commandType == CMD_SELECT && !statement->hasModifyingCTE && statement->rowMarks == NIL;
 }
 
-/* The shards on which the query needs snapshots; NIL if it sends only one statement, or by default uses only one shard. */
+static bool
+has_portions(List *scans)
+{
+	ListCell *cell;
+
+	foreach(cell, scans)
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		if (scan->portions != NULL && kluster_portions_want_snapshot(scan->portions))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * The shards on which the query needs snapshots; NIL if it sends only one statement, or by default uses only one shard and reads no
+ * portions.
+ */
 static List *
 shards_of(List *scans)
 {
+	bool is_needed = has_portions(scans);
 	List *shards = NIL;
 	ListCell *cell;
 
-	if (list_length(scans) == 1 && !((KlusterScan *) linitial(scans))->repeats)
+	if (!is_needed && list_length(scans) == 1 && !((KlusterScan *) linitial(scans))->repeats)
 		return NIL;
 	foreach(cell, scans)
 		shards = list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
-	return list_length(shards) > 1 || kluster_consistent_reads == KLUSTER_CONSISTENT_ON ? shards : NIL;
+	return is_needed || list_length(shards) > 1 || kluster_consistent_reads == KLUSTER_CONSISTENT_ON ? shards
+																									 : NIL;
 }
 
 static void
@@ -110,6 +133,13 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 
 	kluster_charge(connection, scan->meter);
 	return connection;
+}
+
+bool
+kluster_scan_holds_snapshot(KlusterScan *scan)
+{
+	return kluster_scan_connection(scan, KLUSTER_READ)->has_snapshot &&
+		   shares_snapshots(scan->node->ss.ps.state);
 }
 
 void

@@ -9,6 +9,9 @@
 /* The connection for a scan. The first scan of a query takes the snapshots for all of them. */
 extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAccess access);
 
+/* Will all statements of the scan read one moment, until kluster_complete_scans() is called? */
+extern bool kluster_scan_holds_snapshot(KlusterScan *scan);
+
 /* Call it when a scan has ended. The last one of a query ends its snapshots. */
 extern void kluster_leave_snapshots(KlusterScan *scan);
 

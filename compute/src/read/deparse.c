@@ -10,7 +10,6 @@
 #include "optimizer/paths.h"
 #include "parser/parsetree.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "read/deparse.h"
@@ -57,34 +56,14 @@ deparse_from(KlusterDeparse *deparse, RelOptInfo *from)
 	appendStringInfoChar(sql, ')');
 }
 
-static bool
-is_never_null(PlannerInfo *root, RelOptInfo *rel, Expr *expression)
-{
-	Var *column = (Var *) expression;
-	HeapTuple tuple;
-	bool not_null;
-
-	/* In a join, any column of the inner side can be NULL. */
-	if (kluster_rel(rel)->table == NULL || !IsA(expression, Var) || column->varattno <= 0)
-		return false;
-	tuple = SearchSysCache2(ATTNUM, ObjectIdGetDatum(planner_rt_fetch(column->varno, root)->relid),
-							Int16GetDatum(column->varattno));
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	not_null = ((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull;
-	ReleaseSysCache(tuple);
-	return not_null;
-}
-
-/* In MySQL, NULLs are the smallest values. In PostgreSQL, the pathkey determines their position. */
 static void
-deparse_sort_key(KlusterDeparse *deparse, RelOptInfo *rel, PathKey *pathkey)
+deparse_sort_key(KlusterDeparse *deparse, const KlusterSelect *select, PathKey *pathkey)
 {
-	Expr *expression = kluster_sort_expression(rel, pathkey);
+	Expr *expression = kluster_sort_expression(select->ordered, pathkey);
 	bool descending = kluster_is_descending(pathkey);
 	StringInfo sql = &deparse->out->sql;
 
-	if (pathkey->pk_nulls_first == descending && !is_never_null(deparse->root, rel, expression))
+	if (!kluster_sorts_nulls_alike(deparse->root, select->ordered, pathkey, select->where))
 	{
 		kluster_deparse_stored(deparse, expression);
 		appendStringInfoString(sql, descending ? " IS NULL DESC, " : " IS NULL, ");
@@ -99,10 +78,14 @@ deparse_order(KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	ListCell *cell;
 
+	if (select->first_order != NULL || select->pathkeys != NIL)
+		appendStringInfo(&deparse->out->sql, " ORDER BY %s",
+						 select->first_order == NULL ? "" : select->first_order);
 	foreach(cell, select->pathkeys)
 	{
-		appendStringInfoString(&deparse->out->sql, foreach_current_index(cell) == 0 ? " ORDER BY " : ", ");
-		deparse_sort_key(deparse, select->ordered, lfirst(cell));
+		if (foreach_current_index(cell) > 0 || select->first_order != NULL)
+			appendStringInfoString(&deparse->out->sql, ", ");
+		deparse_sort_key(deparse, select, lfirst(cell));
 	}
 }
 
@@ -162,14 +145,24 @@ sorts_by_long_value(const KlusterSelect *select)
  * values. Only as much of the buffer is allocated as the rows need. Sorts by text are common, so they get less.
  */
 static const char *
-select_keyword(const KlusterSelect *select)
+buffer_hint(const KlusterSelect *select)
 {
 	ListCell *cell;
 
 	foreach(cell, select->pathkeys == NIL ? NIL : select->targets)
 		if (type_is_array_domain(exprType(lfirst(cell))))
-			return "SELECT /*+ SET_VAR(sort_buffer_size = 256M) */ ";
-	return sorts_by_long_value(select) ? "SELECT /*+ SET_VAR(sort_buffer_size = 32M) */ " : "SELECT ";
+			return "SET_VAR(sort_buffer_size = 256M) ";
+	return sorts_by_long_value(select) ? "SET_VAR(sort_buffer_size = 32M) " : "";
+}
+
+static const char *
+select_keyword(const KlusterSelect *select)
+{
+	const char *buffer = buffer_hint(select);
+
+	if (select->hint != NULL)
+		return psprintf("SELECT /*+ %s%s */ ", buffer, select->hint);
+	return buffer[0] == '\0' ? "SELECT " : psprintf("SELECT /*+ %s*/ ", buffer);
 }
 
 void
@@ -179,11 +172,16 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 
 	deparse_list(deparse, select_keyword(select), select->targets, kluster_deparse_expression);
 	if (select->targets == NIL)
-		appendStringInfoString(sql, "SELECT 1");
-	kluster_deparse_order_field(deparse, select);
+		appendStringInfo(sql, "%s1", select_keyword(select));
+	if (select->last_field != NULL)
+		appendStringInfo(sql, ", %s", select->last_field);
+	else
+		kluster_deparse_order_field(deparse, select);
 	appendStringInfoString(sql, " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);
+	if (select->add_conditions != NULL)
+		select->add_conditions(deparse, select->where == NIL ? " WHERE " : " AND ", select->argument);
 	deparse_list(deparse, " GROUP BY ", select->groups, kluster_deparse_stored);
 	deparse_order(deparse, select);
 	if (select->limit != NULL)

@@ -57,6 +57,13 @@ typedef struct KlusterSelect
 	RelOptInfo *ordered;
 	KlusterLimit *limit;
 	const char *locking;
+
+	/* For the indexes of a table (indexes/route_text.h); NULL: none. */
+	const char *hint;
+	const char *last_field;
+	const char *first_order; /* before the pathkeys */
+	void (*add_conditions)(KlusterDeparse *deparse, const char *prefix, const void *argument);
+	const void *argument;
 } KlusterSelect;
 
 extern void kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select);

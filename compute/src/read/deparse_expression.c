@@ -282,6 +282,9 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 		case T_ScalarArrayOpExpr:
 			deparse_list(deparse, (ScalarArrayOpExpr *) expression);
 			break;
+		case T_RowCompareExpr:
+			kluster_deparse_expression(deparse, kluster_expand_rows((RowCompareExpr *) expression));
+			break;
 		case T_BoolExpr:
 			deparse_boolean(deparse, (BoolExpr *) expression);
 			break;

@@ -8,6 +8,8 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
+#include "parser/parsetree.h"
+#include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
@@ -66,4 +68,56 @@ kluster_ships_pathkeys(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 		if (kluster_sort_expression(rel, lfirst_node(PathKey, cell)) == NULL)
 			return false;
 	return pathkeys != NIL;
+}
+
+static bool
+is_never_null(PlannerInfo *root, RelOptInfo *rel, const Expr *expression)
+{
+	const Var *column = (const Var *) expression;
+	HeapTuple tuple;
+	bool not_null;
+
+	/* In a join, any column of the inner side can be NULL. */
+	if (kluster_rel(rel)->table == NULL || !IsA(expression, Var) || column->varattno <= 0)
+		return false;
+	tuple = SearchSysCache2(ATTNUM, ObjectIdGetDatum(planner_rt_fetch(column->varno, root)->relid),
+							Int16GetDatum(column->varattno));
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	not_null = ((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull;
+	ReleaseSysCache(tuple);
+	return not_null;
+}
+
+/* PostgreSQL's proofs know no comparisons of rows. */
+static bool
+follows_from(List *conditions, Expr *expression, NullTestType type)
+{
+	NullTest test = {.xpr = {T_NullTest}, .arg = expression, .nulltesttype = type, .location = -1};
+	List *known = NIL;
+	ListCell *cell;
+
+	foreach(cell, conditions)
+	{
+		Expr *condition =
+			IsA(lfirst(cell), RestrictInfo) ? lfirst_node(RestrictInfo, cell)->clause : lfirst(cell);
+
+		known =
+			lappend(known, IsA(condition, RowCompareExpr) ? kluster_expand_rows((RowCompareExpr *) condition)
+														  : condition);
+	}
+	return predicate_implied_by(list_make1(&test), known, false);
+}
+
+/* In MySQL, NULLs are the smallest values. In PostgreSQL, the pathkey determines their position. */
+bool
+kluster_sorts_nulls_alike(PlannerInfo *root, RelOptInfo *rel, PathKey *pathkey, List *conditions)
+{
+	Expr *expression = kluster_sort_expression(rel, pathkey);
+
+	while (IsA(expression, RelabelType))
+		expression = ((RelabelType *) expression)->arg;
+	return pathkey->pk_nulls_first != kluster_is_descending(pathkey) ||
+		   is_never_null(root, rel, expression) || follows_from(conditions, expression, IS_NOT_NULL) ||
+		   follows_from(conditions, expression, IS_NULL);
 }

@@ -17,8 +17,11 @@
 #include "parser/parsetree.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "read/aggregate_result.h"
 #include "read/deparse.h"
+#include "read/indexes/portion_plan.h"
+#include "read/indexes/route_text.h"
 #include "read/relation.h"
 #include "read/row_lock.h"
 
@@ -99,13 +102,17 @@ locking_clause(PlannerInfo *root, RelOptInfo *rel)
 	return " FOR UPDATE";
 }
 
-/* Are the rows used in the order of the scan, and only until the query has enough? */
+/*
+ * Are the rows used in the order of the scan, and only until the query has enough? Without a limit, portions would find the changes
+ * that are made between them.
+ */
 static bool
 is_read_in_order(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path)
 {
 	return bms_equal(rel->top_parent_relids != NULL ? rel->top_parent_relids : rel->relids,
 					 root->all_baserels) &&
-		   pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
+		   pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys) &&
+		   (root->parse->limitCount != NULL || !kluster_may_change_meanwhile(root));
 }
 
 /*
@@ -113,7 +120,7 @@ is_read_in_order(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path)
  * single row again.
  */
 static List *
-plan_candidates(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, KlusterSelect *select)
+plan_candidates(PlannerInfo *root, RelOptInfo *rel, KlusterSelect *select)
 {
 	KlusterText text;
 	KlusterDeparse deparse = {.root = root, .own = rel->relids, .out = &text};
@@ -123,11 +130,7 @@ plan_candidates(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, KlusterSe
 	select->locking = NULL;
 	kluster_text_init(&text);
 	kluster_deparse_select(&deparse, &again);
-	/* Reading in portions would find the changes that are made between them. */
-	return kluster_plan_candidates(text.sql.data, locking, strength_of(root, rel),
-								   is_read_in_order(root, rel, path) &&
-									   (root->parse->limitCount != NULL ||
-										!kluster_may_change_meanwhile(root)));
+	return kluster_plan_candidates(text.sql.data, locking, strength_of(root, rel));
 }
 
 /* Divides the conditions of a table's scan. They may contain values of other tables. */
@@ -193,6 +196,23 @@ plan_lookup(const KlusterText *text)
 	return sql == NULL ? NULL : (Node *) makeString(sql);
 }
 
+/* Those that the planner expects the shard to use. `route`: NULL for groups and joins. */
+static List *
+indexes_of(PlannerInfo *root, RelOptInfo *from, const KlusterRoute *route)
+{
+	Relation table;
+	Oid primary;
+
+	if (kluster_rel(from)->table == NULL)
+		return NIL;
+	if (!kluster_rel(from)->is_one_row)
+		return kluster_route_indexes(route != NULL ? route : kluster_native_route(from, NULL));
+	table = table_open(planner_rt_fetch(from->relid, root)->relid, NoLock);
+	primary = kluster_primary_key_index(table);
+	table_close(table, NoLock);
+	return OidIsValid(primary) ? list_make1_oid(primary) : NIL;
+}
+
 ForeignScan *
 kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *path, List *targets,
 				 List *clauses, Plan *outer)
@@ -212,6 +232,9 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	List *scan_targets = NIL;
 	List *candidates = NIL;
 	List *snapshot_candidates = NIL;
+	const KlusterRoute *route = list_length(path->fdw_private) > 1 ? lsecond(path->fdw_private) : NULL;
+	List *portions = NIL;
+	List *for_portions = NIL;
 	List *private;
 	bool is_lookup = false;
 
@@ -225,15 +248,17 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 		 */
 		split_clauses(rel, clauses, &select.where, &local);
 		select.locking = locking_clause(root, rel);
-		locks_later = select.locking != NULL && root->rowMarks != NIL &&
-					  root->parse->commandType == CMD_SELECT && kluster_locks_row_by_row(root);
+		locks_later = select.locking != NULL && kluster_locks_later(root);
 		if (!locks_later && strength_of(root, rel) != LCS_NONE && kluster_can_lock_later(root, rel->relid))
-			snapshot_candidates = kluster_plan_candidates("", select.locking, strength_of(root, rel), false);
+			snapshot_candidates = kluster_plan_candidates("", select.locking, strength_of(root, rel));
 		select.targets = needed_columns(root, rel, local, locks_later,
 										snapshot_candidates == NIL ? NULL : kluster_key_columns(relation));
 		if (locks_later)
-			candidates = plan_candidates(root, rel, path, &select);
-		is_lookup = select.locking == NULL && !locks_later && kluster_is_lookup(rel, relation, clauses);
+			candidates = plan_candidates(root, rel, &select);
+		portions = kluster_plan_portions(root, &select, route,
+										 locks_later && is_read_in_order(root, rel, path), &for_portions);
+		is_lookup = select.locking == NULL && !locks_later && portions == NIL && select.limit == NULL &&
+					kluster_is_lookup(rel, relation, clauses);
 	}
 	else if (info->below != NULL)
 	{
@@ -250,13 +275,20 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	if (!of_table)
 		select.targets = target_expressions(scan_targets);
 	kluster_text_init(&text);
-	kluster_deparse_select(&deparse, &select);
+	if (route != NULL)
+		kluster_deparse_route(&deparse, &select, route);
+	else
+		kluster_deparse_select(&deparse, &select);
 	private = list_make5(kluster_text_node(&text), attributes_of(select.targets, of_table),
 						 kinds_of(select.targets), makeInteger((int) info->shard),
 						 makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
 	private = lappend(private, is_lookup ? plan_lookup(&text) : NULL);
 	private = lappend(private, snapshot_candidates);
-	return make_foreignscan(targets, local, of_table ? rel->relid : 0, text.expressions, private,
-							scan_targets, of_table ? select.where : NIL, outer);
+	private = lappend(private, portions);
+	private = lappend(private, indexes_of(root, select.from, route));
+	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
+	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
+							list_concat(text.expressions, for_portions), private, scan_targets,
+							of_table ? select.where : NIL, outer);
 }

@@ -3,10 +3,7 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/clauses.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
@@ -16,6 +13,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/indexes/portion_plan.h"
 #include "read/relation.h"
 #include "read/system_column.h"
 #include "read/row_identity.h"
@@ -32,6 +30,18 @@
 
 /* How much more a shard needs for rows that it also sorts. */
 #define SORT_FACTOR 1.2
+
+/* The rows that a shard sends ahead of the scan, and that are stored or skipped if the query does not need them. */
+#define ROWS_AHEAD 10000
+
+/* Cost of the snapshot for portions. */
+#define PORTIONS_COST 5.0
+
+/* They read rows again. But estimates of what a LIMIT needs are poor, so this is just enough for the planner to tell a difference. */
+#define PORTIONS_FACTOR 1.02
+
+/* Cost of two ranges in a scan that runs for each row of another one: its runs cannot share a request. */
+#define RANGES_COST 3.0
 
 /*
  * Cost of locking all rows that a scan reads if a join determines which rows are needed. Other transactions
@@ -187,57 +197,206 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 		set_baserel_size_estimates(root, rel);
 		rel->rows = 1;
 		info->scanned = 1;
+		info->is_one_row = true;
 		return;
 	}
 	if (rel->tuples <= 0)
 		rel->tuples = kluster_table_rows(relation, info->table);
+	info->indexes = kluster_describe_indexes(root, relation, rel);
 	set_baserel_size_estimates(root, rel);
 	info->scanned = rel->tuples;
 }
 
-/* Is it the column of the primary key for which lookup paths are created? */
-static bool
-is_wanted_column(PlannerInfo *root, RelOptInfo *rel, EquivalenceClass *class, EquivalenceMember *member,
-				 void *wanted)
+bool
+kluster_is_correlated(const PlannerInfo *root)
 {
-	Node *column = strip_implicit_coercions((Node *) member->em_expr);
-
-	return IsA(column, Var) && ((Var *) column)->varno == rel->relid &&
-		   ((Var *) column)->varattno == *(AttrNumber *) wanted;
+	return root->parent_root != NULL && root->parent_root->plan_params != NIL;
 }
 
-static List *
-join_clauses_of(PlannerInfo *root, RelOptInfo *rel, AttrNumber column)
+/* The work of a route, in rows. */
+typedef struct Effort
 {
-	List *clauses = NIL;
+	double scanned; /* weighted by what it takes to find them */
+	double delivered;
+	QualCost checks; /* here */
+} Effort;
+
+static double
+share_scanned(const KlusterRoute *route, Selectivity native)
+{
+	double share = route->is_forced || route->order != NULL ? KLUSTER_INDEX_FACTOR : 1;
 	ListCell *cell;
 
-	if (rel->has_eclass_joins)
-		clauses = generate_implied_equalities_for_column(root, rel, is_wanted_column, &column,
-														 rel->lateral_referencers);
-	foreach(cell, rel->joininfo)
+	foreach(cell, route->uses)
 	{
-		RestrictInfo *clause = lfirst_node(RestrictInfo, cell);
+		const KlusterUse *use = lfirst(cell);
+		/* MySQL would take a native index by itself if it is the best one. */
+		bool is_direct = use->is_native && (route->order == NULL || use->index->is_primary ||
+											(use->keys != NIL && use->scanned <= native));
 
-		if (join_clause_is_movable_to(clause, rel) && bound_column(rel->relids, clause->clause) == column)
-			clauses = lappend(clauses, clause);
+		share = Min(share, use->scanned * (is_direct ? 1 : KLUSTER_INDEX_FACTOR));
 	}
-	return clauses;
+	return share;
+}
+
+static Effort
+effort_of(PlannerInfo *root, RelOptInfo *rel, const KlusterRoute *route, const Path *path)
+{
+	KlusterRel *info = kluster_rel(rel);
+	List *remote = list_copy(info->remote);
+	List *local = list_copy(info->local);
+	Effort effort = {1, 1};
+	Selectivity share;
+	ListCell *cell;
+
+	if (info->is_one_row)
+		return effort;
+	foreach(cell, path->param_info == NULL ? NIL : path->param_info->ppi_clauses)
+		if (kluster_checks_at_shard(rel, lfirst(cell)))
+			remote = lappend(remote, lfirst(cell));
+		else
+			local = lappend(local, lfirst(cell));
+	share = clauselist_selectivity(root, remote, rel->relid, JOIN_INNER, NULL);
+	foreach(cell, route->uses)
+		share *= ((const KlusterUse *) lfirst(cell))->passed;
+	effort.scanned = Max(1, rel->tuples * share_scanned(route, info->scanned / Max(rel->tuples, 1)));
+	effort.delivered = Max(path->rows, rel->tuples * Min(share, kluster_route_share(route)));
+	cost_qual_eval(&effort.checks, local, root);
+	return effort;
+}
+
+static bool
+finds_one_row(const KlusterRoute *route)
+{
+	return route->uses != NIL && ((const KlusterUse *) linitial(route->uses))->is_one_row;
+}
+
+/* `effort` gets what the costs were computed from. */
+static ForeignPath *
+make_path(PlannerInfo *root, RelOptInfo *rel, KlusterRoute *route, List *pathkeys, Relids outer,
+		  Effort *effort)
+{
+	ForeignPath *path = kluster_scan_path(root, rel, pathkeys, outer);
+	ParamPathInfo *parameters = path->path.param_info;
+	bool sorts = pathkeys != NIL && route->order == NULL;
+	double rows;
+
+	/* Other plan nodes read the estimate from here. */
+	if (parameters != NULL && finds_one_row(route))
+		parameters->ppi_rows = 1;
+	rows = path->path.rows = parameters == NULL ? rel->rows : parameters->ppi_rows;
+	*effort = effort_of(root, rel, route, &path->path);
+	kluster_cost(&path->path, effort->scanned * (sorts ? SORT_FACTOR : 1), effort->delivered);
+	path->path.rows = rows;
+	path->path.startup_cost +=
+		effort->checks.startup + (sorts ? effort->scanned * SORT_FACTOR * REMOTE_ROW_COST : 0);
+	path->path.total_cost += effort->checks.startup + effort->delivered * effort->checks.per_tuple;
+	if (kluster_has_ranges(route) && kluster_is_correlated(root))
+	{
+		path->path.startup_cost += RANGES_COST;
+		path->path.total_cost += RANGES_COST;
+	}
+	if (bms_equal(outer, rel->lateral_relids) && kluster_is_locked(root, rel->relids))
+		path->path.total_cost += LOCKS_COST + effort->delivered * LOCKED_ROW_COST;
+	path->fdw_private = list_make2(NULL, route);
+	return path;
+}
+
+static Cost
+cost_of_first(const Path *path, double rows)
+{
+	return path->startup_cost + (path->total_cost - path->startup_cost) * Min(1, rows / path->rows);
 }
 
 static void
-add_lookup_path(PlannerInfo *root, RelOptInfo *rel, Oid relation, Relids outer)
+note_first_rows(PlannerInfo *root, KlusterRel *info, const ForeignPath *path)
 {
-	ParamPathInfo *parameters = get_baserel_parampathinfo(root, rel, outer);
-	List *conditions = list_concat_copy(kluster_rel(rel)->remote, parameters->ppi_clauses);
+	double rows = root->limit_tuples > 0 ? root->limit_tuples : path->path.rows;
+
+	if (info->first_rows == NULL)
+		info->first_rows = palloc(sizeof(ForeignPath));
+	else if (cost_of_first(&info->first_rows->path, rows) <= cost_of_first(&path->path, rows))
+		return;
+	*info->first_rows = *path;
+}
+
+bool
+kluster_route_limit(RelOptInfo *rel, ForeignPath *path, const FinalPathExtraData *extra)
+{
+	const ForeignPath *first = kluster_rel(rel)->first_rows;
+	double rows;
+
+	if (first == NULL || kluster_has_ranges(lsecond(first->fdw_private)))
+		return false;
+	rows = extra->count_est > 0 ? (double) extra->count_est + Max(extra->offset_est, 0) : first->path.rows;
+	path->fdw_private = lappend(path->fdw_private, lsecond(first->fdw_private));
+	/* Less than the Limit node above the same scan, which would also get the rows before the offset. */
+	path->path.startup_cost = first->path.startup_cost - cpu_tuple_cost;
+	path->path.total_cost = cost_of_first(&first->path, rows) - cpu_tuple_cost;
+	return true;
+}
+
+/* The planner takes the one with portions where the first rows count, and the other one where all are needed. */
+static void
+add_portions_path(RelOptInfo *rel, ForeignPath *streaming, const Effort *effort)
+{
+	Cost ahead = (effort->scanned * REMOTE_ROW_COST + effort->delivered * TRANSFER_COST) *
+				 Min(1, ROWS_AHEAD / effort->delivered);
+	KlusterRoute *route;
 	ForeignPath *path;
 
-	/* Other plan nodes read the estimate from here. */
-	if (is_one_row(rel, relation, conditions))
-		parameters->ppi_rows = 1;
-	path = kluster_scan_path(root, rel, NIL, outer);
-	kluster_cost(&path->path, parameters->ppi_rows, parameters->ppi_rows);
+	if (ahead <= PORTIONS_COST)
+		return;
+	route = palloc(sizeof(KlusterRoute));
+	*route = *(const KlusterRoute *) lsecond(streaming->fdw_private);
+	route->reading = KLUSTER_READ_AS_NEEDED;
+	path = palloc(sizeof(ForeignPath));
+	*path = *streaming;
+	path->fdw_private = list_make2(NULL, route);
+	path->path.startup_cost += PORTIONS_COST;
+	path->path.total_cost *= PORTIONS_FACTOR;
+	streaming->path.startup_cost += ahead;
 	add_path(rel, (Path *) path);
+}
+
+static void
+add_scan_paths(PlannerInfo *root, RelOptInfo *rel, KlusterRoute *route, List *pathkeys)
+{
+	Effort effort;
+	ForeignPath *path = make_path(root, rel, route, pathkeys, rel->lateral_relids, &effort);
+	bool sorts = pathkeys != NIL && route->order == NULL;
+
+	if (!kluster_rel(rel)->is_one_row && kluster_feeds_limit(root, rel, pathkeys))
+	{
+		if (kluster_reads_to_limit(root, rel, route, sorts, effort.delivered))
+		{
+			route->reading = KLUSTER_READ_TO_LIMIT;
+			linitial(path->fdw_private) = kluster_constant_limit(root, rel, route);
+		}
+		note_first_rows(root, kluster_rel(rel), path);
+	}
+	else if (!sorts && kluster_reads_as_needed(root, rel, pathkeys))
+		add_portions_path(rel, path, &effort);
+	add_path(rel, (Path *) path);
+}
+
+/* Where all rows are needed, reading two ranges and placing their rows gains nothing over a sort. */
+static void
+add_ordered_paths(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_ordered_routes(root, rel))
+	{
+		KlusterRoute *route = lfirst(cell);
+
+		if (kluster_has_ranges(route) && (root->tuple_fraction <= 0 || !kluster_can_read_ranges(root, rel)))
+			continue;
+		if (!kluster_has_ranges(route) &&
+			list_length(route->order->pathkeys) == list_length(root->query_pathkeys))
+			kluster_rel(rel)->has_native_order = true;
+		add_scan_paths(root, rel, route, route->order->pathkeys);
+	}
 }
 
 /* list_member() compares nodes, and sets of relations are nodes only since PostgreSQL 16. */
@@ -252,56 +411,43 @@ has_set(List *sets, Relids wanted)
 	return false;
 }
 
-/* Adds paths that look up rows by columns of the primary key, once for each row of another table. */
+/* Adds paths that look up rows once for each row of other tables. */
 static void
-add_lookup_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
+add_lookup_paths(PlannerInfo *root, RelOptInfo *rel)
 {
-	Bitmapset *keys = kluster_key_columns(relation);
-	List *done = NIL;
-	int column = -1;
+	List *done = list_make1(rel->lateral_relids);
+	ListCell *cell;
 
-	while ((column = bms_next_member(keys, column)) >= 0)
+	foreach(cell, kluster_rel(rel)->uses)
 	{
-		ListCell *cell;
+		Relids outer = ((const KlusterUse *) lfirst(cell))->outer;
+		Effort effort;
 
-		foreach(cell, join_clauses_of(root, rel, (AttrNumber) column))
-		{
-			RestrictInfo *clause = lfirst_node(RestrictInfo, cell);
-			Relids outer = bms_union(clause->clause_relids, rel->lateral_relids);
-
-			outer = bms_del_members(outer, rel->relids);
-			if (bms_is_empty(outer) || !kluster_checks_at_shard(rel, clause) || has_set(done, outer))
-				continue;
-			done = lappend(done, outer);
-			add_lookup_path(root, rel, relation, outer);
-		}
+		if (has_set(done, outer))
+			continue;
+		done = lappend(done, outer);
+		add_path(rel, (Path *) make_path(root, rel, kluster_best_route(rel, outer), NIL, outer, &effort));
 	}
 }
 
-static void
-add_scan_path(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
-{
-	KlusterRel *info = kluster_rel(rel);
-	double delivered = rel->tuples * clauselist_selectivity(root, info->remote, rel->relid, JOIN_INNER, NULL);
-	double locks = kluster_is_locked(root, rel->relids) ? LOCKS_COST + delivered * LOCKED_ROW_COST : 0;
-	ForeignPath *path = kluster_scan_path(root, rel, pathkeys, rel->lateral_relids);
-
-	path->fdw_private = kluster_partition_limit(root, rel, pathkeys);
-	if (path->fdw_private != NIL)
-		delivered = Min(delivered, root->limit_tuples);
-	delivered = clamp_row_est(info->scanned == 1 ? 1 : delivered);
-	kluster_cost(&path->path, info->scanned * (pathkeys == NIL ? 1 : SORT_FACTOR), delivered);
-	path->path.total_cost += locks;
-	path->path.rows = rel->rows;
-	add_path(rel, (Path *) path);
-}
-
+/* Of two paths with nearly the same costs, the earlier one stays. An index with the order is the safer one if estimates are wrong. */
 void
 kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 {
-	add_scan_path(root, rel, NIL);
+	KlusterRel *info = kluster_rel(rel);
+	KlusterRoute *route;
+
+	if (info->indexes != NIL)
+	{
+		info->uses = kluster_find_uses(root, rel, info->indexes);
+		info->scanned = kluster_native_rows(root, rel, NULL);
+	}
+	route = kluster_best_route(rel, rel->lateral_relids);
+	if (finds_one_row(route) && bms_is_empty(rel->lateral_relids))
+		rel->rows = 1;
+	add_ordered_paths(root, rel);
+	add_scan_paths(root, rel, route, NIL);
 	if (kluster_ships_pathkeys(root, rel, root->query_pathkeys))
-		add_scan_path(root, rel, root->query_pathkeys);
-	if (bms_is_empty(rel->lateral_relids))
-		add_lookup_paths(root, rel, relation);
+		add_scan_paths(root, rel, kluster_best_route(rel, rel->lateral_relids), root->query_pathkeys);
+	add_lookup_paths(root, rel);
 }

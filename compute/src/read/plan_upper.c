@@ -253,6 +253,8 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 							  pathkeys, list_make1(limit));
 	kluster_cost(&path->path, pathkeys == NIL ? limited_rows(input, extra) : info->scanned,
 				 limited_rows(input, extra));
+	if (kluster_rel(input)->table != NULL && !kluster_route_limit(input, path, extra))
+		return;
 	kluster_share_round_trip(root, &path->path, kluster_rel(info->below)->remote);
 	add_path(output, (Path *) path);
 }

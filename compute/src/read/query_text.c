@@ -3,12 +3,15 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
+#include "read/indexes/bound.h"
+#include "read/indexes/search.h"
 #include "read/query_text.h"
 #include "remote/connections/prepared.h"
 
@@ -30,12 +33,29 @@ kluster_text_hole(KlusterText *text, KlusterHole hole, Expr *expression, Oid typ
 	text->lengths = lappend_int(text->lengths, text->longest);
 }
 
+void
+kluster_text_search(KlusterText *text, List *search, List *values)
+{
+	ListCell *cell;
+
+	text->searches = lappend(text->searches, search);
+	kluster_text_hole(text, KLUSTER_HOLE_SEARCH, (Expr *) makeBoolConst(true, false), InvalidOid, -1);
+	foreach(cell, values)
+		kluster_text_hole(text, KLUSTER_HOLE_KEY, lfirst(cell), InvalidOid, -1);
+}
+
 List *
 kluster_text_node(const KlusterText *text)
 {
-	return lappend(list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes, text->types,
-							  text->typmods),
-				   text->lengths);
+	return list_concat(list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes,
+								  text->types, text->typmods),
+					   list_make2(text->lengths, text->searches));
+}
+
+static List *
+searches_of(List *node)
+{
+	return list_nth(node, 6);
 }
 
 static bool
@@ -85,7 +105,12 @@ codec_of_hole(KlusterHole hole, Oid type, int32 typmod)
 			return kluster_codec(type, typmod);
 		case KLUSTER_HOLE_LIST:
 			return kluster_comparand_codec(get_element_type(getBaseType(type)), -1);
+		case KLUSTER_HOLE_SEARCH:
+		case KLUSTER_HOLE_KEY:
+			return NULL;
 		case KLUSTER_HOLE_COMPARAND:
+		case KLUSTER_HOLE_LOWER:
+		case KLUSTER_HOLE_UPPER:
 			break;
 	}
 	return kluster_comparand_codec(type, typmod);
@@ -107,7 +132,12 @@ kluster_query_begin(List *node, List *expressions, PlanState *parent)
 		query->holes[i] = (KlusterHole) list_nth_int(lthird(node), i);
 		query->codecs[i] = codec_of_hole(query->holes[i], list_nth_oid(lfourth(node), i),
 										 list_nth_int(list_nth(node, 4), i));
-		query->codecs[i]->longest = list_nth_int(list_nth(node, 5), i);
+		if (query->codecs[i] != NULL)
+			query->codecs[i]->longest = list_nth_int(list_nth(node, 5), i);
+		if (query->holes[i] == KLUSTER_HOLE_SEARCH)
+			query->searches =
+				lappend(query->searches,
+						kluster_begin_search(list_nth(searches_of(node), list_length(query->searches))));
 	}
 	query->states = ExecInitExprList(expressions, parent);
 	initStringInfo(&query->filled);
@@ -148,8 +178,24 @@ fill_hole(KlusterQuery *query, int hole, ExprState *state, ExprContext *context)
 		append_list(&query->filled, query->codecs[hole], value);
 	else if (query->holes[hole] == KLUSTER_HOLE_COMPARAND)
 		kluster_append_comparand(&query->filled, query->codecs[hole], value);
-	else
+	else if (query->holes[hole] == KLUSTER_HOLE_STORED)
 		kluster_append_value(&query->filled, query->codecs[hole], value);
+	else
+		kluster_append_bound(&query->filled, query->codecs[hole], exprType((Node *) state->expr), value,
+							 query->holes[hole] == KLUSTER_HOLE_UPPER);
+}
+
+static void
+fill_search(KlusterQuery *query, int hole, KlusterSearch *search, ExprContext *context)
+{
+	Datum *values = palloc(sizeof(Datum) * (query->count - hole));
+	bool *nulls = palloc(sizeof(bool) * (query->count - hole));
+
+	for (int i = 0, key = hole + 1; key < query->count && query->holes[key] == KLUSTER_HOLE_KEY; i++, key++)
+		values[i] = ExecEvalExpr(list_nth(query->states, key), context, &nulls[i]);
+	if (query->connect != NULL && kluster_search_estimates(search))
+		kluster_give_estimator(search, query->connect(query->argument));
+	kluster_append_searched(&query->filled, search, values, nulls);
 }
 
 const char *
@@ -157,6 +203,7 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 {
 	MemoryContext caller;
 	int done = 0;
+	int searches = 0;
 
 	if (query->count == 0)
 		return query->sql;
@@ -166,7 +213,10 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 	{
 		appendBinaryStringInfo(&query->filled, query->sql + done, query->offsets[i] - done);
 		done = query->offsets[i];
-		fill_hole(query, i, list_nth(query->states, i), context);
+		if (query->holes[i] == KLUSTER_HOLE_SEARCH)
+			fill_search(query, i, list_nth(query->searches, searches++), context);
+		else if (query->holes[i] != KLUSTER_HOLE_KEY)
+			fill_hole(query, i, list_nth(query->states, i), context);
 	}
 	appendStringInfoString(&query->filled, query->sql + done);
 	MemoryContextSwitchTo(caller);
@@ -194,13 +244,21 @@ kluster_query_show(List *node)
 	StringInfoData shown;
 	const char *sql = strVal(linitial(node));
 	int done = 0;
+	int searches = 0;
+	int number = 1;
 	ListCell *cell;
 
 	initStringInfo(&shown);
 	foreach(cell, lsecond(node))
 	{
+		int hole = list_nth_int(lthird(node), foreach_current_index(cell));
+
 		appendBinaryStringInfo(&shown, sql + done, lfirst_int(cell) - done);
-		appendStringInfo(&shown, "$%d", foreach_current_index(cell) + 1);
+		if (hole == KLUSTER_HOLE_SEARCH)
+			kluster_show_search(&shown, list_nth(searches_of(node), searches++), number);
+		else if (hole != KLUSTER_HOLE_KEY)
+			appendStringInfo(&shown, "$%d", number);
+		number += hole != KLUSTER_HOLE_SEARCH;
 		done = lfirst_int(cell);
 	}
 	appendStringInfoString(&shown, sql + done);

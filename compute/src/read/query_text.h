@@ -20,7 +20,11 @@ typedef enum KlusterHole
 {
 	KLUSTER_HOLE_COMPARAND, /* a value that is compared with stored ones */
 	KLUSTER_HOLE_LIST,		/* the items of an array, in parentheses */
-	KLUSTER_HOLE_STORED		/* a value to store */
+	KLUSTER_HOLE_STORED,	/* a value to store */
+	KLUSTER_HOLE_LOWER,		/* a bound for a value that cannot be compared exactly (indexes/bound.h) ... */
+	KLUSTER_HOLE_UPPER,		/* ... on either side */
+	KLUSTER_HOLE_SEARCH,	/* the condition on an index column (indexes/search.h), for ... */
+	KLUSTER_HOLE_KEY		/* ... the values that follow it, which have no text of their own */
 } KlusterHole;
 
 /* The text during planning. */
@@ -32,12 +36,14 @@ typedef struct KlusterText
 	List *types;	   /* OIDs of types and ... */
 	List *typmods;	   /* ... integers, to write the values as */
 	List *expressions; /* the values */
+	List *searches;	   /* one for each such hole */
 	List *lengths;	   /* integers: `longest` at each hole */
 	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
 } KlusterText;
 
 extern void kluster_text_init(KlusterText *text);
 extern void kluster_text_hole(KlusterText *text, KlusterHole hole, Expr *expression, Oid type, int32 typmod);
+extern void kluster_text_search(KlusterText *text, List *search, List *values);
 
 /* Converts the text to a node for the plan; the expressions must be added to fdw_exprs. */
 extern List *kluster_text_node(const KlusterText *text);
@@ -56,8 +62,13 @@ typedef struct KlusterQuery
 	int *offsets;
 	KlusterHole *holes;
 	KlusterCodec **codecs;
-	List *states; /* ExprStates */
+	List *searches; /* KlusterSearch */
+	List *states;	/* ExprStates */
 	StringInfoData filled;
+
+	/* For searches that ask the shard before they are written; NULL: they do without. */
+	struct KlusterConnection *(*connect)(void *argument);
+	void *argument;
 } KlusterQuery;
 
 extern KlusterQuery *kluster_query_begin(List *node, List *expressions, PlanState *parent);

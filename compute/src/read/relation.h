@@ -21,7 +21,12 @@ typedef struct KlusterRel
 
 	/* A table. */
 	KlusterTable *table;
-	double scanned; /* rows that the shard looks at */
+	double scanned;	 /* rows that the shard looks at if it uses only its native indexes */
+	bool is_one_row; /* the conditions have the whole primary key, so no index needs to be chosen */
+	List *indexes;	 /* indexes/table_index.h */
+	List *uses;		 /* indexes/index_use.h */
+	bool has_native_order;
+	ForeignPath *first_rows; /* a copy of the best path for the LIMIT of the query, if it feeds it */
 
 	/* A join. */
 	RelOptInfo *outer;
@@ -46,6 +51,9 @@ kluster_rel(RelOptInfo *rel)
 }
 
 /* plan_table.c */
+/* How much more a shard needs for a row that it finds by another index than the primary key. */
+#define KLUSTER_INDEX_FACTOR 3
+
 extern void kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation);
 extern void kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation);
 
@@ -61,6 +69,12 @@ extern bool kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *conditi
  */
 extern bool kluster_is_lookup(RelOptInfo *rel, Oid relation, List *conditions);
 
+/* Does the query run for each row of an outer one? */
+extern bool kluster_is_correlated(const PlannerInfo *root);
+
+/* Gives the path that sends the LIMIT and OFFSET of the query the route and the costs of its table. False if it has none. */
+extern bool kluster_route_limit(RelOptInfo *rel, ForeignPath *path, const FinalPathExtraData *extra);
+
 /* plan_join.c */
 extern void kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 								   JoinType type, JoinPathExtraData *extra);
@@ -72,13 +86,10 @@ extern bool kluster_ships_pathkeys(PlannerInfo *root, RelOptInfo *rel, List *pat
 /* The member of the pathkey's equivalence class that the shard can sort by; NULL if there is none. */
 extern Expr *kluster_sort_expression(RelOptInfo *rel, PathKey *pathkey);
 
-/* plan_partition.c */
-/*
- * The fdw_private for a path of a partition with these pathkeys: a limit, if the query needs only the first rows of
- * each partition. Otherwise NIL.
- */
-extern List *kluster_partition_limit(PlannerInfo *root, RelOptInfo *rel, List *pathkeys);
+/* Does MySQL's place for NULLs make no difference for the pathkey, in rows that satisfy the conditions? */
+extern bool kluster_sorts_nulls_alike(PlannerInfo *root, RelOptInfo *rel, PathKey *pathkey, List *conditions);
 
+/* plan_partition.c */
 /* May PostgreSQL leave out this partition when it executes the plan, because of a parameter or a function like now()? */
 extern bool kluster_is_pruned_later(PlannerInfo *root, RelOptInfo *rel);
 
@@ -99,7 +110,10 @@ extern void kluster_cost(Path *path, double scanned, double delivered);
 /* Does the statement change or lock rows of the relation? */
 extern bool kluster_is_locked(PlannerInfo *root, Relids own);
 
-/* The fdw_private of a path: the limit that the shard applies, or NULLs. */
+/*
+ * The limit that the shard applies. It is the first item in the fdw_private of a path, or NULL. A path that reads one table has its
+ * route as the second (indexes/route.h).
+ */
 typedef struct KlusterLimit
 {
 	Node *count;
@@ -116,7 +130,10 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_LOCKS,		 /* integer: 1 when it locks rows */
 	KLUSTER_SCAN_CANDIDATES, /* rows that are locked later (row_lock.h); NIL: none are */
 	KLUSTER_SCAN_LOOKUP,	 /* string: the same statement for prepared.h; NULL: it must be sent as text */
-	KLUSTER_SCAN_SNAPSHOT_CANDIDATES /* rows that are locked later only if they come from a snapshot */
+	KLUSTER_SCAN_SNAPSHOT_CANDIDATES, /* rows that are locked later only if they come from a snapshot */
+	KLUSTER_SCAN_PORTIONS, /* indexes/portions.h; NIL: the text is one plain SELECT, which is sent as it is */
+	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
+	KLUSTER_SCAN_SEARCHES  /* integer: 1 when it needs an index column */
 } KlusterScanItem;
 
 #endif

@@ -22,7 +22,6 @@
 #include "read/consistent_read.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
-#include "read/row_digest.h"
 #include "read/row_identity.h"
 #include "read/row_lock.h"
 #include "read/scan.h"
@@ -31,10 +30,7 @@
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 
-/*
- * Maximum number of rows in the first statement, if they are used in order. Each further statement reads ten
- * times as many.
- */
+/* For which there is room at first. */
 #define FIRST_ROWS 100
 
 typedef struct Candidate
@@ -47,8 +43,7 @@ typedef enum PlanItem
 {
 	PLAN_SELECT,
 	PLAN_LOCKING,
-	PLAN_STRENGTH,
-	PLAN_IN_ORDER
+	PLAN_STRENGTH
 } PlanItem;
 
 struct KlusterCandidates
@@ -67,9 +62,6 @@ struct KlusterCandidates
 	uint64 count;
 	uint64 room;
 	Candidate *rows;
-	uint64 limit; /* 0: none */
-	uint64 read;  /* rows of the statement at hand */
-	HTAB *seen;
 };
 
 /* A row that is locked later gets another ctid, which the query must not see. */
@@ -88,11 +80,13 @@ kluster_may_change_meanwhile(const PlannerInfo *root)
 }
 
 bool
-kluster_locks_row_by_row(PlannerInfo *root)
+kluster_locks_later(PlannerInfo *root)
 {
 	bool wanted = root->parse->limitCount != NULL || root->parse->limitOffset != NULL;
 	ListCell *cell;
 
+	if (root->rowMarks == NIL || root->parse->commandType != CMD_SELECT)
+		return false;
 	foreach(cell, root->rowMarks)
 	{
 		PlanRowMark *mark = lfirst_node(PlanRowMark, cell);
@@ -109,10 +103,9 @@ kluster_locks_row_by_row(PlannerInfo *root)
 }
 
 List *
-kluster_plan_candidates(const char *select, const char *locking, LockClauseStrength strength, bool in_order)
+kluster_plan_candidates(const char *select, const char *locking, LockClauseStrength strength)
 {
-	return list_make4(makeString(pstrdup(select)), makeString(pstrdup(locking)), makeInteger(strength),
-					  makeInteger(in_order));
+	return list_make3(makeString(pstrdup(select)), makeString(pstrdup(locking)), makeInteger(strength));
 }
 
 static void
@@ -150,19 +143,11 @@ kluster_begin_candidates(Relation relation, List *private)
 		AllocSetContextCreate(CurrentMemoryContext, "kluster row lock", ALLOCSET_SMALL_SIZES);
 	candidates->select = strVal(list_nth(private, PLAN_SELECT));
 	candidates->locking = strVal(list_nth(private, PLAN_LOCKING));
-	candidates->limit = intVal(list_nth(private, PLAN_IN_ORDER)) ? FIRST_ROWS : 0;
 	candidates->shares_key = intVal(list_nth(private, PLAN_STRENGTH)) == LCS_FORKEYSHARE;
 	if (candidates->shares_key)
 		candidates->unique = kluster_unique_columns(RelationGetRelid(relation));
 	take_keys(candidates, relation);
 	return candidates;
-}
-
-const char *
-kluster_limit_candidates(KlusterCandidates *candidates, const char *sql)
-{
-	candidates->read = 0;
-	return candidates->limit == 0 ? sql : psprintf("%s LIMIT " UINT64_FORMAT, sql, candidates->limit);
 }
 
 static char *
@@ -213,60 +198,20 @@ make_room(KlusterCandidates *candidates)
 						   : repalloc_huge(candidates->rows, sizeof(Candidate) * candidates->room);
 }
 
-/* Was the row not returned before? Each further statement starts from the beginning. */
-static bool
-is_new(KlusterCandidates *candidates, const char *condition)
-{
-	MemoryContext caller;
-
-	if (candidates->limit == 0)
-		return true;
-	if (candidates->seen == NULL)
-	{
-		caller = MemoryContextSwitchTo(candidates->context);
-		candidates->seen = kluster_make_digests();
-		MemoryContextSwitchTo(caller);
-	}
-	return kluster_note(candidates->seen, condition, (int) strlen(condition));
-}
-
-bool
+void
 kluster_note_candidate(const KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths)
 {
 	KlusterCandidates *candidates = scan->candidates;
 	MemoryContext caller = MemoryContextSwitchTo(candidates->scratch);
-	char *condition = condition_of(candidates, slot);
-	bool is_added = is_new(candidates, condition);
 
-	candidates->read++;
-	if (is_added)
-	{
-		make_room(candidates);
-		candidates->rows[candidates->count].condition = MemoryContextStrdup(candidates->context, condition);
-		candidates->rows[candidates->count].digest = digest_of(scan, values, lengths);
-		kluster_set_row_number(&slot->tts_tid, candidates->count);
-		candidates->count++;
-	}
+	make_room(candidates);
+	candidates->rows[candidates->count].condition =
+		MemoryContextStrdup(candidates->context, condition_of(candidates, slot));
+	candidates->rows[candidates->count].digest = digest_of(scan, values, lengths);
+	kluster_set_row_number(&slot->tts_tid, candidates->count);
+	candidates->count++;
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(candidates->scratch);
-	return is_added;
-}
-
-bool
-kluster_expects_candidates(KlusterCandidates *candidates)
-{
-	if (candidates->limit == 0 || candidates->read < candidates->limit)
-		return false;
-	candidates->limit *= 10;
-	return true;
-}
-
-void
-kluster_forget_candidates(KlusterCandidates *candidates)
-{
-	if (candidates->seen != NULL)
-		hash_destroy(candidates->seen);
-	candidates->seen = NULL;
 }
 
 /* Is this version of a locked row from this transaction? Then it differs from the committed one. */

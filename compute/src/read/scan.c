@@ -13,10 +13,12 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/indexes/portions.h"
 #include "read/long_order.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/lookups.h"
@@ -26,6 +28,7 @@
 #include "read/snapshot_scan.h"
 #include "remote/connections/prepared.h"
 #include "table/mirrors.h"
+#include "table/watched_action.h"
 
 static dlist_head open_scans = DLIST_STATIC_INIT(open_scans);
 
@@ -76,7 +79,7 @@ kluster_scan_in(const PlanState *node)
 bool
 kluster_sends_one_statement(const KlusterScan *scan)
 {
-	return scan->candidates == NULL;
+	return scan->candidates == NULL && scan->portions == NULL;
 }
 
 ForeignScanState *
@@ -179,6 +182,8 @@ tables_of(const ForeignScan *plan, EState *estate)
 	return relids;
 }
 
+static KlusterConnection *connect_scan(void *scan);
+
 void
 kluster_begin_scan(ForeignScanState *node, int flags)
 {
@@ -192,6 +197,8 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	node->fdw_state = scan;
 	scan->query =
 		kluster_query_begin(list_nth(plan->fdw_private, KLUSTER_SCAN_TEXT), plan->fdw_exprs, &node->ss.ps);
+	scan->query->connect = connect_scan;
+	scan->query->argument = scan;
 	scan->shard = (uint32) intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_SHARD));
 	scan->relids = tables_of(plan, node->ss.ps.state);
 	scan->access = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOCKS)) ? KLUSTER_WRITE : KLUSTER_READ;
@@ -199,7 +206,6 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 		scan->lookup = strVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOOKUP));
 	scan->depends = depends_on_rows(node);
 	scan->repeats = (flags & EXEC_FLAG_REWIND) != 0 || scan->depends;
-	scan->is_async = node->ss.ps.async_capable;
 	scan->level = GetCurrentTransactionNestLevel();
 	scan->owner = CurrentResourceOwner;
 	scan->context =
@@ -211,6 +217,8 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	prepare_fields(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_ATTRIBUTES),
 				   list_nth(plan->fdw_private, KLUSTER_SCAN_KINDS),
 				   node->ss.ss_ScanTupleSlot->tts_tupleDescriptor);
+	scan->portions = kluster_begin_portions(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS));
+	scan->is_async = node->ss.ps.async_capable && scan->portions == NULL;
 }
 
 void
@@ -256,6 +264,12 @@ access_of(const KlusterScan *scan)
 	return scan->access;
 }
 
+static KlusterConnection *
+connect_scan(void *scan)
+{
+	return kluster_scan_connection(scan, access_of(scan));
+}
+
 /* Returns another statement if the scan needs its rows instead (long_order.h); otherwise NULL. */
 static const char *
 send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql)
@@ -277,20 +291,29 @@ send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql
 	return wider;
 }
 
+void
+kluster_send_scan(KlusterScan *scan, const char *sql)
+{
+	KlusterConnection *connection = connect_scan(scan);
+	MemoryContext caller = MemoryContextSwitchTo(scan->context);
+
+	if (scan->order != NULL)
+		kluster_reset_long_order(scan->order);
+	while (sql != NULL)
+		sql = send_statement(scan, connection, sql);
+	MemoryContextSwitchTo(caller);
+}
+
 /* Starts the scan for the statement that it belongs to, which may be an outer one. */
 static void
 start(ForeignScanState *node)
 {
 	KlusterScan *scan = node->fdw_state;
-	const char *sql = kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext);
-	KlusterConnection *connection = kluster_scan_connection(scan, access_of(scan));
-	MemoryContext caller = MemoryContextSwitchTo(scan->context);
 
-	if (scan->candidates != NULL)
-		sql = kluster_limit_candidates(scan->candidates, sql);
-	while (sql != NULL)
-		sql = send_statement(scan, connection, sql);
-	MemoryContextSwitchTo(caller);
+	if (scan->portions != NULL)
+		kluster_start_portions(scan->portions);
+	else
+		kluster_send_scan(scan, kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext));
 }
 
 /* Reads the only row, if the shard has prepared the statement; otherwise returns KLUSTER_LATER. */
@@ -320,13 +343,29 @@ static bool
 can_start(KlusterScan *scan)
 {
 	return scan->result == NULL && !scan->done && !scan->depends &&
+		   (scan->portions == NULL || !kluster_portions_have_started(scan->portions)) &&
 		   scan->node->ss.ps.state->es_epq_active == NULL;
+}
+
+void
+kluster_complete_scans(const List *changed)
+{
+	dlist_iter at;
+
+	dlist_foreach(at, &open_scans)
+	{
+		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
+
+		if (scan->portions != NULL)
+			kluster_complete_portions(scan->portions, changed);
+	}
 }
 
 bool
 kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 {
 	bool repeat = false;
+	bool has_portions = false;
 	dlist_iter at;
 
 	kluster_finish_cursors(relid, operation);
@@ -337,7 +376,10 @@ kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 		repeat = repeat || (scan->repeats && scan->node->ss.ps.state == estate);
 		if (can_start(scan))
 			start(scan->node);
+		has_portions = has_portions || scan->portions != NULL;
 	}
+	if (has_portions)
+		kluster_complete_scans(lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid));
 	return repeat;
 }
 
@@ -492,19 +534,31 @@ kluster_abort_scans(ResourceOwner owner)
 	}
 }
 
+bool
+kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths)
+{
+	if (scan->order != NULL)
+		return kluster_fetch_in_order(scan->order, scan->result, values, lengths);
+	return kluster_fetch(scan->result, values, lengths);
+}
+
 static KlusterFetch
 next_row(KlusterScan *scan, char ***values, unsigned long **lengths)
 {
-	if (scan->order != NULL)
-		return kluster_fetch_in_order(scan->order, scan->result, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
-	if (scan->is_async)
+	if (scan->portions != NULL)
+		return kluster_fetch_portions(scan->portions, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
+	if (scan->result == NULL)
+		start(scan->node);
+	if (scan->is_async && scan->order == NULL)
 		return kluster_try_fetch(scan->result, values, lengths);
-	return kluster_fetch(scan->result, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
+	return kluster_fetch_scan(scan, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
 }
 
 static void
 stop(KlusterScan *scan)
 {
+	if (scan->portions != NULL)
+		kluster_stop_portions(scan->portions);
 	if (scan->result != NULL)
 		kluster_close(scan->result);
 	scan->result = NULL;
@@ -516,12 +570,13 @@ stop(KlusterScan *scan)
 		scan->lookups->current = -1;
 }
 
-/* Stores the next row in the scan's slot, unless it was returned before. */
-static bool
+static TupleTableSlot *
 store_row(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths)
 {
 	kluster_fill_slot(scan, slot, values, lengths);
-	return scan->candidates == NULL || kluster_note_candidate(scan, slot, values, lengths);
+	if (scan->candidates != NULL)
+		kluster_note_candidate(scan, slot, values, lengths);
+	return slot;
 }
 
 TupleTableSlot *
@@ -537,30 +592,22 @@ kluster_iterate_scan(ForeignScanState *node)
 	{
 		fetched = kluster_fetch_answer(scan, &values, &lengths);
 		scan->done = fetched == KLUSTER_END;
-		if (fetched == KLUSTER_ROW && store_row(scan, slot, values, lengths))
-			return slot;
+		if (fetched == KLUSTER_ROW)
+			return store_row(scan, slot, values, lengths);
 	}
 	if (!scan->done && scan->result == NULL)
 	{
 		fetched = look_up(node, &values, &lengths);
 		scan->done = fetched != KLUSTER_LATER;
-		if (fetched == KLUSTER_ROW && store_row(scan, slot, values, lengths))
-			return slot;
+		if (fetched == KLUSTER_ROW)
+			return store_row(scan, slot, values, lengths);
 	}
-	while (!scan->done)
+	if (!scan->done)
 	{
-		if (scan->result == NULL)
-			start(node);
 		fetched = next_row(scan, &values, &lengths);
-		if (fetched == KLUSTER_ROW && store_row(scan, slot, values, lengths))
-			return slot;
-		if (fetched == KLUSTER_LATER)
-			break;
-		if (fetched == KLUSTER_END && scan->candidates != NULL &&
-			kluster_expects_candidates(scan->candidates))
-			stop(scan);
-		else
-			scan->done = fetched == KLUSTER_END;
+		if (fetched == KLUSTER_ROW)
+			return store_row(scan, slot, values, lengths);
+		scan->done = fetched == KLUSTER_END;
 	}
 	scan->later = fetched == KLUSTER_LATER;
 	return ExecClearTuple(slot);
@@ -571,11 +618,8 @@ kluster_rescan(ForeignScanState *node)
 {
 	KlusterScan *scan = node->fdw_state;
 
-	if (scan == NULL)
-		return;
-	stop(scan);
-	if (scan->candidates != NULL)
-		kluster_forget_candidates(scan->candidates);
+	if (scan != NULL)
+		stop(scan);
 }
 
 void
@@ -590,6 +634,24 @@ kluster_end_scan(ForeignScanState *node)
 	kluster_leave_snapshots(scan);
 }
 
+static void
+explain_route(List *private, ExplainState *explain)
+{
+	List *portions = list_nth(private, KLUSTER_SCAN_PORTIONS);
+	int flags = portions == NIL ? 0 : intVal(list_nth(portions, KLUSTER_PORTION_FLAGS));
+	List *names = NIL;
+	ListCell *cell;
+
+	foreach(cell, (List *) list_nth(private, KLUSTER_SCAN_INDEXES))
+		names = lappend(names, unconstify(char *, quote_identifier(get_rel_name(lfirst_oid(cell)))));
+	if (names != NIL)
+		ExplainPropertyList("Index", names, explain);
+	if ((flags & (KLUSTER_PORTIONS_TO_LIMIT | KLUSTER_PORTIONS_AS_NEEDED)) != 0)
+		ExplainPropertyText("Portions",
+							(flags & KLUSTER_PORTIONS_TO_LIMIT) != 0 ? "up to the limit" : "as needed",
+							explain);
+}
+
 void
 kluster_explain_scan(ForeignScanState *node, ExplainState *explain)
 {
@@ -598,6 +660,7 @@ kluster_explain_scan(ForeignScanState *node, ExplainState *explain)
 
 	ExplainPropertyText("Shard", shard == KLUSTER_ALL_SHARDS ? "any" : psprintf("%u", (uint32) shard),
 						explain);
+	explain_route(private, explain);
 	ExplainPropertyText("Remote SQL", kluster_query_show(list_nth(private, KLUSTER_SCAN_TEXT)), explain);
 	if (node->fdw_state != NULL)
 		kluster_explain_work(((KlusterScan *) node->fdw_state)->meter, explain);

@@ -32,14 +32,15 @@ typedef struct KlusterScan
 	int level;				  /* of the subtransaction that its statement belongs to */
 	ResourceOwner owner;	  /* of its statement */
 	bool done;
-	bool has_query_begun;			/* a scan of its query has asked for a connection (consistent_read.h) */
-	bool has_ended;					/* and will not run again */
-	bool depends;					/* on values of other rows */
-	bool repeats;					/* may run again, with other values or the same */
-	KlusterCandidates *candidates;	/* rows that are locked later; NULL: none are */
-	struct KlusterLongOrder *order; /* completes the order of the shard; NULL: it is exact */
-	struct KlusterLookups *lookups; /* NULL: it sends a statement whenever it runs (joins/lookups.h) */
-	struct KlusterMeter *meter;		/* NULL: EXPLAIN ANALYZE does not run it */
+	bool has_query_begun;			  /* a scan of its query has asked for a connection (consistent_read.h) */
+	bool has_ended;					  /* and will not run again */
+	bool depends;					  /* on values of other rows */
+	bool repeats;					  /* may run again, with other values or the same */
+	KlusterCandidates *candidates;	  /* rows that are locked later; NULL: none are */
+	struct KlusterLongOrder *order;	  /* completes the order of the shard; NULL: it is exact */
+	struct KlusterLookups *lookups;	  /* NULL: it sends a statement whenever it runs (joins/lookups.h) */
+	struct KlusterMeter *meter;		  /* NULL: EXPLAIN ANALYZE does not run it */
+	struct KlusterPortions *portions; /* NULL: it sends one statement (indexes/portions.h) */
 	bool reads_snapshot; /* of its transaction, with which these rows must agree (snapshot_scan.h) */
 	bool is_async;		 /* does not wait for rows ... */
 	bool later;			 /* ... but says that they come later */
@@ -93,6 +94,13 @@ extern void kluster_commit_scan_level(int level);
 
 /* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
 extern void kluster_abort_scans(ResourceOwner owner);
+
+/* For portions: sends a statement instead of the last one, and reads its rows. */
+extern void kluster_send_scan(KlusterScan *scan, const char *sql);
+extern bool kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths);
+
+/* Lets scans in portions read their rest before these tables change; NIL: before the snapshots of a query end. */
+extern void kluster_complete_scans(const List *changed);
 
 /* Fills a slot from a row. */
 extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths);

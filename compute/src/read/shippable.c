@@ -17,6 +17,7 @@
 #include "catalog/pg_operator.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
@@ -37,6 +38,7 @@ typedef enum Need
 {
 	NEED_EQUALITY, /* both sides of one family that has equality */
 	NEED_ORDER,	   /* and order, in the collation of the operator */
+	NEED_BYTES,	   /* text, which the operator compares by bytes in every collation */
 	NEED_BIGINT,   /* at least one side is bigint, so that overflow is an error in both */
 	NEED_DIVISOR,  /* integers; the right side is a constant other than 0 and -1 */
 	NEED_PATTERN   /* text and a constant pattern that does not end in an escape */
@@ -57,6 +59,10 @@ static const Operator operators[] = {
 	{"<=", "<=", NEED_ORDER},
 	{">", ">", NEED_ORDER},
 	{">=", ">=", NEED_ORDER},
+	{"~<~", "<", NEED_BYTES},
+	{"~<=~", "<=", NEED_BYTES},
+	{"~>~", ">", NEED_BYTES},
+	{"~>=~", ">=", NEED_BYTES},
 	/* Both raise an error for values out of range. */
 	{"+", "+", NEED_BIGINT},
 	{"-", "-", NEED_BIGINT},
@@ -297,6 +303,8 @@ operands_match(const Operator *found, OpExpr *operation, KlusterForm left, Klust
 			return same_family(left, right) && has_equality(left, collation);
 		case NEED_ORDER:
 			return same_family(left, right) && has_order(left, collation);
+		case NEED_BYTES:
+			return left == KLUSTER_TEXT && right == KLUSTER_TEXT;
 		case NEED_BIGINT:
 			return left == KLUSTER_INTEGER && right == KLUSTER_INTEGER && operation->opresulttype == INT8OID;
 		case NEED_DIVISOR:
@@ -454,6 +462,39 @@ ships_relabel(Relids own, RelabelType *relabel, KlusterForm *form)
 		   comparand_form(relabel->resulttype, relabel->resulttypmod, form) && *form == inner;
 }
 
+/* A NULL constant, which no shard can compute, if the family lacks the operator. */
+static Expr *
+compare_members(const RowCompareExpr *comparison, int position, int strategy)
+{
+	Oid left;
+	Oid right;
+	Oid operator;
+
+	op_input_types(list_nth_oid(comparison->opnos, position), &left, &right);
+	operator=
+		get_opfamily_member(list_nth_oid(comparison->opfamilies, position), left, right, (int16) strategy);
+	if (!OidIsValid(operator))
+		return (Expr *) makeNullConst(VOIDOID, -1, InvalidOid);
+	return make_opclause(operator, BOOLOID, false, copyObject(list_nth(comparison->largs, position)),
+						 copyObject(list_nth(comparison->rargs, position)), InvalidOid,
+						 list_nth_oid(comparison->inputcollids, position));
+}
+
+Expr *
+kluster_expand_rows(const RowCompareExpr *comparison)
+{
+	int last = list_length(comparison->opnos) - 1;
+	int strategy = get_op_opfamily_strategy(llast_oid(comparison->opnos), llast_oid(comparison->opfamilies));
+	int strict = strategy < BTEqualStrategyNumber ? BTLessStrategyNumber : BTGreaterStrategyNumber;
+	Expr *rest = compare_members(comparison, last, strategy);
+
+	for (int i = last - 1; i >= 0; i--)
+		rest = make_orclause(list_make2(
+			compare_members(comparison, i, strict),
+			make_andclause(list_make2(compare_members(comparison, i, BTEqualStrategyNumber), rest))));
+	return rest;
+}
+
 bool
 kluster_ships(Relids own, Expr *expression, KlusterForm *form)
 {
@@ -483,6 +524,8 @@ kluster_ships(Relids own, Expr *expression, KlusterForm *form)
 		case T_ScalarArrayOpExpr:
 			*form = KLUSTER_BOOLEAN;
 			return ships_list(own, (ScalarArrayOpExpr *) expression);
+		case T_RowCompareExpr:
+			return kluster_ships(own, kluster_expand_rows((RowCompareExpr *) expression), form);
 		case T_BoolExpr:
 			*form = KLUSTER_BOOLEAN;
 			return ships_all(own, ((BoolExpr *) expression)->args);

@@ -21,6 +21,9 @@ typedef struct KlusterSpelling
 /* Can a shard compute the expression over columns of the relations `own`? Returns the form of its value. */
 extern bool kluster_ships(Relids own, Expr *expression, KlusterForm *form);
 
+/* The comparison of two rows by AND and OR, the only form for which MySQL reads a range of an index. */
+extern Expr *kluster_expand_rows(const RowCompareExpr *comparison);
+
 /* Can a shard evaluate the condition? */
 extern bool kluster_ships_condition(Relids own, Expr *condition);
 

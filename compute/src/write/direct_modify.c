@@ -74,6 +74,9 @@ scan_below(ModifyTable *plan, Index table, int subplan)
 	}
 	if (!IsA(below, ForeignScan) || ((ForeignScan *) below)->scan.scanrelid != table || below->qual != NIL)
 		return NULL;
+	/* The statement would lose the search of an index column, and read the table. */
+	if (intVal(list_nth(((ForeignScan *) below)->fdw_private, KLUSTER_SCAN_SEARCHES)) != 0)
+		return NULL;
 	return (ForeignScan *) below;
 }
 

@@ -1,0 +1,27 @@
+/*
+ * index_order.h: how much of the order of a query an index of the shard gives.
+ */
+#ifndef KLUSTER_INDEX_ORDER_H
+#define KLUSTER_INDEX_ORDER_H
+
+#include "postgres.h"
+
+#include "read/indexes/index_use.h"
+
+typedef struct KlusterIndexOrder
+{
+	const KlusterIndex *index;
+	List *pathkeys; /* the first ones of the query */
+	List *members;	/* for each, the EquivalenceMember of this table */
+	int own;		/* how many come from its parts; the others come from the primary key */
+	bool is_backward;
+
+	/* The first pathkey wants its NULLs at the other end than MySQL has them. So they are a range of their own. */
+	bool splits_nulls;
+	bool has_runs; /* of rows that the statement with two ranges does not sort exactly (placement.h) */
+} KlusterIndexOrder;
+
+/* NULL if it gives none. */
+extern KlusterIndexOrder *kluster_index_order(PlannerInfo *root, const KlusterUse *use);
+
+#endif

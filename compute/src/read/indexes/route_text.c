@@ -1,0 +1,277 @@
+/*
+ * route_text.c: what a route adds to the statement of a scan.
+ */
+#include "postgres.h"
+
+#include "access/stratnum.h"
+#include "catalog/pg_am.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/lsyscache.h"
+
+#include "base/compat.h"
+#include "base/quote.h"
+#include "read/indexes/route_text.h"
+#include "read/indexes/search.h"
+#include "read/shippable.h"
+#include "types/stand_in.h"
+
+static void
+deparse_search(KlusterDeparse *deparse, const KlusterUse *use, bool with_missing)
+{
+	List *values;
+	List *search = kluster_plan_search(use, with_missing, &values);
+
+	kluster_text_search(deparse->out, search, values);
+}
+
+static void
+deparse_bound(KlusterDeparse *deparse, const OpExpr *operation, bool is_upper)
+{
+	Node *column = linitial(operation->args);
+
+	kluster_deparse_expression(deparse, (Expr *) column);
+	appendStringInfoString(&deparse->out->sql, is_upper ? " <= " : " >= ");
+	kluster_text_hole(deparse->out, is_upper ? KLUSTER_HOLE_UPPER : KLUSTER_HOLE_LOWER,
+					  copyObject(lsecond(operation->args)), getBaseType(exprType(column)), -1);
+}
+
+static void
+deparse_bounds(KlusterDeparse *deparse, const KlusterIndex *index, const KlusterKey *key)
+{
+	const OpExpr *operation = castNode(OpExpr, key->condition);
+	int strategy =
+		index->info.relam == HASH_AM_OID
+			? BTEqualStrategyNumber
+			: get_op_opfamily_strategy(operation->opno, index->info.opfamily[linitial_int(key->parts)]);
+
+	if (strategy >= BTEqualStrategyNumber)
+		deparse_bound(deparse, operation, false);
+	if (strategy == BTEqualStrategyNumber)
+		appendStringInfoString(&deparse->out->sql, " AND ");
+	if (strategy <= BTEqualStrategyNumber)
+		deparse_bound(deparse, operation, true);
+}
+
+/* Conditions that are joined by AND. */
+typedef struct Conjunction
+{
+	const char *separator; /* before the next one */
+	bool is_side;		   /* of an OR, whose conditions the shard may not get otherwise */
+} Conjunction;
+
+static void
+begin_condition(KlusterDeparse *deparse, Conjunction *conjunction)
+{
+	appendStringInfoString(&deparse->out->sql, conjunction->separator);
+	conjunction->separator = " AND ";
+}
+
+static void
+deparse_keys(KlusterDeparse *deparse, Conjunction *conjunction, const KlusterUse *use)
+{
+	ListCell *cell;
+
+	foreach(cell, use->keys)
+	{
+		const KlusterKey *key = lfirst(cell);
+
+		if (key->form == KLUSTER_KEY_SENT && !conjunction->is_side)
+			continue;
+		begin_condition(deparse, conjunction);
+		if (key->form == KLUSTER_KEY_BOUND)
+			deparse_bounds(deparse, use->index, key);
+		else if (kluster_ships_condition(deparse->own, key->condition))
+			kluster_deparse_expression(deparse, copyObject(key->condition));
+		else
+			appendStringInfoString(&deparse->out->sql, "TRUE");
+	}
+}
+
+static void deparse_uses(KlusterDeparse *deparse, Conjunction *conjunction, List *uses);
+
+static void
+deparse_alternatives(KlusterDeparse *deparse, const KlusterUse *use)
+{
+	ListCell *cell;
+
+	foreach(cell, use->alternatives)
+	{
+		Conjunction side = {foreach_current_index(cell) == 0 ? "((" : ") OR (", true};
+
+		deparse_uses(deparse, &side, lfirst(cell));
+	}
+	appendStringInfoString(&deparse->out->sql, "))");
+}
+
+static void
+deparse_uses(KlusterDeparse *deparse, Conjunction *conjunction, List *uses)
+{
+	ListCell *cell;
+
+	foreach(cell, uses)
+	{
+		const KlusterUse *use = lfirst(cell);
+
+		if (use->is_native && use->index != NULL)
+			deparse_keys(deparse, conjunction, use);
+		else if (!use->is_native || use->filters || conjunction->is_side)
+		{
+			begin_condition(deparse, conjunction);
+			if (use->index == NULL)
+				deparse_alternatives(deparse, use);
+			else
+				deparse_search(deparse, use, true);
+		}
+	}
+}
+
+/* Returns false if a name cannot stand in a comment. */
+static bool
+append_names(StringInfo out, List *uses)
+{
+	ListCell *cell;
+	ListCell *side;
+
+	foreach(cell, uses)
+	{
+		const KlusterUse *use = lfirst(cell);
+
+		foreach(side, use->alternatives)
+			if (!append_names(out, lfirst(side)))
+				return false;
+		if (use->index == NULL)
+			continue;
+		if (use->index->name == NULL || strstr(use->index->name, "*/") != NULL)
+			return false;
+		appendStringInfoString(out, out->len == 0 ? "" : ", ");
+		kluster_append_identifier(out, use->index->name);
+	}
+	return true;
+}
+
+/* Unlike FORCE INDEX, the hint is no error while an index is renamed or dropped on the shard. */
+static char *
+hint_of(const KlusterSelect *select, const KlusterRoute *route)
+{
+	StringInfoData alias;
+	StringInfoData names;
+
+	if (!route->is_forced)
+		return NULL;
+	initStringInfo(&alias);
+	initStringInfo(&names);
+	kluster_append_alias(&alias, select->from->relid);
+	return append_names(&names, route->uses) ? psprintf("INDEX(%s %s)", alias.data, names.data) : NULL;
+}
+
+static void
+add_uses(KlusterDeparse *deparse, const char *prefix, const void *route)
+{
+	Conjunction conjunction = {prefix, false};
+
+	deparse_uses(deparse, &conjunction, ((const KlusterRoute *) route)->uses);
+}
+
+static void
+add_missing(KlusterDeparse *deparse, const char *prefix, const void *use)
+{
+	appendStringInfoString(&deparse->out->sql, prefix);
+	kluster_append_missing(&deparse->out->sql, KLUSTER_SORT_KEY,
+						   kluster_searched_column(((const KlusterUse *) use)->index));
+}
+
+static void
+add_computed(KlusterDeparse *deparse, const char *prefix, const void *use)
+{
+	appendStringInfoString(&deparse->out->sql, prefix);
+	deparse_search(deparse, use, false);
+}
+
+static void
+deparse_ranges(KlusterDeparse *deparse, const KlusterSelect *first, const KlusterSelect *second)
+{
+	appendStringInfoChar(&deparse->out->sql, '(');
+	kluster_deparse_select(deparse, first);
+	appendStringInfoString(&deparse->out->sql, ")" KLUSTER_BETWEEN_RANGES "(");
+	kluster_deparse_select(deparse, second);
+	appendStringInfoChar(&deparse->out->sql, ')');
+}
+
+static void
+deparse_by_sort_key(KlusterDeparse *deparse, KlusterSelect *select, const KlusterRoute *route)
+{
+	const KlusterIndexOrder *order = route->order;
+	const char *column = kluster_searched_column(order->index);
+	KlusterSelect missing;
+
+	select->last_field = psprintf("IF(LENGTH(%s) <= %d, '', LEFT(%s, %d))", column, KLUSTER_ORDERED_BYTES,
+								  column, KLUSTER_ORDERED_BYTES);
+	select->argument = linitial(route->uses);
+	missing = *select;
+	missing.add_conditions = add_missing;
+	missing.pathkeys = NIL;
+	select->add_conditions = add_computed;
+	select->first_order = psprintf("%s%s", column, order->is_backward ? " DESC" : "");
+	select->pathkeys = list_copy_tail(order->pathkeys, order->own);
+	select->where = copyObject(select->where);
+	deparse_ranges(deparse, &missing, select);
+}
+
+static KlusterSelect
+with_null_test(const KlusterSelect *select, Expr *column, bool is_null)
+{
+	KlusterSelect range = *select;
+	NullTest *test = makeNode(NullTest);
+
+	test->arg = (Expr *) strip_implicit_coercions((Node *) column);
+	test->nulltesttype = is_null ? IS_NULL : IS_NOT_NULL;
+	test->location = -1;
+	range.where = lappend(copyObject(select->where), test);
+	return range;
+}
+
+/* The stand-ins of long values are in order only by their beginnings (table/keys/overflow.h). */
+static char *
+place_of_long_value(KlusterDeparse *deparse, Expr *column)
+{
+	int beginning = kluster_longest_of(deparse, column) - KLUSTER_STAND_IN_END;
+	KlusterText text;
+	KlusterDeparse stored = {.root = deparse->root, .own = deparse->own, .out = &text};
+
+	kluster_text_init(&text);
+	kluster_deparse_stored(&stored, column);
+	return psprintf("IF(CHAR_LENGTH(%s) > %d, LEFT(%s, %d), '')", text.sql.data, beginning, text.sql.data,
+					beginning);
+}
+
+static void
+deparse_with_nulls_apart(KlusterDeparse *deparse, KlusterSelect *select, const KlusterIndexOrder *order)
+{
+	Expr *column = linitial_node(EquivalenceMember, order->members)->em_expr;
+	bool nulls_first = linitial_node(PathKey, order->pathkeys)->pk_nulls_first;
+	KlusterSelect first;
+	KlusterSelect second;
+
+	if (order->has_runs)
+		select->last_field = place_of_long_value(deparse, column);
+	first = with_null_test(select, column, nulls_first);
+	second = with_null_test(select, column, !nulls_first);
+	deparse_ranges(deparse, &first, &second);
+}
+
+void
+kluster_deparse_route(KlusterDeparse *deparse, const KlusterSelect *plain, const KlusterRoute *route)
+{
+	KlusterSelect select = *plain;
+
+	select.hint = hint_of(plain, route);
+	select.add_conditions = add_uses;
+	select.argument = route;
+	if (!kluster_has_ranges(route))
+		kluster_deparse_select(deparse, &select);
+	else if (route->order->index->column != NULL)
+		deparse_by_sort_key(deparse, &select, route);
+	else
+		deparse_with_nulls_apart(deparse, &select, route->order);
+}

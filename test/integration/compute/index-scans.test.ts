@@ -1,0 +1,238 @@
+import type { Client } from 'pg';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { shardWork } from '../../support/shard-work.ts';
+import {
+  belowOtherNodes,
+  columns,
+  definition,
+  fill,
+  firstRows,
+  searches,
+  withConstants,
+  withParameters,
+  type Scan,
+} from '../../support/sql/index-scans.ts';
+
+/** Where PostgreSQL reads a few rows through an index, the shards do so too, and the answers are the same. */
+
+let node: ComputeNode;
+let sharded: Client;
+/** Has a temporary table with the same name and rows. */
+let plain: Client;
+
+const zone = "SET TimeZone = 'Europe/Berlin'";
+const all = [...searches, ...firstRows, ...belowOtherNodes];
+
+beforeAll(async () => {
+  node = await startComputeNode(15_931, ['autovacuum=off']);
+  [sharded, plain] = [await node.session(), await node.session()];
+  await sharded.query(`CREATE EXTENSION pg_trgm; CREATE EXTENSION citext; CREATE SCHEMA parted; ${zone}`);
+  await sharded.query(`CREATE TABLE item ${definition} WITH (shard = 1);
+    CREATE TABLE parted.item ${definition} PARTITION BY HASH (id);
+    CREATE TABLE parted.even PARTITION OF parted.item FOR VALUES WITH (MODULUS 2, REMAINDER 0) WITH (shard = 1);
+    CREATE TABLE parted.odd PARTITION OF parted.item FOR VALUES WITH (MODULUS 2, REMAINDER 1) WITH (shard = 2)`);
+  await plain.query(`${zone}; CREATE TEMP TABLE item ${definition}; ${fill('item')}`);
+  for (const table of ['item', 'parted.item']) await sharded.query(fill(table));
+}, 120_000);
+
+const rowsOf = async (session: Client, text: string): Promise<unknown[][]> =>
+  (await session.query<unknown[]>({ text, rowMode: 'array' })).rows;
+
+interface Mode {
+  readonly isGeneric?: boolean;
+  readonly tables?: number;
+  /** Rows and statements beyond those of the scan. */
+  readonly spare?: { readonly rows: number; readonly statements: number };
+}
+
+async function faultOf(
+  { query, index, rows = 60, statements = 1 }: Scan,
+  mode: Mode,
+): Promise<string | undefined> {
+  const { isGeneric = false, tables = 1, spare = { rows: 0, statements: 0 } } = mode;
+  const [prepare, execute] = withParameters(query, 'scan');
+  const text = isGeneric ? execute : withConstants(query);
+  if (isGeneric) await sharded.query(`DEALLOCATE ALL; ${prepare}`);
+  const plan = (await rowsOf(sharded, `EXPLAIN ${text}`)).join('\n');
+  let answer: unknown[][] = [];
+  const work = await shardWork(
+    sharded,
+    async () => (answer = await rowsOf(sharded, text)),
+    tables === 1 ? [1] : [1, 2],
+  );
+  const expected = await rowsOf(plain, withConstants(query));
+  const faults = [
+    expected.length === 0 && 'finds no rows in PostgreSQL',
+    JSON.stringify(answer) !== JSON.stringify(expected) && `gives ${JSON.stringify(answer).slice(0, 200)}`,
+    !new RegExp(`Index: .*_${index}\\b`).test(plan) && `does not name ${index}`,
+    work.rowsRead > tables * (rows + spare.rows) && `reads ${String(work.rowsRead)} rows`,
+    work.statements > tables * (statements + spare.statements) &&
+      `sends ${String(work.statements)} statements`,
+  ].filter((fault) => fault !== false);
+  return faults.length === 0 ? undefined : `${text} ${faults.join(', ')}\n${plan}`;
+}
+
+async function faultsOf(scans: readonly Scan[], mode: Mode = {}): Promise<string> {
+  const faults: (string | undefined)[] = [];
+  for (const scan of scans) faults.push(await faultOf(scan, mode));
+  return faults.filter((fault) => fault !== undefined).join('\n\n');
+}
+
+/** Until the end of the test. */
+async function begin(statement: string, end: string): Promise<void> {
+  onTestFinished(async () => {
+    await sharded.query(end);
+  });
+  await sharded.query(statement);
+}
+
+test('indexes are used before there are statistics', async () => {
+  expect(await faultsOf([...searches, ...firstRows.filter(({ query }) => !query.includes('WHERE'))])).toBe(
+    '',
+  );
+});
+
+describe('with statistics', () => {
+  beforeAll(async () => {
+    await sharded.query('ANALYZE item, parted.item');
+  });
+
+  test('constants', async () => {
+    expect(await faultsOf(all)).toBe('');
+  });
+
+  test('generic plans', async () => {
+    await begin('SET plan_cache_mode = force_generic_plan', 'RESET plan_cache_mode');
+    expect(await faultsOf([...searches, ...firstRows], { isGeneric: true })).toBe('');
+  });
+
+  test('partitions', async () => {
+    await begin('SET search_path = parted, public', 'RESET search_path');
+    expect(await faultsOf(all, { tables: 2, spare: { rows: 0, statements: 7 } })).toBe('');
+  });
+
+  test.for(['REPEATABLE READ', 'SERIALIZABLE'])('%s', async (level) => {
+    await begin(`BEGIN ISOLATION LEVEL ${level}; UPDATE item SET grp = grp WHERE id = 1`, 'ROLLBACK');
+    expect(await faultsOf(all, { spare: { rows: 0, statements: 3 } })).toBe('');
+    await sharded.query('COMMIT');
+  });
+
+  test('a transaction that has written, and so can take no snapshot', async () => {
+    await begin('BEGIN; UPDATE item SET grp = grp WHERE id = 1', 'ROLLBACK');
+    expect(await faultsOf([...firstRows, ...belowOtherNodes.filter(({ index }) => index === 'pkey')])).toBe(
+      '',
+    );
+  });
+
+  test.for([
+    "UPDATE item SET grp = 9 WHERE lower(email) = 'user777@example.org'",
+    "DELETE FROM item WHERE tags @> ARRAY['t77']",
+    "UPDATE item SET grp = 9 WHERE state = 'new'",
+    "SELECT * FROM item WHERE login = 'login777' FOR UPDATE",
+    'SELECT * FROM item ORDER BY name LIMIT 3 FOR UPDATE',
+    `WITH next AS (SELECT id FROM item WHERE state = 'new' ORDER BY id LIMIT 2 FOR UPDATE SKIP LOCKED)
+      UPDATE item SET state = 'active' FROM next WHERE item.id = next.id`,
+  ])('reads and locks few rows: %s', async (statement) => {
+    const other = await node.session();
+    await other.query('BEGIN; SELECT 1 FROM item WHERE id = 1 FOR UPDATE');
+    await begin("BEGIN; SET LOCAL lock_timeout = '3s'", 'ROLLBACK');
+    await plain.query('BEGIN');
+    const { rowCount } = await plain.query(statement);
+    await plain.query('ROLLBACK');
+    const change = async () => {
+      expect((await sharded.query(statement)).rowCount).toBe(rowCount);
+    };
+    expect((await shardWork(sharded, change, [1])).rowsRead).toBeLessThan(150);
+    await other.query('SELECT 1 FROM item WHERE id IN (2, 3999) FOR UPDATE NOWAIT; ROLLBACK');
+  });
+
+  test('a queue goes on behind many locked rows', async () => {
+    const other = await node.session();
+    const take = "SELECT id::int FROM item WHERE state = 'new' ORDER BY id LIMIT $1 FOR UPDATE SKIP LOCKED";
+    await other.query('BEGIN');
+    await other.query(take, [30]);
+    expect((await sharded.query(take, [2])).rows).toEqual([{ id: 3100 }, { id: 3200 }]);
+    await other.query('ROLLBACK');
+  });
+
+  test('a condition that could give hidden rows away uses no index', async () => {
+    await begin('BEGIN', 'ROLLBACK');
+    await sharded.query(
+      `CREATE TEMP VIEW shown WITH (security_barrier) AS SELECT * FROM public.item WHERE email ~ '7@'`,
+    );
+    const plan = async (condition: string) =>
+      (await rowsOf(sharded, `EXPLAIN SELECT id FROM shown WHERE ${condition}`)).join();
+    expect(await plan("lower(email) = 'user7@example.org'")).not.toContain('Index:');
+    expect(await plan("ip = '10.0.0.7'")).toContain('Index: item_ip_idx');
+  });
+
+  test('a join that adds no column and no row is left out', async () => {
+    const plan = await rowsOf(
+      sharded,
+      'EXPLAIN SELECT n FROM generate_series(1, 3) AS n LEFT JOIN item ON id = n',
+    );
+    expect(plan.join()).not.toContain('Foreign Scan');
+  });
+});
+
+describe('a scan in portions', () => {
+  const expected = [100, 200, 300, 400, 500];
+
+  async function createTable(): Promise<void> {
+    await begin(
+      `CREATE TABLE moving (id int PRIMARY KEY, at int) WITH (shard = 1); CREATE INDEX ON moving (at);
+      INSERT INTO moving SELECT g, g FROM generate_series(1, 3000) AS g`,
+      'DROP TABLE moving',
+    );
+    await sharded.query('ANALYZE moving');
+  }
+
+  /** Finds a few rows of many, so that the first portion is not enough. */
+  const limited = (order: string, each: string): string =>
+    `SELECT id, ${each} FROM moving JOIN (VALUES (0), (1000)) AS v (n) ON id % 100 + 0.0 <= n - n ORDER BY ${order} LIMIT 10`;
+
+  test.for(['at', 'id'])('by %s does not see what its own function changes', async (order) => {
+    await createTable();
+    await sharded.query(`CREATE OR REPLACE FUNCTION pg_temp.turn() RETURNS int LANGUAGE sql
+      AS 'DELETE FROM public.moving WHERE id = 300; UPDATE public.moving SET at = -at WHERE at > 0; SELECT 1'`);
+    const text = limited(order, 'pg_temp.turn()');
+    expect((await rowsOf(sharded, `EXPLAIN ${text}`)).join()).toContain('Portions: as needed');
+    expect((await rowsOf(sharded, text)).map(([id]) => id)).toEqual(expected.flatMap((id) => [id, id]));
+  });
+
+  test('does not see what another transaction changes between its statements', async () => {
+    await createTable();
+    const other = await node.session();
+    await other.query('BEGIN; LOCK TABLE pg_catalog.pg_description');
+    await sharded.query(`CREATE OR REPLACE FUNCTION pg_temp.wait() RETURNS int LANGUAGE plpgsql STABLE
+      AS 'BEGIN PERFORM FROM pg_description LIMIT 1; RETURN 1; END'`);
+    const answer = rowsOf(sharded, limited('at', 'pg_temp.wait()'));
+    await expect
+      .poll(() => rowsOf(other, 'SELECT count(*)::int FROM pg_locks WHERE NOT granted'), { timeout: 20_000 })
+      .toEqual([[1]]);
+    await other.query('UPDATE moving SET at = -at; COMMIT');
+    expect((await answer).map(([id]) => id)).toEqual(expected.flatMap((id) => [id, id]));
+  });
+});
+
+test('rows of other programs are found, and come in their places', async () => {
+  const copied = `(id, ${columns}) SELECT id + 10000, ${columns}`;
+  const chosen = 'WHERE id IN (1, 2, 5, 7, 77, 100, 777, 1000, 1001, 1010, 2424, 3999, 4000)';
+  const table = '`postgres_$$_public`.item';
+  await sharded.query('SELECT kluster.execute_on_shard(1, $1)', [
+    `INSERT INTO ${table} ${copied} FROM ${table} ${chosen}`,
+  ]);
+  await plain.query(`INSERT INTO item ${copied} FROM item ${chosen}`);
+  expect(await faultsOf(all, { spare: { rows: 150, statements: 1 } })).toBe('');
+  for (const order of ['essay', 'essay DESC', 'name', 'icu NULLS FIRST']) {
+    const cursor = `BEGIN; DECLARE c CURSOR FOR SELECT ${order.split(' ')[0] ?? ''} FROM item ORDER BY ${order}`;
+    const answers: unknown[] = [];
+    for (const session of [sharded, plain]) {
+      await session.query(cursor);
+      answers.push(await rowsOf(session, 'FETCH ALL FROM c'));
+      await session.query('COMMIT');
+    }
+    expect(answers[0], order).toEqual(answers[1]);
+  }
+});
