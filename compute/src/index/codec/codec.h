@@ -20,6 +20,7 @@ struct KlusterIndexCodec
 	KlusterConnection *estimator;					 /* of kluster_estimate_on(), with the next two */
 	const char *table;
 	const char *column;
+	List *common_terms; /* integers: those that the shard has called common */
 };
 
 /* The byte before each part of a key. */

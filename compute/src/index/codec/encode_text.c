@@ -260,7 +260,7 @@ const KlusterComparison kluster_text_comparisons[] = {
 	{"gin_cmp_tslexeme", encode_text},
 	{"gin_compare_jsonb", encode_text},
 	{"jsonb_cmp", encode_jsonb, .prepare = prepare_jsonb},
-	{"ltree_cmp", encode_ltree, .prepare = find_output},
+	{"ltree_cmp", encode_ltree, KLUSTER_PATHS, find_output},
 	{"tsvector_cmp", encode_output, .prepare = prepare_output},
 	{"hstore_cmp", encode_output, .prepare = prepare_output},
 	{NULL},

@@ -27,7 +27,8 @@ typedef enum KlusterTypeGroup
 	KLUSTER_FLOATS,
 	KLUSTER_STRINGS,
 	KLUSTER_LOCAL_TIMES,
-	KLUSTER_INSTANTS
+	KLUSTER_INSTANTS,
+	KLUSTER_PATHS /* ltree */
 } KlusterTypeGroup;
 
 typedef struct KlusterEncoder KlusterEncoder;

@@ -13,6 +13,10 @@
 #include "base/compat.h"
 #include "index/codec/codec.h"
 
+/* The strategies of gist_ltree_ops for @> and <@. */
+#define IS_ANCESTOR 10
+#define IS_DESCENDANT 11
+
 /* The bytes of a part between which an argument lies. They are the same unless it had to be converted. */
 typedef struct Place
 {
@@ -83,6 +87,13 @@ strategy_of(const KlusterIndexCodec *codec, int position, Oid operator)
 }
 
 static bool
+follows_paths(const KlusterIndexCodec *codec, int position, StrategyNumber strategy)
+{
+	return codec->encoders[position]->group == KLUSTER_PATHS &&
+		   (strategy == IS_ANCESTOR || strategy == IS_DESCENDANT);
+}
+
+static bool
 is_time(const KlusterEncoder *encoder)
 {
 	return encoder->group == KLUSTER_LOCAL_TIMES || encoder->group == KLUSTER_INSTANTS;
@@ -106,15 +117,16 @@ argument_encoder(const KlusterIndexCodec *codec, int position, Oid type)
 bool
 kluster_narrows_key(KlusterIndexCodec *codec, int position, Oid operator)
 {
+	StrategyNumber strategy = get_op_opfamily_strategy(operator, codec->definition->parts[position].family);
 	Oid left;
 	Oid right;
 
 	if (position >= codec->count || codec->encoders[position]->encode == NULL)
 		return false;
 	if (is_span(codec, position))
-		return kluster_narrows_span(codec->encoders[position],
-									get_op_opfamily_strategy(operator,
-															 codec->definition->parts[position].family));
+		return kluster_narrows_span(codec->encoders[position], strategy);
+	if (follows_paths(codec, position, strategy))
+		return true;
 	op_input_types(operator, & left, &right);
 	return strategy_of(codec, position, operator) != InvalidStrategy &&
 		   argument_encoder(codec, position, right) != NULL;
@@ -279,10 +291,35 @@ ranges_of_comparison(const KlusterIndexCodec *codec, const ScanKeyData *key, con
 	return ranges;
 }
 
+/* In the bytes of a path, the last label ends with 0 and the others with 1. The root has no label. */
+static List *
+ranges_of_path(StringInfo path, StrategyNumber strategy)
+{
+	List *ranges = NIL;
+
+	if (strategy == IS_DESCENDANT)
+		return list_make1(
+			path->len == 2
+				? all_values()
+				: kluster_key_range(path,
+									kluster_joined(kluster_joined(NULL, path->data, path->len - 1), "\2", 1),
+									NULL));
+	for (int end = 1; end < path->len; end++)
+		if (end == 1 || (uint8) path->data[end] <= 1)
+		{
+			StringInfo ancestor = kluster_joined(kluster_joined(NULL, path->data, end), "", 1);
+
+			ranges = lappend(ranges, kluster_key_range(ancestor, after(ancestor), ancestor));
+		}
+	return ranges;
+}
+
 static List *
 ranges_of(const KlusterIndexCodec *codec, const ScanKeyData *key)
 {
 	int position = key->sk_attno - 1;
+	const KlusterIndexPart *part = &codec->definition->parts[position];
+	KlusterEncoder *encoder = codec->encoders[position];
 	List *ranges = NIL;
 	Datum *arguments = NULL;
 	int count;
@@ -293,15 +330,18 @@ ranges_of(const KlusterIndexCodec *codec, const ScanKeyData *key)
 		return list_make1(all_values());
 	if (key->sk_flags & SK_SEARCHNULL)
 	{
-		StringInfo null = bytes_of(&codec->definition->parts[position], NULL, 0, true);
+		StringInfo null = bytes_of(part, encoder, 0, true);
 
 		return list_make1(kluster_key_range(null, after(null), null));
 	}
 	count = kluster_arguments_of(key, &arguments);
-	if (!is_span(codec, position))
+	if (!is_span(codec, position) && !follows_paths(codec, position, key->sk_strategy))
 		return ranges_of_comparison(codec, key, arguments, count);
 	for (int i = 0; i < count; i++)
-		ranges = list_concat(ranges, kluster_span_ranges(codec->encoders[position], key, arguments[i]));
+		ranges = list_concat(ranges, is_span(codec, position)
+										 ? kluster_span_ranges(encoder, key, arguments[i])
+										 : ranges_of_path(bytes_of(part, encoder, arguments[i], false),
+														  key->sk_strategy));
 	return ranges;
 }
 

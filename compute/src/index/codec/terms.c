@@ -25,6 +25,10 @@
 /* The needs after the first one only filter the rows that the shard has read. */
 #define MOST_FILTERS 8
 
+/* A search that is repeated for each row of a join remembers some terms with more rows, and then seldom needs to ask. */
+#define COMMON_ROWS 1000
+#define MOST_COMMON_TERMS 100
+
 /* Column `rows` of MySQL's EXPLAIN in its traditional form. */
 #define EXPLAIN_ROWS 9
 
@@ -249,9 +253,19 @@ compare_estimates(const void *one, const void *other)
 	return (difference > 0) - (difference < 0);
 }
 
-/* MySQL reads the rows of the first condition on a multi-valued index, however many they are. EXPLAIN estimates them from the index. */
 static void
-sort_by_rarity(KlusterIndexCodec *codec, List *needs)
+note_common(KlusterIndexCodec *codec, const KlusterNeed *need)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(codec));
+
+	if (list_length(need->terms) == 1 && list_length(codec->common_terms) < MOST_COMMON_TERMS)
+		codec->common_terms = list_append_unique_int(codec->common_terms, linitial_int(need->terms));
+	MemoryContextSwitchTo(caller);
+}
+
+/* MySQL reads the rows of the first condition on a multi-valued index, however many they are. EXPLAIN estimates them from the index. */
+static List *
+sorted_by_rows(KlusterIndexCodec *codec, List *needs)
 {
 	Estimate *estimates = palloc0(sizeof(Estimate) * list_length(needs));
 	StringInfo sql = makeStringInfo();
@@ -259,6 +273,8 @@ sort_by_rarity(KlusterIndexCodec *codec, List *needs)
 	char **values;
 	unsigned long *lengths;
 
+	if (list_length(needs) == 1)
+		return needs;
 	for (int i = 0; i < list_length(needs); i++)
 	{
 		estimates[i].need = list_nth(needs, i);
@@ -275,7 +291,31 @@ sort_by_rarity(KlusterIndexCodec *codec, List *needs)
 	kluster_close(result);
 	qsort(estimates, list_length(needs), sizeof(Estimate), compare_estimates);
 	for (int i = 0; i < list_length(needs); i++)
+	{
 		lfirst(list_nth_cell(needs, i)) = estimates[i].need;
+		if (i > 0 && estimates[i].rows > COMMON_ROWS)
+			note_common(codec, estimates[i].need);
+	}
+	return needs;
+}
+
+static List *
+rarest_first(KlusterIndexCodec *codec, List *needs)
+{
+	List *common = NIL;
+	List *others = NIL;
+	ListCell *cell;
+
+	foreach(cell, needs)
+	{
+		if (list_intersection_int(((KlusterNeed *) lfirst(cell))->terms, codec->common_terms) != NIL)
+			common = lappend(common, lfirst(cell));
+		else
+			others = lappend(others, lfirst(cell));
+	}
+	if (others == NIL)
+		return sorted_by_rows(codec, common);
+	return list_concat(sorted_by_rows(codec, others), common);
 }
 
 void
@@ -302,7 +342,7 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 		return;
 	}
 	if (list_length(needs) > 1 && codec->estimator != NULL)
-		sort_by_rarity(codec, needs);
+		needs = rarest_first(codec, needs);
 	appendStringInfoChar(out, '(');
 	append_overlap(out, column, lappend_int(numbers_of_need(linitial(needs)), NOT_COMPUTED));
 	for (int i = 1; i < Min(list_length(needs), 1 + MOST_FILTERS); i++)

@@ -1,0 +1,132 @@
+import type { Client } from 'pg';
+import { beforeAll, expect, test } from 'vitest';
+import { startComputeNode } from '../../support/compute-node.ts';
+import { faultsOfIndex, prepareIndexComparison, storedContents } from '../../support/index-comparison.ts';
+import { indexCases } from '../../support/index-values.ts';
+import { shardWork } from '../../support/shard-work.ts';
+
+/** What the invisible columns of indexes contain. `long/index-types` tries all types. */
+
+let session: Client;
+
+beforeAll(async () => {
+  session = await (await startComputeNode(15_911, ['autovacuum=off'])).session();
+  await prepareIndexComparison(session);
+});
+
+async function contents(table: string, kind: string): Promise<unknown[]> {
+  const { rows } = await session.query<{ content: unknown }>(
+    `${await storedContents(session, table, kind)} ORDER BY 1`,
+  );
+  return rows.map(({ content }) => content);
+}
+
+async function ids(table: string, condition: string): Promise<number[]> {
+  const { rows } = await session.query<{ id: number }>(
+    `SELECT id FROM ${table} WHERE ${condition} ORDER BY id + 0`,
+  );
+  return rows.map(({ id }) => id);
+}
+
+const usual = new Set(['numeric', 'ICU', 'long text', 'GiST of ranges', 'GIN of jsonb', 'GIN of tsvector']);
+
+test.for(Object.entries(indexCases).filter(([name]) => usual.has(name)))(
+  'an index finds the rows of PostgreSQL: %s',
+  async ([, tried]) => {
+    expect(await faultsOfIndex(session, tried)).toEqual([]);
+  },
+);
+
+// Shards have these bytes, so they must never change.
+const knownParts = [
+  ['int', '256', '820100'],
+  ['bigint', '-2', '7EFE'],
+  ['float8', '-0', '8000000000000000'],
+  ['numeric', '-12.50', '027EFDF2CCFF'],
+  ['text', 'ä', 'C3A400'],
+  ['citext', 'Ab', '616200'],
+  ['bytea', '\\x0002', '01010200'],
+  ['timestamptz', '2000-01-02 00:00:00.000005Z', '81018105'],
+  ['interval', '1 mon -1 day', '811D80'],
+  ['inet', '10.0.0.1/8', '040A000000080A000001'],
+  ['mood', 'sad', 'BFF0000000000000'],
+  ['jsonb', '{"a":[true]}', '07810102610006810305'],
+  ['int[]', '{1,NULL}', '02810103010181028101'],
+  ['pair', '(0,,)', '020304'],
+  ['int4range', '[1,)', '0281010003'],
+] as const;
+
+test('the contents are those that shards have stored, in all settings', async () => {
+  const columns = knownParts.map(([type], place) => `c${String(place)} ${type}`);
+  await session.query(`CREATE TABLE known (id int PRIMARY KEY, ${columns.join()}) WITH (shard = 1);
+    CREATE INDEX ON known (${knownParts.map((_, place) => `c${String(place)}`).join()}, id DESC) WHERE id < 2;
+    CREATE INDEX ON known USING gist (c0, int4range(c0, c0 + 40));
+    CREATE INDEX ON known USING gin (c11, c12)`);
+  await session.query(`CREATE TABLE known_key (id int PRIMARY KEY, n numeric, m mood) WITH (shard = 1);
+    CREATE UNIQUE INDEX ON known_key (same(n) DESC, m)`);
+  await session.query('SET bytea_output = escape; SET IntervalStyle = iso_8601');
+  await session.query(
+    `INSERT INTO known VALUES (1, ${knownParts.map((_, place) => `$${String(place + 1)}`).join()})`,
+    knownParts.map(([, value]) => value),
+  );
+  await session.query(
+    "INSERT INTO known (id) VALUES (2); INSERT INTO known_key VALUES (1, 0.0, 'sad'), (2, 0, NULL)",
+  );
+  expect(await contents('known', 'sort')).toEqual([
+    `${knownParts.map(([, , bytes]) => `02${bytes}`).join('')}027EFE`,
+    '',
+  ]);
+  expect(await contents('known', 'span')).toEqual(['028201000203820120', '030205']);
+  expect(await contents('known', 'terms')).toEqual(['[108305236, 286038492, 294862697, 504156276]', '[1]']);
+  const { rows } = await session.query<{ digest: string }>(
+    "SELECT upper(encode(sha256('\\x02030273616400'), 'hex')) AS digest",
+  );
+  expect(await contents('known_key', 'digest')).toEqual([rows[0]?.digest, null]);
+});
+
+test('several parts serve lists, ranges, comparisons of rows and overlaps', async () => {
+  const source = `SELECT n AS id, nullif(n % 20, 0)::numeric AS a, nullif(n % 47, 0)::numeric AS b, n % 3 AS c,
+    int4range(n, n + 30) AS during FROM generate_series(1, 2000) AS n`;
+  await session.query(`CREATE TEMPORARY TABLE all_parts AS ${source}`);
+  await session.query(`CREATE TABLE parts (id int PRIMARY KEY, a numeric, b numeric, c int, during int4range) WITH (shard = 1);
+    CREATE INDEX ON parts (a, b, c DESC); CREATE INDEX ON parts USING gist (c, during)`);
+  await session.query('INSERT INTO parts TABLE all_parts');
+  await session.query('ANALYZE parts');
+  for (const condition of [
+    'a IN (3, 4) AND b IN (5, 6, 7) AND c > 0',
+    'a IS NULL AND b < 4',
+    'a = 3 AND b IS NULL',
+    '(a, b) > (19, 40)',
+    '(a, b) <= (1, 3)',
+    '(a, b, c) >= (19, 44, 1)',
+    'a = 7 AND (a, b) < (7, 5)',
+    'a = 7 AND (b, c) > (40, 0)',
+    "c = 1 AND during && '[1000,1010)'",
+  ]) {
+    const expected = await ids('all_parts', condition);
+    expect(await ids('parts', condition), condition).toEqual(expected);
+    const { rowsRead } = await shardWork(session, () => ids('parts', condition), [1]);
+    expect(rowsRead, condition).toBeLessThan(150);
+  }
+});
+
+test('rows with many keys in several indexes can be changed, and are found by each key', async () => {
+  await session.query(`CREATE TABLE wide (id int PRIMARY KEY, a int[], b int[], note text) WITH (shard = 1);
+    CREATE INDEX ON wide USING gin (a)`);
+  await session.query('INSERT INTO wide SELECT n, ARRAY[-n], ARRAY[-n] FROM generate_series(2, 500) AS n');
+  await session.query('INSERT INTO wide VALUES (1)');
+  await session.query('ANALYZE wide');
+  const keys = 'ARRAY(SELECT generate_series(1, $1::int)) || $2::int';
+  for (const statement of ['', 'CREATE INDEX ON wide USING gin (b)']) {
+    await session.query(statement);
+    // Equal numbers of keys with one difference are what InnoDB overlooks in long arrays.
+    for (const [round, count] of [150, 150, 237, 237, 237, 300, 300, 300, 300, 5000, 5000, 1].entries()) {
+      const last = 10_000 + round;
+      await session.query(
+        `UPDATE wide SET a = ${keys}, b = ${keys}, note = repeat($2::int::text, 500) WHERE id = 1`,
+        [count, last],
+      );
+      expect(await ids('wide', `a @> '{${String(last)}}' AND b && '{${String(count)}}'`)).toEqual([1]);
+    }
+  }
+});
