@@ -40,8 +40,8 @@ kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced)
 		   compares_bytes(referenced->attcollation);
 }
 
-static bool
-is_compared_by_shard(const KlusterForeignKeyEntry *key)
+bool
+kluster_is_compared_by_shard(const KlusterForeignKeyEntry *key)
 {
 	Relation own = table_open(key->relid, AccessShareLock);
 	Relation referenced = table_open(key->referenced, AccessShareLock);
@@ -63,7 +63,7 @@ kluster_await_referencing(const KlusterReference *reference)
 	List *shards = NIL;
 	ListCell *cell;
 
-	if (is_compared_by_shard(reference->key))
+	if (kluster_is_compared_by_shard(reference->key))
 		return;
 	foreach(cell, find_all_inheritors(reference->key->relid, AccessShareLock, NULL))
 		if (kluster_is_managed(lfirst_oid(cell)))

@@ -56,6 +56,9 @@ extern KlusterReference *kluster_reference(Oid constraint, bool at_referenced);
 /* Can a shard compare the columns at both ends of a key? Then a search for their rows waits for those of other transactions. */
 extern bool kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced);
 
+/* The same for all columns of a key. */
+extern bool kluster_is_compared_by_shard(const KlusterForeignKeyEntry *key);
+
 /*
  * Call it after referenced rows were changed, and before the rows that refer to them are searched. Where that search does not wait,
  * this waits for transactions that have just released their locks on the referenced rows.

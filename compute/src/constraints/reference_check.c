@@ -16,12 +16,15 @@
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
+#include "constraints/reference_batch.h"
 #include "read/row_digest.h"
 #include "constraints/deferred_key.h"
 #include "constraints/reference_check.h"
 
 /* Number of checked values that a statement remembers, so that it need not check them again. */
 #define REMEMBERED_VALUES 100000
+
+#define BATCH_VALUES 500
 
 /* The values of a deferred key that violated it at the end of a statement. */
 typedef struct Later
@@ -38,8 +41,11 @@ struct KlusterReferenceCheck
 	int16 lengths[INDEX_MAX_KEYS];
 	bool by_value[INDEX_MAX_KEYS];
 	uint64 count;
-	HTAB *checked; /* NULL: none */
-	Later *later;  /* NULL: no violation so far */
+	HTAB *checked;				  /* NULL: none */
+	Later *later;				  /* NULL: no violation so far */
+	KlusterReferenceBatch *batch; /* NULL: each value is checked alone */
+	MemoryContext waiting_context;
+	List *waiting; /* KlusterKeyRows for the batch */
 };
 
 static int
@@ -181,16 +187,23 @@ run_later(const KlusterKeyCheck *check)
 	kluster_end_reference_queries();
 }
 
+static KlusterKeyRow *
+copy_row(const KlusterReferenceCheck *check, const KlusterKeyRow *row)
+{
+	KlusterKeyRow *copy = palloc(sizeof(KlusterKeyRow));
+
+	*copy = *row;
+	for (int i = 0; i < check->reference->key->count; i++)
+		if (!row->nulls[i])
+			copy->values[i] = datumCopy(row->values[i], check->by_value[i], check->lengths[i]);
+	return copy;
+}
+
 static void
 put_off(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 {
 	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
-	KlusterKeyRow *kept = palloc(sizeof(KlusterKeyRow));
 
-	*kept = *row;
-	for (int i = 0; i < check->reference->key->count; i++)
-		if (!row->nulls[i])
-			kept->values[i] = datumCopy(row->values[i], check->by_value[i], check->lengths[i]);
 	if (check->later == NULL)
 	{
 		check->later = palloc0(sizeof(Later));
@@ -199,12 +212,12 @@ put_off(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 		check->later->at_referenced = check->reference->at_referenced;
 		kluster_put_off(&check->later->check);
 	}
-	check->later->rows = lappend(check->later->rows, kept);
+	check->later->rows = lappend(check->later->rows, copy_row(check, row));
 	MemoryContextSwitchTo(caller);
 }
 
 KlusterReferenceCheck *
-kluster_begin_reference_check(KlusterReference *reference)
+kluster_begin_reference_check(KlusterReference *reference, uint64 count)
 {
 	KlusterReferenceCheck *check = palloc0(sizeof(KlusterReferenceCheck));
 	const KlusterForeignKeyEntry *key = reference->key;
@@ -213,6 +226,10 @@ kluster_begin_reference_check(KlusterReference *reference)
 	check->is_deferred = key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
 	for (int i = 0; i < key->count; i++)
 		get_typlenbyval(reference->types[i], &check->lengths[i], &check->by_value[i]);
+	check->batch = count > 1 ? kluster_begin_reference_batch(reference) : NULL;
+	if (check->batch != NULL)
+		check->waiting_context =
+			AllocSetContextCreate(CurrentMemoryContext, "kluster references", ALLOCSET_DEFAULT_SIZES);
 	return check;
 }
 
@@ -246,14 +263,52 @@ is_new(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 	return is;
 }
 
-void
-kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row)
+static void
+check_alone(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 {
-	if (!is_new(check, row) || !is_violated(check->reference, row))
+	if (!is_violated(check->reference, row))
 		return;
 	if (!check->is_deferred)
 		raise_violation(check->reference, row, false);
 	put_off(check, row);
+}
+
+void
+kluster_end_reference_check(KlusterReferenceCheck *check)
+{
+	MemoryContext caller;
+	bool has_all;
+	ListCell *cell;
+
+	if (check->waiting == NIL)
+		return;
+	caller = MemoryContextSwitchTo(check->waiting_context);
+	has_all = kluster_lock_all_referenced(check->batch, check->waiting);
+	MemoryContextSwitchTo(caller);
+	foreach(cell, has_all ? NIL : check->waiting)
+		check_alone(check, lfirst(cell));
+	MemoryContextReset(check->waiting_context);
+	check->waiting = NIL;
+}
+
+void
+kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row)
+{
+	MemoryContext caller;
+
+	if (!is_new(check, row))
+		return;
+	if (check->batch == NULL || count_nulls(check->reference, row) > 0)
+	{
+		kluster_end_reference_check(check);
+		check_alone(check, row);
+		return;
+	}
+	caller = MemoryContextSwitchTo(check->waiting_context);
+	check->waiting = lappend(check->waiting, copy_row(check, row));
+	MemoryContextSwitchTo(caller);
+	if (list_length(check->waiting) >= BATCH_VALUES)
+		kluster_end_reference_check(check);
 }
 
 /* Leaves out the rows that have their referenced row. The owner of the referencing table runs the query. */

@@ -21,11 +21,14 @@ typedef struct KlusterReferenceCheck KlusterReferenceCheck;
 /* False for values that need no check because of their NULLs. */
 extern bool kluster_can_violate(const KlusterReference *reference, const KlusterKeyRow *row);
 
-/* For the values of one statement, in the current memory context. */
-extern KlusterReferenceCheck *kluster_begin_reference_check(KlusterReference *reference);
+/* For the values of one statement, in the current memory context. `count`: how many there are at most. */
+extern KlusterReferenceCheck *kluster_begin_reference_check(KlusterReference *reference, uint64 count);
 
 /* Raises PostgreSQL's error for a violation. If the key is deferred, such a value is checked again before the commit. */
 extern void kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row);
+
+/* Values may wait until this call, to be checked together. */
+extern void kluster_end_reference_check(KlusterReferenceCheck *check);
 
 /* Checks each value of the referencing table, which must not be partitioned. */
 extern void kluster_check_all_references(Oid constraint);

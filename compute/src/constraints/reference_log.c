@@ -383,7 +383,7 @@ act(Statement *statement)
 static void
 check(Log *log)
 {
-	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference);
+	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference, log->count);
 
 	tuplestore_rescan(log->changes);
 	for (uint64 done = 0; done < log->count; done++)
@@ -393,6 +393,7 @@ check(Log *log)
 		if (!log->reference->at_referenced || kluster_leaves_rows(log->reference, &change))
 			kluster_check_reference(check, &change.key);
 	}
+	kluster_end_reference_check(check);
 	tuplestore_end(log->changes);
 	log->changes = NULL;
 	log->count = log->acted = log->awaited = 0;

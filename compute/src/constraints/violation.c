@@ -174,30 +174,49 @@ read_part(KlusterCodec *codec, char *text)
 	return kluster_read_value(codec, text, length);
 }
 
+/* The first part of the index with the same column, which MySQL has only once. */
+static int
+first_position(Relation index, int position)
+{
+	const int16 *columns = index->rd_index->indkey.values;
+
+	for (int i = 0; i < position && columns[position] != 0; i++)
+		if (columns[i] == columns[position])
+			return i;
+	return position;
+}
+
 /* Reads the key's values from MySQL's text; false if they are ambiguous. */
 static bool
 values_of_entry(Relation relation, Relation index, const char *text, Datum *values)
 {
-	Entry entry = {.columns = index->rd_index->indnkeyatts};
+	int count = index->rd_index->indnkeyatts;
+	Entry entry = {0};
 	KlusterForm last;
 
-	entry.codecs = palloc(sizeof(KlusterCodec *) * entry.columns);
-	entry.parts = palloc(sizeof(char *) * entry.columns);
-	entry.found = palloc(sizeof(char *) * entry.columns);
-	for (int i = 0; i < entry.columns; i++)
+	entry.codecs = palloc(sizeof(KlusterCodec *) * count);
+	entry.parts = palloc(sizeof(char *) * count);
+	entry.found = palloc(sizeof(char *) * count);
+	for (int i = 0; i < count; i++)
 	{
 		Oid type;
 		int32 modifier;
 
 		kluster_index_value_type(relation, index, i, &type, &modifier);
-		entry.codecs[i] = kluster_comparand_codec(type, modifier);
+		if (first_position(index, i) == i)
+			entry.codecs[entry.columns++] = kluster_comparand_codec(type, modifier);
 	}
 	last = entry.codecs[entry.columns - 1]->mapped.form;
 	if (strlen(text) + 3 >= SHOWN_BYTES && last != KLUSTER_UUID)
 		return false;
 	take_apart(&entry, 0, text);
-	for (int i = 0; i < entry.columns && entry.ways == 1; i++)
-		values[i] = read_part(entry.codecs[i], entry.found[i]);
+	for (int i = 0, part = 0; i < count && entry.ways == 1; i++)
+	{
+		int first = first_position(index, i);
+
+		values[i] = first < i ? values[first] : read_part(entry.codecs[part], entry.found[part]);
+		part += first == i ? 1 : 0;
+	}
 	return entry.ways == 1;
 }
 

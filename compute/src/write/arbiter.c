@@ -178,8 +178,9 @@ make_from_search(KlusterModify *modify, KlusterArbiter *arbiter, TupleTableSlot 
 
 	kluster_before_change(modify);
 	found = kluster_find_conflict(arbiter->check, row, " FOR UPDATE");
+	/* The brackets keep it apart from the keys of stored rows, which are in the same set (changed_rows.h). */
 	if (found != NULL)
-		appendStringInfo(&arbiter->key, " WHERE %s", found);
+		appendStringInfo(&arbiter->key, " WHERE (%s)", found);
 	return found != NULL;
 }
 

@@ -14,6 +14,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "read/row_digest.h"
 #include "table/keys/key_form.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
@@ -303,15 +304,16 @@ append_column(KlusterModify *modify, const KlusterWrittenColumn *column, TupleTa
 		modify->spans[column->attribute - 1] = (KlusterSpan){start, out->len};
 }
 
-/* A row can conflict in several arbiters, and each of them is enough. */
-static void
-add_search(KlusterModify *modify, TupleTableSlot *slot)
+/*
+ * A row can conflict in several arbiters, and each of them is enough. Empty if no row can conflict in them, for example because
+ * of a NULL.
+ */
+static char *
+search_text(KlusterModify *modify, TupleTableSlot *slot)
 {
 	StringInfoData sql;
 	ListCell *cell;
 
-	if (modify->searched == NIL)
-		return;
 	initStringInfo(&sql);
 	foreach(cell, modify->searched)
 	{
@@ -321,9 +323,19 @@ add_search(KlusterModify *modify, TupleTableSlot *slot)
 			appendStringInfo(&sql, "%s(SELECT 1 FROM %s%s FOR SHARE)", sql.len == 0 ? "" : " UNION ALL ",
 							 arbiter->table, arbiter->key.data);
 	}
+	return sql.data;
+}
+
+static void
+add_search(KlusterModify *modify, TupleTableSlot *slot)
+{
+	char *sql;
+
+	if (modify->searched == NIL)
+		return;
+	sql = search_text(modify, slot);
 	MemoryContextSwitchTo(GetMemoryChunkContext(modify->conflicts));
-	/* Empty if no row can conflict in these arbiters, for example because of a NULL. */
-	modify->conflicts->searches = lappend(modify->conflicts->searches, pstrdup(sql.data));
+	modify->conflicts->searches = lappend(modify->conflicts->searches, pstrdup(sql));
 	MemoryContextSwitchTo(modify->scratch);
 }
 
@@ -590,22 +602,44 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	return returned;
 }
 
+/*
+ * Can the searches still tell what has become of each row, if this one is sent with those that wait? They must be different, or all
+ * empty. `seen`: has the earlier ones.
+ */
+static bool
+stays_traceable(KlusterModify *modify, HTAB *seen, TupleTableSlot *slot)
+{
+	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
+	const List *waiting = modify->conflicts->searches;
+	const char *search = search_text(modify, slot);
+	bool is_empty = *search == '\0';
+	bool is_new = is_empty || kluster_note(seen, search, (int) strlen(search));
+
+	MemoryContextSwitchTo(caller);
+	MemoryContextReset(modify->scratch);
+	return waiting == NIL || (is_new && is_empty == (*(const char *) linitial(waiting) == '\0'));
+}
+
 TupleTableSlot **
 kluster_insert_batch(EState *estate, ResultRelInfo *target, TupleTableSlot **slots,
 					 TupleTableSlot **plan_slots, int *count)
 {
 	KlusterModify *modify = target->ri_FdwState;
+	HTAB *seen = modify->searched == NIL ? NULL : kluster_make_digests();
 	uint64 stored = 0;
 
 	for (int i = 0; i < *count; i++)
 	{
 		kluster_check_row(modify, target, slots[i], estate);
+		if (seen != NULL && !stays_traceable(modify, seen, slots[i]))
+			stored += kluster_send_rows(modify);
 		append_row(modify, &modify->insert, slots[i]);
 		kluster_capture_insert(modify, target, slots[i]);
 		if (is_full(modify))
 			stored += kluster_send_rows(modify);
 	}
 	stored += kluster_send_rows(modify);
+	hash_destroy(seen);
 	*count = (int) stored;
 	return stored > 0 ? slots : NULL;
 }

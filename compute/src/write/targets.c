@@ -52,25 +52,14 @@ is_expected(const char *message, const KlusterConflicts *conflicts)
 	return conflicts->keys == NIL;
 }
 
-/* Does the search find only rows that were there before? Another new row with the same values could be found instead. */
-static bool
-is_unique_search(const List *searches, int number)
-{
-	const char *search = list_nth(searches, number);
-
-	for (int i = 0; i < list_length(searches); i++)
-		if (i != number && strcmp(list_nth(searches, i), search) == 0)
-			return false;
-	return search[0] != '\0';
-}
-
 /* Is each new row stored now, or has it a duplicate in one of the keys? */
 static bool
 has_all_rows(KlusterConnection *connection, const KlusterConflicts *conflicts)
 {
-	for (int i = 0; i < list_length(conflicts->searches); i++)
-		if (!is_unique_search(conflicts->searches, i) ||
-			!kluster_has_row(connection, list_nth(conflicts->searches, i)))
+	ListCell *cell;
+
+	foreach(cell, conflicts->searches)
+		if (*(const char *) lfirst(cell) == '\0' || !kluster_has_row(connection, lfirst(cell)))
 			return false;
 	return conflicts->searches != NIL;
 }
@@ -80,6 +69,7 @@ static void
 check_warnings(KlusterConnection *connection, const KlusterChange *change)
 {
 	KlusterResult *warnings;
+	bool has_all = false;
 	char **values;
 	unsigned long *lengths;
 
@@ -91,8 +81,9 @@ check_warnings(KlusterConnection *connection, const KlusterChange *change)
 		unsigned int code = (unsigned int) atoi(values[1]);
 		char *message = pstrdup(values[2]);
 
-		if (code == ER_DUP_ENTRY &&
-			(is_expected(message, change->conflicts) || has_all_rows(connection, change->conflicts)))
+		if (code == ER_DUP_ENTRY && !has_all && !is_expected(message, change->conflicts))
+			has_all = has_all_rows(connection, change->conflicts);
+		if (code == ER_DUP_ENTRY && (has_all || is_expected(message, change->conflicts)))
 			continue;
 		kluster_raise_violation(change->relation, change->row,
 								code == WARN_DATA_TRUNCATED ? ER_DATA_TOO_LONG : code, message);

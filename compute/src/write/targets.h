@@ -19,8 +19,8 @@ typedef struct KlusterConflicts
 
 	/*
 	 * A row can also have a duplicate in another key, and MySQL only tells about one of them. So these queries find the
-	 * row that each new row has become or with which it conflicts; NULL: there is no query for a new row. NIL: no other
-	 * key exists, or it was not asked for.
+	 * row that each new row has become or with which it conflicts; they differ from each other, or are all empty
+	 * because no row can conflict. NIL: no other key exists, or it was not asked for.
 	 */
 	List *searches;
 

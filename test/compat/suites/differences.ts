@@ -18,20 +18,8 @@ const differences: readonly Difference[] = [
     sign: /shards cannot store|DBCacheTests\.test_(?:forever_timeout|has_key)$/u,
   },
   {
-    text: 'Ranges of `numeric` and of `timestamp with time zone` cannot be in a key.',
-    sign: /of type (?:tstz|num)(?:multi)?range cannot be part of an index/u,
-  },
-  {
-    text: 'Unique indexes cannot have `upper()`, a collation that is not deterministic, or an expression together with `NULLS NOT DISTINCT`.',
-    sign: /"func_upper\w*" is not supported|a unique index with a collation that is not|NULLS NOT DISTINCT together with/u,
-  },
-  {
     text: 'An index of the method `hash` becomes a `btree`.',
     sign: /SchemaTests\.test_hash_(?:index|parameters)$/u,
-  },
-  {
-    text: 'Foreign keys cannot have columns of floating point types.',
-    sign: /foreign key .* is of type double precision/u,
   },
   { text: 'The `CACHE` of a sequence is always 1.', sign: /IdentityReflectionTest::test_reflect_identity$/u },
 ];

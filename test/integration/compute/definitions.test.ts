@@ -180,9 +180,9 @@ test('ALTER TABLE changes the table on the shard as PostgreSQL would', async () 
 });
 
 test('unsupported objects are refused with their name, before anything is changed', async () => {
-  await sql.query(`CREATE TABLE target (id int PRIMARY KEY, t text, d float8, ns numeric[], i inet);
-    CREATE TABLE split (id int, t text) PARTITION BY LIST (id);
-    CREATE TYPE pair AS (a text, b text); ALTER TABLE target ADD p pair UNIQUE`);
+  await sql.query(
+    `CREATE TABLE target (id int PRIMARY KEY); CREATE TABLE split (id int, t text) PARTITION BY LIST (id)`,
+  );
   const logged = await loggedSources(node);
   const refused = [
     ['CREATE TABLE bad (id int) WITH (shard = 99)', 'shard'],
@@ -191,11 +191,8 @@ test('unsupported objects are refused with their name, before anything is change
     ['CREATE TABLE "bad🎉" (id int)', 'U+FFFF', 'detail'],
     ['CREATE TABLE bad ("bad " int)', 'white space', 'detail'],
     ['CREATE TABLE bad (a int, "A" int)', 'upper and lower case', 'detail'],
-    ['CREATE UNIQUE INDEX ON target (md5(t))', 'cannot compute its expression'],
-    ['CREATE UNIQUE INDEX ON target (id) WHERE lower(t) > t', 'cannot compute its condition'],
     ['ALTER DATABASE postgres RENAME TO other', 'renamed'],
     ['ALTER TABLE split ALTER COLUMN t TYPE json USING t::json', 'needs no USING'],
-    ['ALTER TYPE pair DROP ATTRIBUTE b', 'a unique key on column "target.p" uses it'],
   ] as const;
   for (const [statement, reason, detail] of refused) {
     const answer = detail === undefined ? failure(statement) : detailOf(statement);
@@ -203,7 +200,7 @@ test('unsupported objects are refused with their name, before anything is change
   }
   expect(await loggedSources(node)).toEqual(logged);
   expect(await tablesAtShards(node)).toEqual(['1:postgres_$$_public.target']);
-  await sql.query('DROP TABLE target, split; DROP TYPE pair');
+  await sql.query('DROP TABLE target, split');
 });
 
 test('unsupported foreign keys are refused with their name, before anything is changed', async () => {
@@ -261,7 +258,11 @@ test('partitions are placed on shards, and carry the keys of their parent', asyn
   await sql.query('ALTER TABLE parted DETACH PARTITION parted_2');
   await sql.query('ALTER TABLE parted ATTACH PARTITION parted_2 FOR VALUES FROM (100) TO (200)');
   const keys = await rowsAt(node, 2, 'SHOW KEYS FROM `postgres_$$_public`.parted_2');
-  expect(keys.map((key) => key['Column_name'])).toEqual(['id', 'v']);
+  expect(keys.map((key) => key['Column_name'])).toEqual([
+    'id',
+    'v',
+    expect.stringContaining('kluster$sort_'),
+  ]);
   await sql.query('DROP TABLE parted');
   expect(await tablesAtShards(node)).toEqual([]);
 });

@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { rowSecurityOf } from '../../../src/backups/agent/table-rows/row-security.ts';
 import { withTextSession } from '../../../src/engines/postgres/text-session.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
+import { besideEarlierNode } from '../../support/earlier-node.ts';
 import { Pgbench } from '../../support/pgbench.ts';
 import { cascadeTriggerAreas } from '../../support/sql/cascade-trigger-areas.ts';
 import { conflictAreas } from '../../support/sql/conflict-areas.ts';
@@ -190,12 +191,14 @@ test('deferrable keys hold between sessions, also when both are deferred', async
   await first.query('DROP TABLE seat');
 });
 
-test('a shard converts capital letters like the compute node, or refuses them in a unique index', async () => {
+test('a shard converts capital letters like the compute node, or refuses them in an earlier index', async () => {
   const sql = await pair.node.session();
   const letters = Array.from({ length: 0x1_ffff }, (_, code) => String.fromCodePoint(code + 1));
   const capitals = letters.filter((letter) => letter.toLowerCase() !== letter);
-  await sql.query(`CREATE TABLE capital (c text) WITH (shard = 1); CREATE TABLE once (c text);
-    CREATE UNIQUE INDEX ON once (lower(c))`);
+  await besideEarlierNode(pair.node, () =>
+    sql.query(`CREATE TABLE capital (c text) WITH (shard = 1); CREATE TABLE once (c text);
+    CREATE UNIQUE INDEX ON once (lower(c))`),
+  );
   await sql.query('INSERT INTO capital SELECT unnest($1::text[])', [capitals]);
   const { rows } = await sql.query<{ c: string }>({
     text: `SELECT answer[1] AS c FROM kluster.query_on_shard(1, $1) AS answer WHERE lower(answer[1]) <> answer[2]`,
@@ -308,8 +311,9 @@ test('columns of any length can have a unique index, also a partial one', async 
   await sql.query(String.raw`INSERT INTO mail VALUES ('a', false, '\x00'), ('a', true, '\x01')`);
   const used = { code: '23505', constraint: 'in_use' };
   await expect(sql.query("INSERT INTO mail VALUES ('a', false)")).rejects.toMatchObject(used);
-  const long = `INSERT INTO mail VALUES (repeat('x', 513), false)`;
-  await expect(sql.query(long)).rejects.toMatchObject({ code: '54000', column: 'address' });
+  const long = `INSERT INTO mail VALUES (repeat('x', 5000), false)`;
+  await sql.query(long);
+  await expect(sql.query(long)).rejects.toMatchObject(used);
   await sql.query('DROP TABLE mail');
 });
 

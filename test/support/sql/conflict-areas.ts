@@ -15,6 +15,8 @@ export const conflictAreas: Readonly<Record<string, readonly string[]>> = {
     `INSERT INTO oc VALUES (1, 'new', 'p@x'), (10, 'new', 'q@x') ON CONFLICT (slug) DO NOTHING`,
     `INSERT INTO oc VALUES (1, 'x', 'a@x') ON CONFLICT (mail) WHERE NOT deleted DO NOTHING`,
     `INSERT INTO oc VALUES (4, 'f', 'b@x') ON CONFLICT (mail) WHERE NOT deleted DO UPDATE SET slug = excluded.slug RETURNING *`,
+    // The searches for these rows are equal, or impossible.
+    `INSERT INTO oc VALUES (20, 'r', 'r@x'), (20, 'r', 'r@x'), (21, NULL, 's@x'), (1, 'a', 't@x') ON CONFLICT (slug) DO NOTHING`,
     `UPDATE oc SET deleted = true WHERE id = 2`,
     `INSERT INTO oc VALUES (5, 'g', 'b@x') ON CONFLICT (mail) WHERE NOT deleted DO UPDATE SET slug = excluded.slug RETURNING *`,
     `INSERT INTO oc VALUES (6, 'h', 'b@x', true) ON CONFLICT (mail) WHERE NOT deleted DO UPDATE SET slug = excluded.slug RETURNING *`,

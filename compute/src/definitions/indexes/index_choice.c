@@ -19,6 +19,7 @@
 #include "base/compat.h"
 #include "base/relation_facts.h"
 #include "definitions/indexes/index_choice.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_retype.h"
@@ -142,6 +143,7 @@ take_option(Oid index, const char *option)
 	ListCell *cell;
 
 	kluster_set_index_option(index, option);
+	kluster_note_unique_index(index);
 	foreach(cell, *option == '\0' ? NIL : kluster_acting_on(kluster_table_of_index(index)))
 	{
 		LockRelationOid(lfirst_oid(cell), ShareLock);

@@ -6,19 +6,21 @@
 #include "access/genam.h"
 #include "access/stratnum.h"
 #include "access/table.h"
-#include "catalog/pg_inherits.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "constraints/conflict_check.h"
 #include "constraints/violation.h"
 #include "definitions/keys/ddl_exclusion.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_unique.h"
-#include "definitions/log/ddl_applied.h"
+#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_rows.h"
-#include "definitions/tables/ddl_shards.h"
+#include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
 #include "table/keys/key_form.h"
+
+static List *noted = NIL;
 
 /* MySQL checks a complete key, also a deferrable one (shape_change.c). */
 static bool
@@ -75,17 +77,50 @@ check_rows(Relation index)
 }
 
 void
-kluster_check_unique_rows(Oid oid)
+kluster_note_unique_index(Oid oid)
 {
+	Relation index = index_open(oid, AccessShareLock);
+	Oid relid = index->rd_index->indrelid;
+	bool is_noted = is_unchecked(index);
+	MemoryContext caller;
+
+	index_close(index, AccessShareLock);
+	if (!is_noted)
+		return;
+	/* The actions of a shard could make duplicates. */
+	kluster_review_keys(relid);
+	/* Entries of the log were checked when they were defined, and a new table is empty. */
+	if (kluster_shape_at_shards(relid) == NULL)
+		return;
+	caller = MemoryContextSwitchTo(kluster_track_context());
+	noted = list_append_unique_oid(noted, oid);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_check_unique_rows(void)
+{
+	List *indexes = noted;
 	ListCell *cell;
 
-	/* Entries of the log were checked when they were defined. */
-	foreach(cell, kluster_replaying() ? NIL : find_all_inheritors(oid, NoLock, NULL))
+	noted = NIL;
+	foreach(cell, indexes)
 	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		Relation index;
 
-		if (is_unchecked(index))
-			check_rows(index);
+		/* An online rewrite takes its rehearsal back. */
+		if (get_rel_name(lfirst_oid(cell)) == NULL)
+			continue;
+		/* Also for CONCURRENTLY, because writers who do not know the index would not check it. */
+		kluster_lock_without_queue(kluster_table_of_index(lfirst_oid(cell)), ShareLock);
+		index = index_open(lfirst_oid(cell), AccessShareLock);
+		check_rows(index);
 		index_close(index, AccessShareLock);
 	}
+}
+
+void
+kluster_forget_unique_indexes(void)
+{
+	noted = NIL;
 }

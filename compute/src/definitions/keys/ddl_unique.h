@@ -6,7 +6,12 @@
 
 #include "postgres.h"
 
-/* Does nothing for other indexes. Includes those of the partitions. The shards must have the columns. */
-extern void kluster_check_unique_rows(Oid index);
+/* Call it for each index that has got its index columns. */
+extern void kluster_note_unique_index(Oid index);
+
+/* Checks the rows for the noted ones. Call it when the shards have all changes of the statement. */
+extern void kluster_check_unique_rows(void);
+
+extern void kluster_forget_unique_indexes(void);
 
 #endif

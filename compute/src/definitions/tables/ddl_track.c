@@ -20,6 +20,7 @@
 #include "utils/syscache.h"
 
 #include "definitions/indexes/index_change.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/atomic/branch_locks.h"
@@ -52,6 +53,7 @@ kluster_track_forget(void)
 	tracked = NIL;
 	kluster_forget_creations();
 	kluster_forget_retypings();
+	kluster_forget_unique_indexes();
 }
 
 void
@@ -245,6 +247,7 @@ kluster_track_end(bool failed)
 	if (!failed)
 	{
 		kluster_track_settle();
+		kluster_check_unique_rows();
 		kluster_progress_end_statement();
 	}
 	tracked = NIL;
