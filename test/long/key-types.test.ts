@@ -1,5 +1,5 @@
 import { DatabaseError, type Client } from 'pg';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { JsonObject } from '../../src/core/json.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../support/installation.ts';
@@ -16,6 +16,7 @@ const tables = columnTypes
 let installation: TestInstallation;
 let probe: CatalogProbe;
 let session: Client;
+let address: Omit<Parameters<typeof connect>[0], 'database'>;
 let cluster = 0;
 let [first, second] = [0, 0];
 
@@ -27,12 +28,8 @@ beforeAll(async () => {
   const { shards, comps } = await probe.cluster(cluster);
   [first = 0, second = 0] = shards.map(({ id }) => id);
   const { hostaddr: host, port } = comps[0] ?? expect.fail('there is no compute node');
-  session = await connect({
-    host,
-    port,
-    ...(await probe.account(cluster, 'compute_superuser')),
-    database: 'postgres',
-  });
+  address = { host, port, ...(await probe.account(cluster, 'compute_superuser')) };
+  session = await connect({ ...address, database: 'postgres' });
   for (const statement of commonObjects) await session.query(statement);
   for (const { type, name } of tables) {
     for (const table of [name, `new_${name}`])
@@ -50,12 +47,16 @@ afterAll(async () => {
 });
 
 /** Changes all rows again and again while the job runs. Returns how often this was committed. */
-async function underWrites(jobType: string, paras: JsonObject): Promise<number> {
+async function underWrites(
+  jobType: string,
+  paras: JsonObject,
+  changes = tables.map(({ name }) => `UPDATE ${name} SET n = n + 1`).join(';'),
+): Promise<number> {
   const job = await installation.submit(jobType, paras);
   let rounds = 0;
   while ((await installation.client.job(job)).phase !== 'ended') {
     try {
-      await session.query(tables.map(({ name }) => `UPDATE ${name} SET n = n + 1`).join(';'));
+      await session.query(changes);
       rounds += 1;
     } catch (error) {
       // The tables are closed at the end of a repartitioning.
@@ -96,4 +97,51 @@ test('tables with every type of key are repartitioned while their rows change', 
       .join(),
   });
   expect(await rowsOf('new_', -rounds)).toEqual(before);
+});
+
+test('long values in keys are rewritten, moved and repartitioned while rows get other keys', async () => {
+  const columns = 'n int, word text, seal bytea, code text, PRIMARY KEY (word, seal)';
+  await session.query(`CREATE TABLE long_keys (${columns}, UNIQUE (code)) WITH (shard = ${String(first)});
+    CREATE TABLE new_long_keys (${columns}) PARTITION BY HASH (word);
+    CREATE TABLE new_long_keys_0 PARTITION OF new_long_keys FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+    CREATE TABLE new_long_keys_1 PARTITION OF new_long_keys FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+    CREATE TEMP TABLE twin AS SELECT n, repeat('%€', n * 10) || n AS word, decode(repeat('ff00ff', n * 17 % 900), 'hex') AS seal,
+      repeat('c', n * 20) AS code FROM generate_series(1, 60) AS n;
+    INSERT INTO long_keys SELECT * FROM twin`);
+  const changes = ['long_keys', 'twin']
+    .map(
+      (table) =>
+        `UPDATE ${table} SET word = left(word, -2) || left(md5(word), 2), code = code || 'd' WHERE n % 2 = 0`,
+    )
+    .join(';');
+  const digest = async (table: string): Promise<unknown> =>
+    (await session.query(`SELECT n, md5(entry::text) FROM ${table} AS entry ORDER BY n`)).rows;
+
+  const migration = await connect({ ...address, database: 'postgres' });
+  onTestFinished(() => migration.end());
+  const notices: unknown[] = [];
+  migration.on('notice', ({ message }) => notices.push(message));
+  await migration.query('SET kluster.small_table_rows = 0');
+  const rewrite = migration.query('ALTER TABLE long_keys ALTER n TYPE bigint').then(() => true);
+  while (!(await Promise.race([rewrite, session.query(changes).then(() => false)])));
+  expect(notices).toEqual([]);
+
+  const move = {
+    cluster_id: cluster,
+    src_shard_id: first,
+    dst_shard_id: second,
+    drop_old_table: '1',
+    reverse_window: '0',
+  };
+  await underWrites('expand_cluster', { ...move, table_list: ['postgres.public.long_keys'] }, changes);
+  expect(await digest('long_keys')).toEqual(await digest('twin'));
+
+  await session.query('ALTER TABLE new_long_keys ALTER n TYPE bigint');
+  const repartition_tables = 'postgres.public.long_keys=>postgres.public.new_long_keys';
+  await underWrites(
+    'repartition_tables',
+    { src_cluster_id: cluster, dst_cluster_id: cluster, repartition_tables },
+    changes,
+  );
+  expect(await digest('new_long_keys')).toEqual(await digest('twin'));
 });

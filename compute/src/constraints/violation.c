@@ -371,7 +371,7 @@ raise_about_column(Relation relation, AttrNumber attribute, unsigned int code)
 		 errmsg("value too long for column \"%s\" of relation \"%s\"", NameStr(column->attname),
 				RelationGetRelationName(relation)),
 		 errhint(
-			 "A text column of a primary key or index can hold 768 characters at most, 512 if a unique index has a condition, and fewer when there are several."),
+			 "A key of an earlier version limits the length of its columns. REINDEX TABLE removes the limit."),
 		 errtablecol(relation, attribute)));
 }
 

@@ -432,10 +432,16 @@ bool
 kluster_fetch_in_order(KlusterLongOrder *order, KlusterResult *result, char ***values,
 					   unsigned long **lengths)
 {
+	MemoryContext caller;
+	bool has_row;
+
 	if (order->now.page == NULL)
 		return fetch_sorted(order, result, values, lengths);
-	if (!tuplestore_gettupleslot(order->now.page, true, false, order->kept))
-		return false;
-	unpack(order, order->kept, values, lengths);
-	return true;
+	/* The slot frees a row from the disk only when it gets the next one. */
+	caller = MemoryContextSwitchTo(order->context);
+	has_row = tuplestore_gettupleslot(order->now.page, true, false, order->kept);
+	MemoryContextSwitchTo(caller);
+	if (has_row)
+		unpack(order, order->kept, values, lengths);
+	return has_row;
 }

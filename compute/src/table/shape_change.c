@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/quote.h"
 #include "table/keys/key_size.h"
+#include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
 #include "table/shape_change.h"
@@ -302,6 +303,43 @@ compare_columns(Change *change)
 	for (int i = 0; i < after->column_count; i++)
 		if (kluster_shape_column(before, after->columns[i].number) == NULL)
 			add_column(change, &after->columns[i]);
+}
+
+static bool
+has_same_overflow(const KlusterColumnShape *column, const KlusterTableShape *other)
+{
+	const KlusterColumnShape *same = kluster_shape_column(other, column->number);
+
+	return same != NULL && same->longest > 0 &&
+		   (same->form == KLUSTER_BYTES) == (column->form == KLUSTER_BYTES);
+}
+
+/* A former overflow is removed at the commit, like a dropped column. */
+static void
+compare_overflows(Change *change)
+{
+	for (int i = 0; i < change->before->column_count; i++)
+	{
+		const KlusterColumnShape *column = &change->before->columns[i];
+		char *retired;
+
+		if (column->longest == 0 || has_same_overflow(column, change->after))
+			continue;
+		retired = psprintf("%s_long", kluster_retired_name(change->after, column));
+		rename_both_ways(clauses_of(change, RENAME_COLUMNS), "RENAME COLUMN ",
+						 kluster_overflow_part(column->number), retired);
+		named_clause(&change->at_commit, "DROP COLUMN ", retired);
+	}
+	for (int i = 0; i < change->after->column_count; i++)
+	{
+		const KlusterColumnShape *column = &change->after->columns[i];
+		Clauses *clauses = clauses_of(change, ADD_COLUMNS);
+
+		if (column->longest == 0 || has_same_overflow(column, change->before))
+			continue;
+		appendStringInfoString(clause(&clauses->now, "ADD COLUMN "), kluster_overflow_definition(column));
+		named_clause(&clauses->back, "DROP COLUMN ", kluster_overflow_part(column->number));
+	}
 }
 
 /* Adds or drops the column of a table without columns. */
@@ -616,6 +654,7 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 	compare_keys(&change);
 	compare_hidden_key(&change);
 	compare_columns(&change);
+	compare_overflows(&change);
 	compare_emptiness(&change);
 	for (int i = 0; i < STAGES; i++)
 	{

@@ -10,6 +10,7 @@
 
 #include "base/quote.h"
 #include "table/keys/key_size.h"
+#include "table/keys/overflow.h"
 #include "table/layer.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -43,6 +44,13 @@ kluster_append_column_definition(StringInfo out, const KlusterColumnShape *colum
 {
 	kluster_append_identifier(out, column->name);
 	appendStringInfo(out, " %s %s", column->type, not_null ? "NOT NULL" : "NULL");
+}
+
+char *
+kluster_overflow_definition(const KlusterColumnShape *column)
+{
+	return psprintf("`%s` %s NULL INVISIBLE", kluster_overflow_part(column->number),
+					column->form == KLUSTER_BYTES ? "longblob" : "longtext");
 }
 
 const char *
@@ -192,6 +200,9 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 			kluster_append_column_definition(&out, &shape->columns[i], shape->columns[i].not_null);
 		separator = ", ";
 	}
+	for (int i = 0; i < shape->column_count; i++)
+		if (shape->columns[i].longest > 0)
+			appendStringInfo(&out, ", %s", kluster_overflow_definition(&shape->columns[i]));
 	if (shape->column_count == 0)
 		appendStringInfoString(&out, ", " KLUSTER_NO_COLUMN_TEXT);
 	append_for_index_columns(&out, shape, kluster_append_index_column);

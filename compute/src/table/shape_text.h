@@ -28,6 +28,9 @@ kluster_append_key_definition(StringInfo out, const KlusterTableShape *shape, co
 extern void
 kluster_append_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterForeignKeyShape *key);
 
+/* The invisible column of an overflow (keys/overflow.h). */
+extern char *kluster_overflow_definition(const KlusterColumnShape *column);
+
 /* The type that the column has on the shard. */
 extern const char *kluster_stored_type(const KlusterColumnShape *column);
 

@@ -22,6 +22,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
 #include "table/mirrors.h"
@@ -187,6 +188,8 @@ read_column(KlusterTableShape *shape, Form_pg_attribute attribute)
 	(void) getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
 	column->not_null = attribute->attnotnull;
 	column->has_layer = kluster_has_layer(shape->relid, attribute->attnum);
+	if (kluster_is_string(column->form))
+		column->longest = kluster_longest_value(shape->relid, attribute->attnum);
 	if (pg_strcasecmp(column->name, KLUSTER_ROW_ID) == 0 ||
 		pg_strcasecmp(column->name, KLUSTER_NO_COLUMN) == 0 ||
 		pg_strncasecmp(column->name, KLUSTER_LAYER_PREFIX, strlen(KLUSTER_LAYER_PREFIX)) == 0)

@@ -38,6 +38,7 @@ typedef struct KlusterColumnShape
 	KlusterForm form;
 	bool not_null;
 	bool has_layer; /* then `type` and `not_null` are only what it would have without one (layer.h) */
+	int longest;	/* the length of its stand-ins, if it has an overflow (keys/overflow.h); otherwise 0 */
 	char *initial;	/* MySQL literal for the rows that are there already; NULL: none */
 } KlusterColumnShape;
 

@@ -34,6 +34,16 @@ export interface TablePart {
   readonly shard: number | 'all';
   /** The MySQL column with the row number, for tables without a primary key in MySQL. */
   readonly rowColumn: string | null;
+  readonly overflows: readonly Overflow[];
+}
+
+/** Where the long values of a key column are (compute/src/table/keys/overflow.h). */
+export interface Overflow {
+  readonly column: string;
+  /** Of the stand-ins. */
+  readonly length: number;
+  /** The invisible MySQL column. */
+  readonly name: string;
 }
 
 const rowColumn = 'kluster_row_id';
@@ -58,7 +68,7 @@ const selectKey = `
 
 const selectParts = `
   SELECT COALESCE(option.database, current_database() || '_$$_' || schema.nspname) AS database,
-         COALESCE(option.name, relation.relname) AS name, option.shard,
+         COALESCE(option.name, relation.relname) AS name, option.shard, relation.oid::bigint AS oid,
          EXISTS (SELECT FROM pg_index WHERE indrelid = relation.oid AND indisprimary AND indimmediate) AS has_key
     FROM (SELECT relid FROM pg_partition_tree($1) WHERE isleaf UNION SELECT $1::oid::regclass) AS leaf
     JOIN pg_class AS relation ON relation.oid = leaf.relid
@@ -72,6 +82,13 @@ const selectParts = `
              FROM pg_options_to_table(place.ftoptions)) AS option
    WHERE option.shard IS NOT NULL
    ORDER BY 1, 2`;
+
+const selectOverflows = `
+  SELECT attrelid::bigint AS oid, attname::text AS column, option_value::int AS length, 'kluster$long_' || attnum AS name
+    FROM (SELECT relid FROM pg_partition_tree($1) WHERE isleaf UNION SELECT $1::oid::regclass) AS leaf
+    JOIN pg_attribute ON attrelid = leaf.relid AND NOT attisdropped
+    JOIN pg_options_to_table(attfdwoptions) ON option_name = 'overflow'
+   ORDER BY attnum`;
 
 /** Null if the table does not exist or has no rows on shards. */
 export async function readTableShape(
@@ -90,7 +107,8 @@ export async function readTableShape(
   if (leaves.length === 0 && found['partitioned'] !== true) return null;
   const columns = await session.rows(selectColumns, [schema, name, oid]);
   const key = await session.rows(selectKey, [oid]);
-  const parts = leaves.map(partOf);
+  const overflows = await session.rows(selectOverflows, [oid]);
+  const parts = leaves.map((row) => partOf(row, overflows));
   const [first] = parts;
   const isNumbered = key.length > 0 && first !== undefined && (await hasRowColumn(session, first));
   return {
@@ -108,13 +126,20 @@ export async function readTableShape(
   };
 }
 
-function partOf(row: SqlRow): TablePart {
+function partOf(row: SqlRow, overflows: readonly SqlRow[]): TablePart {
   const shard = textOf(row, 'shard');
   return {
     database: textOf(row, 'database'),
     table: textOf(row, 'name'),
     shard: shard === 'all' ? shard : Number(shard),
     rowColumn: row['has_key'] === true ? null : rowColumn,
+    overflows: overflows
+      .filter((one) => numberOf(one, 'oid') === numberOf(row, 'oid'))
+      .map((one) => ({
+        column: textOf(one, 'column'),
+        length: numberOf(one, 'length'),
+        name: textOf(one, 'name'),
+      })),
   };
 }
 

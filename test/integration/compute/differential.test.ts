@@ -95,27 +95,25 @@ test(
   },
 );
 
-/** A value that is too long for a key of MySQL. */
+/** PostgreSQL refuses values that are too long for its index even when they are compressed. */
 const overLimit = '54000';
 
-test(
-  'long values are stored whole or refused, and are compared to their ends',
-  { timeout: 3_600_000 },
-  async () => {
-    const generator = new LongValueGenerator(seed + 3);
-    const differences: (string | undefined)[] = [];
-    const stored = { text: 'SELECT id, md5(l::text) FROM long_values l' };
-    for (const sql of longValueTables) await pair.run(sql);
-    for (let count = 0; count < changes / 2 && differences.length < 5; count += 1) {
-      const change = { text: generator.change() };
-      const there = await outcomeOf(pair.compute, change);
-      const found = [there.error === overLimit ? undefined : await pair.compareWith(there, change)];
-      found.push(await pair.compare(count % 10 === 9 ? stored : generator.query()));
-      differences.push(...found.filter((text) => text !== undefined));
-    }
-    expect(differences.join('\n')).toBe('');
-  },
-);
+test('long values are stored whole, and are compared to their ends', { timeout: 3_600_000 }, async () => {
+  const generator = new LongValueGenerator(seed + 3);
+  const differences: (string | undefined)[] = [];
+  const stored = { text: 'SELECT id, md5(l::text) FROM long_values l' };
+  for (const sql of longValueTables) await pair.run(sql);
+  for (let count = 0; count < changes / 2 && differences.length < 5; count += 1) {
+    const change = { text: generator.change() };
+    const here = await outcomeOf(pair.plain, change);
+    const found = [
+      here.error === overLimit ? undefined : difference(change, await outcomeOf(pair.compute, change), here),
+    ];
+    found.push(await pair.compare(count % 10 === 9 ? stored : generator.query()));
+    differences.push(...found.filter((text) => text !== undefined));
+  }
+  expect(differences.join('\n')).toBe('');
+});
 
 /** The differences of one table with its indexes. */
 async function compareIndexed(generator: IndexGenerator): Promise<readonly string[]> {

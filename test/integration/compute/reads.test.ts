@@ -195,19 +195,19 @@ test(
   },
 );
 
-test('white space that does not fit into a key is an error, and is not cut', async () => {
+test('white space that does not fit into a key is not cut', async () => {
   const sql = await node.session();
   await sql.query(`CREATE TABLE link (id int PRIMARY KEY, url text UNIQUE, other text, price numeric(5,1));
     INSERT INTO link VALUES (1, 'fits  ', repeat('x', 768) || ' ', 1)`);
   for (const statement of [
-    "INSERT INTO link VALUES (2, repeat('x', 768) || '   ')",
-    "BEGIN; INSERT INTO link VALUES (2, 'a'); INSERT INTO link VALUES (3, 'b'), (4, repeat('x', 768) || chr(10))",
+    "INSERT INTO link VALUES (3, 'b'), (4, repeat('x', 768) || chr(10))",
     "INSERT INTO link VALUES (1, repeat('x', 768) || ' ') ON CONFLICT (id) DO UPDATE SET url = excluded.url",
     "INSERT INTO link VALUES (2, repeat('x', 768) || ' ') ON CONFLICT DO NOTHING",
     "UPDATE link SET url = repeat('x', 768) || ' '",
     'UPDATE link SET url = other',
   ]) {
-    await expect(sql.query(statement), statement).rejects.toMatchObject({ code: '54000', column: 'url' });
+    await sql.query(`BEGIN; ${statement}`);
+    expect((await sql.query('SELECT max(length(url)) FROM link')).rows, statement).toEqual([{ max: 769 }]);
     await sql.query('ROLLBACK');
   }
   await sql.query('UPDATE link SET price = price + 0.26');

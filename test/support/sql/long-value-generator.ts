@@ -10,8 +10,8 @@ export const longValueTables = [
 /** Lengths around the limits of MySQL: the prefix of an index, a key, `max_sort_length`, `text`, and the sort buffer. */
 const lengths = [1, 190, 191, 255, 767, 768, 1023, 1024, 4096, 65_535, 300_000] as const;
 
-/** The longest text that a column gets. That of the key can be too long. */
-const textColumns = { k: 768, v: 1000, c: 300, t: 300_000, i: 4096 } as const;
+/** The longest text that a column gets. */
+const textColumns = { k: 4096, v: 1000, c: 300, t: 300_000, i: 4096 } as const;
 type TextColumn = keyof typeof textColumns;
 const textNames = ['k', 'v', 'c', 't', 'i'] as const;
 const ids = 12;

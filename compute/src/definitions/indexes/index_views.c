@@ -21,6 +21,7 @@
 #include "base/quote.h"
 #include "definitions/indexes/index_choice.h"
 #include "definitions/indexes/reindex.h"
+#include "definitions/keys/ddl_overflow.h"
 #include "index/index_column.h"
 #include "table/table_shape.h"
 
@@ -123,6 +124,12 @@ describe_state(ReturnSetInfo *result, Relation table, Relation index)
 	{
 		texts[0] = "earlier";
 		texts[1] = "it was built for an earlier version of Kluster";
+	}
+	else if ((index->rd_index->indisunique || kluster_is_earlier_index(RelationGetRelid(index))) &&
+			 kluster_lacks_overflows(RelationGetRelid(table), true))
+	{
+		texts[0] = "earlier";
+		texts[1] = "a key of its table limits the length of values";
 	}
 	add_row(result, index, texts);
 }

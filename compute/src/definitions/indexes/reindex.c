@@ -21,10 +21,12 @@
 #include "definitions/indexes/reindex.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/keys/ddl_overflow.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
+#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
@@ -87,6 +89,13 @@ indexes_to_renew(Oid relid, bool only_needed)
 	return indexes;
 }
 
+static bool
+has_to_renew(Oid relid, Node *statement)
+{
+	return indexes_to_renew(relid, true) != NIL ||
+		   kluster_lacks_overflows(relid, kluster_reindexes_concurrently(statement));
+}
+
 /* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
 bool
 kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
@@ -102,7 +111,7 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 	{
 		LockRelationOid(lfirst_oid(cell), AccessShareLock);
 		renews = renews ||
-				 (kluster_is_managed(lfirst_oid(cell)) && indexes_to_renew(lfirst_oid(cell), true) != NIL);
+				 (kluster_is_managed(lfirst_oid(cell)) && has_to_renew(lfirst_oid(cell), (Node *) statement));
 		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	}
 	return renews && kluster_may_add_columns();
@@ -144,10 +153,11 @@ kluster_renew_indexes(Oid relid, Node *statement)
 	{
 		if (kluster_replaying())
 			follow_renewal(lfirst_oid(cell));
-		else if (indexes_to_renew(lfirst_oid(cell), true) != NIL)
+		else if (has_to_renew(lfirst_oid(cell), statement))
 		{
 			known = lappend(known, linitial(kluster_known_of_rows(lfirst_oid(cell))));
 			renew_table(lfirst_oid(cell));
+			kluster_upgrade_overflows(lfirst_oid(cell), kluster_reindexes_concurrently(statement));
 		}
 		kluster_review_keys(lfirst_oid(cell));
 	}

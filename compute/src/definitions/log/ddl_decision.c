@@ -7,6 +7,9 @@
 #include "access/xact.h"
 #include "catalog/indexing.h"
 #include "catalog/namespace.h"
+#include "catalog/objectaddress.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_foreign_table.h"
 #include "nodes/makefuncs.h"
 #include "nodes/value.h"
@@ -17,20 +20,34 @@
 #include "utils/varlena.h"
 
 #include "base/relation_facts.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_store.h"
+#include "table/compute_key.h"
+#include "table/foreign_key_entry.h"
+#include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/options.h"
 
 /* Each is followed by the qualified name of a table or a column. */
 #define REWRITTEN "rewritten "
 #define WITH_LAYER "layer for "
 #define WITHOUT_LAYER "no layer for "
 
+/* The name of a column is followed by a dot and the length. */
+#define OVERFLOW_OF "overflow of "
+
+/* Followed by the names of a table and of its foreign key. */
+#define COMPUTE_KEY "compute key "
+
 static MemoryContext context = NULL;
 
 /* Of String. */
 static List *decisions = NIL;
+
+/* ObjectAddresses of columns and foreign keys. Their decisions get names at the end of the statement, which may still rename them. */
+static List *unnamed = NIL;
 
 void
 kluster_forget_decisions(void)
@@ -39,6 +56,7 @@ kluster_forget_decisions(void)
 		context = AllocSetContextCreate(TopMemoryContext, "kluster decisions", ALLOCSET_SMALL_SIZES);
 	MemoryContextReset(context);
 	decisions = NIL;
+	unnamed = NIL;
 }
 
 bool
@@ -79,10 +97,60 @@ kluster_decision_after(const char *beginning)
 	return NULL;
 }
 
+static void
+decide_later(Oid catalog, Oid object, AttrNumber number)
+{
+	MemoryContext caller = MemoryContextSwitchTo(context);
+	ObjectAddress *address = palloc(sizeof(ObjectAddress));
+
+	ObjectAddressSubSet(*address, catalog, object, number);
+	unnamed = lappend(unnamed, address);
+	MemoryContextSwitchTo(caller);
+}
+
+/* From the present state, which a rollback may have changed. NULL if there is nothing to say any more. */
+static char *
+decision_about(const ObjectAddress *address)
+{
+	Oid object = address->objectId;
+	AttrNumber number = (AttrNumber) address->objectSubId;
+	HeapTuple column;
+
+	if (address->classId == ConstraintRelationId)
+		return !kluster_is_compute_key(object)
+				   ? NULL
+				   : psprintf(COMPUTE_KEY "%s.%s",
+							  kluster_quoted_name(kluster_read_foreign_key_entry(object)->relid),
+							  quote_identifier(get_constraint_name(object)));
+	column = SearchSysCacheAttNum(object, number);
+	if (column == NULL)
+		return NULL;
+	ReleaseSysCache(column);
+	return psprintf(OVERFLOW_OF "%s.%s.%d", kluster_quoted_name(object),
+					quote_identifier(get_attname(object, number, false)),
+					kluster_longest_value(object, number));
+}
+
+static void
+name_decisions(void)
+{
+	ListCell *cell;
+
+	foreach(cell, unnamed)
+	{
+		const char *decision = decision_about(lfirst(cell));
+
+		if (decision != NULL && !kluster_is_decided(decision))
+			kluster_decide(decision);
+	}
+	unnamed = NIL;
+}
+
 /* In hexadecimal, because decisions contain names. */
 const char *
 kluster_with_decisions(const char *settings)
 {
+	name_decisions();
 	for (int i = list_length(decisions) - 1; i >= 0; i--)
 	{
 		const char *decision = strVal(list_nth(decisions, i));
@@ -109,6 +177,26 @@ kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer)
 	kluster_set_layer(relid, number, has_layer);
 	kluster_decide(psprintf("%s%s.%s", has_layer ? WITH_LAYER : WITHOUT_LAYER, kluster_quoted_name(relid),
 							quote_identifier(get_attname(relid, number, false))));
+}
+
+static void
+set_overflow(Oid relid, AttrNumber number, int longest)
+{
+	kluster_set_column_option(relid, number, KLUSTER_OVERFLOW, longest == 0 ? NULL : psprintf("%d", longest));
+}
+
+void
+kluster_decide_overflow(Oid relid, AttrNumber number, int longest)
+{
+	set_overflow(relid, number, longest);
+	decide_later(RelationRelationId, relid, number);
+}
+
+void
+kluster_decide_compute_key(Oid constraint)
+{
+	kluster_take_over_key(constraint);
+	decide_later(ConstraintRelationId, constraint, 0);
 }
 
 /* A snapshot from before would show a copy that lacks rows. A new version of this row makes its transaction fail (isolation.h). */
@@ -161,5 +249,9 @@ kluster_apply_decisions(void)
 			kluster_set_layer(relid, get_attnum(relid, llast(names)), true);
 		else if (OidIsValid(relid = decided_table(decision, WITHOUT_LAYER, &names)))
 			kluster_set_layer(relid, get_attnum(relid, llast(names)), false);
+		else if (OidIsValid(relid = decided_table(decision, OVERFLOW_OF, &names)))
+			set_overflow(relid, get_attnum(relid, lthird(names)), atoi(llast(names)));
+		else if (OidIsValid(relid = decided_table(decision, COMPUTE_KEY, &names)))
+			kluster_take_over_key(get_relation_constraint_oid(relid, llast(names), false));
 	}
 }

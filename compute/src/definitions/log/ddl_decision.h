@@ -41,6 +41,12 @@ extern void kluster_read_decision(const char *value);
 /* Adds or removes the layer of a column (table/layer.h): on this compute node now, and on the others with the entry. */
 extern void kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer);
 
+/* The same for the length of a column's stand-ins (table/keys/overflow.h); 0 removes its overflow. */
+extern void kluster_decide_overflow(Oid relid, AttrNumber number, int longest);
+
+/* The same for a foreign key that the compute nodes take over (ddl_foreign_key_place.h). */
+extern void kluster_decide_compute_key(Oid constraint);
+
 /* The same for a table whose rows are in another MySQL table now: older snapshots cannot read it any more. */
 extern void kluster_decide_rewritten(Oid relid);
 

@@ -9,6 +9,7 @@
 #include "utils/memutils.h"
 
 #include "constraints/violation.h"
+#include "definitions/keys/ddl_overflow.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_attempt.h"
@@ -267,7 +268,7 @@ kluster_rewrite_tables(const List *known)
 	List *rewrites;
 	ListCell *cell;
 
-	CommandCounterIncrement();
+	kluster_review_overflows();
 	rewrites = choose_rewrites(plan_rewrites(known));
 	MemoryContextSwitchTo(caller);
 	if (rewrites == NIL)
@@ -279,9 +280,18 @@ kluster_rewrite_tables(const List *known)
 	foreach(cell, rewrites)
 	{
 		kluster_note_checked(known, lfirst(cell));
+		kluster_end_retypings(((const KlusterRewrite *) lfirst(cell))->after->relid);
 		kluster_decide_rewritten(((const KlusterRewrite *) lfirst(cell))->after->relid);
 		kluster_remove_layers(((const KlusterRewrite *) lfirst(cell))->before);
 	}
+}
+
+static bool
+is_outgrown(const KlusterTableShape *before)
+{
+	const KlusterTableShape *after = kluster_read_shape(before->relid);
+
+	return kluster_outgrows_layers(before, after) || kluster_changes_stand_ins(before, after);
 }
 
 void
@@ -290,13 +300,12 @@ kluster_rewrite_outgrown_tables(void)
 	List *known = NIL;
 	ListCell *cell;
 
-	CommandCounterIncrement();
+	kluster_review_overflows();
 	foreach(cell, kluster_tracked_tables())
 	{
 		const KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(cell));
 
-		if (before != NULL && kluster_has_layers(before) && get_rel_name(before->relid) != NULL &&
-			kluster_outgrows_layers(before, kluster_read_shape(before->relid)))
+		if (before != NULL && get_rel_name(before->relid) != NULL && is_outgrown(before))
 			known = lappend(known, linitial(kluster_known_of_rows(before->relid)));
 	}
 	if (known != NIL)

@@ -24,7 +24,7 @@
  */
 extern void kluster_rewrite_tables(const List *known);
 
-/* The same for all changed tables that cannot keep their layers (ddl_layer.h), as after CREATE UNIQUE INDEX. */
+/* The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE INDEX. */
 extern void kluster_rewrite_outgrown_tables(void);
 
 #endif

@@ -11,6 +11,7 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "remote/connection.h"
 #include "remote/statements/result.h"
+#include "table/keys/overflow.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -152,8 +153,13 @@ kluster_fields_text(const KlusterRewrite *rewrite)
 	initStringInfo(&sql);
 	foreach(cell, rewrite->fields)
 	{
+		const KlusterField *field = lfirst(cell);
+
 		appendStringInfoString(&sql, sql.len == 0 ? "" : ", ");
-		kluster_append_identifier(&sql, ((const KlusterField *) lfirst(cell))->name);
+		if (field->is_whole)
+			kluster_append_whole(&sql, rewrite, field->number, false);
+		else
+			kluster_append_identifier(&sql, field->name);
 	}
 	return sql.data;
 }
@@ -186,8 +192,12 @@ begin_insert(StringInfo sql, const KlusterRewrite *rewrite)
 	}
 	foreach(cell, rewrite->targets)
 	{
+		const KlusterColumnShape *column = ((const KlusterTarget *) lfirst(cell))->column;
+
 		appendStringInfoChar(sql, separator);
-		kluster_append_identifier(sql, ((const KlusterTarget *) lfirst(cell))->column->name);
+		kluster_append_identifier(sql, column->name);
+		if (column->longest > 0)
+			appendStringInfo(sql, ",`%s`", kluster_overflow_part(column->number));
 		separator = ',';
 	}
 	foreach(cell, rewrite->after->index_columns)

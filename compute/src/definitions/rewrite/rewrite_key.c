@@ -6,6 +6,7 @@
 #include "base/quote.h"
 #include "definitions/rewrite/rewrite_key.h"
 #include "remote/connection.h"
+#include "table/keys/overflow.h"
 #include "table/shape_text.h"
 
 char *
@@ -135,4 +136,21 @@ kluster_key_ahead(const KlusterRewrite *rewrite, const List *after, int count)
 		key = kluster_stored_key(rewrite, values, lengths);
 	kluster_close(result);
 	return key;
+}
+
+void
+kluster_append_whole(StringInfo out, const KlusterRewrite *rewrite, AttrNumber number, bool in_copy)
+{
+	const KlusterColumnShape *column =
+		kluster_shape_column(in_copy ? rewrite->after : rewrite->before, number);
+	const char *alias = in_copy ? "c." : "t.";
+	StringInfoData name;
+
+	initStringInfo(&name);
+	appendStringInfoString(&name, alias);
+	kluster_append_identifier(&name, column->name);
+	appendStringInfoString(out, column->longest == 0
+									? name.data
+									: kluster_whole_text(name.data, psprintf("%s`%s`", alias,
+																			 kluster_overflow_part(number))));
 }

@@ -39,4 +39,8 @@ extern char *kluster_key_row(const List *key);
 /* The end of the range with the next `count` rows; NIL if there are fewer. */
 extern List *kluster_key_ahead(const KlusterRewrite *rewrite, const List *after, int count);
 
+/* Appends the expression that reads the value of a column of the table or of its copy. */
+extern void
+kluster_append_whole(StringInfo out, const KlusterRewrite *rewrite, AttrNumber number, bool in_copy);
+
 #endif

@@ -315,10 +315,10 @@ equality_text(const KlusterRewrite *rewrite)
 
 		if (target->field < 0)
 			continue;
-		appendStringInfoString(&out, " AND c.");
-		kluster_append_identifier(&out, target->column->name);
-		appendStringInfoString(&out, " <=> t.");
-		kluster_append_identifier(&out, target->column->name);
+		appendStringInfoString(&out, " AND ");
+		kluster_append_whole(&out, rewrite, target->column->number, true);
+		appendStringInfoString(&out, " <=> ");
+		kluster_append_whole(&out, rewrite, target->column->number, false);
 	}
 	return out.data;
 }

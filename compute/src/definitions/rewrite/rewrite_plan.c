@@ -21,6 +21,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "definitions/keys/ddl_overflow.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_plan.h"
 #include "definitions/tables/ddl_alter_step.h"
@@ -31,6 +32,17 @@
 #include "table/shape_text.h"
 #include "table/shape_type.h"
 
+/* The shard would not fill the overflow. */
+static bool
+has_long_default(Relation relation, const KlusterColumnShape *added)
+{
+	const char *literal = added->longest == 0
+							  ? NULL
+							  : kluster_constant_literal(kluster_column_default(relation, added->number));
+
+	return literal != NULL && strlen(literal) > (size_t) added->longest;
+}
+
 static KlusterNeed
 need_of_column(Relation relation, const KlusterTableShape *after, const KlusterColumnShape *from,
 			   const KlusterColumnShape *to)
@@ -38,7 +50,9 @@ need_of_column(Relation relation, const KlusterTableShape *after, const KlusterC
 	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), to->number);
 
 	if (from == NULL)
-		return kluster_differs_by_row(relation, to->number) ? KLUSTER_IF_ROWS : KLUSTER_NEVER;
+		return kluster_differs_by_row(relation, to->number) || has_long_default(relation, to)
+				   ? KLUSTER_IF_ROWS
+				   : KLUSTER_NEVER;
 	if (retyping != NULL && (!retyping->is_cast || !kluster_shard_converts(from, to)))
 		return KLUSTER_ALWAYS;
 	if ((kluster_rewrites_column(from, to) && !kluster_fits_layer(after, from, to)) ||
@@ -89,7 +103,7 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 {
 	KlusterNeed need = KLUSTER_NEVER;
 
-	if (kluster_outgrows_layers(before, after))
+	if (kluster_outgrows_layers(before, after) || kluster_changes_stand_ins(before, after))
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(primary_of(before), primary_of(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
@@ -107,17 +121,20 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 
 /* The position of the field for a column of the table; it is added if necessary. */
 static int
-field_for(KlusterRewrite *rewrite, AttrNumber number)
+field_for(KlusterRewrite *rewrite, AttrNumber number, bool is_key)
 {
 	const KlusterColumnShape *column = kluster_shape_column(rewrite->before, number);
+	bool is_whole = !is_key && column != NULL && column->longest > 0;
 	KlusterField *field;
 	ListCell *cell;
 
 	foreach(cell, rewrite->fields)
-		if (((KlusterField *) lfirst(cell))->number == number)
+		if (((KlusterField *) lfirst(cell))->number == number &&
+			((KlusterField *) lfirst(cell))->is_whole == is_whole)
 			return foreach_current_index(cell);
 	field = palloc0(sizeof(KlusterField));
 	field->number = number;
+	field->is_whole = is_whole;
 	field->name = column == NULL ? KLUSTER_ROW_ID : column->name;
 	field->type = column == NULL ? "bigint unsigned" : column->type;
 	field->codec =
@@ -127,9 +144,9 @@ field_for(KlusterRewrite *rewrite, AttrNumber number)
 }
 
 static KlusterField *
-field_of(KlusterRewrite *rewrite, AttrNumber number)
+field_of(KlusterRewrite *rewrite, AttrNumber number, bool is_key)
 {
-	int position = field_for(rewrite, number);
+	int position = field_for(rewrite, number, is_key);
 
 	return list_nth(rewrite->fields, position);
 }
@@ -155,7 +172,7 @@ keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
 	const KlusterColumnShape *from = kluster_shape_column(rewrite->before, number);
 	const KlusterColumnShape *to = kluster_shape_column(rewrite->after, number);
 
-	if (from == NULL || from->form != to->form)
+	if (from == NULL || from->form != to->form || from->longest != to->longest)
 		return false;
 	return retyping == NULL || kluster_keeps_values(retyping);
 }
@@ -168,10 +185,10 @@ plan_key(KlusterRewrite *rewrite)
 
 	rewrite->keeps_key = have_same_columns(primary, primary_of(after));
 	if (primary == NULL)
-		rewrite->key = list_make1(field_of(rewrite, 0));
+		rewrite->key = list_make1(field_of(rewrite, 0, true));
 	for (int i = 0; primary != NULL && i < primary->column_count; i++)
 	{
-		rewrite->key = lappend(rewrite->key, field_of(rewrite, primary->columns[i]));
+		rewrite->key = lappend(rewrite->key, field_of(rewrite, primary->columns[i], true));
 		rewrite->keeps_key = rewrite->keeps_key && keeps_literals(rewrite, primary->columns[i]);
 	}
 	rewrite->keeps_unique = true;
@@ -273,17 +290,18 @@ plan_target(KlusterRewrite *rewrite, Relation relation, const KlusterColumnShape
 	target->column = column;
 	target->label = get_attname(RelationGetRelid(relation), column->number, false);
 	target->codec = kluster_codec(column->base_type, column->modifier);
+	target->codec->longest = column->longest;
 	target->field = -1;
 	if (kluster_shape_column(rewrite->before, column->number) == NULL)
 		plan_new_column(target, relation, counters);
 	else if (retyping == NULL)
-		target->field = field_for(rewrite, column->number);
+		target->field = field_for(rewrite, column->number, false);
 	else
 	{
 		target->value = copyObject(retyping->conversion);
 		rewrite->old_row = CreateTupleDescCopy(retyping->before);
 		foreach(cell, columns_in(target->value))
-			field_of(rewrite, (AttrNumber) lfirst_int(cell))->is_source = true;
+			field_of(rewrite, (AttrNumber) lfirst_int(cell), false)->is_source = true;
 	}
 	return target;
 }
@@ -398,7 +416,7 @@ kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
 	plan_key(rewrite);
 	rewrite->keeps_key = true;
 	for (int number = -1; (number = bms_next_member(sources, number)) >= 0;)
-		field_of(rewrite, (AttrNumber) number)->is_source = true;
+		field_of(rewrite, (AttrNumber) number, false)->is_source = true;
 	return rewrite;
 }
 
@@ -435,7 +453,8 @@ kluster_plan_text(const KlusterRewrite *rewrite)
 	{
 		const KlusterTarget *target = lfirst(cell);
 
-		appendStringInfo(&text, " %u %s", target->column->pg_type, nodeToString(target->value));
+		appendStringInfo(&text, " %u %d %s", target->column->pg_type, target->column->longest,
+						 nodeToString(target->value));
 		append_domain(&text, target->column->pg_type);
 	}
 	foreach(cell, rewrite->checks)

@@ -33,6 +33,7 @@ typedef struct KlusterField
 	char *type;
 	KlusterCodec *codec;
 	bool is_source; /* of a conversion */
+	bool is_whole;	/* is read together with its overflow; otherwise as it is stored */
 } KlusterField;
 
 /* Takes the place of the sequence of a new serial or identity column, which a rehearsal does not keep. */

@@ -233,6 +233,14 @@ append_stored(StringInfo out, KlusterForm form, const char *value, unsigned long
 }
 
 static void
+append_with_overflow(StringInfo out, KlusterCodec *codec, Datum value)
+{
+	kluster_append_value(out, codec, value);
+	appendStringInfoChar(out, ',');
+	kluster_append_overflow(out, codec, value);
+}
+
+static void
 append_target(StringInfo out, const KlusterComputation *computation, const KlusterTarget *target,
 			  char **values, unsigned long *lengths)
 {
@@ -246,7 +254,12 @@ append_target(StringInfo out, const KlusterComputation *computation, const Klust
 							   computation->rewrite->after->label),
 						blame(computation->rewrite, PG_DIAG_COLUMN_NAME, target->label)));
 	if (is_null)
-		appendStringInfoString(out, "NULL");
+		appendStringInfoString(out, target->column->longest > 0 ? "NULL,NULL" : "NULL");
+	else if (target->column->longest > 0)
+		append_with_overflow(out, target->codec,
+							 target->field >= 0 ? kluster_read_value(target->codec, values[target->field],
+																	 lengths[target->field])
+												: row->tts_values[at]);
 	else if (target->field >= 0)
 		append_stored(out, target->column->form, values[target->field], lengths[target->field]);
 	else

@@ -77,22 +77,13 @@ bool
 kluster_fits_layer(const KlusterTableShape *after, const KlusterColumnShape *from,
 				   const KlusterColumnShape *to)
 {
-	if (!is_as_wide(from, to))
+	if (!is_as_wide(from, to) || from->longest > 0 || to->longest > 0)
 		return false;
 	if (from->has_layer)
 		return !is_indexed(after, to, true);
 	/* A rollback would lose the values of rows that were committed for good (ddl_autocommit.h). */
 	return !kluster_autocommit_before_ddl && (from->not_null || !to->not_null) &&
 		   !is_indexed(after, to, false) && kluster_may_decide();
-}
-
-bool
-kluster_has_layers(const KlusterTableShape *shape)
-{
-	for (int i = 0; i < shape->column_count; i++)
-		if (shape->columns[i].has_layer)
-			return true;
-	return false;
 }
 
 bool

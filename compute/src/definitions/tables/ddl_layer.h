@@ -12,8 +12,6 @@
 extern bool kluster_fits_layer(const KlusterTableShape *after, const KlusterColumnShape *from,
 							   const KlusterColumnShape *to);
 
-extern bool kluster_has_layers(const KlusterTableShape *shape);
-
 /* Has `before` a layer that `after` cannot keep? */
 extern bool kluster_outgrows_layers(const KlusterTableShape *before, const KlusterTableShape *after);
 

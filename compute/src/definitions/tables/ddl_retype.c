@@ -148,6 +148,16 @@ kluster_retyping_of(Oid relid, AttrNumber column)
 	return NULL;
 }
 
+void
+kluster_end_retypings(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, retypings)
+		if (((const KlusterRetyping *) lfirst(cell))->relid == relid)
+			retypings = foreach_delete_current(retypings, cell);
+}
+
 static bool
 is_relabeling(const Node *conversion, AttrNumber column)
 {

@@ -35,6 +35,9 @@ pg_noreturn extern void kluster_refuse_conversion(const AlterTableCmd *command, 
 /* NULL if this statement does not change the type of the column. */
 extern const KlusterRetyping *kluster_retyping_of(Oid relid, AttrNumber column);
 
+/* Call it when the rows of the table have their new values, so that a further rewrite would not convert them again. */
+extern void kluster_end_retypings(Oid relid);
+
 /* Would PostgreSQL leave the stored values as they are? */
 extern bool kluster_only_relabels(const KlusterRetyping *retyping);
 

@@ -5,6 +5,7 @@ import { changedKeys, keyText, type RowKey } from '../../core/binary-log/changed
 import { smallPieces } from '../../core/pipeline/batch-size.ts';
 import type { ChangeTarget, Transaction } from '../../core/pipeline/follow.ts';
 import type { LoggedPart } from './cluster-changes.ts';
+import { hasStandIn } from './long-keys.ts';
 import type { SourcePart } from './source-part.ts';
 import { isUniqueViolation, targetOf, type Targets } from './target-table.ts';
 
@@ -52,6 +53,7 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
   }
 
   async commit(): Promise<{ readonly isStored: true } | { readonly conflict: Error }> {
+    for (const [part, keys] of this.#changed) await this.#replaceStandIns(part, keys);
     const pieces = [...this.#changed].flatMap(([part, keys]) =>
       [...chunks([...keys.values()], rowsAtOnce)].map((some) => ({ part, keys: some })),
     );
@@ -76,5 +78,20 @@ export class RowReplacer implements ChangeTarget<ChangedRows<LoggedPart>, unknow
     for (const { part, key } of found) this.#changed.get(part)?.set(keyText(key), key);
     [this.#replaced, this.#changed, this.#statements] = [this.#changed, new Map(), []];
     return { isStored: true };
+  }
+
+  /** A deleted row is only in the target, and a new one only in the source. */
+  async #replaceStandIns(part: SourcePart, changed: Map<string, RowKey>): Promise<void> {
+    const columns = part.loggedKey;
+    const long = [...changed.values()].filter((key) => hasStandIn(columns, key));
+    const whole: RowKey[] = [];
+    await this.#workers.each([...chunks(long, rowsAtOnce)], async (targets, keys) => {
+      whole.push(
+        ...(await targetOf(targets, part.table).wholeKeys({ columns, keys })),
+        ...(await part.wholeKeys(keys)),
+      );
+    });
+    for (const key of long) changed.delete(keyText(key));
+    for (const key of whole) changed.set(keyText(key), key);
   }
 }

@@ -3,12 +3,13 @@ import type { ColumnKind } from '../../core/binary-log/column-text.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { quoteText as quoteMysqlText } from '../../../engines/mysql/session/quote.ts';
 import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';
-import type { TablePart } from '../../../engines/postgres/table-shape.ts';
+import type { Overflow, TablePart } from '../../../engines/postgres/table-shape.ts';
 import { textOf, textOrNull, type SqlSession } from '../../../engines/sql.ts';
 import { bytesOfRows } from '../../core/pipeline/batch-size.ts';
 import type { RowSource } from '../../core/pipeline/copy.ts';
 import { numberInTarget, type CopiedTable } from './copied-table.ts';
 import { hasOneOf, isBehind, keyOrder, type Condition, type KeyColumn } from './key-condition.ts';
+import { wholeKeys, type LoggedColumn } from './long-keys.ts';
 import { sourceRowColumn } from '../../core/copy-notes.ts';
 
 export interface CopiedRow {
@@ -51,6 +52,8 @@ export class SourcePart {
   readonly table: CopiedTable;
   readonly shard: number;
   readonly followed: FollowedTable;
+  readonly overflows: readonly Overflow[];
+  readonly loggedKey: readonly LoggedColumn[];
   readonly rows: PartRows;
   readonly digests: PartRows;
   /** Distinguishes rows of different parts with the same hidden number. */
@@ -62,13 +65,22 @@ export class SourcePart {
   private constructor(
     session: SqlSession,
     { table, number }: { readonly table: CopiedTable; readonly number: number },
-    place: { readonly shard: number; readonly followed: FollowedTable },
+    place: {
+      readonly shard: number;
+      readonly followed: FollowedTable;
+      readonly overflows: readonly Overflow[];
+    },
   ) {
     this.#session = session;
     this.table = table;
     this.#number = number;
     this.shard = place.shard;
     this.followed = place.followed;
+    this.overflows = place.overflows;
+    this.loggedKey = table.key.map((column, index) => {
+      const form = place.followed.key[index]?.kind === 'bytea' ? 'bytea' : 'text';
+      return { ...column, standIns: place.overflows.some((one) => one.column === column.name) ? form : null };
+    });
     this.#relation = relationOf(number);
     this.#key = table.key;
     this.rows = this.#rowsOf(table.columns.map(({ name }) => `entry.${quoteIdentifier(name)}::text`));
@@ -98,7 +110,13 @@ export class SourcePart {
     const rowColumn = part.rowColumn ?? '';
     const columns = table.from.columns.map((column) => {
       const isKey = !isNumbered && table.from.key.includes(column.name);
-      return `${quoteIdentifier(column.name)} ${column.type}${isKey ? ` OPTIONS (key 'true') NOT NULL` : ''}`;
+      const overflow = part.overflows.find((one) => one.column === column.name);
+      const long =
+        overflow === undefined
+          ? ''
+          : `, overflow '${String(overflow.length)}', overflow_column ${quoteText(overflow.name)}`;
+      const options = `OPTIONS (key '${String(isKey)}'${long})${isKey ? ' NOT NULL' : ''}`;
+      return `${quoteIdentifier(column.name)} ${column.type} ${options}`;
     });
     if (isNumbered) {
       const options = `OPTIONS (remote_column ${quoteText(rowColumn)}, key 'true') NOT NULL`;
@@ -120,13 +138,18 @@ export class SourcePart {
     return new SourcePart(
       session,
       { table, number },
-      { shard: at, followed: { database, table: name, key } },
+      { shard: at, followed: { database, table: name, key }, overflows: part.overflows },
     );
   }
 
   async count(): Promise<number> {
     const [row] = await this.#session.rows(`SELECT count(*)::text AS count FROM ${this.#relation}`);
     return row === undefined ? 0 : Number(textOf(row, 'count'));
+  }
+
+  /** @param keys with stand-ins */
+  wholeKeys(keys: readonly RowKey[]): Promise<readonly RowKey[]> {
+    return wholeKeys(this.#session, this.#relation, { columns: this.loggedKey, keys });
   }
 
   targetKeyOf(key: RowKey): RowKey {

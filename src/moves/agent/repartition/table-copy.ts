@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LoggedStatement } from '../../../core/binary-log/branch-steps.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { readTableShape, type TablePart, type TableShape } from '../../../engines/postgres/table-shape.ts';
@@ -201,6 +202,11 @@ export class TableCopy {
       now.push(copiedTable(await require(this.#options.source, from), to));
     const { parts } = notesOf(now, this.#notes);
     if (parts.length > this.#notes.parts.length) throw new SourceChanged('a partition was added');
+    const overflows = new Map(
+      now.flatMap(({ from }) => from.parts.map((part) => [nameOf(part), part.overflows])),
+    );
+    if (this.#parts.some((part) => !isDeepStrictEqual(part.overflows, overflows.get(nameOf(part.followed)))))
+      throw new SourceChanged('a key column stores its long values in another way');
   }
 
   #keep(): Promise<void> {

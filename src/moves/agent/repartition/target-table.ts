@@ -5,6 +5,7 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../engines/sql.ts';
 import type { CopiedTable } from './copied-table.ts';
 import { hasOneOf } from './key-condition.ts';
+import { wholeKeys, type LongKeys } from './long-keys.ts';
 import { sourceRowColumn } from '../../core/copy-notes.ts';
 import { digestOf, type CopiedRow } from './source-part.ts';
 
@@ -55,6 +56,10 @@ export class TargetTable {
     if (keys.length === 0) return;
     const { text, parameters } = hasOneOf(this.table.key, keys);
     await this.#session.execute(`DELETE FROM ${this.#name} AS entry WHERE ${text}`, parameters);
+  }
+
+  wholeKeys(keys: LongKeys): Promise<readonly RowKey[]> {
+    return wholeKeys(this.#session, this.#name, keys);
   }
 
   /** Digests of rows by the text of their keys. */
