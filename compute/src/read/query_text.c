@@ -224,6 +224,17 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 }
 
 bool
+kluster_query_estimates(const KlusterQuery *query)
+{
+	const ListCell *cell;
+
+	foreach(cell, query->connect == NULL ? NIL : query->searches)
+		if (kluster_search_estimates(lfirst(cell)))
+			return true;
+	return false;
+}
+
+bool
 kluster_query_integers(KlusterQuery *query, ExprContext *context, int64 *values)
 {
 	for (int i = 0; i < query->count; i++)

@@ -79,7 +79,7 @@ kluster_scan_in(const PlanState *node)
 bool
 kluster_sends_one_statement(const KlusterScan *scan)
 {
-	return scan->candidates == NULL && scan->portions == NULL;
+	return scan->candidates == NULL && scan->portions == NULL && !kluster_query_estimates(scan->query);
 }
 
 ForeignScanState *

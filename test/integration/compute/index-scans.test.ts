@@ -5,7 +5,7 @@ import { shardWork } from '../../support/shard-work.ts';
 import {
   belowOtherNodes,
   columns,
-  definition,
+  create,
   fill,
   firstRows,
   searches,
@@ -28,11 +28,12 @@ beforeAll(async () => {
   node = await startComputeNode(15_931, ['autovacuum=off']);
   [sharded, plain] = [await node.session(), await node.session()];
   await sharded.query(`CREATE EXTENSION pg_trgm; CREATE EXTENSION citext; CREATE SCHEMA parted; ${zone}`);
-  await sharded.query(`CREATE TABLE item ${definition} WITH (shard = 1);
-    CREATE TABLE parted.item ${definition} PARTITION BY HASH (id);
+  // A shard creates a table with all its indexes much faster than one index after the other.
+  await sharded.query(`${create('TABLE', 'parted.item', 'PARTITION BY HASH (id)')}
+    CREATE TABLE item (LIKE parted.item INCLUDING ALL) WITH (shard = 1);
     CREATE TABLE parted.even PARTITION OF parted.item FOR VALUES WITH (MODULUS 2, REMAINDER 0) WITH (shard = 1);
     CREATE TABLE parted.odd PARTITION OF parted.item FOR VALUES WITH (MODULUS 2, REMAINDER 1) WITH (shard = 2)`);
-  await plain.query(`${zone}; CREATE TEMP TABLE item ${definition}; ${fill('item')}`);
+  await plain.query(`${zone}; ${create('TEMP TABLE', 'item')} ${fill('item')}`);
   for (const table of ['item', 'parted.item']) await sharded.query(fill(table));
 }, 120_000);
 

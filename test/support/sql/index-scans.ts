@@ -31,14 +31,16 @@ const indexes = [
   'USING gist (span)',
 ];
 
-export const definition = `(id bigint PRIMARY KEY, grp int NOT NULL, email text NOT NULL, login citext, name text,
+const definition = `(id bigint PRIMARY KEY, grp int NOT NULL, email text NOT NULL, login citext, name text,
   icu text COLLATE "en-x-icu", essay text COLLATE "en-x-icu", code varchar(40), price numeric, ip inet, created timestamptz NOT NULL,
   seen timestamp, day date, score float8, flag boolean, state text, attrs jsonb, tags text[], words tsvector, span int4range)`;
 
+export const create = (kind: string, table: string, options = ''): string =>
+  `CREATE ${kind} ${table} ${definition} ${options}; ${indexes.map((index) => `CREATE INDEX ON ${table} ${index};`).join('')}`;
+
 /** Essays begin alike in groups of five, for longer than a sort key has their order. */
 export const fill = (table: string): string =>
-  `${indexes.map((index) => `CREATE INDEX ON ${table} ${index};`).join('')}
-  INSERT INTO ${table} SELECT g, g % 4, 'User' || g || '@Example.org', 'Login' || g, CASE WHEN g % 1000 > 0 THEN md5(g::text) END,
+  `INSERT INTO ${table} SELECT g, g % 4, 'User' || g || '@Example.org', 'Login' || g, CASE WHEN g % 1000 > 0 THEN md5(g::text) END,
     CASE WHEN g % 1000 > 0 THEN initcap(md5((g + 1)::text)) END, lpad((g / 5)::text, 5, '0') || repeat('x', 300) || md5(g::text), 'c' || g,
     g / 100.0, '10.0.0.0'::inet + g, '2024-01-01'::timestamptz + g * interval '1 hour',
     CASE WHEN g % 500 > 3 THEN '2024-01-01'::timestamp + g * interval '1 hour' END, '2000-01-01'::date + g, nullif(g % 1999, 0) / 4.0 + g / 1e6,
