@@ -63,7 +63,8 @@ deparse_sort_key(KlusterDeparse *deparse, const KlusterSelect *select, PathKey *
 	bool descending = kluster_is_descending(pathkey);
 	StringInfo sql = &deparse->out->sql;
 
-	if (!kluster_sorts_nulls_alike(deparse->root, select->ordered, pathkey, select->where))
+	if (!select->has_index_order &&
+		!kluster_sorts_nulls_alike(deparse->root, select->ordered, pathkey, select->where))
 	{
 		kluster_deparse_stored(deparse, expression);
 		appendStringInfoString(sql, descending ? " IS NULL DESC, " : " IS NULL, ");

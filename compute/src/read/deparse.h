@@ -61,6 +61,7 @@ typedef struct KlusterSelect
 	/* For the indexes of a table (indexes/route_text.h); NULL: none. */
 	const char *hint;
 	const char *last_field;
+	bool has_index_order;	 /* so NULLs need no place of their own */
 	const char *first_order; /* before the pathkeys */
 	void (*add_conditions)(KlusterDeparse *deparse, const char *prefix, const void *argument);
 	const void *argument;

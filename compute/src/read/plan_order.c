@@ -91,9 +91,9 @@ is_never_null(PlannerInfo *root, RelOptInfo *rel, const Expr *expression)
 
 /* PostgreSQL's proofs know no comparisons of rows. */
 static bool
-follows_from(List *conditions, Expr *expression, NullTestType type)
+exclude_null(List *conditions, Expr *expression)
 {
-	NullTest test = {.xpr = {T_NullTest}, .arg = expression, .nulltesttype = type, .location = -1};
+	NullTest test = {.xpr = {T_NullTest}, .arg = expression, .nulltesttype = IS_NOT_NULL, .location = -1};
 	List *known = NIL;
 	ListCell *cell;
 
@@ -118,6 +118,5 @@ kluster_sorts_nulls_alike(PlannerInfo *root, RelOptInfo *rel, PathKey *pathkey, 
 	while (IsA(expression, RelabelType))
 		expression = ((RelabelType *) expression)->arg;
 	return pathkey->pk_nulls_first != kluster_is_descending(pathkey) ||
-		   is_never_null(root, rel, expression) || follows_from(conditions, expression, IS_NOT_NULL) ||
-		   follows_from(conditions, expression, IS_NULL);
+		   is_never_null(root, rel, expression) || exclude_null(conditions, expression);
 }

@@ -634,18 +634,25 @@ kluster_end_scan(ForeignScanState *node)
 	kluster_leave_snapshots(scan);
 }
 
+void
+kluster_explain_indexes(const List *indexes, ExplainState *explain)
+{
+	List *names = NIL;
+	const ListCell *cell;
+
+	foreach(cell, indexes)
+		names = lappend(names, unconstify(char *, quote_identifier(get_rel_name(lfirst_oid(cell)))));
+	if (names != NIL)
+		ExplainPropertyList("Index", names, explain);
+}
+
 static void
 explain_route(List *private, ExplainState *explain)
 {
 	List *portions = list_nth(private, KLUSTER_SCAN_PORTIONS);
 	int flags = portions == NIL ? 0 : intVal(list_nth(portions, KLUSTER_PORTION_FLAGS));
-	List *names = NIL;
-	ListCell *cell;
 
-	foreach(cell, (List *) list_nth(private, KLUSTER_SCAN_INDEXES))
-		names = lappend(names, unconstify(char *, quote_identifier(get_rel_name(lfirst_oid(cell)))));
-	if (names != NIL)
-		ExplainPropertyList("Index", names, explain);
+	kluster_explain_indexes(list_nth(private, KLUSTER_SCAN_INDEXES), explain);
 	if ((flags & (KLUSTER_PORTIONS_TO_LIMIT | KLUSTER_PORTIONS_AS_NEEDED)) != 0)
 		ExplainPropertyText("Portions",
 							(flags & KLUSTER_PORTIONS_TO_LIMIT) != 0 ? "up to the limit" : "as needed",

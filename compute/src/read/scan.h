@@ -57,6 +57,9 @@ extern void kluster_rescan(ForeignScanState *node);
 extern void kluster_end_scan(ForeignScanState *node);
 extern void kluster_explain_scan(ForeignScanState *node, ExplainState *explain);
 
+/* `indexes`: OIDs. */
+extern void kluster_explain_indexes(const List *indexes, ExplainState *explain);
+
 /*
  * Call it before a statement changes rows of a table. Starts all scans that have not started, including those of
  * cursors and of outer statements, so that they do not see the changes. (If another statement uses the same

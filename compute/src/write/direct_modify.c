@@ -46,7 +46,8 @@ typedef enum DirectItem
 	DIRECT_SHARD,
 	DIRECT_COUNTS,	 /* integer: 1 when the rows count for the command tag */
 	DIRECT_ASSIGNED, /* attribute numbers ... */
-	DIRECT_HOLES	 /* ... and for each the hole that has its value; -1: it depends on the row */
+	DIRECT_HOLES,	 /* ... and for each the hole that has its value; -1: it depends on the row */
+	DIRECT_INDEXES	 /* OIDs, for EXPLAIN */
 } DirectItem;
 
 typedef struct Direct
@@ -325,8 +326,9 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		scan->operation = plan->operation;
 		scan->resultRelation = table;
 		scan->fdw_exprs = text.expressions;
-		scan->fdw_private = list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
-									   makeInteger(plan->canSetTag), attributes, holes);
+		scan->fdw_private = lappend(list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
+											   makeInteger(plan->canSetTag), attributes, holes),
+									list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES));
 		/* Changes must run in sequence. */
 		scan->scan.plan.async_capable = false;
 		scan->scan.plan.lefttree = NULL;
@@ -435,6 +437,7 @@ kluster_explain_direct(ForeignScanState *node, ExplainState *explain)
 
 	ExplainPropertyText("Shard", shard == KLUSTER_ALL_SHARDS ? "all" : psprintf("%u", (uint32) shard),
 						explain);
+	kluster_explain_indexes(list_nth(private, DIRECT_INDEXES), explain);
 	ExplainPropertyText("Remote SQL", kluster_query_show(list_nth(private, DIRECT_TEXT)), explain);
 	kluster_explain_work(kluster_meter_of(RelationGetRelid(node->ss.ss_currentRelation)), explain);
 }

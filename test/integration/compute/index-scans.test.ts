@@ -1,6 +1,7 @@
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import {
   belowOtherNodes,
@@ -35,6 +36,13 @@ beforeAll(async () => {
     CREATE TABLE parted.odd PARTITION OF parted.item FOR VALUES WITH (MODULUS 2, REMAINDER 1) WITH (shard = 2)`);
   await plain.query(`${zone}; ${create('TEMP TABLE', 'item')} ${fill('item')}`);
   for (const table of ['item', 'parted.item']) await sharded.query(fill(table));
+  // For some seconds after a load, MySQL would plan with the statistics of its first rows.
+  for (const [shard, table] of [
+    [1, 'public`.item'],
+    [1, 'parted`.even'],
+    [2, 'parted`.odd'],
+  ] as const)
+    await rowsAt(node, shard, `ANALYZE TABLE \`postgres_$$_${table}`);
 }, 120_000);
 
 const rowsOf = async (session: Client, text: string): Promise<unknown[][]> =>
@@ -146,6 +154,26 @@ describe('with statistics', () => {
     };
     expect((await shardWork(sharded, change, [1])).rowsRead).toBeLessThan(150);
     await other.query('SELECT 1 FROM item WHERE id IN (2, 3999) FOR UPDATE NOWAIT; ROLLBACK');
+  });
+
+  test('a locked row that has changed meanwhile is checked again', async () => {
+    const other = await node.session();
+    await other.query('BEGIN; UPDATE item SET price = 77 WHERE id = 701');
+    const first = rowsOf(
+      sharded,
+      'SELECT id::int FROM item WHERE price BETWEEN 7.01 AND 8 ORDER BY price LIMIT 2 FOR UPDATE',
+    );
+    const waits = 'SELECT 1 FROM performance_schema.data_lock_waits';
+    await expect.poll(() => rowsAt(node, 1, waits), { timeout: 20_000 }).toHaveLength(1);
+    await other.query('COMMIT');
+    expect(await first).toEqual([[702], [703]]);
+    await other.query('UPDATE item SET price = 701 / 100.0 WHERE id = 701');
+  });
+
+  test('EXPLAIN names the index of a change that is sent as a whole', async () => {
+    expect((await rowsOf(sharded, 'EXPLAIN DELETE FROM item WHERE id = 5')).join()).toContain(
+      'Index: item_pkey',
+    );
   });
 
   test('a queue goes on behind many locked rows', async () => {

@@ -19,6 +19,7 @@ const indexes = [
   '(score DESC NULLS LAST)',
   '(flag)',
   '(grp, seen)',
+  '(grp, day DESC)',
   '(grp, lower(name))',
   '(code text_pattern_ops)',
   "((attrs->>'sku'))",
@@ -121,6 +122,13 @@ export const firstRows: readonly Scan[] = [
   {
     query: "SELECT seen FROM item WHERE grp = {1} AND seen < {'2024-02-01'} ORDER BY seen DESC LIMIT {20}",
     index: 'grp_seen_idx',
+  },
+  { query: 'SELECT day FROM item WHERE grp = {1} ORDER BY day LIMIT {20}', index: 'grp_day_idx' },
+  { query: 'SELECT min(day) FROM item WHERE grp = {1}', index: 'grp_day_idx' },
+  {
+    query: 'SELECT EXISTS (SELECT FROM item WHERE price > {39}), EXISTS (SELECT FROM item WHERE grp = 9)',
+    index: 'price_idx',
+    statements: 2,
   },
   { query: 'SELECT score FROM item ORDER BY score DESC NULLS LAST LIMIT {20}', index: 'score_idx' },
   {

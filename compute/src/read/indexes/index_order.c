@@ -90,6 +90,8 @@ follow_parts(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex *in
 									: has_native_order(root, order, index, part, pathkey, member)))
 			return false;
 		order->is_backward = is_backward;
+		for (int i = 0; i <= part && order->index->column == NULL; i++)
+			order->is_mixed = order->is_mixed || index->is_descending[i] != order->index->is_descending[0];
 		order->pathkeys = lappend(order->pathkeys, pathkey);
 		order->members = lappend(order->members, member);
 	}
@@ -125,6 +127,22 @@ is_extended(const KlusterIndex *index)
 		   has_fixed_lengths(index->primary) && !shares_parts(index, index->primary);
 }
 
+/* route_text.c hides IS NOT NULL from MySQL. */
+static bool
+has_range(const KlusterUse *use)
+{
+	ListCell *cell;
+
+	foreach(cell, use->keys)
+	{
+		const KlusterKey *key = lfirst(cell);
+
+		if (!bms_is_member(linitial_int(key->parts), use->fixed) && !IsA(key->condition, NullTest))
+			return true;
+	}
+	return false;
+}
+
 KlusterIndexOrder *
 kluster_index_order(PlannerInfo *root, const KlusterUse *use)
 {
@@ -142,5 +160,6 @@ kluster_index_order(PlannerInfo *root, const KlusterUse *use)
 	order->own = list_length(order->pathkeys);
 	if (is_used_up && is_extended(index) && (index->column == NULL || order->own > 0))
 		(void) follow_parts(root, order, index->primary, NULL);
-	return order->pathkeys == NIL ? NULL : order;
+	/* MySQL reads an index with both directions backwards only for single values, not for ranges. */
+	return order->pathkeys == NIL || (order->is_mixed && order->is_backward && has_range(use)) ? NULL : order;
 }

@@ -15,6 +15,7 @@ typedef struct KlusterIndexOrder
 	List *members;	/* for each, the EquivalenceMember of this table */
 	int own;		/* how many come from its parts; the others come from the primary key */
 	bool is_backward;
+	bool is_mixed; /* a native index with both directions up to the last part that counts */
 
 	/* The first pathkey wants its NULLs at the other end than MySQL has them. So they are a range of their own. */
 	bool splits_nulls;

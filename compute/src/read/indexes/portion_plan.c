@@ -48,15 +48,36 @@ row_conditions(RelOptInfo *rel)
 	return conditions;
 }
 
+/*
+ * PostgreSQL plans the subquery of an EXISTS for one row, before it looks at the tables of the outer query. The runs of a correlated
+ * one share their requests, which have a limit of their own.
+ */
+static bool
+is_asked_for_existence(const PlannerInfo *root)
+{
+	return root->tuple_fraction == 1 && root->parse->limitOffset == NULL && root->parent_root != NULL &&
+		   root->parent_root->simple_rel_array == NULL && !kluster_is_correlated(root);
+}
+
+/* NULL if the query has none. */
+static Node *
+limit_of(const PlannerInfo *root)
+{
+	if (root->parse->limitCount != NULL || !is_asked_for_existence(root))
+		return root->parse->limitCount;
+	return (Node *) makeConst(INT8OID, -1, InvalidOid, sizeof(int64), Int64GetDatum(1), false,
+							  FLOAT8PASSBYVAL);
+}
+
 bool
 kluster_feeds_limit(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 {
 	const Query *parse = root->parse;
 
-	return (parse->limitCount != NULL || parse->limitOffset != NULL) && parse->commandType == CMD_SELECT &&
-		   root->rowMarks == NIL && parse->limitOption == LIMIT_OPTION_COUNT && parse->groupClause == NIL &&
-		   parse->groupingSets == NIL && parse->distinctClause == NIL && !parse->hasAggs &&
-		   !parse->hasWindowFuncs && !parse->hasTargetSRFs && !root->hasHavingQual &&
+	return (limit_of(root) != NULL || parse->limitOffset != NULL) && parse->commandType == CMD_SELECT &&
+		   root->rowMarks == NIL && parse->limitOption != LIMIT_OPTION_WITH_TIES &&
+		   parse->groupClause == NIL && parse->groupingSets == NIL && parse->distinctClause == NIL &&
+		   !parse->hasAggs && !parse->hasWindowFuncs && !parse->hasTargetSRFs && !root->hasHavingQual &&
 		   bms_equal(rel->top_parent_relids != NULL ? rel->top_parent_relids : rel->relids,
 					 root->all_baserels) &&
 		   pathkeys_contained_in(root->sort_pathkeys, pathkeys);
@@ -76,7 +97,7 @@ kluster_reads_to_limit(PlannerInfo *root, RelOptInfo *rel, const KlusterRoute *r
 	const Query *parse = root->parse;
 	List *conditions = row_conditions(rel);
 
-	if (parse->limitCount == NULL || !is_known_at_start(rel, parse->limitCount) ||
+	if (limit_of(root) == NULL || !is_known_at_start(rel, parse->limitCount) ||
 		!is_known_at_start(rel, parse->limitOffset))
 		return false;
 	return conditions == NIL ||
@@ -106,9 +127,8 @@ kluster_constant_limit(PlannerInfo *root, RelOptInfo *rel, const KlusterRoute *r
 	int64 count;
 	int64 offset;
 
-	if (row_conditions(rel) != NIL || kluster_has_ranges(route) ||
-		!read_bound(root->parse->limitCount, &count) || !read_bound(root->parse->limitOffset, &offset) ||
-		pg_add_s64_overflow(count, offset, &count))
+	if (row_conditions(rel) != NIL || kluster_has_ranges(route) || !read_bound(limit_of(root), &count) ||
+		!read_bound(root->parse->limitOffset, &offset) || pg_add_s64_overflow(count, offset, &count))
 		return NULL;
 	limit = palloc0(sizeof(KlusterLimit));
 	limit->count = (Node *) makeConst(INT8OID, -1, InvalidOid, sizeof(int64), Int64GetDatum(count), false,
@@ -267,7 +287,7 @@ kluster_plan_portions(PlannerInfo *root, KlusterSelect *select, const KlusterRou
 	if (flags == 0 && !kluster_has_ranges(route))
 		return NIL;
 	*expressions =
-		list_make2(bound_of(root->parse->limitCount, to_limit), bound_of(root->parse->limitOffset, to_limit));
+		list_make2(bound_of(limit_of(root), to_limit), bound_of(root->parse->limitOffset, to_limit));
 	if ((flags & KLUSTER_PORTIONS_AS_NEEDED) != 0)
 		key = add_key(table_of(root, select->from), select);
 	if (route->order != NULL && (flags & (KLUSTER_PORTIONS_HAVE_PLACES | KLUSTER_PORTIONS_BY_KEY)) != 0)

@@ -214,20 +214,49 @@ deparse_by_sort_key(KlusterDeparse *deparse, KlusterSelect *select, const Kluste
 	select->add_conditions = add_computed;
 	select->first_order = psprintf("%s%s", column, order->is_backward ? " DESC" : "");
 	select->pathkeys = list_copy_tail(order->pathkeys, order->own);
-	select->where = copyObject(select->where);
 	deparse_ranges(deparse, &missing, select);
 }
 
-static KlusterSelect
-with_null_test(const KlusterSelect *select, Expr *column, bool is_null)
+static Expr *
+null_test(Expr *column, bool is_null)
 {
-	KlusterSelect range = *select;
 	NullTest *test = makeNode(NullTest);
 
 	test->arg = (Expr *) strip_implicit_coercions((Node *) column);
 	test->nulltesttype = is_null ? IS_NULL : IS_NOT_NULL;
 	test->location = -1;
-	range.where = lappend(copyObject(select->where), test);
+	return (Expr *) test;
+}
+
+/* A copy. Where MySQL would sort the rows of a range, IS NOT NULL gets a form in which it finds none. */
+static List *
+for_order(List *conditions, const KlusterIndexOrder *order)
+{
+	ListCell *cell;
+
+	conditions = copyObject(conditions);
+	foreach(cell, order->is_mixed && order->is_backward ? conditions : NIL)
+	{
+		NullTest *test = lfirst(cell);
+		BooleanTest *hidden;
+
+		if (!IsA(test, NullTest) || test->nulltesttype != IS_NOT_NULL)
+			continue;
+		hidden = makeNode(BooleanTest);
+		hidden->arg = null_test(test->arg, true);
+		hidden->booltesttype = IS_FALSE;
+		hidden->location = -1;
+		lfirst(cell) = hidden;
+	}
+	return conditions;
+}
+
+static KlusterSelect
+with_null_test(const KlusterSelect *select, const KlusterIndexOrder *order, Expr *column, bool is_null)
+{
+	KlusterSelect range = *select;
+
+	range.where = for_order(lappend(list_copy(select->where), null_test(column, is_null)), order);
 	return range;
 }
 
@@ -255,8 +284,8 @@ deparse_with_nulls_apart(KlusterDeparse *deparse, KlusterSelect *select, const K
 
 	if (order->has_runs)
 		select->last_field = place_of_long_value(deparse, column);
-	first = with_null_test(select, column, nulls_first);
-	second = with_null_test(select, column, !nulls_first);
+	first = with_null_test(select, order, column, nulls_first);
+	second = with_null_test(select, order, column, !nulls_first);
 	deparse_ranges(deparse, &first, &second);
 }
 
@@ -268,6 +297,9 @@ kluster_deparse_route(KlusterDeparse *deparse, const KlusterSelect *plain, const
 	select.hint = hint_of(plain, route);
 	select.add_conditions = add_uses;
 	select.argument = route;
+	select.has_index_order = route->order != NULL;
+	if (route->order != NULL)
+		select.where = for_order(select.where, route->order);
 	if (!kluster_has_ranges(route))
 		kluster_deparse_select(deparse, &select);
 	else if (route->order->index->column != NULL)
