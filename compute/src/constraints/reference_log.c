@@ -159,19 +159,29 @@ log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, R
 	return llast(statement->logs);
 }
 
+/*
+ * As in PostgreSQL, for programs that copy rows in any order. A shard enforces its keys in any case, and its actions would leave index
+ * columns behind.
+ */
+static bool
+is_enforced(const KlusterForeignKeyEntry *key)
+{
+	return SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA ||
+		   !kluster_is_compute_key(key->constraint);
+}
+
 static List *
 begin_logs(EState *estate, Relation relation, const List *keys_to, const List *keys_from)
 {
 	List *logs = NIL;
 	const ListCell *cell;
 
-	/* As in PostgreSQL, for programs that copy rows in any order. */
-	if (SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA)
-		return NIL;
 	foreach(cell, keys_to)
-		logs = lappend(logs, log_for(estate, lfirst(cell), true, relation));
+		if (is_enforced(lfirst(cell)))
+			logs = lappend(logs, log_for(estate, lfirst(cell), true, relation));
 	foreach(cell, keys_from)
-		logs = lappend(logs, log_for(estate, lfirst(cell), false, relation));
+		if (is_enforced(lfirst(cell)))
+			logs = lappend(logs, log_for(estate, lfirst(cell), false, relation));
 	return logs;
 }
 

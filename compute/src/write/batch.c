@@ -270,28 +270,31 @@ change_of(const KlusterBatch *batch, const char *sql, int rows)
 	};
 }
 
-KlusterChange
-kluster_single_change(KlusterBatch *batch, int number)
+static KlusterSingle *
+single_of(const KlusterBatch *batch, int number)
 {
-	KlusterChange change = change_of(batch, kluster_single_text(&batch->rows, number), 1);
+	KlusterSingle *single = palloc(sizeof(KlusterSingle));
 
-	if (batch->copies != NIL)
-		change.row = ExecStoreHeapTuple(list_nth(batch->copies, number), batch->slot, false);
-	return change;
+	single->sql = change_of(batch, kluster_single_text(&batch->rows, number), 1).sql;
+	single->row = batch->copies == NIL ? NULL : list_nth(batch->copies, number);
+	return single;
 }
 
 static void
-send_singly(KlusterBatch *batch)
+send_single(KlusterBatch *batch, int number)
 {
-	for (int i = 0; i < list_length(batch->rows.conditions); i++)
-	{
-		KlusterChange change = kluster_single_change(batch, i);
+	KlusterChange change = change_of(batch, kluster_single_text(&batch->rows, number), 1);
 
-		if (batch->modify->defers)
-			kluster_defer(batch->modify->estate, &change);
-		else
-			(void) kluster_change(&change);
+	if (batch->modify->defers)
+	{
+		/* Only for the row, in case of an error. */
+		change.singles = batch->copies == NIL ? NIL : list_make1(single_of(batch, number));
+		kluster_defer(batch->modify->estate, &change);
+		return;
 	}
+	if (batch->copies != NIL)
+		change.row = ExecStoreHeapTuple(list_nth(batch->copies, number), batch->slot, false);
+	(void) kluster_change(&change);
 }
 
 static void
@@ -306,7 +309,8 @@ send_together(KlusterBatch *batch, const Constraints *constraints)
 		change_of(batch, kluster_batch_text(&batch->rows, is_ordered), list_length(batch->rows.conditions));
 
 	change.hint = KLUSTER_BATCH_HINT;
-	change.batch = may_be_refused ? batch : NULL;
+	for (int i = 0; may_be_refused && i < change.rows; i++)
+		change.singles = lappend(change.singles, single_of(batch, i));
 	if (batch->modify->defers)
 		kluster_defer(batch->modify->estate, &change);
 	else
@@ -332,7 +336,8 @@ kluster_send_batch(KlusterBatch *batch)
 	if (batch->copies != NIL)
 		changed_keys = list_assignments(batch, constraints == NULL ? NULL : constraints->primary);
 	if (constraints == NULL || changed_keys > 1)
-		send_singly(batch);
+		for (int i = 0; i < list_length(batch->rows.conditions); i++)
+			send_single(batch, i);
 	else
 		send_together(batch, constraints);
 	MemoryContextSwitchTo(caller);

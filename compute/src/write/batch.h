@@ -40,7 +40,4 @@ extern bool kluster_batch_waits(const KlusterBatch *batch);
 /* The shard may still execute the statement when this returns (kluster_await_rows). */
 extern void kluster_send_batch(KlusterBatch *batch);
 
-/* The statement for one of the rows that are being sent. Its row is valid until the next call. */
-extern KlusterChange kluster_single_change(KlusterBatch *batch, int number);
-
 #endif

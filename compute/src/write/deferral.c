@@ -27,6 +27,7 @@ typedef enum Field
 	FIELD_HINT,
 	FIELD_SQL,
 	FIELD_KEYS,
+	FIELD_SINGLES,
 	FIELDS
 } Field;
 
@@ -78,6 +79,7 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_HINT + 1, "hint", CSTRINGOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_KEYS + 1, "keys", BYTEAOID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_SINGLES + 1, "singles", BYTEAOID, -1, 0);
 	deferral->estate = estate;
 	deferral->slot = MakeSingleTupleTableSlot(fields, &TTSOpsMinimalTuple);
 	dlist_push_tail(&deferrals, &deferral->link);
@@ -88,12 +90,64 @@ begin(EState *estate)
 	return deferral;
 }
 
+/* For each its text with the zero byte, the length of its row, and the row. */
+static bytea *
+pack_singles(const List *singles)
+{
+	StringInfoData out;
+	const ListCell *cell;
+
+	initStringInfo(&out);
+	appendStringInfoSpaces(&out, VARHDRSZ);
+	foreach(cell, singles)
+	{
+		const KlusterSingle *single = lfirst(cell);
+		uint32 length = single->row == NULL ? 0 : single->row->t_len;
+
+		appendBinaryStringInfo(&out, single->sql, (int) strlen(single->sql) + 1);
+		appendBinaryStringInfo(&out, (const char *) &length, sizeof(length));
+		if (length > 0)
+			appendBinaryStringInfo(&out, (const char *) single->row->t_data, (int) length);
+	}
+	SET_VARSIZE(out.data, out.len);
+	return (bytea *) out.data;
+}
+
+static List *
+unpack_singles(const bytea *packed)
+{
+	const char *at = VARDATA_ANY(packed);
+	const char *end = at + VARSIZE_ANY_EXHDR(packed);
+	List *singles = NIL;
+
+	while (at < end)
+	{
+		KlusterSingle *single = palloc0(sizeof(KlusterSingle));
+		uint32 length;
+
+		single->sql = at;
+		at += strlen(at) + 1;
+		memcpy(&length, at, sizeof(length));
+		at += sizeof(length);
+		if (length > 0)
+		{
+			single->row = palloc0(sizeof(HeapTupleData));
+			single->row->t_len = length;
+			single->row->t_data = memcpy(palloc(length), at, length);
+		}
+		at += length;
+		singles = lappend(singles, single);
+	}
+	return singles;
+}
+
 void
 kluster_defer(EState *estate, const KlusterChange *change)
 {
 	Deferral *deferral = find(estate);
 	text *sql = cstring_to_text(change->sql);
 	bytea *keys = kluster_pack_keys(change->key_values);
+	bytea *singles = pack_singles(change->singles);
 	Datum values[FIELDS];
 	bool nulls[FIELDS] = {false};
 
@@ -115,9 +169,11 @@ kluster_defer(EState *estate, const KlusterChange *change)
 	nulls[FIELD_HINT] = change->hint == NULL;
 	values[FIELD_SQL] = PointerGetDatum(sql);
 	values[FIELD_KEYS] = PointerGetDatum(keys);
+	values[FIELD_SINGLES] = PointerGetDatum(singles);
 	tuplestore_putvalues(deferral->changes, deferral->slot->tts_tupleDescriptor, values, nulls);
 	pfree(sql);
 	pfree(keys);
+	pfree(singles);
 }
 
 void
@@ -144,6 +200,7 @@ send_kept(TupleTableSlot *slot, EState *estate)
 		.operation = (CmdType) DatumGetInt32(slot->tts_values[FIELD_OPERATION]),
 		.estate = estate,
 		.key_values = kluster_unpack_keys(DatumGetByteaPP(slot->tts_values[FIELD_KEYS])),
+		.singles = unpack_singles(DatumGetByteaPP(slot->tts_values[FIELD_SINGLES])),
 		.sql = sql,
 		.hint = slot->tts_isnull[FIELD_HINT] ? NULL : DatumGetCString(slot->tts_values[FIELD_HINT]),
 		.names_key = DatumGetBool(slot->tts_values[FIELD_NAMES_KEY]),

@@ -23,7 +23,6 @@
 #include "base/quote.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
-#include "write/batch.h"
 #include "write/snapshot_change.h"
 #include "write/targets.h"
 #include "write/unchecked.h"
@@ -198,14 +197,24 @@ static uint64 execute(const KlusterChange *change, uint32 shard, KlusterAccess a
 static uint64
 execute_singly(const KlusterChange *change, uint32 shard)
 {
+	Relation relation = table_open(change->relation, NoLock);
+	TupleTableSlot *slot =
+		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(relation)), &TTSOpsHeapTuple);
+	KlusterChange one = *change;
 	uint64 affected = 0;
+	const ListCell *cell;
 
-	for (int i = 0; i < change->rows; i++)
+	table_close(relation, NoLock);
+	one.hint = NULL;
+	one.rows = 1;
+	one.singles = NIL;
+	foreach(cell, change->singles)
 	{
-		KlusterChange single = kluster_single_change(change->batch, i);
+		const KlusterSingle *single = lfirst(cell);
 
-		single.keeps_keys = change->keeps_keys;
-		affected += execute(&single, shard, KLUSTER_WRITE);
+		one.sql = single->sql;
+		one.row = single->row == NULL ? NULL : ExecStoreHeapTuple(single->row, slot, false);
+		affected += execute(&one, shard, KLUSTER_WRITE);
 	}
 	return affected;
 }
@@ -229,7 +238,7 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 			return 0;
 		}
 		unchecked = kluster_without_checks(change, connection);
-		if (unchecked == NULL && change->batch != NULL)
+		if (unchecked == NULL && change->singles != NIL)
 			return execute_singly(change, shard);
 		if (unchecked == NULL)
 			kluster_fail(connection, sql);
@@ -335,7 +344,7 @@ kluster_change(const KlusterChange *change)
 static void
 change_rows_later(const KlusterChange *change)
 {
-	if (change->batch != NULL || change->shard == KLUSTER_ALL_SHARDS || kluster_changes_snapshot(change) ||
+	if (change->singles != NIL || change->shard == KLUSTER_ALL_SHARDS || kluster_changes_snapshot(change) ||
 		may_be_cut(change->sql))
 	{
 		(void) kluster_change(change);

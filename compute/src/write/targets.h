@@ -31,6 +31,13 @@ typedef struct KlusterConflicts
 	List *conditions;
 } KlusterConflicts;
 
+/* The UPDATE or DELETE for one row of a batch. */
+typedef struct KlusterSingle
+{
+	const char *sql;
+	HeapTuple row; /* the new one, for errors; NULL for a DELETE */
+} KlusterSingle;
+
 /* A statement that changes data. */
 typedef struct KlusterChange
 {
@@ -50,8 +57,8 @@ typedef struct KlusterChange
 	 */
 	const KlusterConflicts *conflicts;
 	int rows; /* that an INSERT has, or that are named by their keys */
-	struct KlusterBatch
-		*batch; /* has its rows, to send them one by one if a key refuses them together; NULL: none can */
+	List *
+		singles; /* KlusterSingle for each of these rows, in case that a key refuses them together; NIL: none can */
 
 	bool
 		locks_duplicate; /* its end is of kluster_append_duplicate_lock(): a row that was there does not count */

@@ -114,6 +114,71 @@ test.each(Object.entries(keyTypes))('a batch finds its rows by a key of type %s'
   expect((await sharded.query('SELECT n FROM keyed ORDER BY n')).rows).toEqual([{ n: 33 }, { n: 44 }]);
 });
 
+describe('index columns', () => {
+  beforeAll(async () => {
+    await sharded.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1);
+      CREATE TABLE member (id int PRIMARY KEY, team int REFERENCES team ON DELETE SET NULL ON UPDATE CASCADE, email text,
+        state text, tags text[], t text, size int GENERATED ALWAYS AS (length(email)) STORED) WITH (shard = 1);
+      INSERT INTO team SELECT generate_series(1, 9);
+      CREATE UNIQUE INDEX ON member (lower(email));
+      CREATE INDEX ON member (id) WHERE state = 'new';
+      CREATE INDEX ON member USING gin (tags);
+      CREATE INDEX ON member ((size + id), t);
+      CREATE TRIGGER t BEFORE UPDATE ON member FOR EACH ROW WHEN (NEW.id = 7) EXECUTE FUNCTION stamp();
+      CREATE TABLE slice (id int, name text) PARTITION BY RANGE (id);
+      CREATE TABLE low PARTITION OF slice FOR VALUES FROM (0) TO (50);
+      CREATE TABLE high PARTITION OF slice DEFAULT;
+      CREATE INDEX ON slice (upper(name))`);
+  });
+
+  const faults = async (): Promise<unknown> =>
+    (
+      await sharded.query(`SELECT count(*) > 5 AS has_indexes, sum(missing + wrong + duplicates)::int AS faults
+        FROM unnest('{member,low,high}'::regclass[]) AS t, kluster.check_indexes(t)`)
+    ).rows[0];
+
+  const members = (from: number): string =>
+    `INSERT INTO member SELECT g, g % 9 + 1, 'A' || g, 'new', ARRAY['t' || g] FROM generate_series(${String(from)}, ${String(from + 99)}) AS g`;
+
+  test('follow every kind of change', async () => {
+    await sharded.query('PREPARE leave AS DELETE FROM team WHERE id = 1');
+    const changes = [
+      members(1),
+      `UPDATE member SET email = email || 'x', tags = tags || state WHERE id % 3 = 1`,
+      `UPDATE member SET state = 'old' WHERE id < 9; DROP TRIGGER t ON member`,
+      `${members(51)} ON CONFLICT (lower(email)) DO UPDATE SET id = -member.id, tags = '{}' WHERE member.id % 3 > 1`.replace(
+        'SELECT g,',
+        'SELECT g + 1000,',
+      ),
+      `INSERT INTO member (id) VALUES (2) ON CONFLICT (id) DO UPDATE SET state = 'new', email = 'other'`,
+      `BEGIN; EXECUTE leave; ROLLBACK; CREATE INDEX ON member (coalesce(team, 0))`,
+      'EXECUTE leave',
+      'UPDATE team SET id = id + 20 WHERE id < 5',
+      'BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM team WHERE id = 6; COMMIT',
+      `INSERT INTO slice SELECT g, 'n' || g FROM generate_series(1, 60) AS g`,
+      `UPDATE slice SET id = id + 5, name = name || 'x'`,
+    ];
+    for (const change of changes) {
+      await sharded.query(change);
+      expect({ change, found: await faults() }).toEqual({ change, found: { has_indexes: true, faults: 0 } });
+    }
+  });
+
+  test.each([
+    [`UPDATE member SET state = 'done' WHERE id < 30`, true],
+    [`UPDATE member SET tags = '{a,b}' WHERE id < 30`, true],
+    [`UPDATE member SET state = 'new' WHERE id < 30`, false],
+    [`UPDATE member SET t = 'y' WHERE id < 30`, false],
+  ])('%s is sent as one statement: %s', async (change, isWhole) => {
+    await sharded.query('ALTER TABLE member DROP COLUMN IF EXISTS size');
+    await sharded.query('CREATE INDEX IF NOT EXISTS with_t ON member (t, (id + 1))');
+    const { rows } = await sharded.query(`EXPLAIN ${change}`);
+    expect(JSON.stringify(rows).includes('Foreign Update')).toBe(isWhole);
+    await sharded.query(change);
+    expect(await faults()).toEqual({ has_indexes: true, faults: 0 });
+  });
+});
+
 describe('beside other sessions', () => {
   const add = (ids: readonly number[]): string =>
     `INSERT INTO counter SELECT unnest('{${ids.join(',')}}'::int[]), 1 ON CONFLICT (id) DO UPDATE SET n = counter.n + 1`;

@@ -100,6 +100,10 @@ const updates: Record<string, BatchCase> = {
     statement: 'UPDATE pet SET owner = CASE WHEN id = 30 THEN -1 ELSE id / 2 + 1 END',
     fails: '23503',
   },
+  'a missing referenced row, found after all reads': {
+    statement: 'UPDATE pet SET owner = (SELECT 5 - id FROM mirror WHERE id = pet.id) WHERE id < 9',
+    fails: '23503',
+  },
   'a foreign key': { statement: 'UPDATE pet SET owner = id / 2 + 1', tables: ['pet'], most: 30 },
   'a cascade': { statement: 'UPDATE owner SET id = id * -1', tables: ['owner', 'pet'], most: 30 },
   'references to later rows': {
