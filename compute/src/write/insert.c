@@ -27,6 +27,7 @@
 #include "base/quote.h"
 #include "base/settings.h"
 #include "write/pending.h"
+#include "write/proposal.h"
 #include "constraints/reference_log.h"
 #include "write/transition.h"
 #include "write/arbiter.h"
@@ -164,6 +165,23 @@ prepare_conditions(KlusterModify *modify, List *arbiters)
 		modify->compared = lappend(modify->compared, kluster_begin_arbiter(modify, lfirst_oid(cell)));
 }
 
+/*
+ * One key is enough for DO NOTHING: a duplicate in another one leaves the proposals undecided. The last one is taken, because the values of
+ * a primary key are often new anyway.
+ */
+static void
+prepare_searcher(KlusterModify *modify, List *arbiters)
+{
+	Oid chosen = InvalidOid;
+	ListCell *cell;
+
+	foreach(cell, arbiters != NIL ? arbiters : RelationGetIndexList(modify->relation))
+		if (is_key_at_shard(lfirst_oid(cell)) && is_searchable(lfirst_oid(cell)))
+			chosen = lfirst_oid(cell);
+	if (OidIsValid(chosen) && modify->written_keys == NIL)
+		modify->searcher = kluster_begin_arbiter(modify, chosen);
+}
+
 static void
 prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
@@ -178,6 +196,8 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 	if (plan->onConflictAction != ONCONFLICT_UPDATE)
 	{
 		prepare_searches(modify, arbiters);
+		if (kluster_has_proposals(plan))
+			prepare_searcher(modify, arbiters);
 		if (IsolationUsesXactSnapshot())
 			prepare_conditions(modify, arbiters);
 		return;
@@ -229,7 +249,7 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	if (modify->key_values != NIL)
 		modify->spans = palloc(sizeof(KlusterSpan) * RelationGetDescr(modify->relation)->natts);
 	start_text(modify, &modify->insert, modify->conflicts != NULL ? "INSERT IGNORE INTO " : "INSERT INTO ");
-	if (modify->upsert != NULL)
+	if (modify->searcher != NULL)
 		start_text(modify, &modify->claim, "INSERT INTO ");
 }
 
@@ -496,14 +516,16 @@ send_locking(KlusterModify *modify, bool is_attempt)
 	};
 	uint64 stored;
 
-	if (is_attempt)
-		kluster_append_duplicate_failure(&modify->statement, column);
-	else
+	if (!is_attempt)
 		kluster_append_duplicate_lock(&modify->statement, column);
+	/* For DO NOTHING the shared lock of a plain INSERT is enough. */
+	else if (modify->upsert != NULL)
+		kluster_append_duplicate_failure(&modify->statement, column);
 	change.sql = modify->statement.data;
 	stored = kluster_change(&change);
 	resetStringInfo(&modify->statement);
 	kluster_clear_keys(modify->key_values);
+	forget_searches(modify->conflicts);
 	modify->rows = 0;
 	return stored;
 }
@@ -564,16 +586,17 @@ static TupleTableSlot *
 store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 {
 	KlusterModify *modify = kluster_inserter(target);
+	KlusterFate fate = modify->proposal == NULL ? KLUSTER_UNDECIDED : modify->proposal->fate;
 
 	if (modify->proposal == NULL)
 		kluster_check_new_row(modify, target, slot);
 	if (modify->upsert != NULL)
 		return kluster_upsert(modify, target, slot);
-	if (is_excluded(modify, slot))
+	if (fate == KLUSTER_EXISTS || is_excluded(modify, slot))
 		return NULL;
 	if (!modify->collects)
 	{
-		if (kluster_insert_row(modify, slot) == 0)
+		if (fate != KLUSTER_STORED && kluster_insert_row(modify, slot) == 0)
 			return NULL;
 		kluster_capture_insert(modify, target, slot);
 		return slot;
@@ -591,6 +614,7 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	TupleTableSlot *stored = store_row(estate, target, slot);
 	TupleTableSlot *returned;
 
+	kluster_inserter(target)->proposal = NULL;
 	if (stored != NULL)
 		kluster_note_stored(kluster_inserter(target), stored);
 	if (stored == NULL || !kluster_inserter(target)->returns_xmax)

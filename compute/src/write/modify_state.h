@@ -31,6 +31,7 @@ typedef struct KlusterModify
 	List *searched;					  /* KlusterArbiters for KlusterConflicts.searches */
 	List *compared;					  /* those for KlusterConflicts.conditions */
 	struct KlusterUpsert *upsert;	  /* DO UPDATE; NULL: DO NOTHING, or without */
+	struct KlusterArbiter *searcher;  /* finds the existing rows of proposals; NULL: none */
 	struct KlusterProposal *proposal; /* for the row that comes next; NULL: it was not read ahead */
 	struct KlusterBatch *batch; /* the rows that wait to be updated or deleted; NULL: each is sent at once */
 	bool collects;	 /* rows wait in `statement` or `batch`, also when PostgreSQL gives them one by one */

@@ -15,9 +15,9 @@
 #include "base/assertion.h"
 #include "base/settings.h"
 #include "read/calls.h"
+#include "write/arbiter.h"
 #include "write/modify.h"
 #include "write/proposal.h"
-#include "write/upsert.h"
 
 typedef struct Ahead
 {
@@ -44,10 +44,11 @@ static bool
 can_prepare(const ResultRelInfo *target)
 {
 	const TriggerDesc *triggers = target->ri_TrigDesc;
+	const KlusterModify *modify = target->ri_FdwState;
 
 	return target->ri_FdwRoutine != NULL && target->ri_FdwRoutine->ExecForeignInsert == kluster_insert &&
 		   (triggers == NULL || (!triggers->trig_insert_before_row && !triggers->trig_update_before_row)) &&
-		   ((const KlusterModify *) target->ri_FdwState)->upsert->arbiter->columns != NULL;
+		   modify->searcher != NULL && modify->searcher->columns != NULL;
 }
 
 /* Does what PostgreSQL will do again before it hands the row over. Returns NULL if that could have effects. */
@@ -94,12 +95,12 @@ propose(Ahead *ahead, TupleTableSlot *delivered)
 		bool has_key;
 
 		kluster_check_new_row(modify, target, row);
-		has_key = kluster_make_key(modify, modify->upsert->arbiter, row);
+		has_key = kluster_make_key(modify, modify->searcher, row);
 		MemoryContextSwitchTo(ahead->context);
 		proposal->modify = modify;
 		proposal->position = list_length(ahead->proposals);
 		proposal->row = ExecCopySlotHeapTuple(row);
-		proposal->key = has_key ? pstrdup(modify->upsert->arbiter->values.data) : NULL;
+		proposal->key = has_key ? pstrdup(modify->searcher->values.data) : NULL;
 		ahead->proposals = lappend(ahead->proposals, proposal);
 	}
 	MemoryContextSwitchTo(caller);
@@ -207,6 +208,17 @@ forget(void *argument)
 	dlist_delete(&((Ahead *) argument)->link);
 }
 
+/* Without RETURNING, DO NOTHING needs only the number of stored rows, which a batch of insert.c gives. */
+bool
+kluster_has_proposals(const ModifyTable *plan)
+{
+	const Plan *below = outerPlan(plan);
+
+	return (plan->onConflictAction == ONCONFLICT_UPDATE ||
+			(plan->onConflictAction == ONCONFLICT_NOTHING && plan->returningLists != NIL)) &&
+		   kluster_batch_size > 1 && !(IsA(below, Result) && outerPlan(below) == NULL);
+}
+
 static bool
 is_worthwhile(const ModifyTableState *state)
 {
@@ -216,8 +228,7 @@ is_worthwhile(const ModifyTableState *state)
 		!estate->es_plannedstmt->hasModifyingCTE ||
 		(estate->es_plannedstmt->commandType == CMD_SELECT && list_length(estate->es_auxmodifytables) == 1);
 
-	return ((ModifyTable *) state->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
-		   kluster_batch_size > 1 && !(IsA(below, Result) && outerPlan(below) == NULL) && is_alone &&
+	return kluster_has_proposals((ModifyTable *) state->ps.plan) && is_alone &&
 		   list_length(below->targetlist) == RelationGetDescr(state->resultRelInfo->ri_RelationDesc)->natts &&
 		   (state->mt_partition_tuple_routing != NULL || can_prepare(state->resultRelInfo));
 }

@@ -1,5 +1,5 @@
 /*
- * proposal.h: prepares many rows of INSERT ... ON CONFLICT DO UPDATE at once.
+ * proposal.h: prepares many rows of INSERT ... ON CONFLICT at once.
  *
  * PostgreSQL hands over one row at a time, and needs its outcome for RETURNING, triggers and the count. So a batch of proposed rows is
  * read ahead (proposal.c). One request locks and reads their existing rows, and one inserts the others (proposal_search.c). Then
@@ -34,6 +34,9 @@ typedef struct KlusterProposal
 	HeapTuple existing; /* locked */
 	HTAB *by_key;		/* the first proposal for each key of its table; NULL: there was no search */
 } KlusterProposal;
+
+/* Could the rows of this INSERT be read ahead? */
+extern bool kluster_has_proposals(const ModifyTable *plan);
 
 /* Call it when the executor has started. Does nothing for other statements, and for a single row. */
 extern void kluster_read_proposals_ahead(ModifyTableState *state);

@@ -18,9 +18,9 @@
 #include "remote/statements/journal.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
+#include "write/arbiter.h"
 #include "write/proposal.h"
 #include "write/stored_row.h"
-#include "write/upsert.h"
 
 /* Other sessions can insert further rows between each search and its INSERT. */
 #define MOST_SEARCHES 5
@@ -38,6 +38,8 @@ typedef struct Search
 {
 	KlusterModify *modify;
 	KlusterArbiter *arbiter;
+	const char *locking; /* the clause for existing rows */
+	TupleTableSlot *slot;
 	HTAB *by_key;
 	List *proposals; /* without those that repeat a key */
 	List *found;	 /* the keys of the existing rows */
@@ -47,7 +49,7 @@ typedef struct Search
 static KlusterProposal *
 with_key_of(KlusterModify *modify, HTAB *by_key, TupleTableSlot *row)
 {
-	KlusterArbiter *arbiter = modify->upsert->arbiter;
+	KlusterArbiter *arbiter = modify->searcher;
 	KlusterRowDigest digest;
 	const Entry *entry;
 
@@ -73,9 +75,12 @@ begin_search(KlusterModify *modify, const List *proposals)
 	HASHCTL control = {.keysize = sizeof(KlusterRowDigest),
 					   .entrysize = sizeof(Entry),
 					   .hcxt = CurrentMemoryContext};
-	Search search = {.modify = modify, .arbiter = modify->upsert->arbiter};
+	Search search = {.modify = modify, .arbiter = modify->searcher};
 	const ListCell *cell;
 
+	search.locking = modify->upsert != NULL ? " FOR UPDATE" : " FOR SHARE";
+	search.slot =
+		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsHeapTuple);
 	search.by_key = hash_create("kluster proposals", list_length(proposals), &control,
 								HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	foreach(cell, proposals)
@@ -112,7 +117,7 @@ take_rows(Search *search, KlusterConnection *connection, const char *sql)
 		MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 		HeapTuple row = kluster_form_stored_row(modify, fields, lengths);
 		KlusterProposal *proposal =
-			with_key_of(modify, search->by_key, ExecStoreHeapTuple(row, modify->upsert->slot, false));
+			with_key_of(modify, search->by_key, ExecStoreHeapTuple(row, search->slot, false));
 
 		MemoryContextSwitchTo(caller);
 		if (proposal != NULL && proposal->fate == KLUSTER_MISSING)
@@ -122,7 +127,7 @@ take_rows(Search *search, KlusterConnection *connection, const char *sql)
 			proposal->existing = search->bytes <= EXISTING_BYTES ? heap_copytuple(row) : NULL;
 			proposal->fate = proposal->existing != NULL ? KLUSTER_EXISTS : KLUSTER_UNDECIDED;
 		}
-		ExecClearTuple(modify->upsert->slot);
+		ExecClearTuple(search->slot);
 		ResetPerTupleExprContext(modify->estate);
 	}
 	kluster_close(result);
@@ -130,14 +135,14 @@ take_rows(Search *search, KlusterConnection *connection, const char *sql)
 
 /* What follows FROM. Without the index, MySQL would scan a small table, and wait for the locks of other rows. */
 static char *
-locking_text(const KlusterRows *rows, const char *index)
+locking_text(const Search *search, const KlusterRows *rows, const char *index)
 {
 	StringInfoData text;
 
 	initStringInfo(&text);
 	appendStringInfo(&text, "%s FORCE INDEX (", rows->table);
 	kluster_append_identifier(&text, index);
-	appendStringInfo(&text, ") WHERE %s FOR UPDATE", rows->condition);
+	appendStringInfo(&text, ") WHERE %s%s", rows->condition, search->locking);
 	return text.data;
 }
 
@@ -145,7 +150,7 @@ static void
 lock_newest(Search *search, const KlusterRows *rows)
 {
 	KlusterConnection *connection = kluster_connection(rows->shard, KLUSTER_INSERT);
-	const char *locked = locking_text(rows, search->arbiter->index);
+	const char *locked = locking_text(search, rows, search->arbiter->index);
 	const char *sql = psprintf("%s%s", kluster_stored_row_select(search->modify), locked);
 
 	/* A query is only repeated before its rows begin. So a statement without rows takes the locks. */
@@ -168,12 +173,12 @@ lock_in_snapshot(Search *search, const KlusterRows *rows)
 		search->found = NIL;
 		take_rows(search, kluster_connection(rows->shard, KLUSTER_WRITE),
 				  psprintf("%s%s", kluster_stored_row_select(search->modify),
-						   locking_text(&portion, "PRIMARY")));
+						   locking_text(search, &portion, "PRIMARY")));
 		if (search->found == NIL)
 			continue;
 		portion.condition =
 			psprintf("%s AND %s", keys, kluster_has_values(search->arbiter->columns, search->found));
-		(void) kluster_lock_unchanged(&portion, KLUSTER_LOCK_ROW, " FOR UPDATE");
+		(void) kluster_lock_unchanged(&portion, KLUSTER_LOCK_ROW, search->locking);
 	}
 }
 
@@ -214,17 +219,17 @@ find_existing(Search *search)
 
 /* False if a key has refused one of them; earlier ones may be stored. */
 static bool
-store_missing(KlusterModify *modify, const List *missing)
+store_missing(const Search *search, const List *missing)
 {
+	KlusterModify *modify = search->modify;
 	int stored = 0;
 
 	for (int i = 0; i < list_length(missing); i++)
 	{
 		const KlusterProposal *proposal = list_nth(missing, i);
-		bool is_full =
-			kluster_add_to_attempt(modify, ExecStoreHeapTuple(proposal->row, modify->upsert->slot, false));
+		bool is_full = kluster_add_to_attempt(modify, ExecStoreHeapTuple(proposal->row, search->slot, false));
 
-		ExecClearTuple(modify->upsert->slot);
+		ExecClearTuple(search->slot);
 		if (!is_full && i + 1 < list_length(missing))
 			continue;
 		if (!kluster_attempt_rows(modify))
@@ -253,7 +258,7 @@ kluster_search_proposals(KlusterModify *modify, const List *proposals)
 		uint64 repetitions = kluster_connection(shard, KLUSTER_READ)->repetitions;
 
 		/* If no other session has inserted one of them, they violate a constraint. */
-		is_done = list_length(missing) == refused || store_missing(modify, missing);
+		is_done = list_length(missing) == refused || store_missing(&search, missing);
 		are_locked = kluster_connection(shard, KLUSTER_READ)->repetitions == repetitions;
 		is_done = is_done && are_locked;
 		refused = are_locked ? list_length(missing) : -1;

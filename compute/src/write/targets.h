@@ -63,7 +63,7 @@ typedef struct KlusterChange
 	bool
 		locks_duplicate; /* its end is of kluster_append_duplicate_lock(): a row that was there does not count */
 	bool
-		is_attempt; /* its end is of kluster_append_duplicate_failure(): it affects no row if a key refuses one */
+		is_attempt; /* an INSERT that affects no row if a key or kluster_append_duplicate_failure() refuses one */
 
 	List *key_values; /* of an INSERT, for each foreign key of the table, see kluster_begin_keys() */
 } KlusterChange;

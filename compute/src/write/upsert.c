@@ -49,10 +49,9 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 						errmsg("ON CONFLICT DO UPDATE is not supported for foreign table \"%s\"",
 							   RelationGetRelationName(modify->relation)),
 						errhint("It needs a table that was made by CREATE TABLE.")));
-	upsert->slot =
-		ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsHeapTuple);
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
+	modify->searcher = upsert->arbiter;
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE, false);
 	return upsert;
@@ -243,7 +242,6 @@ kluster_upsert(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pro
 							   RelationGetRelationName(target->ri_RelationDesc))));
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	stored = upsert_row(modify, target, proposed);
-	modify->proposal = NULL;
 
 	/* PostgreSQL treats every returned row as a new one, and reads its own copy of the trigger flags. */
 	if (modify->upsert->has_insert_triggers)

@@ -14,7 +14,6 @@ typedef struct KlusterUpsert
 	KlusterArbiter *arbiter;
 	KlusterRowSet *touched;	  /* keys that this statement has stored */
 	bool has_insert_triggers; /* AFTER ... FOR EACH ROW */
-	TupleTableSlot *slot;	  /* for proposals and their existing rows */
 } KlusterUpsert;
 
 /* Prepares upserts for the table; `arbiter`: the index in the ON CONFLICT clause. */

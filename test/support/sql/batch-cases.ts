@@ -208,6 +208,23 @@ const upserts: Record<string, BatchCase> = {
     before: trigger('BEFORE INSERT', 'count_earlier'),
     statement: upsert(`SELECT g, 1, 'y', g FROM ${numbers(-5, 5)}`, 'v = 1, t = excluded.t'),
   },
+  'DO NOTHING with new and existing rows': {
+    statement: `INSERT INTO item ${halfNew} UNION ALL VALUES (2000, 1, 'again', 2000) ON CONFLICT DO NOTHING RETURNING *`,
+    most: 16,
+  },
+  'DO NOTHING with duplicates in two keys': {
+    statement: `INSERT INTO item VALUES (-1, 1, 'a', -1), (1, 1, 'b', -2), (-3, 1, 'c', 3), (-4, 1, 'd', -2), (-1, 1, 'e', -5)
+      ON CONFLICT DO NOTHING RETURNING t`,
+  },
+  'DO NOTHING with a duplicate in another key': {
+    statement: `INSERT INTO item VALUES (-1, 1, 'a', -1), (-3, 1, 'c', 3) ON CONFLICT (id) DO NOTHING RETURNING t`,
+    fails: '23505',
+  },
+  'DO NOTHING in partitions': {
+    statement: `INSERT INTO part SELECT g * 2, 1 FROM ${all} ON CONFLICT DO NOTHING RETURNING *`,
+    tables: ['part'],
+    most: 24,
+  },
   'a new row twice': {
     statement: upsert('VALUES (-1, 1, NULL, -1), (-1, 2, NULL, -2)', 'v = 3'),
     fails: '21000',
