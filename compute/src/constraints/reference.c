@@ -160,6 +160,11 @@ kluster_append_referencing(StringInfo out, const KlusterReference *reference, co
 			appendStringInfo(out, "%s IS NULL", column);
 			continue;
 		}
+		if (reference->takes_array)
+		{
+			appendStringInfo(out, "%s OPERATOR(pg_catalog.=) ANY ($1)", column);
+			continue;
+		}
 		generate_operator_clause(out, psprintf("$%d", i + 1), reference->types[i],
 								 reference->at_referenced ? key->between[i] : key->among_own[i], column,
 								 get_atttype(key->relid, key->columns[i]));

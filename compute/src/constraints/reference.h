@@ -29,6 +29,7 @@ typedef struct KlusterReference
 {
 	const KlusterForeignKeyEntry *key; /* refers to the whole table, also if a partition of it was changed */
 	bool at_referenced;				   /* the changed table has the referenced rows */
+	bool takes_array;				   /* of values for its only column (reference_values.h) */
 	Oid changed;
 	char *name;								/* of the entry for the changed table */
 	Oid types[2 * INDEX_MAX_KEYS];			/* of its columns, and the same again for replacements */

@@ -163,6 +163,12 @@ raise_violation(const KlusterReference *reference, const KlusterKeyRow *row, boo
 					errtableconstraint(relation, reference->name)));
 }
 
+bool
+kluster_has_referencing(KlusterReference *reference, const KlusterKeyRow *row)
+{
+	return finds(reference, KLUSTER_FIND_REFERENCING, row);
+}
+
 void
 kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row)
 {

@@ -33,6 +33,9 @@ extern void kluster_end_reference_check(KlusterReferenceCheck *check);
 /* Checks each value of the referencing table, which must not be partitioned. */
 extern void kluster_check_all_references(Oid constraint);
 
+/* Does a row refer to the values? It is locked then. */
+extern bool kluster_has_referencing(KlusterReference *reference, const KlusterKeyRow *row);
+
 /* For RESTRICT: raises the error if a row refers to the values, even if another referenced row has them now. */
 extern void kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row);
 

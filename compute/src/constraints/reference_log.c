@@ -23,6 +23,7 @@
 #include "constraints/reference_action.h"
 #include "constraints/reference_check.h"
 #include "constraints/reference_log.h"
+#include "constraints/reference_values.h"
 
 /* The fields of a logged change: whether the row was deleted, the values of the key, and their replacements. */
 #define MOST_FIELDS (1 + 2 * INDEX_MAX_KEYS)
@@ -41,6 +42,10 @@ typedef struct Log
 	uint64 count;
 	uint64 acted;	/* of these changes */
 	uint64 awaited; /* the same for kluster_await_referencing() */
+	uint64 taken;	/* those whose actions have run, which can be ahead of their turn */
+	bool has_updates;
+	bool has_asked;			 /* for ... */
+	KlusterLostValues *lost; /* ... this; NULL: each value goes alone */
 } Log;
 
 /* The logs of a statement, and of the actions that it causes. */
@@ -54,6 +59,7 @@ typedef struct Statement
 	const KlusterReference *acting; /* its action runs now; NULL: none */
 	SubTransactionId acting_in;
 	bool has_unchecked; /* one of the changes was sent without MySQL's checks */
+	bool keeps_order;	/* of its actions, which could be noticed */
 	MemoryContextCallback forget;
 } Statement;
 
@@ -287,6 +293,7 @@ append(Log *log, const KlusterKeyChange *change)
 		log->changes = tuplestore_begin_heap(false, false, work_mem);
 	tuplestore_putvalues(log->changes, log->slot->tts_tupleDescriptor, values, nulls);
 	log->count++;
+	log->has_updates = log->has_updates || !change->deletes;
 	if (log->reference->at_referenced)
 		log->statement->to_act = lappend(log->statement->to_act, log);
 	MemoryContextSwitchTo(caller);
@@ -367,6 +374,70 @@ kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot *after, Oid 
 	}
 }
 
+static KlusterLostValues *
+lost_values_of(Log *log)
+{
+	if (!log->has_asked)
+		log->lost = kluster_begin_lost_values(log->reference);
+	log->has_asked = true;
+	return log->lost;
+}
+
+/* May the actions for later rows run before those of other keys for this one? RESTRICT depends on what the others have removed. */
+static bool
+may_reorder(Statement *statement)
+{
+	bool restricts = false;
+	bool acts = false;
+	ListCell *cell;
+
+	foreach(cell, statement->keeps_order ? NIL : statement->logs)
+	{
+		const Log *log = lfirst(cell);
+		char action = log->reference->key->on_delete;
+
+		if (!log->reference->at_referenced)
+			continue;
+		restricts = restricts || action == FKCONSTR_ACTION_RESTRICT;
+		acts = acts || action == FKCONSTR_ACTION_CASCADE || action == FKCONSTR_ACTION_SETNULL;
+		if (log->has_updates || (restricts && acts) || action == FKCONSTR_ACTION_SETDEFAULT ||
+			kluster_notices_order(log->reference))
+			statement->keeps_order = true;
+	}
+	return !statement->keeps_order;
+}
+
+static void
+act_together(Log *log)
+{
+	KlusterLostValues *lost = log->lost;
+	KlusterKeyChange change;
+
+	for (; log->taken < log->count && lost->count < KLUSTER_MOST_VALUES; log->taken++)
+	{
+		change = next_change(log);
+		kluster_add_lost_value(lost, &change.key);
+	}
+	change = kluster_all_lost_values(lost);
+	log->statement->acting = &lost->together;
+	if (log->reference->key->on_delete != FKCONSTR_ACTION_RESTRICT)
+		kluster_act(&lost->together, &change);
+	else if (kluster_has_referencing(&lost->together, &change.key))
+		for (int i = 0; i < lost->count; i++)
+			kluster_check_restricted(log->reference, &(KlusterKeyRow){.values = {lost->values[i]}});
+	kluster_forget_lost_values(lost);
+}
+
+static void
+act_alone(Log *log)
+{
+	KlusterKeyChange change = next_change(log);
+
+	log->taken++;
+	log->statement->acting = log->reference;
+	kluster_act(log->reference, &change);
+}
+
 static void
 act(Statement *statement)
 {
@@ -374,39 +445,65 @@ act(Statement *statement)
 	for (int i = 0; i < list_length(statement->to_act); i++)
 	{
 		Log *log = list_nth(statement->to_act, i);
-		KlusterKeyChange change = next_change(log);
 
 		if (log->acted++ == log->awaited)
 		{
 			log->awaited = log->count;
 			kluster_await_referencing(log->reference);
 		}
-		statement->acting = log->reference;
+		if (log->acted <= log->taken)
+			continue;
 		statement->acting_in = GetCurrentSubTransactionId();
 		kluster_in_watched_action = kluster_in_watched_action || statement->has_unchecked;
-		kluster_act(log->reference, &change);
+		if (log->count - log->taken >= KLUSTER_FEWEST_VALUES && lost_values_of(log) != NULL &&
+			may_reorder(statement))
+			act_together(log);
+		else
+			act_alone(log);
 		statement->acting = NULL;
 	}
 	statement->to_act = NIL;
+}
+
+/* Usually no row refers to any of the values. */
+static void
+check_together(KlusterReferenceCheck *check, KlusterLostValues *lost)
+{
+	KlusterKeyChange all = kluster_all_lost_values(lost);
+
+	if (lost->count < KLUSTER_FEWEST_VALUES || kluster_has_referencing(&lost->together, &all.key))
+		for (int i = 0; i < lost->count; i++)
+			kluster_check_reference(check, &(KlusterKeyRow){.values = {lost->values[i]}});
+	kluster_forget_lost_values(lost);
 }
 
 static void
 check(Log *log)
 {
 	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference, log->count);
+	KlusterLostValues *lost = log->count >= KLUSTER_FEWEST_VALUES ? lost_values_of(log) : NULL;
 
 	tuplestore_rescan(log->changes);
 	for (uint64 done = 0; done < log->count; done++)
 	{
 		KlusterKeyChange change = next_change(log);
 
-		if (!log->reference->at_referenced || kluster_leaves_rows(log->reference, &change))
+		if (log->reference->at_referenced && !kluster_leaves_rows(log->reference, &change))
+			continue;
+		if (lost == NULL)
 			kluster_check_reference(check, &change.key);
+		else
+			kluster_add_lost_value(lost, &change.key);
+		if (lost != NULL && lost->count == KLUSTER_MOST_VALUES)
+			check_together(check, lost);
 	}
+	if (lost != NULL)
+		check_together(check, lost);
 	kluster_end_reference_check(check);
 	tuplestore_end(log->changes);
 	log->changes = NULL;
-	log->count = log->acted = log->awaited = 0;
+	log->count = log->acted = log->awaited = log->taken = 0;
+	log->has_asked = false;
 }
 
 static bool

@@ -73,7 +73,9 @@ async function expectSameOutcome(level: string, one: BatchCase): Promise<void> {
 test.each(batchCases)('%s', (_name, one) => expectSameOutcome('READ COMMITTED', one));
 
 test.each(
-  batchCases.filter(([name]) => /new and|a cascade|foreign key|two columns|twice|missing/.test(name)),
+  batchCases.filter(([name]) =>
+    /new and|actions on|a cascade|foreign key|two columns|twice|missing/.test(name),
+  ),
 )('with snapshots, %s', (_name, one) =>
   expectSameOutcome('REPEATABLE READ', { ...one, most: 2 * (one.most ?? Infinity) }),
 );

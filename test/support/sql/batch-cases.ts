@@ -29,6 +29,13 @@ export const batchTables = (place: (shard: string) => string): string => `
   INSERT INTO pet SELECT g, g FROM ${all};
   CREATE INDEX ON pet (owner);
   CREATE INDEX ON tree (parent);
+  CREATE TABLE keeper (id int PRIMARY KEY) ${place('1')};
+  INSERT INTO keeper SELECT g FROM ${numbers(1, 300)};
+  CREATE TABLE tag (name text PRIMARY KEY) ${place('1')};
+  INSERT INTO tag SELECT 't' || g FROM ${all};
+  CREATE TABLE far (gone text REFERENCES tag ON DELETE CASCADE, unset varchar(9) REFERENCES tag ON DELETE SET NULL,
+    kept text REFERENCES tag, held smallint REFERENCES keeper ON DELETE RESTRICT) ${place('2')};
+  INSERT INTO far SELECT 't' || g * 5, 't' || g * 4, 't1', 1 FROM ${numbers(1, 250)};
   CREATE TABLE log (id bigint, note text) ${place('1')};`;
 
 export const batchFunctions = `
@@ -146,6 +153,17 @@ const deletions: Record<string, BatchCase> = {
     tables: ['tree'],
     most: 100,
   },
+  'actions on another shard': {
+    statement: "DELETE FROM tag WHERE name NOT LIKE 't_' AND name NOT LIKE '%0'",
+    tables: ['tag', 'far'],
+    most: 30,
+  },
+  'a row on another shard that still refers to one': {
+    statement: "DELETE FROM tag WHERE name NOT LIKE '%0'",
+    fails: '23503',
+  },
+  'RESTRICT on another shard': { statement: 'DELETE FROM keeper WHERE id > 1', tables: ['keeper'], most: 8 },
+  'RESTRICT on another shard that refuses a row': { statement: 'DELETE FROM keeper', fails: '23503' },
   'rows that go to another table': {
     statement: 'WITH gone AS (DELETE FROM item RETURNING id, t) INSERT INTO log SELECT * FROM gone',
     tables: ['item', 'log'],
