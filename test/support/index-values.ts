@@ -178,9 +178,10 @@ const ofNetworks = {
 const ofText = {
   type: 'text',
   values: list('|a|cat|Caterpillar|the cat sat|крокодил'),
-  more: series("'item ' || md5(n::text)"),
+  more: `${series("'item ' || md5(n::text)")} UNION ALL ${series("CASE WHEN n < 500 THEN 'oxe' ELSE 'xen' END")}
+    UNION ALL SELECT string_agg(md5(n::text), ' ') FROM generate_series(1, 300) AS n GROUP BY ln(n)::int`,
   conditions: ["v LIKE '%a%'", "v ~ '(cat|крок)[a-zо]'", "v ~* '^.*$'", "v LIKE '%c4_a4%'"],
-  selective: ["v ILIKE '%item C4CA4%'", "v ~ 'c4ca[0-9]'", "v % 'caterpilar'"],
+  selective: ["v ILIKE '%item C4CA4%'", "v LIKE '%oxen%'", "v ~ 'c4ca[0-9]'", "v % 'caterpilar'"],
 };
 const matches = (query: string): string => `v @@ '${query}'::tsquery`;
 const ofVectors = {

@@ -62,7 +62,8 @@ test('the contents are those that shards have stored, in all settings', async ()
     CREATE INDEX ON known (${knownParts.map((_, place) => `c${String(place)}`).join()}, id DESC) WHERE id < 2;
     CREATE INDEX ON known USING gist (c0, int4range(c0, c0 + 40));
     CREATE INDEX ON known USING gin (c11, c12)`);
-  await session.query(`CREATE TABLE known_key (id int PRIMARY KEY, n numeric, m mood) WITH (shard = 1);
+  await session.query(`CREATE TABLE known_key (id int PRIMARY KEY, n numeric, m mood, word text DEFAULT 'abc') WITH (shard = 1);
+    CREATE INDEX ON known_key USING gin (word gin_trgm_ops, to_tsvector('simple', word));
     CREATE UNIQUE INDEX ON known_key (same(n) DESC, m)`);
   await session.query('SET bytea_output = escape; SET IntervalStyle = iso_8601');
   await session.query(
@@ -78,6 +79,9 @@ test('the contents are those that shards have stored, in all settings', async ()
   ]);
   expect(await contents('known', 'span')).toEqual(['028201000203820120', '030205']);
   expect(await contents('known', 'terms')).toEqual(['[108305236, 286038492, 294862697, 504156276]', '[1]']);
+  expect(new Set(await contents('known_key', 'terms'))).toEqual(
+    new Set(['[47985809, 96917943, 175470273, 230017399, 248467785, 286860872, 314255180, 375566207]']),
+  );
   const { rows } = await session.query<{ digest: string }>(
     "SELECT upper(encode(sha256('\\x02030273616400'), 'hex')) AS digest",
   );
@@ -128,5 +132,59 @@ test('rows with many keys in several indexes can be changed, and are found by ea
       );
       expect(await ids('wide', `a @> '{${String(last)}}' AND b && '{${String(count)}}'`)).toEqual([1]);
     }
+  }
+});
+
+test('changes and locks find their rows once by terms, also rows of other programs and in a partial index', async () => {
+  await session.query(`CREATE TABLE tagged (id int PRIMARY KEY, tags int[], n int DEFAULT 0, kind text) WITH (shard = 1);
+    CREATE INDEX ON tagged USING gin (tags, kind) WHERE n >= 0`);
+  await session.query(
+    "INSERT INTO tagged SELECT id, ARRAY[0, id, id + 1], 0, 'k' || id % 500 FROM generate_series(1, 1000) AS id",
+  );
+  await session.query(
+    "INSERT INTO tagged VALUES (1001, '{}'), (1002, NULL); INSERT INTO tagged VALUES (1003, '{7}', -1)",
+  );
+  await session.query(`SELECT kluster.execute_on_shard(1,
+    'INSERT INTO \`postgres_$$_public\`.tagged (id, tags, n) SELECT 1004, tags, n FROM \`postgres_$$_public\`.tagged WHERE id = 7')`);
+  await session.query('ANALYZE tagged');
+  for (const [statement, expected] of [
+    ["SELECT id FROM tagged WHERE n >= 0 AND tags && '{7,8}' FOR UPDATE", [6, 7, 8, 1004]],
+    ["SELECT id FROM tagged WHERE n >= 0 AND tags @> '{0}' AND kind = 'k7'", [7, 507]],
+    [
+      "UPDATE tagged SET tags = tags || 8, n = n + 1 WHERE n >= 0 AND tags && '{7,8}' RETURNING id * n AS id",
+      [6, 7, 8, 1004],
+    ],
+    ["UPDATE tagged SET tags = '{}' WHERE n >= 0 AND tags @> '{0,6,8}' RETURNING id", [6]],
+    ["DELETE FROM tagged WHERE n >= 0 AND tags <@ '{7,8}' RETURNING id", [6, 1001]],
+  ] as const) {
+    let found: number[] = [];
+    const { rowsRead } = await shardWork(session, async () => {
+      found = (await session.query<{ id: number }>(statement)).rows.map(({ id }) => id);
+    });
+    expect(
+      found.toSorted((one, other) => one - other),
+      statement,
+    ).toEqual(expected);
+    expect(rowsRead, statement).toBeLessThan(60);
+  }
+  expect((await session.query("SELECT * FROM kluster.check_indexes('tagged')")).rows).toMatchObject([
+    { wrong: '0' },
+  ]);
+});
+
+test('indexes of a composite type stay right when it gains and loses attributes', async () => {
+  await session.query(`CREATE TYPE place AS (x numeric, y numeric);
+    CREATE TABLE placed (id int PRIMARY KEY, at place UNIQUE) WITH (shard = 1)`);
+  await session.query('INSERT INTO placed SELECT n, (n, n)::place FROM generate_series(1, 300) AS n');
+  await session.query('ANALYZE placed');
+  for (const [change, value] of [
+    ['ADD ATTRIBUTE z int', '(7.0,7,)'],
+    ['DROP ATTRIBUTE y', '(7.0,)'],
+  ] as const) {
+    await session.query(`ALTER TYPE place ${change}`);
+    expect(await ids('placed', `at = '${value}'::place`), change).toEqual([7]);
+    await expect(session.query(`INSERT INTO placed VALUES (0, '${value}')`), change).rejects.toMatchObject({
+      code: '23505',
+    });
   }
 });

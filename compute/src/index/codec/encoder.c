@@ -27,9 +27,8 @@ constant_encoder(Oid type, Oid collation, KlusterPurpose purpose)
 	return encoder;
 }
 
-/* "" for other languages. Only superusers can create functions in C. */
-static const char *
-name_in_c(Oid function)
+const char *
+kluster_name_in_c(Oid function)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	const char *name = "";
@@ -50,7 +49,7 @@ form_of(Oid function)
 {
 	const KlusterComparison *const lists[] = {kluster_scalar_comparisons, kluster_text_comparisons,
 											  kluster_container_comparisons};
-	const char *name = name_in_c(function);
+	const char *name = kluster_name_in_c(function);
 
 	for (int i = 0; i < lengthof(lists); i++)
 		for (const KlusterComparison *form = lists[i]; form->function != NULL; form++)

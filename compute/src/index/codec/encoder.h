@@ -67,6 +67,9 @@ extern const KlusterComparison kluster_scalar_comparisons[];
 extern const KlusterComparison kluster_text_comparisons[];
 extern const KlusterComparison kluster_container_comparisons[];
 
+/* "" for a function in another language. Only superusers can create functions in C. */
+extern const char *kluster_name_in_c(Oid function);
+
 /* For the values that a function compares. Its `encode` is NULL if the function is unknown. */
 extern KlusterEncoder *
 kluster_comparison_encoder(Oid function, Oid type, Oid collation, KlusterPurpose purpose);

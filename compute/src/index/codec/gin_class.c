@@ -8,6 +8,7 @@
 #include "catalog/pg_collation.h"
 #include "catalog/pg_opclass.h"
 #include "mb/pg_wchar.h"
+#include "port/pg_bswap.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -33,7 +34,9 @@ typedef enum Meaning
 	KEY = 1,
 	NULL_KEY,
 	NO_KEYS,
-	PREFIX
+	PREFIX,
+	TRIGRAM_WITH_PAIRS,
+	PAIR
 } Meaning;
 
 struct KlusterGinClass
@@ -43,6 +46,7 @@ struct KlusterGinClass
 	Oid collation;
 	KlusterEncoder *encoder;
 	bool has_prefixes;
+	bool has_pairs;
 	bool is_ternary;
 	FmgrInfo extract_value;
 	FmgrInfo extract_query;
@@ -125,6 +129,8 @@ kluster_gin_class(const KlusterIndexDefinition *definition, int position, Kluste
 	if (class->encoder->encode == NULL)
 		return NULL;
 	class->has_prefixes = functions[GIN_COMPARE_PARTIAL_PROC] == F_GIN_CMP_PREFIX;
+	class->has_pairs =
+		strcmp(kluster_name_in_c(functions[GIN_EXTRACTVALUE_PROC]), "gin_extract_value_trgm") == 0;
 	class->is_ternary = OidIsValid(functions[GIN_TRICONSISTENT_PROC]);
 	fmgr_info(functions[GIN_EXTRACTVALUE_PROC], &class->extract_value);
 	fmgr_info(functions[GIN_EXTRACTQUERY_PROC], &class->extract_query);
@@ -180,8 +186,38 @@ prefix_term(const KlusterGinClass *class, Datum key, int characters)
 	return term_of(class, PREFIX, bytes, pg_mbcharcliplen(bytes, length, characters));
 }
 
+/* Another term than the plain one, so that a search for a pair can also read the crowded rows with its first trigram. */
+static int
+trigram_term(const KlusterGinClass *class, Datum key)
+{
+	uint32 bytes = pg_hton32(DatumGetUInt32(key));
+
+	return term_of(class, TRIGRAM_WITH_PAIRS, (char *) &bytes, sizeof(bytes));
+}
+
+/*
+ * Two trigrams that overlap, such as abc and bcd, are a term too. One trigram alone is in too many rows, and MySQL cannot intersect
+ * them. -1 if these do not overlap, or if the first one is only the first letter of a word.
+ */
+static int
+pair_term(const KlusterGinClass *class, Datum first, Datum second)
+{
+	uint32 bytes = pg_hton32(DatumGetUInt32(first) << 8 | (DatumGetUInt32(second) & 0xff));
+
+	if ((DatumGetUInt32(first) & 0xffff) != DatumGetUInt32(second) >> 8 ||
+		DatumGetUInt32(first) >> 8 == (' ' << 8 | ' '))
+		return -1;
+	return term_of(class, PAIR, (char *) &bytes, sizeof(bytes));
+}
+
+static List *
+add_term(List *terms, int term)
+{
+	return term < 0 ? terms : lappend_int(terms, term);
+}
+
 void
-kluster_extract_terms(KlusterGinClass *class, Datum value, List **terms, List **prefixes)
+kluster_extract_terms(KlusterGinClass *class, Datum value, KlusterTerms *terms)
 {
 	int32 count = 0;
 	bool *nulls = NULL;
@@ -192,22 +228,22 @@ kluster_extract_terms(KlusterGinClass *class, Datum value, List **terms, List **
 
 	if (keys == NULL || count <= 0)
 	{
-		*terms = lappend_int(*terms, term_of(class, NO_KEYS, NULL, 0));
+		terms->plain = lappend_int(terms->plain, term_of(class, NO_KEYS, NULL, 0));
+		terms->full = lappend_int(terms->full, llast_int(terms->plain));
 		return;
 	}
 	initStringInfo(&room);
 	for (int i = 0; i < count; i++)
 	{
 		bool is_null = nulls != NULL && nulls[i];
+		int term = key_term(class, keys[i], is_null, &room);
 
-		*terms = lappend_int(*terms, key_term(class, keys[i], is_null, &room));
+		terms->plain = lappend_int(terms->plain, term);
+		terms->full = lappend_int(terms->full, class->has_pairs ? trigram_term(class, keys[i]) : term);
 		for (int k = 0; class->has_prefixes && !is_null && k < lengthof(prefix_lengths); k++)
-		{
-			int term = prefix_term(class, keys[i], prefix_lengths[k]);
-
-			if (term >= 0)
-				*prefixes = lappend_int(*prefixes, term);
-		}
+			terms->full = add_term(terms->full, prefix_term(class, keys[i], prefix_lengths[k]));
+		for (int k = 0; class->has_pairs && count <= KLUSTER_MOST_TERMS && k < count; k++)
+			terms->full = add_term(terms->full, pair_term(class, keys[i], keys[k]));
 	}
 	pfree(room.data);
 }
@@ -296,12 +332,33 @@ need_of(const GinQuery *query, const bool *keys)
 	KlusterNeed *need = palloc0(sizeof(KlusterNeed));
 
 	for (int i = 0; i < query->count; i++)
-		if (keys[i])
-		{
-			need->terms = lappend_int(need->terms, query->terms[i]);
-			need->has_prefix |= query->are_partial[i];
-		}
+	{
+		if (!keys[i])
+			continue;
+		need->terms.full =
+			lappend_int(need->terms.full, query->class->has_pairs ? trigram_term(query->class, query->keys[i])
+																  : query->terms[i]);
+		if (query->are_partial[i])
+			need->takes_crowded = true;
+		else
+			need->terms.plain = lappend_int(need->terms.plain, query->terms[i]);
+	}
 	return need;
+}
+
+/* `required`: for each need, the number of its only key. */
+static void
+prefer_pairs(const GinQuery *query, List *needs, const List *required)
+{
+	for (int i = 0; i < list_length(required); i++)
+		for (int k = 0; k < list_length(required); k++)
+		{
+			int term = pair_term(query->class, query->keys[list_nth_int(required, i)],
+								 query->keys[list_nth_int(required, k)]);
+
+			if (term >= 0)
+				linitial_int(((KlusterNeed *) list_nth(needs, i))->terms.full) = term;
+		}
 }
 
 /* Disjoint sets of keys, each as small as possible, without which no row matches. */
@@ -311,6 +368,7 @@ needs_by_class(GinQuery *query)
 	bool *unused = palloc(query->count);
 	bool *set = palloc0(query->count);
 	List *needs = NIL;
+	List *required = NIL;
 
 	for (int i = 0; i < query->count; i++)
 	{
@@ -319,10 +377,13 @@ needs_by_class(GinQuery *query)
 			!can_match_without(query, set))
 		{
 			needs = lappend(needs, need_of(query, set));
+			required = lappend_int(required, i);
 			unused[i] = false;
 		}
 		set[i] = false;
 	}
+	if (query->class->has_pairs)
+		prefer_pairs(query, needs, required);
 	while (list_length(needs) < MOST_NEEDS && !can_match_without(query, unused))
 	{
 		memcpy(set, unused, query->count);
@@ -333,7 +394,7 @@ needs_by_class(GinQuery *query)
 				set[i] = can_match_without(query, set);
 			}
 		needs = lappend(needs, need_of(query, set));
-		if (((KlusterNeed *) llast(needs))->terms == NIL)
+		if (((KlusterNeed *) llast(needs))->terms.full == NIL)
 			break;
 		for (int i = 0; i < query->count; i++)
 			unused[i] = unused[i] && !set[i];
@@ -355,7 +416,10 @@ needs_by_mode(GinQuery *query)
 			return NIL;
 	need = need_of(query, all);
 	if (query->mode == GIN_SEARCH_MODE_INCLUDE_EMPTY)
-		need->terms = lappend_int(need->terms, term_of(query->class, NO_KEYS, NULL, 0));
+	{
+		need->terms.plain = lappend_int(need->terms.plain, term_of(query->class, NO_KEYS, NULL, 0));
+		need->terms.full = lappend_int(need->terms.full, llast_int(need->terms.plain));
+	}
 	return list_make1(need);
 }
 

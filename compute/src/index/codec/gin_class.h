@@ -12,13 +12,29 @@
 
 #define KLUSTER_TERM_BITS 29
 
+/*
+ * For one index in a row. InnoDB compares only the first 3,072 bytes of the old and the new array, which has 12 bytes for a value. If an UPDATE changes nothing
+ * else, the index keeps the old values, and nothing reports it.
+ */
+#define KLUSTER_MOST_TERMS 240
+
 typedef struct KlusterGinClass KlusterGinClass;
+
+/*
+ * Lists of integers. A row has its full terms if there is room for them. Otherwise it is crowded, and has only the plain ones: one for
+ * each key. The full terms also have the beginnings of words, or pairs of trigrams.
+ */
+typedef struct KlusterTerms
+{
+	List *full;
+	List *plain;
+} KlusterTerms;
 
 /* A row can only match if it has one of these terms. */
 typedef struct KlusterNeed
 {
-	List *terms;
-	bool has_prefix; /* one of them stands for the beginning of a word */
+	KlusterTerms terms;
+	bool takes_crowded; /* or if it is crowded */
 } KlusterNeed;
 
 /* The class of GIN that serves a class of this method; InvalidOid if there is none. */
@@ -30,8 +46,8 @@ kluster_gin_class(const KlusterIndexDefinition *definition, int position, Kluste
 
 extern bool kluster_narrows_terms(const KlusterGinClass *class, Oid operator);
 
-/* Appends to lists of integers. */
-extern void kluster_extract_terms(KlusterGinClass *class, Datum value, List **terms, List **prefixes);
+/* Appends those of a value. */
+extern void kluster_extract_terms(KlusterGinClass *class, Datum value, KlusterTerms *terms);
 
 /* What a row needs to satisfy `part OPERATOR query`: a list of KlusterNeed. */
 extern List *kluster_needs_of(KlusterGinClass *class, Oid operator, Datum query);

@@ -16,17 +16,11 @@
  */
 #define MOST_TERMS_IN_ROW 320
 
-/*
- * InnoDB compares only the first 3,072 bytes of the old and the new array, which has 12 bytes for a value. If an UPDATE changes nothing
- * else, the index keeps the old values, and nothing reports it.
- */
-#define MOST_TERMS_IN_INDEX 240
-
 /* The needs after the first one only filter the rows that the shard has read. */
 #define MOST_FILTERS 8
 
 /* A search that is repeated for each row of a join remembers some terms with more rows, and then seldom needs to ask. */
-#define COMMON_ROWS 1000
+#define COMMON_ROWS 100
 #define MOST_COMMON_TERMS 100
 
 /* Column `rows` of MySQL's EXPLAIN in its traditional form. */
@@ -38,13 +32,13 @@ enum
 	NOT_COMPUTED = 0,
 	NOTHING = 1, /* instead of an empty array, with which MySQL has had faults */
 	IN_PREDICATE = 2,
-	WITHOUT_PREFIXES = 3,
+	CROWDED = 3,
 	FIRST_GROUP = 16,
 	FIRST_TERM = 10000
 };
 
 /*
- * A row with too many terms stores groups in place of some. A group stands for all terms that begin with so many equal bits. Small
+ * A crowded row that still has too many terms stores groups in place of some. A group stands for all terms that begin with so many equal bits. Small
  * groups are preferred, so that few searches read the row in vain.
  */
 static const int group_bits[] = {11, 9, 7, 5, 0};
@@ -78,14 +72,15 @@ sorted_set(List *numbers)
 	return list_truncate(numbers, count);
 }
 
-static void
-extract(KlusterIndexCodec *codec, const Datum *values, const bool *nulls, List **terms, List **prefixes)
+static KlusterTerms
+terms_of_row(KlusterIndexCodec *codec, const Datum *values, const bool *nulls)
 {
+	KlusterTerms terms = {NIL, NIL};
+
 	for (int i = 0; values != NULL && i < codec->count; i++)
 		if (codec->classes[i] != NULL && !nulls[i])
-			kluster_extract_terms(codec->classes[i], values[i], terms, prefixes);
-	*terms = sorted_set(*terms);
-	*prefixes = sorted_set(*prefixes);
+			kluster_extract_terms(codec->classes[i], values[i], &terms);
+	return terms;
 }
 
 /* At most `room` numbers for the sorted terms. */
@@ -141,20 +136,20 @@ append_array(StringInfo out, const List *numbers)
 void
 kluster_append_terms(StringInfo out, KlusterIndexCodec *codec, const Datum *values, const bool *nulls)
 {
-	int share = Min(MOST_TERMS_IN_INDEX, MOST_TERMS_IN_ROW / Max(1, codec->definition->term_indexes));
-	int room = Max(1, share - 2); /* without IN_PREDICATE and WITHOUT_PREFIXES */
-	List *terms = NIL;
-	List *prefixes = NIL;
+	int share = Min(KLUSTER_MOST_TERMS, MOST_TERMS_IN_ROW / Max(1, codec->definition->term_indexes));
+	int room = Max(1, share - 2); /* without IN_PREDICATE and CROWDED */
+	KlusterTerms terms = terms_of_row(codec, values, nulls);
+	List *stored = sorted_set(terms.full);
 	List *numbers = NIL;
 
-	extract(codec, values, nulls, &terms, &prefixes);
 	if (values != NULL && codec->definition->predicate != NIL)
 		numbers = lappend_int(numbers, IN_PREDICATE);
-	if (prefixes != NIL && list_length(terms) + list_length(prefixes) > room)
-		numbers = lappend_int(numbers, WITHOUT_PREFIXES);
-	else if (prefixes != NIL)
-		terms = sorted_set(list_concat(terms, prefixes));
-	numbers = list_concat(numbers, numbers_for(terms, room));
+	if (list_length(stored) > room)
+	{
+		numbers = lappend_int(numbers, CROWDED);
+		stored = sorted_set(terms.plain);
+	}
+	numbers = list_concat(numbers, numbers_for(stored, room));
 	append_array(out, numbers == NIL ? list_make1_int(NOTHING) : numbers);
 }
 
@@ -178,18 +173,18 @@ numbers_of(const List *terms, bool has_groups)
 bool
 kluster_are_right_terms(KlusterIndexCodec *codec, const char *stored, const Datum *values, const bool *nulls)
 {
+	KlusterTerms terms = terms_of_row(codec, values, nulls);
 	List *present = NIL;
-	List *terms = NIL;
-	List *prefixes = NIL;
+	bool is_crowded;
 	ListCell *cell;
 
 	for (char *at = strpbrk(stored, "0123456789"); at != NULL; at = strpbrk(at, "0123456789"))
 		present = lappend_int(present, (int) strtol(at, &at, 10));
 	if (values != NULL && codec->definition->predicate != NIL && !list_member_int(present, IN_PREDICATE))
 		return false;
-	extract(codec, values, nulls, &terms, &prefixes);
-	foreach(cell, list_member_int(present, WITHOUT_PREFIXES) ? terms : list_concat(terms, prefixes))
-		if (list_intersection_int(numbers_of(list_make1_int(lfirst_int(cell)), true), present) == NIL)
+	is_crowded = list_member_int(present, CROWDED);
+	foreach(cell, is_crowded ? terms.plain : terms.full)
+		if (list_intersection_int(numbers_of(list_make1_int(lfirst_int(cell)), is_crowded), present) == NIL)
 			return false;
 	return true;
 }
@@ -217,8 +212,9 @@ needs_of_key(KlusterIndexCodec *codec, const ScanKeyData *key)
 			return needs;
 		/* In jsonb, values come after their names, and are rarer. */
 		need = llast(needs);
-		any->terms = list_concat(any->terms, need->terms);
-		any->has_prefix |= need->has_prefix;
+		any->terms.full = list_concat(any->terms.full, need->terms.full);
+		any->terms.plain = list_concat(any->terms.plain, need->terms.plain);
+		any->takes_crowded |= need->takes_crowded;
 	}
 	return list_make1(any);
 }
@@ -232,11 +228,25 @@ append_overlap(StringInfo out, const char *column, List *numbers)
 }
 
 static List *
-numbers_of_need(const KlusterNeed *need)
+numbers_of_need(const KlusterNeed *need, bool has_groups)
 {
-	List *numbers = numbers_of(need->terms, true);
+	List *numbers =
+		list_concat(numbers_of(need->terms.full, false), numbers_of(need->terms.plain, has_groups));
 
-	return need->has_prefix ? lappend_int(numbers, WITHOUT_PREFIXES) : numbers;
+	return need->takes_crowded ? lappend_int(numbers, CROWDED) : numbers;
+}
+
+/* In a form for which MySQL does not use the index. MEMBER OF takes a fifth of the time of JSON_OVERLAPS. */
+static void
+append_filter(StringInfo out, const char *column, const KlusterNeed *need)
+{
+	appendStringInfoChar(out, '(');
+	if (list_length(need->terms.full) == 1)
+		appendStringInfo(out, "%d MEMBER OF (%s) OR %d MEMBER OF (%s) AND ",
+						 FIRST_TERM + linitial_int(need->terms.full), column, CROWDED, column);
+	appendStringInfo(out, "JSON_OVERLAPS(%s, ", column);
+	append_array(out, sorted_set(numbers_of_need(need, true)));
+	appendStringInfoString(out, ")) IS NOT FALSE AND ");
 }
 
 typedef struct Estimate
@@ -258,12 +268,12 @@ note_common(KlusterIndexCodec *codec, const KlusterNeed *need)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(codec));
 
-	if (list_length(need->terms) == 1 && list_length(codec->common_terms) < MOST_COMMON_TERMS)
-		codec->common_terms = list_append_unique_int(codec->common_terms, linitial_int(need->terms));
+	if (list_length(need->terms.full) == 1 && list_length(codec->common_terms) < MOST_COMMON_TERMS)
+		codec->common_terms = list_append_unique_int(codec->common_terms, linitial_int(need->terms.full));
 	MemoryContextSwitchTo(caller);
 }
 
-/* MySQL reads the rows of the first condition on a multi-valued index, however many they are. EXPLAIN estimates them from the index. */
+/* MySQL does not choose between conditions on a multi-valued index. EXPLAIN estimates them from the index. */
 static List *
 sorted_by_rows(KlusterIndexCodec *codec, List *needs)
 {
@@ -273,16 +283,14 @@ sorted_by_rows(KlusterIndexCodec *codec, List *needs)
 	char **values;
 	unsigned long *lengths;
 
-	if (list_length(needs) == 1)
+	if (list_length(needs) == 1 || codec->estimator == NULL)
 		return needs;
 	for (int i = 0; i < list_length(needs); i++)
 	{
 		estimates[i].need = list_nth(needs, i);
 		appendStringInfo(sql, "%s SELECT 1 FROM %s WHERE ",
 						 i == 0 ? "EXPLAIN FORMAT=TRADITIONAL" : " UNION ALL", codec->table);
-		append_overlap(sql, codec->column,
-					   estimates[i].need->has_prefix ? numbers_of_need(estimates[i].need)
-													 : numbers_of(estimates[i].need->terms, false));
+		append_overlap(sql, codec->column, numbers_of_need(estimates[i].need, false));
 	}
 	result = kluster_query(codec->estimator, sql->data);
 	for (int i = 0; kluster_fetch(result, &values, &lengths); i++)
@@ -308,7 +316,7 @@ rarest_first(KlusterIndexCodec *codec, List *needs)
 
 	foreach(cell, needs)
 	{
-		if (list_intersection_int(((KlusterNeed *) lfirst(cell))->terms, codec->common_terms) != NIL)
+		if (list_intersection_int(((KlusterNeed *) lfirst(cell))->terms.full, codec->common_terms) != NIL)
 			common = lappend(common, lfirst(cell));
 		else
 			others = lappend(others, lfirst(cell));
@@ -328,7 +336,7 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 	for (int i = 0; i < count; i++)
 		needs = list_concat(needs, needs_of_key(codec, &keys[i]));
 	foreach(cell, needs)
-		if (((KlusterNeed *) lfirst(cell))->terms == NIL)
+		if (((KlusterNeed *) lfirst(cell))->terms.full == NIL)
 		{
 			append_overlap(out, column, list_make1_int(NOT_COMPUTED));
 			return;
@@ -341,15 +349,10 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 			append_overlap(out, column, list_make2_int(NOT_COMPUTED, IN_PREDICATE));
 		return;
 	}
-	if (list_length(needs) > 1 && codec->estimator != NULL)
-		needs = rarest_first(codec, needs);
+	needs = rarest_first(codec, needs);
 	appendStringInfoChar(out, '(');
-	append_overlap(out, column, lappend_int(numbers_of_need(linitial(needs)), NOT_COMPUTED));
 	for (int i = 1; i < Min(list_length(needs), 1 + MOST_FILTERS); i++)
-	{
-		appendStringInfo(out, " AND JSON_OVERLAPS(%s, ", column);
-		append_array(out, sorted_set(numbers_of_need(list_nth(needs, i))));
-		appendStringInfoString(out, ") IS NOT FALSE");
-	}
+		append_filter(out, column, list_nth(needs, i));
+	append_overlap(out, column, lappend_int(numbers_of_need(linitial(needs), true), NOT_COMPUTED));
 	appendStringInfoChar(out, ')');
 }
