@@ -30,6 +30,37 @@ kluster_append_alias(StringInfo out, Index table)
 	appendStringInfo(out, "r%u", table);
 }
 
+static void deparse_from(KlusterDeparse *deparse, RelOptInfo *from);
+
+/*
+ * Appends the semi and anti joins that decide which rows a relation has. Returns the prefix for a further condition.
+ *
+ * The hint makes the shard search the index for each outer row, as the planner has assumed. Its other strategies read the whole
+ * inner table, also below a LIMIT.
+ */
+static const char *
+deparse_tests(KlusterDeparse *deparse, const char *prefix, RelOptInfo *from)
+{
+	KlusterRel *rel = kluster_rel(from);
+	StringInfo sql = &deparse->out->sql;
+	KlusterDeparse inner = *deparse;
+
+	if (rel->table != NULL)
+		return prefix;
+	prefix = deparse_tests(deparse, prefix, rel->outer);
+	if (rel->type == JOIN_INNER)
+		return deparse_tests(deparse, prefix, rel->inner);
+	if (rel->type == JOIN_LEFT)
+		return prefix;
+	inner.own = bms_union(deparse->own, rel->inner->relids);
+	appendStringInfo(sql, "%s%sEXISTS (SELECT /*+ SUBQUERY(INTOEXISTS) */ 1 FROM ", prefix,
+					 rel->type == JOIN_ANTI ? "NOT " : "");
+	deparse_from(&inner, rel->inner);
+	kluster_deparse_conditions(&inner, " WHERE ", rel->on);
+	appendStringInfoChar(sql, ')');
+	return " AND ";
+}
+
 static void
 deparse_from(KlusterDeparse *deparse, RelOptInfo *from)
 {
@@ -43,15 +74,21 @@ deparse_from(KlusterDeparse *deparse, RelOptInfo *from)
 		kluster_append_alias(sql, from->relid);
 		return;
 	}
+	if (rel->type == JOIN_SEMI || rel->type == JOIN_ANTI)
+	{
+		deparse_from(deparse, rel->outer);
+		return;
+	}
 	appendStringInfoChar(sql, '(');
 	deparse_from(deparse, rel->outer);
-	appendStringInfoString(sql, rel->is_left ? " LEFT JOIN " : " INNER JOIN ");
+	appendStringInfoString(sql, rel->type == JOIN_LEFT ? " LEFT JOIN " : " INNER JOIN ");
 	deparse_from(deparse, rel->inner);
-	if (rel->is_left)
+	if (rel->type == JOIN_LEFT)
 	{
 		kluster_deparse_conditions(deparse, " ON ", rel->on);
 		if (rel->on == NIL)
 			appendStringInfoString(sql, " ON TRUE");
+		(void) deparse_tests(deparse, " AND ", rel->inner);
 	}
 	appendStringInfoChar(sql, ')');
 }
@@ -181,6 +218,7 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 	appendStringInfoString(sql, " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);
+	(void) deparse_tests(deparse, select->where == NIL ? " WHERE " : " AND ", select->from);
 	if (select->add_conditions != NULL)
 		select->add_conditions(deparse, select->where == NIL ? " WHERE " : " AND ", select->argument);
 	deparse_list(deparse, " GROUP BY ", select->groups, kluster_deparse_stored);

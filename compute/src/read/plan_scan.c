@@ -22,6 +22,7 @@
 #include "read/deparse.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
+#include "read/joins/sent_join.h"
 #include "read/relation.h"
 #include "read/row_lock.h"
 
@@ -271,6 +272,11 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 		select.where = extract_actual_clauses(info->remote, false);
 		local = extract_actual_clauses(info->local, false);
 		scan_targets = join_targets(rel, local);
+	}
+	if (select.limit != NULL && select.limit->leader != NULL)
+	{
+		select.hint = kluster_leader_hint(select.limit->leader);
+		select.ordered = select.limit->leader->table;
 	}
 	if (!of_table)
 		select.targets = target_expressions(scan_targets);

@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "read/joins/lookup_cost.h"
+#include "read/joins/sent_join.h"
 #include "read/relation.h"
 #include "read/shippable.h"
 
@@ -22,6 +23,9 @@
  * become one.
  */
 #define ROWS_OF_GROUP 10
+
+/* A join in the order of an index may be so much more work than one with a sort, because it does not suffer if it has more rows. */
+#define LEADER_TOLERANCE 2
 
 static bool
 add_target(KlusterRel *info, Expr *expression)
@@ -218,11 +222,28 @@ limited(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output)
 
 /* Upper relations have row estimates only in their paths. */
 static double
-limited_rows(RelOptInfo *input, FinalPathExtraData *extra)
+limited_rows(RelOptInfo *input, const FinalPathExtraData *extra)
 {
 	double rows = input->pathlist == NIL ? input->rows : ((Path *) linitial(input->pathlist))->rows;
 
 	return extra->count_est > 0 ? Min(rows, (double) extra->count_est) : rows;
+}
+
+/* The work of the shard for the first rows of a join or of groups. Chooses the leader of a join, if it has a good one. */
+static double
+limited_work(RelOptInfo *input, List *pathkeys, const FinalPathExtraData *extra, KlusterLimit *limit)
+{
+	const KlusterRel *info = kluster_rel(input);
+	double share = extra->count_est > 0
+					   ? Min(1, ((double) extra->count_est + extra->offset_est) / Max(input->rows, 1))
+					   : 1;
+
+	if (pathkeys == NIL)
+		return info->is_grouped ? limited_rows(input, extra) : info->scanned * share;
+	if (info->leader == NULL || info->leader->work * share > info->scanned * LEADER_TOLERANCE)
+		return info->scanned;
+	limit->leader = info->leader;
+	return Min(info->leader->work * share, info->scanned);
 }
 
 static void
@@ -245,14 +266,13 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 	}
 	if (kluster_rel(input)->local != NIL || (info = limited(root, input, output)) == NULL)
 		return;
-	limit = palloc(sizeof(KlusterLimit));
+	limit = palloc0(sizeof(KlusterLimit));
 	limit->count = parse->limitCount;
 	limit->offset = parse->limitOffset;
 	output->fdw_private = info;
 	path = kluster_upper_path(root, output, root->upper_targets[UPPERREL_FINAL], limited_rows(input, extra),
 							  pathkeys, list_make1(limit));
-	kluster_cost(&path->path, pathkeys == NIL ? limited_rows(input, extra) : info->scanned,
-				 limited_rows(input, extra));
+	kluster_cost(&path->path, limited_work(input, pathkeys, extra, limit), limited_rows(input, extra));
 	if (kluster_rel(input)->table != NULL && !kluster_route_limit(input, path, extra))
 		return;
 	kluster_share_round_trip(root, &path->path, kluster_rel(info->below)->remote);

@@ -193,8 +193,8 @@ fill_search(KlusterQuery *query, int hole, KlusterSearch *search, ExprContext *c
 
 	for (int i = 0, key = hole + 1; key < query->count && query->holes[key] == KLUSTER_HOLE_KEY; i++, key++)
 		values[i] = ExecEvalExpr(list_nth(query->states, key), context, &nulls[i]);
-	if (query->connect != NULL && kluster_search_estimates(search))
-		kluster_give_estimator(search, query->connect(query->argument));
+	if (kluster_search_estimates(search))
+		kluster_give_estimator(search, query->connect == NULL ? NULL : query->connect(query->argument));
 	kluster_append_searched(&query->filled, search, values, nulls);
 }
 
@@ -221,17 +221,6 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 	appendStringInfoString(&query->filled, query->sql + done);
 	MemoryContextSwitchTo(caller);
 	return query->filled.data;
-}
-
-bool
-kluster_query_estimates(const KlusterQuery *query)
-{
-	const ListCell *cell;
-
-	foreach(cell, query->connect == NULL ? NIL : query->searches)
-		if (kluster_search_estimates(lfirst(cell)))
-			return true;
-	return false;
 }
 
 bool

@@ -76,9 +76,6 @@ extern KlusterQuery *kluster_query_begin(List *node, List *expressions, PlanStat
 /* The SQL with the current values; valid until the next call. */
 extern const char *kluster_query_fill(KlusterQuery *query, ExprContext *context);
 
-/* Can filling it send a statement? */
-extern bool kluster_query_estimates(const KlusterQuery *query);
-
 /* The current values for kluster_text_lookup(); false if one is NULL. */
 extern bool kluster_query_integers(KlusterQuery *query, ExprContext *context, int64 *values);
 

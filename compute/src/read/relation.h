@@ -15,7 +15,7 @@
 typedef struct KlusterRel
 {
 	uint32 shard; /* KLUSTER_ALL_SHARDS: any */
-	Relids own;	  /* the tables in it */
+	Relids own;	  /* the tables in it, except those that only EXISTS reads */
 	List *remote; /* conditions that the shard checks */
 	List *local;  /* conditions that are checked here: RestrictInfos, expressions for groups */
 
@@ -31,8 +31,9 @@ typedef struct KlusterRel
 	/* A join. */
 	RelOptInfo *outer;
 	RelOptInfo *inner;
-	bool is_left;
-	List *on; /* conditions of a left join */
+	JoinType type;
+	List *on;					  /* conditions of another join than an inner one */
+	struct KlusterLeader *leader; /* joins/sent_join.h; NULL: it has none */
 
 	/* Groups of `below`. */
 	RelOptInfo *below;
@@ -75,7 +76,7 @@ extern bool kluster_is_correlated(const PlannerInfo *root);
 /* Gives the path that sends the LIMIT and OFFSET of the query the route and the costs of its table. False if it has none. */
 extern bool kluster_route_limit(RelOptInfo *rel, ForeignPath *path, const FinalPathExtraData *extra);
 
-/* plan_join.c */
+/* joins/plan_join.c */
 extern void kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 								   JoinType type, JoinPathExtraData *extra);
 
@@ -118,6 +119,8 @@ typedef struct KlusterLimit
 {
 	Node *count;
 	Node *offset;
+	const struct KlusterLeader
+		*leader; /* of a join that stops after its first rows; NULL: the shard chooses */
 } KlusterLimit;
 
 /* The items in fdw_private of a scan's plan. */

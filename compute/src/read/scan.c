@@ -76,12 +76,6 @@ kluster_scan_in(const PlanState *node)
 			   : NULL;
 }
 
-bool
-kluster_sends_one_statement(const KlusterScan *scan)
-{
-	return scan->candidates == NULL && scan->portions == NULL && !kluster_query_estimates(scan->query);
-}
-
 ForeignScanState *
 kluster_scan_of(EState *estate, Index table)
 {
@@ -567,7 +561,7 @@ stop(KlusterScan *scan)
 	MemoryContextReset(scan->context);
 	scan->done = false;
 	if (scan->lookups != NULL)
-		scan->lookups->current = -1;
+		scan->lookups->current = KLUSTER_NOT_ASKED;
 }
 
 static TupleTableSlot *

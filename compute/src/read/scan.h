@@ -114,9 +114,6 @@ extern List *kluster_scans_of(EState *estate);
 /* NULL if the node is no scan on a shard. */
 extern KlusterScan *kluster_scan_in(const PlanState *node);
 
-/* Are the rows of the scan just those of its filled text, so that they can come from a request for many keys? */
-extern bool kluster_sends_one_statement(const KlusterScan *scan);
-
 /* The scan of a table of the statement. */
 extern ForeignScanState *kluster_scan_of(EState *estate, Index table);
 

@@ -3,6 +3,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
+import { LookupGenerator } from '../../support/sql/lookup-generator.ts';
 
 /** Joins and subqueries look their rows up, many keys in one request, or the shard runs them. */
 
@@ -30,6 +31,7 @@ function definitions(isSharded: boolean): string {
     CREATE ${table} parted_1 PARTITION OF parted FOR VALUES WITH (MODULUS 2, REMAINDER 1) ${on(2)};
     INSERT INTO near ${eventRows}; INSERT INTO far ${eventRows}; INSERT INTO parted ${eventRows};
     CREATE INDEX ON near (person, at); CREATE INDEX ON far (person, at DESC); CREATE INDEX ON parted (person, at);
+    CREATE INDEX ON near (upper(note)); CREATE INDEX ON far (upper(note)); CREATE INDEX ON parted (upper(note));
     CREATE ${table} pair (a int, b varchar(9), n int, PRIMARY KEY (a, b)) ${on(2)};
     INSERT INTO pair SELECT g / 3, 'b' || g % 3, g FROM generate_series(1, 3000) AS g;
     ANALYZE person, near, far, parted, pair`;
@@ -72,6 +74,61 @@ async function onBoth(text: string, undo: string): Promise<void> {
 
 /** Statements on a table of events, each with the most statements and rows that it may need for one partition. */
 const kinds: readonly (readonly [string, string, number, number])[] = [
+  [
+    'EXISTS',
+    'SELECT id FROM person p WHERE id < 50 AND EXISTS (SELECT FROM @ WHERE person = p.id) ORDER BY 1',
+    2,
+    400,
+  ],
+  [
+    'NOT EXISTS',
+    'SELECT id FROM person p WHERE id BETWEEN 980 AND 1020 AND NOT EXISTS (SELECT FROM @ WHERE person = p.id) ORDER BY 1',
+    2,
+    400,
+  ],
+  ['IN', 'SELECT id FROM @ WHERE person IN (SELECT id FROM person WHERE boss = 7) ORDER BY 1', 2, 100],
+  [
+    'EXISTS under OR',
+    'SELECT id FROM person p WHERE id < 50 AND (id = 3 OR EXISTS (SELECT FROM @ WHERE person = p.id)) ORDER BY 1',
+    2,
+    400,
+  ],
+  [
+    'a join',
+    'SELECT p.id, e.id FROM person p LEFT JOIN @ e ON e.person = p.boss WHERE p.id < 40 ORDER BY 1, 2',
+    2,
+    400,
+  ],
+  [
+    'a first page',
+    'SELECT e.id, p.code FROM @ e JOIN person p ON p.id = e.person ORDER BY e.id LIMIT 20',
+    4,
+    400,
+  ],
+  [
+    'a first page without partners',
+    'SELECT id FROM @ e WHERE NOT EXISTS (SELECT FROM person WHERE boss = e.id + 990) ORDER BY id LIMIT 20',
+    4,
+    1000,
+  ],
+  [
+    'a first page with a subquery',
+    'SELECT id FROM person p WHERE (SELECT count(*) FROM @ WHERE person = p.id) > 4 ORDER BY id LIMIT 20',
+    3,
+    900,
+  ],
+  [
+    'a key of an expression',
+    `SELECT k, e.id FROM generate_series(1, 30) AS k JOIN @ e ON upper(e.note) = 'N' || k ORDER BY 1`,
+    1,
+    150,
+  ],
+  [
+    'a filter of an expression',
+    `SELECT p.code FROM person p JOIN @ e ON e.person = p.id WHERE upper(e.note) = 'N77'`,
+    2,
+    20,
+  ],
   [
     'a list',
     'SELECT k, e.note FROM unnest(ARRAY[5, NULL, 7, 5, -1, 4999]) AS k LEFT JOIN @ e ON e.id = k ORDER BY 1',
@@ -150,6 +207,38 @@ test.each(
 )('$kind needs few statements and rows of $table', async ({ table, text, statements, rows }) => {
   const parts = table === 'parted' ? 2 : 1;
   await check(text.replaceAll('@', table), statements * parts, rows * parts);
+});
+
+test('a recursive query needs a request for each level', async () => {
+  await check(
+    `WITH RECURSIVE t AS (SELECT id FROM person WHERE id = 30 UNION ALL SELECT p.id FROM person p JOIN t ON p.boss = t.id)
+     SELECT id FROM t ORDER BY 1`,
+    5,
+    200,
+  );
+});
+
+test.each([
+  'SELECT id FROM person p WHERE id < 50 AND EXISTS (SELECT FROM near WHERE person = p.id AND at > 4000) ORDER BY 1',
+  'SELECT id FROM person p WHERE NOT EXISTS (SELECT FROM near WHERE person = p.boss AND at > 4900) ORDER BY id DESC LIMIT 20',
+  'SELECT count(*) FROM person p WHERE id < 50 AND NOT EXISTS (SELECT FROM near WHERE person = p.boss)',
+  'SELECT e.id, p.code FROM near e JOIN person p ON p.id = e.person ORDER BY e.id DESC LIMIT 20 OFFSET 5',
+  'SELECT p.id, e.id FROM person p LEFT JOIN near e ON e.id = p.boss ORDER BY p.id LIMIT 20',
+])('the shard runs %s', async (text) => {
+  await check(text, 1, 400);
+});
+
+test('the shard runs EXISTS on the inner side of a left join', async () => {
+  await onBoth(
+    'SET enable_nestloop = off; SET enable_hashjoin = off; SET enable_mergejoin = off',
+    'RESET enable_nestloop; RESET enable_hashjoin; RESET enable_mergejoin',
+  );
+  await check(
+    `SELECT p.id, e.id FROM person p LEFT JOIN (SELECT * FROM near n WHERE EXISTS (SELECT FROM near WHERE person = n.at)) e
+       ON e.id = p.id * 20::bigint WHERE p.id < 20 ORDER BY 1`,
+    1,
+    100,
+  );
 });
 
 test.each([
@@ -273,6 +362,24 @@ test('a cursor with lookups goes back, and misses later changes', async () => {
     'FETCH ALL d',
   ];
   for (const step of steps) expect(await rowsOf(sharded, step)).toEqual(await rowsOf(local, step));
+});
+
+test('generated joins and subqueries return the same rows', { timeout: 3_600_000 }, async () => {
+  const generator = new LookupGenerator(Number(process.env['KLUSTER_TEST_SEED'] ?? 1));
+  const differences: string[] = [];
+  for (
+    let left = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 150);
+    left > 0 && differences.length < 5;
+    left -= 1
+  ) {
+    const [begin, text] = [generator.begin(), generator.query()];
+    await sharded.query(begin);
+    const [found, wanted] = await Promise.all([rowsOf(sharded, text).catch(String), rowsOf(local, text)]);
+    await sharded.query('COMMIT');
+    if (JSON.stringify(found) !== JSON.stringify(wanted))
+      differences.push(`${begin}; ${text} gives ${String(found).slice(0, 200)}`);
+  }
+  expect(differences).toEqual([]);
 });
 
 async function shownWork(text: string): Promise<string[]> {

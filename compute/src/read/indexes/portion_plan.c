@@ -8,6 +8,7 @@
 #include "common/int.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
 #include "parser/parsetree.h"
@@ -78,6 +79,7 @@ kluster_feeds_limit(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 		   root->rowMarks == NIL && parse->limitOption != LIMIT_OPTION_WITH_TIES &&
 		   parse->groupClause == NIL && parse->groupingSets == NIL && parse->distinctClause == NIL &&
 		   !parse->hasAggs && !parse->hasWindowFuncs && !parse->hasTargetSRFs && !root->hasHavingQual &&
+		   !contain_subplans((Node *) row_conditions(rel)) &&
 		   bms_equal(rel->top_parent_relids != NULL ? rel->top_parent_relids : rel->relids,
 					 root->all_baserels) &&
 		   pathkeys_contained_in(root->sort_pathkeys, pathkeys);

@@ -98,9 +98,11 @@ kluster_begin_portions(KlusterScan *scan, List *private)
 	portions->first = intVal(list_nth(private, KLUSTER_PORTION_FIRST));
 	portions->key = list_nth(private, KLUSTER_PORTION_KEY);
 	portions->expressions = list_copy_tail(scan->query->states, scan->query->count);
-	portions->conditions = node->qual;
+	/* Subqueries are left to the node if possible, which looks their rows up together (joins/lookups.h). */
+	if ((portions->flags & KLUSTER_PORTIONS_TO_LIMIT) != 0 || !contain_subplans((Node *) node->plan->qual))
+		portions->conditions = node->qual;
 	/* When PostgreSQL checks a locked row again, it does not ask the scan for it. */
-	if (node->state->es_epq_active == NULL)
+	if (portions->conditions != NULL && node->state->es_epq_active == NULL)
 		node->qual = NULL;
 	portions->fields = scan->fields + ((portions->flags & KLUSTER_PORTIONS_HAVE_PLACES) != 0);
 	portions->values = palloc(sizeof(char *) * (portions->fields + 1));

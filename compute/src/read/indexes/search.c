@@ -173,6 +173,12 @@ kluster_search_estimates(const KlusterSearch *search)
 	return search->table != NULL;
 }
 
+bool
+kluster_needs_estimate(const char *sql)
+{
+	return strstr(sql, " AND JSON_OVERLAPS(") != NULL;
+}
+
 void
 kluster_give_estimator(KlusterSearch *search, KlusterConnection *connection)
 {

@@ -34,4 +34,7 @@ kluster_append_searched(StringInfo out, const KlusterSearch *search, const Datum
 /* For display, with $first and the following numbers for its values. */
 extern void kluster_show_search(StringInfo out, List *node, int first);
 
+/* Does a statement that was written without an estimator search several terms, of which the rarest should come first? */
+extern bool kluster_needs_estimate(const char *sql);
+
 #endif

@@ -3,19 +3,24 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "base/assertion.h"
 #include "read/consistent_read.h"
+#include "read/indexes/search.h"
 #include "read/joins/lookups.h"
 #include "read/joins/request.h"
 #include "read/joins/text_map.h"
+#include "read/relation.h"
 #include "read/snapshot_scan.h"
 #include "remote/connections/prepared.h"
+#include "table/table_shape.h"
 
 /* In bytes; the statements of one request. */
 #define MOST_TEXT (1024 * 1024)
@@ -50,7 +55,7 @@ kluster_make_lookups(void)
 
 	lookups->memory =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster answers", ALLOCSET_START_SMALL_SIZES);
-	lookups->current = -1;
+	lookups->current = KLUSTER_NOT_ASKED;
 	lookups->size = kluster_lookup_batch_size();
 	return lookups;
 }
@@ -68,7 +73,7 @@ number_of(const KlusterLookups *lookups, const char *sql)
 {
 	const KlusterTextEntry *entry = lookups->numbers == NULL ? NULL : text_map_lookup(lookups->numbers, sql);
 
-	return entry == NULL ? -1 : entry->number;
+	return entry == NULL ? KLUSTER_NO_ANSWER : entry->number;
 }
 
 static bool
@@ -77,7 +82,8 @@ take_statement(const char *sql, void *argument)
 	Batch *batch = argument;
 	const KlusterLookups *lookups = batch->scan->lookups;
 
-	if (number_of(lookups, sql) < 0 && text_map_lookup(batch->known, sql) == NULL)
+	if (number_of(lookups, sql) < 0 && text_map_lookup(batch->known, sql) == NULL &&
+		!kluster_needs_estimate(sql))
 	{
 		MemoryContext caller = MemoryContextSwitchTo(batch->memory);
 		bool found;
@@ -111,6 +117,23 @@ bound_of(const KlusterLookups *lookups)
 	return limit->count + limit->offset;
 }
 
+/* The name on the shard of the native index that the planner has counted on; NULL if there is none. */
+static const char *
+index_of(const KlusterScan *scan)
+{
+	const List *private = ((ForeignScan *) scan->node->ss.ps.plan)->fdw_private;
+	const List *indexes = list_nth(private, KLUSTER_SCAN_INDEXES);
+	Relation table;
+	bool is_primary;
+
+	if (list_length(indexes) != 1 || intVal(list_nth(private, KLUSTER_SCAN_SEARCHES)))
+		return NULL;
+	table = table_open(linitial_oid(scan->relids), NoLock);
+	is_primary = kluster_remote_primary_key(table) == linitial_oid(indexes);
+	table_close(table, NoLock);
+	return is_primary ? "PRIMARY" : get_rel_name(linitial_oid(indexes));
+}
+
 static KlusterAsking
 asking_of(Batch *batch)
 {
@@ -121,6 +144,7 @@ asking_of(Batch *batch)
 			contain_agg_clause((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_scan_tlist),
 		/* A key has one row at most. */
 		.bound = scan->lookup != NULL ? 0 : bound_of(scan->lookups),
+		.index = index_of(scan),
 		.is_by_statement = scan->lookups->is_by_statement,
 		.adapt = IsolationUsesXactSnapshot() ? isolate : NULL,
 		.argument = batch,
@@ -269,7 +293,7 @@ prepare_request(KlusterLookups *lookups)
 		forget_answers(lookups);
 }
 
-/* Returns the number of the statement's answer; -1 if there is none. */
+/* Returns the number of the statement's answer. */
 static int
 ask(KlusterScan *scan, const char *sql)
 {
@@ -290,7 +314,7 @@ ask(KlusterScan *scan, const char *sql)
 	return number;
 }
 
-static bool
+static void
 find_answer(KlusterScan *scan)
 {
 	KlusterLookups *lookups = scan->lookups;
@@ -300,15 +324,14 @@ find_answer(KlusterScan *scan)
 	lookups->current = number_of(lookups, sql);
 	if (lookups->current < 0 && lookups->pause > 0)
 		lookups->pause--;
-	else if (lookups->current < 0)
+	else if (lookups->current < 0 && !kluster_needs_estimate(sql))
 		lookups->current = ask(scan, sql);
 	if (lookups->current < 0)
-		return false;
+		return;
 	answer = list_nth(lookups->answers, lookups->current);
 	lookups->used += !answer->is_used;
 	answer->is_used = true;
 	lookups->next_row = 0;
-	return true;
 }
 
 KlusterFetch
@@ -318,7 +341,16 @@ kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths)
 	const KlusterAnswer *answer;
 	const KlusterRow *row;
 
-	if (lookups->current < 0 && !find_answer(scan))
+	if (lookups->current == KLUSTER_NOT_ASKED)
+	{
+		KlusterConnection *(*connect)(void *argument) = scan->query->connect;
+
+		/* Writing a statement must not cost a round trip itself. */
+		scan->query->connect = NULL;
+		find_answer(scan);
+		scan->query->connect = connect;
+	}
+	if (lookups->current == KLUSTER_NO_ANSWER)
 		return KLUSTER_LATER;
 	answer = list_nth(lookups->answers, lookups->current);
 	if (lookups->next_row == list_length(answer->rows))

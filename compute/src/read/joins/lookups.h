@@ -43,6 +43,10 @@ typedef struct KlusterAnswer
 	bool is_used;
 } KlusterAnswer;
 
+/* For the current values, in place of the number of an answer. */
+#define KLUSTER_NO_ANSWER (-1)
+#define KLUSTER_NOT_ASKED (-2)
+
 typedef struct KlusterLookups
 {
 	List *sources;		 /* several if the partitions of a table have the same subquery */
@@ -55,7 +59,7 @@ typedef struct KlusterLookups
 	MemoryContext memory;
 	struct text_map_hash *numbers; /* of the answers, by their statements */
 	List *answers;
-	int current; /* the answer that the scan returns; -1: none */
+	int current; /* the answer that the scan returns */
 	int next_row;
 	int size;	  /* of the next request */
 	bool is_full; /* the last request had this size */

@@ -46,9 +46,34 @@ adapted(const char *sql, const KlusterAsking *asking)
 	return asking->adapt == NULL ? sql : asking->adapt(sql, asking->argument);
 }
 
+/*
+ * MySQL prefers to read the table for a long list, or if its statistics are from before a load. It would then also wait for the locks
+ * of other rows.
+ */
+static const char *
+by_index(const char *sql, const KlusterAsking *asking)
+{
+	const char *alias = kluster_find_outside(kluster_find_outside(sql, " FROM "), " AS ") + strlen(" AS ");
+	const char *columns = sql + strlen("SELECT ");
+	StringInfoData hint;
+
+	if (!OidIsValid(asking->relid) || has_clause(sql, " INDEX(") ||
+		(asking->index == NULL ? !has_clause(sql, " FOR ") : strstr(asking->index, "*/") != NULL))
+		return sql;
+	initStringInfo(&hint);
+	appendStringInfo(&hint, " INDEX(%.*s ", (int) strcspn(alias, " "), alias);
+	if (asking->index != NULL)
+		kluster_append_identifier(&hint, asking->index);
+	appendStringInfoChar(&hint, ')');
+	if (strncmp(columns, "/*+", strlen("/*+")) == 0)
+		return inserted(sql, columns + strlen("/*+"), hint.data);
+	return inserted(sql, columns, psprintf("/*+%s */ ", hint.data));
+}
+
 static const char *
 as_subquery(const char *sql, const KlusterAsking *asking)
 {
+	sql = by_index(sql, asking);
 	if (has_clause(sql, " LIMIT ") || (asking->bound == 0 && !has_clause(sql, " ORDER BY ")))
 		return sql;
 	return inserted(sql, kluster_find_outside(sql, " FOR "),
@@ -71,18 +96,6 @@ as_union(KlusterRequest *request, const List *statements, const KlusterAsking *a
 						 from);
 	}
 	request->sql = sql.data;
-}
-
-/* With a long list MySQL may prefer to read the table, and would then wait for the locks of other rows. */
-static const char *
-by_an_index(const char *sql, const KlusterKeyTemplate *template)
-{
-	const char *column = template->keys[0].column;
-
-	if (!has_clause(sql, " FOR ") || has_clause(sql, "/*+") || has_clause(sql, " FORCE INDEX"))
-		return sql;
-	return inserted(sql, sql + strlen("SELECT"),
-					psprintf(" /*+ INDEX(%.*s) */", (int) strcspn(column, "."), column));
 }
 
 static void
@@ -114,7 +127,7 @@ as_list(KlusterRequest *request, const KlusterKeyTemplate *template, const Klust
 	}
 	conditions[0] =
 		psprintf(template->count == 1 ? "(%s IN (%s))" : "((%s) IN (%s))", columns.data, list.data);
-	sql = by_an_index(kluster_with_key_conditions(template, conditions), template);
+	sql = by_index(kluster_with_key_conditions(template, conditions), asking);
 	sql = inserted(sql, kluster_find_outside(sql, " FROM "), psprintf(", %s", columns.data));
 	request->sql = adapted(sql, asking);
 	request->key_map = map;

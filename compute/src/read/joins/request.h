@@ -14,8 +14,9 @@
 /* What the texts do not tell. */
 typedef struct KlusterAsking
 {
-	Oid relid;	/* InvalidOid: the scan joins tables */
-	int fields; /* of a row */
+	Oid relid;		   /* InvalidOid: the scan joins tables */
+	int fields;		   /* of a row */
+	const char *index; /* that the shard shall take; NULL: any */
 	bool has_aggregates;
 	int64 bound;		  /* rows of each statement that are used at most; 0: all */
 	bool is_by_statement; /* the shard shall execute the statements as they are */

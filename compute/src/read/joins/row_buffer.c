@@ -142,10 +142,11 @@ next_size(const KlusterRowBuffer *buffer)
 		return kluster_lookup_batch_size();
 	if (buffer->demand.may_fail && buffer->used < CAREFUL_ROWS)
 		return 1;
-	if (buffer->size > 1)
+	/* Not more than these: a sort below the limit has kept no others, and raises an error if it is asked for them. */
+	if (limit != NULL && !limit->noCount && (double) limit->count + limit->offset > buffer->used)
+		size = (double) limit->count + limit->offset - buffer->used;
+	else if (buffer->size > 1)
 		size = buffer->size * GROWTH;
-	else if (buffer->size == 0 && limit != NULL && !limit->noCount)
-		size = (double) limit->count + limit->offset;
 	return (int) Max(1, Min(size, kluster_lookup_batch_size()));
 }
 

@@ -1,0 +1,183 @@
+/*
+ * lookup_choice.c: finds the loop that gives a scan its parameters, and checks that nobody would notice its running ahead.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "executor/executor.h"
+#include "nodes/nodeFuncs.h"
+
+#include "base/quote.h"
+#include "read/indexes/portions.h"
+#include "read/indexes/route_text.h"
+#include "read/joins/effects.h"
+#include "read/joins/key_origin.h"
+#include "read/joins/lookup_choice.h"
+
+static bool
+collect_parameters(Node *node, void *context)
+{
+	Bitmapset **found = context;
+
+	if (node != NULL && IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC)
+		*found = bms_add_member(*found, ((Param *) node)->paramid);
+	return expression_tree_walker(node, collect_parameters, context);
+}
+
+Bitmapset *
+kluster_parameters_in(Node *expression)
+{
+	Bitmapset *found = NULL;
+
+	(void) collect_parameters(expression, &found);
+	return found;
+}
+
+static bool
+may_read_ahead(KlusterLoop *loop, const KlusterFindings *findings)
+{
+	KlusterEffects effects;
+
+	if (loop->is_examined || loop->rows == NULL)
+		return loop->rows != NULL;
+	loop->is_examined = true;
+	effects = kluster_reading_effects(loop->rows, loop->kind);
+	loop->demand.may_fail = effects.may_fail;
+	if (effects.is_volatile || (effects.locks_rows && loop->demand.is_partial) ||
+		(effects.reads_local_table && findings->is_cursor))
+		loop->rows = NULL;
+	return loop->rows != NULL;
+}
+
+/* Are the rows of the scan just those of its text? A limit in the request can take the place of portions. */
+static bool
+is_plain(const KlusterScan *scan, const KlusterConsumer *use)
+{
+	const ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
+	const List *portions = list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS);
+
+	if (portions == NIL || scan->candidates != NULL)
+		return scan->candidates == NULL;
+	return use->bound != NULL && plan->scan.plan.qual == NIL &&
+		   (intVal(list_nth(portions, KLUSTER_PORTION_FLAGS)) & KLUSTER_PORTIONS_HAVE_PLACES) == 0 &&
+		   *kluster_find_outside(scan->query->sql, KLUSTER_BETWEEN_RANGES) == '\0';
+}
+
+/* Locks are taken ahead only if all of them would be taken anyway. With a snapshot, a SELECT locks row by row. */
+static bool
+may_ask_ahead(const KlusterScan *scan, const KlusterLoop *loop, const KlusterConsumer *use)
+{
+	if (!is_plain(scan, use))
+		return false;
+	return scan->access == KLUSTER_READ ||
+		   (loop == use->loop && use->is_certain && !loop->demand.is_partial && !use->demand.is_partial &&
+			!(IsolationUsesXactSnapshot() &&
+			  scan->node->ss.ps.state->es_plannedstmt->commandType == CMD_SELECT));
+}
+
+/* The expressions of a scan whose values differ from row to row. */
+static List *
+varying(List *expressions, const Bitmapset *parameters)
+{
+	List *found = NIL;
+	ListCell *cell;
+
+	foreach(cell, expressions)
+		if (bms_overlap(kluster_parameters_in(lfirst(cell)), parameters))
+			found = lappend(found, lfirst(cell));
+	return found;
+}
+
+/* Can one of these parameters be the value of a subquery, which runs when it is first used? */
+static bool
+has_subquery_value(const Bitmapset *parameters, const KlusterLoop *loop)
+{
+	Bitmapset *rest = bms_copy(parameters);
+	ListCell *cell;
+
+	for (; loop != NULL; loop = loop->outer)
+		foreach(cell, loop->parameters)
+			rest = bms_del_member(rest, lfirst_int(cell));
+	return !bms_is_empty(rest);
+}
+
+static List *
+prunings_by(const KlusterConsumer *use, const Bitmapset *parameters)
+{
+	List *found = NIL;
+	ListCell *cell;
+
+	foreach(cell, use->prunings)
+		if (bms_overlap(((KlusterPruning *) lfirst(cell))->state->execparamids, parameters) &&
+			!has_subquery_value(((KlusterPruning *) lfirst(cell))->state->execparamids, use->loop))
+			found = lappend(found, lfirst(cell));
+	return found;
+}
+
+/* `values`: the expressions of the source's parameters. Returns false if the statements cannot be computed ahead. */
+static bool
+add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const KlusterConsumer *use)
+{
+	ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
+	Bitmapset *parameters = NULL;
+	KlusterLookups *lookups = scan->lookups;
+	KlusterEffects effects;
+	List *computed;
+	bool catches_errors;
+	ListCell *cell;
+
+	foreach(cell, source->parameters)
+		parameters = bms_add_member(parameters, lfirst_int(cell));
+	computed = list_concat(varying(plan->fdw_exprs, parameters), values);
+	effects = kluster_expression_effects((Node *) computed);
+	catches_errors = !kluster_expression_effects((Node *) plan->fdw_exprs).runs_code;
+	if (effects.is_volatile || effects.runs_code || (effects.may_fail && !catches_errors) ||
+		has_subquery_value(kluster_parameters_in((Node *) computed), use->loop))
+		return false;
+	if (catches_errors && !kluster_expression_effects((Node *) plan->scan.plan.qual).runs_code)
+		source->prunings = prunings_by(use, parameters);
+	source->values = ExecInitExprList(values, NULL);
+	if (lookups == NULL)
+	{
+		scan->lookups = lookups = kluster_make_lookups();
+		lookups->catches_errors = catches_errors;
+		lookups->uses_first_row = use->uses_first_row && plan->scan.plan.qual == NIL;
+		lookups->limit = plan->scan.plan.qual == NIL ? use->bound : NULL;
+		use->findings->scans = lappend(use->findings->scans, scan);
+	}
+	lookups->sources = lappend(lookups->sources, source);
+	return true;
+}
+
+void
+kluster_choose_lookups(KlusterScan *scan, const KlusterConsumer *use)
+{
+	ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
+	Bitmapset *needed = kluster_parameters_in((Node *) plan->fdw_exprs);
+	KlusterKeySource *source = palloc0(sizeof(KlusterKeySource));
+	List *values = NIL;
+	KlusterLoop *loop = use->loop;
+	ListCell *number;
+	ListCell *value;
+	KlusterWish *wish;
+
+	for (; loop != NULL; loop = loop->outer)
+	{
+		forboth(number, loop->parameters, value, loop->values)
+			if (bms_is_member(lfirst_int(number), needed))
+			{
+				source->parameters = lappend_int(source->parameters, lfirst_int(number));
+				values = lappend(values, lfirst(value));
+			}
+		if (values != NIL)
+			break;
+	}
+	if (loop == NULL || !may_ask_ahead(scan, loop, use) || !may_read_ahead(loop, use->findings) ||
+		!add_source(scan, source, values, use))
+		return;
+	if (scan->access == KLUSTER_READ)
+		source->origin = kluster_key_origin(loop->node, values, &source->origin_fields);
+	wish = palloc(sizeof(KlusterWish));
+	*wish = (KlusterWish){source, loop};
+	use->findings->wishes = lappend(use->findings->wishes, wish);
+}

@@ -1,0 +1,198 @@
+/*
+ * plan_join.c: joins of tables on the same shard.
+ *
+ * Shards compute inner and left joins, and semi and anti joins for which an index finds the partners. MySQL has no full join.
+ * Statements that lock or change rows are joined by PostgreSQL, because it needs the rows of each table.
+ */
+#include "postgres.h"
+
+#include "access/sysattr.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
+#include "optimizer/cost.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/restrictinfo.h"
+
+#include "base/compat.h"
+#include "read/joins/lookup_cost.h"
+#include "read/joins/sent_join.h"
+#include "read/relation.h"
+#include "read/shippable.h"
+
+static bool
+is_deliverable(RelOptInfo *rel)
+{
+	KlusterRel *info = rel->fdw_private;
+
+	return info != NULL && info->local == NIL;
+}
+
+static bool
+same_shard(KlusterRel *outer, KlusterRel *inner, uint32 *shard)
+{
+	*shard = outer->shard == KLUSTER_ALL_SHARDS ? inner->shard : outer->shard;
+	return outer->shard == inner->shard || outer->shard == KLUSTER_ALL_SHARDS ||
+		   inner->shard == KLUSTER_ALL_SHARDS;
+}
+
+/* Are all needed columns plain columns of the tables? */
+static bool
+delivers_columns(PlannerInfo *root, RelOptInfo *join)
+{
+	/* Placeholders name partitioned tables, not their partitions. */
+	Relids relids = IS_OTHER_REL(join) ? join->top_parent_relids : join->relids;
+	ListCell *cell;
+
+	foreach(cell, root->placeholder_list)
+	{
+		PlaceHolderInfo *placeholder = lfirst(cell);
+
+		if (bms_is_subset(placeholder->ph_eval_at, relids))
+			return false;
+	}
+	foreach(cell, pull_var_clause((Node *) join->reltarget->exprs, PVC_RECURSE_PLACEHOLDERS))
+		if (lfirst_node(Var, cell)->varattno <= 0)
+			return false;
+	return true;
+}
+
+static bool
+is_test(JoinType type)
+{
+	return type == JOIN_SEMI || type == JOIN_ANTI;
+}
+
+/* Divides the conditions of the join; false if the shard cannot evaluate them. */
+static bool
+take_conditions(KlusterRel *info, List *restrictions, Relids relids)
+{
+	ListCell *cell;
+
+	foreach(cell, restrictions)
+	{
+		RestrictInfo *condition = lfirst_node(RestrictInfo, cell);
+		bool decides_match =
+			info->type == JOIN_SEMI || (info->type != JOIN_INNER && !RINFO_IS_PUSHED_DOWN(condition, relids));
+		Relids visible = decides_match ? bms_union(info->own, kluster_rel(info->inner)->own) : info->own;
+		bool ships = kluster_ships_condition(visible, condition->clause);
+
+		if (condition->pseudoconstant ||
+			bms_overlap(condition->clause_relids, bms_difference(relids, visible)))
+			return false;
+		if (decides_match)
+		{
+			if (!ships)
+				return false;
+			info->on = lappend(info->on, condition);
+		}
+		else if (ships)
+			info->remote = lappend(info->remote, condition);
+		else
+			info->local = lappend(info->local, condition);
+	}
+	return true;
+}
+
+static Relids
+hidden_in(RelOptInfo *rel)
+{
+	return bms_difference(rel->relids, kluster_rel(rel)->own);
+}
+
+/* NULL if the shard cannot compute the join. */
+static KlusterRel *
+joined(PlannerInfo *root, RelOptInfo *join, KlusterRel sides, List *restrictions)
+{
+	KlusterRel *info = palloc(sizeof(KlusterRel));
+	Relids hidden =
+		bms_union(hidden_in(sides.outer), is_test(sides.type) ? sides.inner->relids : hidden_in(sides.inner));
+
+	*info = sides;
+	info->own = bms_difference(join->relids, hidden);
+	info->remote = list_copy(kluster_rel(info->outer)->remote);
+	/* Except in an inner join, conditions on the inner side determine which rows match, not which rows are returned. */
+	if (info->type == JOIN_INNER)
+		info->remote = list_concat(info->remote, kluster_rel(info->inner)->remote);
+	else
+		info->on = list_copy(kluster_rel(info->inner)->remote);
+	return delivers_columns(root, join) &&
+				   !bms_overlap(pull_varnos(root, (Node *) join->reltarget->exprs), hidden) &&
+				   take_conditions(info, restrictions, join->relids)
+			   ? info
+			   : NULL;
+}
+
+/* `probing`: see kluster_probing_work(). Otherwise the shard reads both sides, and hashes one. */
+static double
+work_of(RelOptInfo *join, const KlusterRel *sides, double probing)
+{
+	double hashing =
+		kluster_rel(sides->inner)->scanned + sides->outer->rows + sides->inner->rows + join->rows;
+
+	return kluster_rel(sides->outer)->scanned + (probing < 0			? hashing
+												 : is_test(sides->type) ? probing
+																		: Min(probing, hashing));
+}
+
+static void
+note_leader(PlannerInfo *root, KlusterRel *info, RelOptInfo *outer, double probing)
+{
+	const KlusterLeader *leader =
+		root->limit_tuples > 0 && probing >= 0 ? kluster_leader_of(root, outer) : NULL;
+
+	if (leader == NULL || (info->leader != NULL && info->leader->work <= leader->work + probing))
+		return;
+	info->leader = palloc(sizeof(KlusterLeader));
+	*info->leader = *leader;
+	info->leader->work += probing;
+}
+
+static void
+add_join_path(PlannerInfo *root, RelOptInfo *join, List *pathkeys)
+{
+	const KlusterRel *info = kluster_rel(join);
+	ForeignPath *path = kluster_join_path(root, join, pathkeys);
+
+	kluster_cost(&path->path, info->scanned, join->rows);
+	if (pathkeys != NIL)
+	{
+		Path sorting;
+
+		/* The first row comes when all are sorted. */
+		kluster_cost(&sorting, info->scanned + join->rows, 0);
+		kluster_cost(&path->path, info->scanned + join->rows, join->rows);
+		path->path.startup_cost = sorting.total_cost;
+	}
+	kluster_share_round_trip(root, &path->path, info->remote);
+	add_path(join, (Path *) path);
+}
+
+/* The shard chooses the order of the tables itself. So the first pair of sides gives the text, and the best one the costs. */
+void
+kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
+					   JoinType type, JoinPathExtraData *extra)
+{
+	KlusterRel sides = {.outer = outer, .inner = inner, .type = type};
+	double probing;
+
+	if ((type != JOIN_INNER && type != JOIN_LEFT && !is_test(type)) || !bms_is_empty(join->lateral_relids) ||
+		root->parse->commandType != CMD_SELECT || root->rowMarks != NIL || !is_deliverable(outer) ||
+		!is_deliverable(inner) || !same_shard(kluster_rel(outer), kluster_rel(inner), &sides.shard))
+		return;
+	probing = kluster_probing_work(root, outer, inner, type);
+	if (is_test(type) && probing < 0)
+		return;
+	sides.scanned = work_of(join, &sides, probing);
+	if (join->fdw_private == NULL)
+		join->fdw_private = joined(root, join, sides, extra->restrictlist);
+	if (join->fdw_private == NULL)
+		return;
+	note_leader(root, kluster_rel(join), outer, probing);
+	if (sides.scanned > kluster_rel(join)->scanned)
+		return;
+	kluster_rel(join)->scanned = sides.scanned;
+	add_join_path(root, join, NIL);
+	if (kluster_ships_pathkeys(root, join, root->query_pathkeys))
+		add_join_path(root, join, root->query_pathkeys);
+}

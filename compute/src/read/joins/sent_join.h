@@ -1,0 +1,30 @@
+/*
+ * sent_join.h: how much work a join is for a shard, which has only its native indexes for it.
+ *
+ * Work is counted in rows of a scan.
+ */
+#ifndef KLUSTER_SENT_JOIN_H
+#define KLUSTER_SENT_JOIN_H
+
+#include "postgres.h"
+
+#include "nodes/pathnodes.h"
+
+/* A table whose index gives a join the order of the query, if the shard begins with it and looks the others up. */
+typedef struct KlusterLeader
+{
+	RelOptInfo *table;
+	const char *index; /* its name on the shard; NULL: the shard may take another one */
+	double work;	   /* for all rows of the join */
+} KlusterLeader;
+
+/* The work of looking up the partners of each outer row. Negative if the inner side has no index for this. */
+extern double kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, JoinType type);
+
+/* NULL if the relation has none. */
+extern KlusterLeader *kluster_leader_of(PlannerInfo *root, RelOptInfo *rel);
+
+/* Makes the shard begin with this table. */
+extern char *kluster_leader_hint(const KlusterLeader *leader);
+
+#endif
