@@ -208,6 +208,7 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	StringInfo sql = &deparse->out->sql;
 
+	deparse->groups = select->groups;
 	deparse_list(deparse, select_keyword(select), select->targets, kluster_deparse_expression);
 	if (select->targets == NIL)
 		appendStringInfo(sql, "%s1", select_keyword(select));
@@ -215,6 +216,7 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 		appendStringInfo(sql, ", %s", select->last_field);
 	else
 		kluster_deparse_order_field(deparse, select);
+	deparse->groups = NIL;
 	appendStringInfoString(sql, " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);

@@ -18,6 +18,7 @@ typedef struct KlusterDeparse
 	Relids own; /* the tables in it; other columns are values */
 	KlusterText *out;
 	Oid table; /* for a definition of this table: its columns are written without an alias; otherwise not set */
+	const List *groups; /* while the results of groups are written: their expressions */
 } KlusterDeparse;
 
 /* deparse_expression.c: only for expressions that shards can compute (shippable.h). */

@@ -6,6 +6,8 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/table.h"
 #include "catalog/pg_type.h"
 #include "mb/pg_wchar.h"
 #include "nodes/makefuncs.h"
@@ -14,11 +16,14 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "base/quote.h"
 #include "read/deparse.h"
 #include "read/shippable.h"
+#include "table/foreign_key.h"
 #include "table/keys/overflow.h"
+#include "table/table_shape.h"
 
 /* NULL unless the expression is a column of the statement's tables. */
 static Var *
@@ -228,6 +233,73 @@ deparse_operation(KlusterDeparse *deparse, OpExpr *operation)
 	return true;
 }
 
+/* Has the shard an index that begins with the column? */
+static bool
+leads_index(Oid relid, AttrNumber number)
+{
+	Relation table = table_open(relid, NoLock);
+	bool leads = false;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(table))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		leads = leads || (index->rd_index->indkey.values[0] == number && kluster_has_index_at_shard(index));
+		index_close(index, AccessShareLock);
+	}
+	table_close(table, NoLock);
+	foreach(cell, leads ? NIL : kluster_own_foreign_keys(relid))
+		leads = leads || ((const KlusterForeignKey *) lfirst(cell))->columns[0] == number;
+	return leads;
+}
+
+/*
+ * The shard forms groups from an index alone, unless the statement names the overflow. So a subquery fetches it, and only for
+ * stand-ins. The second one is for a locking read, whose row may be newer than the snapshot that the first one reads.
+ */
+static void
+deparse_whole_of_group(KlusterDeparse *deparse, Var *column)
+{
+	Oid relid = table_of(deparse, column);
+	const char *name = kluster_identifier(kluster_column_name(relid, column->varattno));
+	StringInfoData stored;
+	StringInfoData search;
+
+	initStringInfo(&stored);
+	kluster_append_alias(&stored, column->varno);
+	appendStringInfo(&stored, ".%s", name);
+	initStringInfo(&search);
+	appendStringInfoString(&search, "SELECT ");
+	kluster_append_whole_column(&search, relid, column->varattno, "whole");
+	appendStringInfoString(&search, " FROM ");
+	kluster_append_table(&search, kluster_table(relid));
+	appendStringInfo(&search, " AS whole WHERE whole.%s = %s LIMIT 1", name, stored.data);
+	appendStringInfo(&deparse->out->sql,
+					 "IF(LOCATE('" KLUSTER_STAND_IN_MARK "', %s) > 0, COALESCE((%s), (%s FOR SHARE)), %s)",
+					 stored.data, search.data, search.data, stored.data);
+}
+
+static void
+deparse_whole(KlusterDeparse *deparse, Var *column)
+{
+	Oid relid = table_of(deparse, column);
+	bool is_group = false;
+	StringInfoData alias;
+	const ListCell *cell;
+
+	foreach(cell, deparse->groups)
+		is_group = is_group || equal(column_of(deparse, lfirst(cell)), column);
+	if (is_group && leads_index(relid, column->varattno))
+	{
+		deparse_whole_of_group(deparse, column);
+		return;
+	}
+	initStringInfo(&alias);
+	kluster_append_alias(&alias, column->varno);
+	kluster_append_whole_column(&deparse->out->sql, relid, column->varattno, alias.data);
+}
+
 /* The operand of an expression that only asks whether it is NULL, or equal to values; otherwise NULL. */
 static Expr *
 compared_operand(Expr *expression)
@@ -255,15 +327,7 @@ kluster_deparse_long(KlusterDeparse *deparse, Expr *expression)
 	if (longest == 0)
 		return false;
 	if (IsA(expression, Var))
-	{
-		const Var *column = (const Var *) expression;
-		StringInfoData alias;
-
-		initStringInfo(&alias);
-		kluster_append_alias(&alias, column->varno);
-		kluster_append_whole_column(&deparse->out->sql, table_of(deparse, column), column->varattno,
-									alias.data);
-	}
+		deparse_whole(deparse, (Var *) expression);
 	else
 		deparse_for(deparse, expression, longest);
 	return true;

@@ -104,6 +104,7 @@ test('dumps do not show how long values are stored', async () => {
 
 test('keys from the time of an earlier compute node accept long values after REINDEX', async () => {
   const sql = await pair.node.session();
+  await sql.query('SET kluster.ddl_follow_timeout = 0');
   await besideEarlierNode(pair.node, () =>
     sql.query(`CREATE TABLE author (id text PRIMARY KEY) WITH (shard = 1);
     CREATE TABLE book (id int PRIMARY KEY, author text REFERENCES author) WITH (shard = 1);
@@ -120,7 +121,7 @@ test('keys from the time of an earlier compute node accept long values after REI
     ).rows;
   expect(await waiting()).toEqual([{ name: 'author' }, { name: 'book' }, { name: 'fan' }]);
 
-  await sql.query('SET kluster.small_table_rows = 0');
+  await sql.query('RESET kluster.ddl_follow_timeout; SET kluster.small_table_rows = 0');
   for (const table of ['author', 'book', 'fan']) await sql.query(`REINDEX TABLE CONCURRENTLY ${table}`);
   expect(await waiting()).toEqual([]);
   const second = await other.session();

@@ -78,6 +78,9 @@ const queries = [
   `SELECT kind, min(url), max(url), count(DISTINCT url) FROM page WHERE url < 'y' GROUP BY kind`,
   'SELECT a, count(b), count(DISTINCT b) FROM pair GROUP BY a',
   'SELECT DISTINCT b FROM pair',
+  'SELECT a, length(a), max(a), count(*) FROM pair GROUP BY a, length(a), n % 2',
+  'SELECT code, count(*) FROM page LEFT JOIN note ON note.n = page.n + 3 GROUP BY code',
+  '--sorted SELECT a, count(*) FROM pair GROUP BY a ORDER BY count(*) DESC, a LIMIT 30',
   ...['code', 'body', 'short'].map(
     (column) => `SELECT page.n, note.n FROM page JOIN note ON url = ${column}`,
   ),
@@ -190,7 +193,7 @@ const definitions = (smallRows: number): readonly string[] => [
 
 export const longKeyAreas: Readonly<Record<string, readonly string[]>> = {
   'queries and changes': under('read committed', [...queries, ...changes]),
-  'queries and changes in a snapshot': under('repeatable read', [...queries.slice(-12), ...changes]),
+  'queries and changes in a snapshot': under('repeatable read', [...queries.slice(-16), ...changes]),
   'foreign keys of a shard': references(1, ''),
   'deferred foreign keys in a snapshot': [
     "SET default_transaction_isolation = 'repeatable read'",
