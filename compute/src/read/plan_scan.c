@@ -108,11 +108,12 @@ locking_clause(PlannerInfo *root, RelOptInfo *rel)
  * that are made between them.
  */
 static bool
-is_read_in_order(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path)
+is_read_in_order(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, const KlusterRoute *route)
 {
 	return bms_equal(rel->top_parent_relids != NULL ? rel->top_parent_relids : rel->relids,
 					 root->all_baserels) &&
-		   pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys) &&
+		   (pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys) ||
+			route->reading == KLUSTER_READ_AS_NEEDED) &&
 		   (root->parse->limitCount != NULL || !kluster_may_change_meanwhile(root));
 }
 
@@ -256,8 +257,9 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 										snapshot_candidates == NIL ? NULL : kluster_key_columns(relation));
 		if (locks_later)
 			candidates = plan_candidates(root, rel, &select);
-		portions = kluster_plan_portions(root, &select, route,
-										 locks_later && is_read_in_order(root, rel, path), &for_portions);
+		portions =
+			kluster_plan_portions(root, &select, route,
+								  locks_later && is_read_in_order(root, rel, path, route), &for_portions);
 		is_lookup = select.locking == NULL && !locks_later && portions == NIL && select.limit == NULL &&
 					kluster_is_lookup(rel, relation, clauses);
 	}

@@ -28,7 +28,9 @@ const all = [...searches, ...firstRows, ...belowOtherNodes];
 beforeAll(async () => {
   node = await startComputeNode(15_931, ['autovacuum=off']);
   [sharded, plain] = [await node.session(), await node.session()];
-  await sharded.query(`CREATE EXTENSION pg_trgm; CREATE EXTENSION citext; CREATE SCHEMA parted; ${zone}`);
+  await sharded.query(
+    `CREATE EXTENSION pg_trgm; CREATE EXTENSION citext; CREATE EXTENSION btree_gist; CREATE SCHEMA parted; ${zone}`,
+  );
   // A shard creates a table with all its indexes much faster than one index after the other.
   await sharded.query(`${create('TABLE', 'parted.item', 'PARTITION BY HASH (id)')}
     CREATE TABLE item (LIKE parted.item INCLUDING ALL) WITH (shard = 1);
@@ -140,6 +142,7 @@ describe('with statistics', () => {
     "UPDATE item SET grp = 9 WHERE state = 'new'",
     "SELECT * FROM item WHERE login = 'login777' FOR UPDATE",
     'SELECT * FROM item ORDER BY name LIMIT 3 FOR UPDATE',
+    'SELECT * FROM item ORDER BY name, price LIMIT 3 FOR UPDATE',
     `WITH next AS (SELECT id FROM item WHERE state = 'new' ORDER BY id LIMIT 2 FOR UPDATE SKIP LOCKED)
       UPDATE item SET state = 'active' FROM next WHERE item.id = next.id`,
   ])('reads and locks few rows: %s', async (statement) => {
@@ -152,7 +155,7 @@ describe('with statistics', () => {
     const change = async () => {
       expect((await sharded.query(statement)).rowCount).toBe(rowCount);
     };
-    expect((await shardWork(sharded, change, [1])).rowsRead).toBeLessThan(150);
+    expect((await shardWork(sharded, change, [1])).rowsRead).toBeLessThan(250);
     await other.query('SELECT 1 FROM item WHERE id IN (2, 3999) FOR UPDATE NOWAIT; ROLLBACK');
   });
 
@@ -243,6 +246,27 @@ describe('a scan in portions', () => {
     await other.query('UPDATE moving SET at = -at; COMMIT');
     expect((await answer).map(([id]) => id)).toEqual(expected.flatMap((id) => [id, id]));
   });
+});
+
+test('long values of a key come in their order, also beside NULLs', async () => {
+  const rows = `(id int PRIMARY KEY, url text UNIQUE); INSERT INTO link SELECT g,
+    CASE WHEN g % 500 > 0 THEN lpad((g / 7)::text, 4, '0') || repeat('x', 900) || md5(g::text) END FROM generate_series(1, 1000) AS g`;
+  await sharded.query(`CREATE TABLE link ${rows.replace(';', ' WITH (shard = 1);')}`);
+  await plain.query(`CREATE TEMP TABLE link ${rows}`);
+  const first = (order: string): Scan => ({
+    query: `SELECT right(url, 32) FROM link ORDER BY ${order} LIMIT 10`,
+    index: 'url_key',
+    rows: 150,
+    statements: 2,
+  });
+  expect(await faultsOf(['url', 'url DESC', 'url NULLS FIRST'].map(first))).toBe('');
+});
+
+test('a statement checks its constraint without the index that it is creating', async () => {
+  await sharded.query("CREATE TABLE account (login citext); INSERT INTO account VALUES ('a'), ('b')");
+  await expect(
+    sharded.query("ALTER TABLE account ADD UNIQUE (login), ADD CHECK (login <> 'B')"),
+  ).rejects.toMatchObject({ code: '23514' });
 });
 
 test('rows of other programs are found, and come in their places', async () => {

@@ -29,7 +29,7 @@ const indexes = [
   'USING gin (attrs)',
   'USING gin (tags)',
   'USING gin (words)',
-  'USING gist (span)',
+  'USING gist (grp, span)',
 ];
 
 const definition = `(id bigint PRIMARY KEY, grp int NOT NULL, email text NOT NULL, login citext, name text,
@@ -81,7 +81,7 @@ export const searches: readonly Scan[] = [
   found("tags && {ARRAY['t7', 't8']}", 'tags_idx', terms),
   found("words @@ to_tsquery('simple', {'w77'})", 'words_idx', terms),
   found("name ILIKE {'%abc1%'}", 'name_idx1', { ...terms, rows: 100 }),
-  found('span @> {777}::int', 'span_idx', { rows: 100 }),
+  found('grp = {1} AND span @> {777}::int', 'span_idx', { rows: 100 }),
   found('price BETWEEN {10} AND {10.2}', 'price_idx'),
   found("ip = {'10.0.3.3'}", 'ip_idx'),
   found("ip << '10.0.3.0/29'", 'ip_idx'),

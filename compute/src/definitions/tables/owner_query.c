@@ -56,6 +56,12 @@ run(Oid relid, const char *sql, TupleTableSlot *row)
 	return found;
 }
 
+static void
+turn_off(const char *setting)
+{
+	(void) set_config_option(setting, "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+}
+
 uint64
 kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
 {
@@ -63,8 +69,10 @@ kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
 	uint64 found;
 
 	/* With constraint exclusion, PostgreSQL would not search for rows that violate the new constraint. */
-	(void) set_config_option("constraint_exclusion", "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
-							 0, false);
+	turn_off("constraint_exclusion");
+	/* The shards may not have the index columns yet that this statement has put into the catalogs. */
+	turn_off("enable_indexscan");
+	turn_off("enable_bitmapscan");
 	found = run(relid, sql, row);
 	AtEOXact_GUC(true, settings);
 	return found;

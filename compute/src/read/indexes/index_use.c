@@ -103,11 +103,11 @@ typedef struct Conditions
 	Bitmapset *with_value; /* parts with one value that is not NULL */
 } Conditions;
 
-/* In a B-tree a part narrows the search only if all earlier ones have values. */
+/* Only terms are found in any part. Otherwise a part narrows the search only if all earlier ones have values. */
 static bool
 narrows(const KlusterIndex *index, const Conditions *conditions, int part)
 {
-	for (int i = 0; i < part && has_parts_in_order(index); i++)
+	for (int i = 0; i < part && (index->column == NULL || index->column->kind != KLUSTER_TERMS); i++)
 		if (!bms_is_member(i, conditions->equal))
 			return false;
 	return true;
@@ -136,6 +136,9 @@ add_keys(KlusterUse *use, Conditions *conditions, const IndexClause *clause)
 		conditions->narrowing = lappend(conditions->narrowing, derived);
 		if (!is_checked)
 			conditions->unchecked = lappend(conditions->unchecked, derived);
+		/* The parts before the range of a span are searched only by equality. */
+		if (!has_parts_in_order(index))
+			conditions->equal = bms_add_member(conditions->equal, part);
 		if (!has_parts_in_order(index) || key->form == KLUSTER_KEY_BOUND ||
 			!is_equality(index, part, key->condition))
 			continue;
