@@ -20,8 +20,6 @@
 #include "index/index_column.h"
 #include "table/keys/key_form.h"
 
-static List *noted = NIL;
-
 /* MySQL checks a complete key, also a deferrable one (shape_change.c). */
 static bool
 is_unchecked(Relation index)
@@ -76,13 +74,27 @@ check_rows(Relation index)
 	table_close(table, AccessShareLock);
 }
 
+static void
+check_index(Oid oid)
+{
+	Relation index;
+
+	/* The statement may have dropped it again. */
+	if (get_rel_name(oid) == NULL)
+		return;
+	/* Also for CONCURRENTLY, because writers who do not know the index would not check it. */
+	kluster_lock_without_queue(kluster_table_of_index(oid), ShareLock);
+	index = index_open(oid, AccessShareLock);
+	check_rows(index);
+	index_close(index, AccessShareLock);
+}
+
 void
 kluster_note_unique_index(Oid oid)
 {
 	Relation index = index_open(oid, AccessShareLock);
 	Oid relid = index->rd_index->indrelid;
 	bool is_noted = is_unchecked(index);
-	MemoryContext caller;
 
 	index_close(index, AccessShareLock);
 	if (!is_noted)
@@ -90,37 +102,6 @@ kluster_note_unique_index(Oid oid)
 	/* The actions of a shard could make duplicates. */
 	kluster_review_keys(relid);
 	/* Entries of the log were checked when they were defined, and a new table is empty. */
-	if (kluster_shape_at_shards(relid) == NULL)
-		return;
-	caller = MemoryContextSwitchTo(kluster_track_context());
-	noted = list_append_unique_oid(noted, oid);
-	MemoryContextSwitchTo(caller);
-}
-
-void
-kluster_check_unique_rows(void)
-{
-	List *indexes = noted;
-	ListCell *cell;
-
-	noted = NIL;
-	foreach(cell, indexes)
-	{
-		Relation index;
-
-		/* An online rewrite takes its rehearsal back. */
-		if (get_rel_name(lfirst_oid(cell)) == NULL)
-			continue;
-		/* Also for CONCURRENTLY, because writers who do not know the index would not check it. */
-		kluster_lock_without_queue(kluster_table_of_index(lfirst_oid(cell)), ShareLock);
-		index = index_open(lfirst_oid(cell), AccessShareLock);
-		check_rows(index);
-		index_close(index, AccessShareLock);
-	}
-}
-
-void
-kluster_forget_unique_indexes(void)
-{
-	noted = NIL;
+	if (kluster_shape_at_shards(relid) != NULL)
+		kluster_check_when_settled(check_index, oid);
 }

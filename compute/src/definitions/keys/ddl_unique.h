@@ -6,12 +6,7 @@
 
 #include "postgres.h"
 
-/* Call it for each index that has got its index columns. */
+/* Call it for each index that has got its index columns. The check runs at the end of the statement. */
 extern void kluster_note_unique_index(Oid index);
-
-/* Checks the rows for the noted ones. Call it when the shards have all changes of the statement. */
-extern void kluster_check_unique_rows(void);
-
-extern void kluster_forget_unique_indexes(void);
 
 #endif

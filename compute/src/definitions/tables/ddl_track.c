@@ -20,7 +20,6 @@
 #include "utils/syscache.h"
 
 #include "definitions/indexes/index_change.h"
-#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/atomic/branch_locks.h"
@@ -42,9 +41,16 @@ typedef struct Tracked
 	KlusterTableShape *before; /* NULL: created by the statement */
 } Tracked;
 
+typedef struct Check
+{
+	void (*run)(Oid object);
+	Oid object;
+} Check;
+
 static int depth = 0;
 static uint64 seed = 0;
 static List *tracked = NIL;
+static List *checks = NIL;
 static MemoryContext context = NULL;
 
 void
@@ -53,7 +59,7 @@ kluster_track_forget(void)
 	tracked = NIL;
 	kluster_forget_creations();
 	kluster_forget_retypings();
-	kluster_forget_unique_indexes();
+	checks = NIL;
 }
 
 void
@@ -240,6 +246,28 @@ kluster_track_settle(void)
 }
 
 void
+kluster_check_when_settled(void (*run)(Oid object), Oid object)
+{
+	MemoryContext caller = MemoryContextSwitchTo(context);
+	Check *check = palloc(sizeof(Check));
+
+	*check = (Check){run, object};
+	checks = lappend(checks, check);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+run_checks(void)
+{
+	List *due = checks;
+	ListCell *cell;
+
+	checks = NIL;
+	foreach(cell, due)
+		((const Check *) lfirst(cell))->run(((const Check *) lfirst(cell))->object);
+}
+
+void
 kluster_track_end(bool failed)
 {
 	if (--depth > 0)
@@ -247,7 +275,7 @@ kluster_track_end(bool failed)
 	if (!failed)
 	{
 		kluster_track_settle();
-		kluster_check_unique_rows();
+		run_checks();
 		kluster_progress_end_statement();
 	}
 	tracked = NIL;

@@ -58,4 +58,7 @@ extern void kluster_track_creation(Oid relid);
 /* Records an object that PostgreSQL has created or is about to drop. */
 extern void kluster_track_access(ObjectAccessType access, Oid class, Oid object, int column);
 
+/* Calls `run` at the end of the statement, when the shards have all its changes. */
+extern void kluster_check_when_settled(void (*run)(Oid object), Oid object);
+
 #endif
