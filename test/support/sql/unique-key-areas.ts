@@ -41,27 +41,6 @@ export const uniqueKeyAreas: Readonly<Record<string, readonly string[]>> = {
     ...uniqueOn('varchar(1000)', '(v)', [long, long, `${long} || 'x'`]),
     ...uniqueOn('text COLLATE blind', '(v)', [`'Ab'`, `'aB'`, `'abc'`]),
   ],
-  'unique indexes with expressions, conditions and own classes': [
-    ...uniqueOn('text', '(upper(v))', [`'Ab'`, `'aB'`, `'abc'`]),
-    ...uniqueOn('text', '(lower(v)) NULLS NOT DISTINCT', ['NULL', 'NULL', `''`]),
-    ...uniqueOn('int', '(v) NULLS NOT DISTINCT', ['NULL', 'NULL', '0']),
-    ...uniqueOn('int', '((true)) WHERE v > 0', ['1', '2', '0']),
-    ...uniqueOn('int', '(v, v)', ['1', '1', '2']),
-    ...uniqueOn('text', `(v COLLATE blind) WHERE v ~ '^.b'`, [`'Ab'`, `'ab'`, `'aB'`]),
-    `CREATE FUNCTION by_size(int, int) RETURNS int IMMUTABLE STRICT LANGUAGE sql AS 'SELECT btint4cmp(abs($1), abs($2))';
-     CREATE FUNCTION smaller(int, int) RETURNS bool IMMUTABLE STRICT LANGUAGE sql AS 'SELECT abs($1) < abs($2)';
-     CREATE FUNCTION as_large(int, int) RETURNS bool IMMUTABLE STRICT LANGUAGE sql AS 'SELECT abs($1) = abs($2)';
-     CREATE OPERATOR <<< (LEFTARG = int, RIGHTARG = int, FUNCTION = smaller);
-     CREATE OPERATOR === (LEFTARG = int, RIGHTARG = int, FUNCTION = as_large, COMMUTATOR = ===);
-     CREATE OPERATOR CLASS size_ops FOR TYPE int USING btree AS OPERATOR 1 <<<, OPERATOR 3 ===, FUNCTION 1 by_size(int, int)`,
-    ...uniqueOn('int', '(v size_ops)', ['1', '-1', '2']),
-    `CREATE TYPE phase AS ENUM ('new', 'running', 'done'); CREATE TABLE run (id int PRIMARY KEY, k int, phase phase)`,
-    `CREATE UNIQUE INDEX ON run (k) WHERE phase <= 'running'`,
-    `INSERT INTO run VALUES (1, 1, 'done'), (2, 1, 'new')`,
-    `INSERT INTO run VALUES (3, 1, 'running')`,
-    `UPDATE run SET phase = 'new' WHERE id = 1`,
-    `DROP TABLE run`,
-  ],
   'keys that do not fit into an index of MySQL': [
     `CREATE TABLE login (account int, secret text UNIQUE, UNIQUE (account, secret))`,
     `INSERT INTO login VALUES (1, 'a'), (2, 'a')`,
@@ -110,6 +89,31 @@ export const uniqueKeyAreas: Readonly<Record<string, readonly string[]>> = {
     `CREATE TABLE d (v text COLLATE blind PRIMARY KEY)`,
     `BEGIN; SET CONSTRAINTS ALL DEFERRED; INSERT INTO d VALUES ('a'), ('A')`,
     `ROLLBACK; DROP TABLE d`,
+  ],
+};
+
+/** More of them, for the long tests. */
+export const rarerKeyAreas: Readonly<Record<string, readonly string[]>> = {
+  'unique indexes with expressions, conditions and own classes': [
+    ...uniqueOn('text', '(upper(v))', [`'Ab'`, `'aB'`, `'abc'`]),
+    ...uniqueOn('text', '(lower(v)) NULLS NOT DISTINCT', ['NULL', 'NULL', `''`]),
+    ...uniqueOn('int', '(v) NULLS NOT DISTINCT', ['NULL', 'NULL', '0']),
+    ...uniqueOn('int', '((true)) WHERE v > 0', ['1', '2', '0']),
+    ...uniqueOn('int', '(v, v)', ['1', '1', '2']),
+    ...uniqueOn('text', `(v COLLATE blind) WHERE v ~ '^.b'`, [`'Ab'`, `'ab'`, `'aB'`]),
+    `CREATE FUNCTION by_size(int, int) RETURNS int IMMUTABLE STRICT LANGUAGE sql AS 'SELECT btint4cmp(abs($1), abs($2))';
+     CREATE FUNCTION smaller(int, int) RETURNS bool IMMUTABLE STRICT LANGUAGE sql AS 'SELECT abs($1) < abs($2)';
+     CREATE FUNCTION as_large(int, int) RETURNS bool IMMUTABLE STRICT LANGUAGE sql AS 'SELECT abs($1) = abs($2)';
+     CREATE OPERATOR <<< (LEFTARG = int, RIGHTARG = int, FUNCTION = smaller);
+     CREATE OPERATOR === (LEFTARG = int, RIGHTARG = int, FUNCTION = as_large, COMMUTATOR = ===);
+     CREATE OPERATOR CLASS size_ops FOR TYPE int USING btree AS OPERATOR 1 <<<, OPERATOR 3 ===, FUNCTION 1 by_size(int, int)`,
+    ...uniqueOn('int', '(v size_ops)', ['1', '-1', '2']),
+    `CREATE TYPE phase AS ENUM ('new', 'running', 'done'); CREATE TABLE run (id int PRIMARY KEY, k int, phase phase)`,
+    `CREATE UNIQUE INDEX ON run (k) WHERE phase <= 'running'`,
+    `INSERT INTO run VALUES (1, 1, 'done'), (2, 1, 'new')`,
+    `INSERT INTO run VALUES (3, 1, 'running')`,
+    `UPDATE run SET phase = 'new' WHERE id = 1`,
+    `DROP TABLE run`,
   ],
   'keys whose digests get another meaning, or that are built while others write': [
     `CREATE TYPE spot AS (x numeric, y int, z int); CREATE TABLE s (id int PRIMARY KEY, v spot UNIQUE, w text)`,

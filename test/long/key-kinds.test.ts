@@ -2,8 +2,9 @@ import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { rowsAt } from '../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../support/server-pair.ts';
 import { typedReferenceAreas } from '../support/sql/typed-reference-areas.ts';
+import { rarerKeyAreas } from '../support/sql/unique-key-areas.ts';
 
-/** Foreign keys whose columns a shard cannot compare or index. */
+/** Unique and foreign keys whose columns a shard cannot compare or index. */
 
 let pair: ServerPair;
 
@@ -13,7 +14,7 @@ beforeAll(async () => {
     CREATE COLLATION blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false)`);
 }, 180_000);
 
-test.each(Object.entries(typedReferenceAreas))('%s', async (_area, statements) => {
+test.each(Object.entries({ ...rarerKeyAreas, ...typedReferenceAreas }))('%s', async (_area, statements) => {
   const differences: string[] = [];
   for (const text of statements) {
     const found = await pair.compare({ text });
