@@ -30,6 +30,8 @@ typedef struct Filter
 	dlist_node link;
 	ModifyTableState *state;
 	ExecProcNodeMtd next_row;
+	bool skips;
+	AttrNumber whole_row; /* 0: the node does not deliver it */
 	MemoryContextCallback forget;
 } Filter;
 
@@ -183,6 +185,22 @@ is_changed(ModifyTableState *state, TupleTableSlot *delivered)
 	return kluster_set_has(modify->changed, condition.data, condition.len);
 }
 
+/*
+ * A sort or a join can have packed the former row. PostgreSQL would unpack it into the memory of the whole statement, which would then grow
+ * with each row.
+ */
+static void
+unpack_former_row(const Filter *filter, TupleTableSlot *delivered)
+{
+	bool is_null;
+	Datum row = ExecGetJunkAttribute(delivered, filter->whole_row, &is_null);
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(filter->state->ps.state));
+
+	if (!is_null)
+		delivered->tts_values[filter->whole_row - 1] = PointerGetDatum(PG_DETOAST_DATUM(row));
+	MemoryContextSwitchTo(caller);
+}
+
 static TupleTableSlot *
 next_unchanged_row(PlanState *node)
 {
@@ -196,7 +214,11 @@ next_unchanged_row(PlanState *node)
 	{
 		TupleTableSlot *row = filter->next_row(node);
 
-		if (TupIsNull(row) || !is_changed(filter->state, row))
+		if (TupIsNull(row))
+			return row;
+		if (AttributeNumberIsValid(filter->whole_row))
+			unpack_former_row(filter, row);
+		if (!filter->skips || !is_changed(filter->state, row))
 			return row;
 		ResetPerTupleExprContext(node->state);
 	}
@@ -212,16 +234,19 @@ void
 kluster_skip_changed_rows(ModifyTableState *state)
 {
 	MemoryContext context = state->ps.state->es_query_cxt;
-	bool is_needed = false;
+	AttrNumber whole_row = ExecFindJunkAttributeInTlist(outerPlanState(state)->plan->targetlist, "wholerow");
+	bool skips = false;
 	Filter *filter;
 
 	for (int i = 0; i < state->mt_nrels; i++)
-		is_needed = is_needed || guarded(&state->resultRelInfo[i]) != NULL;
-	if (!is_needed)
+		skips = skips || guarded(&state->resultRelInfo[i]) != NULL;
+	if (!skips && !AttributeNumberIsValid(whole_row))
 		return;
 	filter = MemoryContextAlloc(context, sizeof(Filter));
 	*filter = (Filter){.state = state,
 					   .next_row = outerPlanState(state)->ExecProcNodeReal,
+					   .skips = skips,
+					   .whole_row = whole_row,
 					   .forget = {forget_filter, filter}};
 	dlist_push_tail(&filters, &filter->link);
 	MemoryContextRegisterResetCallback(context, &filter->forget);

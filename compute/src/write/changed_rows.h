@@ -24,7 +24,7 @@ extern void kluster_begin_stored_rows(KlusterModify *modify);
 extern void kluster_note_stored(KlusterModify *modify, TupleTableSlot *row);
 extern bool kluster_was_stored(KlusterModify *modify, TupleTableSlot *row);
 
-/* Keeps the rows that the statement has changed away from the BEFORE triggers of this UPDATE or DELETE. */
+/* Keeps the rows that the statement has changed away from the BEFORE triggers of this UPDATE or DELETE, and unpacks the others. */
 extern void kluster_skip_changed_rows(ModifyTableState *state);
 
 #endif

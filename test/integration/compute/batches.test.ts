@@ -116,6 +116,27 @@ test.each(Object.entries(keyTypes))('a batch finds its rows by a key of type %s'
   expect((await sharded.query('SELECT n FROM keyed ORDER BY n')).rows).toEqual([{ n: 33 }, { n: 44 }]);
 });
 
+test('the memory of a statement does not grow with the rows that a join changes', async () => {
+  const memoryAt = async (last: number): Promise<number> => {
+    const { rows } = await sharded.query<{ bytes: string }>(`WITH changed AS (
+        UPDATE many SET n = n * 2 FROM generate_series(1, ${String(last)}) AS g WHERE id + 0 = g
+        RETURNING CASE WHEN id = ${String(last)} THEN (SELECT sum(total_bytes) FROM pg_backend_memory_contexts
+          WHERE name IN ('ExecutorState', 'kluster changed rows', 'kluster batch') AND id > 0) END AS bytes)
+      SELECT max(bytes) AS bytes FROM changed HAVING count(*) = ${String(last)}`);
+    return Number(rows[0]?.bytes);
+  };
+  await sharded.query(`CREATE TABLE many (id int PRIMARY KEY, n int);
+    INSERT INTO many SELECT generate_series(1, 20000), 1`);
+  onTestFinished(async () => {
+    await sharded.query('RESET ALL; DROP TABLE many');
+  });
+  await sharded.query(
+    "SET work_mem = '64kB'; SET jit = off; SET enable_hashjoin = off; SET enable_nestloop = off",
+  );
+  const few = await memoryAt(4000);
+  expect(await memoryAt(20_000)).toBeLessThan(few + 300_000);
+});
+
 describe('index columns', () => {
   beforeAll(async () => {
     await sharded.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1);
