@@ -262,6 +262,19 @@ test('long values of a key come in their order, also beside NULLs', async () => 
   expect(await faultsOf(['url', 'url DESC', 'url NULLS FIRST'].map(first))).toBe('');
 });
 
+test('long values that begin alike are found by their sort key', async () => {
+  const rows = `(id int PRIMARY KEY, path text); CREATE INDEX ON file (path);
+    INSERT INTO file SELECT g, repeat('/x', 150) || g FROM generate_series(1, 1000) AS g`;
+  await sharded.query(`CREATE TABLE file ${rows.replace(';', ' WITH (shard = 1);')}; ANALYZE file`);
+  await plain.query(`CREATE TEMP TABLE file ${rows}`);
+  const scans = ['id', 'count(*)'].map((wanted) => ({
+    query: `SELECT ${wanted} FROM file WHERE path = {repeat('/x', 150) || 77}`,
+    index: 'path_idx',
+  }));
+  await begin('SET plan_cache_mode = force_generic_plan', 'RESET plan_cache_mode');
+  expect((await faultsOf(scans)) + (await faultsOf(scans, { isGeneric: true }))).toBe('');
+});
+
 test('a statement checks its constraint without the index that it is creating', async () => {
   await sharded.query("CREATE TABLE account (login citext); INSERT INTO account VALUES ('a'), ('b')");
   await expect(

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/detoast.h"
 #include "access/hash.h"
 #include "catalog/pg_am.h"
 #include "nodes/nodeFuncs.h"
@@ -10,6 +11,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
 #include "optimizer/restrictinfo.h"
+#include "parser/parsetree.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
@@ -17,6 +19,12 @@
 #include "read/indexes/index_use.h"
 #include "read/relation.h"
 #include "read/shippable.h"
+
+/* A value of fewer bytes fits into the prefix of a native index. */
+#define SHORT_VALUE 100
+
+/* The share of rows that are assumed to begin like a longer one. No statistics tell it. */
+#define ALIKE_SHARE 0.1
 
 static bool
 has_parts_in_order(const KlusterIndex *index)
@@ -156,6 +164,40 @@ selectivity_of(PlannerInfo *root, const RelOptInfo *rel, List *conditions)
 	return clauselist_selectivity(root, conditions, rel->relid, JOIN_INNER, NULL);
 }
 
+/* By the constant, or else by the average of the column. */
+static bool
+may_be_long(PlannerInfo *root, const KlusterIndex *index, const KlusterKey *key)
+{
+	Node *value = IsA(key->condition, OpExpr) ? lsecond(((const OpExpr *) key->condition)->args) : NULL;
+	const Const *constant = value != NULL && IsA(value, Const) ? (const Const *) value : NULL;
+	int32 width;
+
+	if (IsA(key->condition, NullTest))
+		return false;
+	if (constant != NULL && constant->constlen == -1 && !constant->constisnull)
+		return toast_raw_datum_size(constant->constvalue) > SHORT_VALUE;
+	width = get_attavgwidth(planner_rt_fetch(index->info.rel->relid, root)->relid,
+							(AttrNumber) index->info.indexkeys[linitial_int(key->parts)]);
+	return width == 0 || width > SHORT_VALUE / 2;
+}
+
+/* Long values such as paths often begin alike. A sort key tells them apart, and a prefix does not. */
+static bool
+needs_sort_key(PlannerInfo *root, const KlusterUse *use)
+{
+	ListCell *cell;
+
+	foreach(cell, use->index->has_sort_key ? use->keys : NIL)
+	{
+		const KlusterKey *key = lfirst(cell);
+
+		if (bms_is_member(linitial_int(key->parts), use->index->prefixes) &&
+			may_be_long(root, use->index, key))
+			return true;
+	}
+	return false;
+}
+
 /* `clauses`: IndexClauses in the order of the parts. */
 static KlusterUse *
 make_use(PlannerInfo *root, const KlusterIndex *index, List *clauses)
@@ -183,6 +225,11 @@ make_use(PlannerInfo *root, const KlusterIndex *index, List *clauses)
 	use->is_one_row = index->is_unique && bms_num_members(conditions.with_value) == info->nkeycolumns;
 	if (use->is_one_row)
 		use->scanned = Min(use->scanned, 1 / Max(rel->tuples, 1));
+	if (needs_sort_key(root, use))
+	{
+		use->scanned = Max(use->scanned, ALIKE_SHARE);
+		use->is_one_row = false;
+	}
 	return use;
 }
 

@@ -215,6 +215,8 @@ indexes_at_shard(Relation table, const IndexOptInfo *info)
 			continue;
 		index = new_index(info, column->name);
 		index->column = column;
+		if (native != NULL)
+			native->has_sort_key = true;
 		for (int i = 0; i < index->parts; i++)
 			index->is_descending[i] = column->definition->parts[i].is_descending;
 		indexes = lappend(indexes, index);

@@ -23,6 +23,7 @@ typedef struct KlusterIndex
 	bool is_unique;
 	int parts;			 /* how many of the first parts it has */
 	Bitmapset *prefixes; /* positions of parts of which it has only the beginning, and so no order */
+	bool has_sort_key;	 /* beside this native index */
 	bool is_descending[INDEX_MAX_KEYS];
 	const struct KlusterIndex *primary; /* whose parts InnoDB appends to every index; NULL: not known */
 } KlusterIndex;
