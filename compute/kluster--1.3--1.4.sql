@@ -18,3 +18,10 @@ CREATE FUNCTION kluster.check_indexes(table_name regclass, repair boolean DEFAUL
 	RETURNS TABLE (index_name regclass, missing bigint, wrong bigint, duplicates bigint)
 	AS 'MODULE_PATHNAME', 'kluster_check_indexes' LANGUAGE C STRICT VOLATILE;
 COMMENT ON FUNCTION kluster.check_indexes(regclass, boolean, boolean) IS 'Compares the indexes of a table with its rows.';
+
+-- Which published statistics this compute node has: src/definitions/statistics/tasks.c.
+CREATE TABLE kluster.statistics_versions (
+	relid oid PRIMARY KEY,
+	version bigint NOT NULL
+);
+REVOKE ALL ON kluster.statistics_versions FROM PUBLIC;

@@ -7,7 +7,7 @@
 #include "foreign/fdwapi.h"
 
 #include "definitions/tables/ddl_truncate.h"
-#include "read/analyze.h"
+#include "read/statistics/analyze.h"
 #include "read/async.h"
 #include "read/joins/lookup_cost.h"
 #include "write/modify.h"

@@ -33,6 +33,7 @@
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_isolation.h"
+#include "definitions/statistics/definition_events.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
@@ -47,6 +48,7 @@
 #include "read/row_security.h"
 #include "read/scan.h"
 #include "read/snapshot_scan.h"
+#include "read/statistics/tally.h"
 #include "read/system_column.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
@@ -215,6 +217,7 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	if (other_access != NULL)
 		other_access(access, class, object, column, argument);
 	kluster_track_access(access, class, object, column);
+	kluster_note_for_statistics(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
 		kluster_note_dependent(class, object, column);
 	if (access == OAT_DROP && class == RelationRelationId && column == 0)
@@ -235,6 +238,10 @@ before_commit(void)
 	/* First, because deferred triggers can change more rows and run more DDL. */
 	kluster_check_deferred();
 	kluster_store_view_rows();
+
+	/* After the last change. The first step uses the metadata server, so it comes before the transaction there. */
+	kluster_settle_statistics();
+	kluster_show_tallies();
 
 	/* After the last read and the last change. */
 	kluster_finish_isolation();
@@ -258,6 +265,7 @@ after_commit(void)
 	/* First, so that the last step finds the servers that this transaction has named. */
 	kluster_end_topology_change(true);
 	kluster_forget_deferred();
+	kluster_commit_tallies();
 
 	/* Drops tables, which is possible now that the remote transactions have released them. */
 	kluster_end_locks(kluster_work_end(true));

@@ -21,10 +21,12 @@
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/sequences/sequence_block.h"
+#include "definitions/statistics/statistics_worker.h"
 #include "hooks.h"
 #include "member_worker.h"
 #include "read/deparse.h"
 #include "read/row_security.h"
+#include "read/statistics/activity.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
 #include "remote/statements/global_transaction.h"
@@ -65,6 +67,8 @@ _PG_init(void)
 	kluster_replay_init();
 	kluster_member_worker_init();
 	kluster_sequence_block_init();
+	kluster_activity_init();
+	kluster_statistics_worker_init();
 	kluster_enum_label_init();
 	kluster_dump_init();
 	kluster_row_security_init();

@@ -33,9 +33,12 @@ const definitionTables = {
   kluster_lock_answers: 'SELECT, INSERT, UPDATE, DELETE',
   // After the other tables for locks, because compute nodes begin to use all of them when they see this one.
   kluster_members: 'SELECT, INSERT, UPDATE',
+  kluster_table_counts: 'SELECT, INSERT, UPDATE, DELETE',
+  // After the counts, for the same reason.
+  kluster_statistics: 'SELECT, INSERT, UPDATE, DELETE',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_members';
+const newestTable = 'kluster_statistics';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -20,6 +20,7 @@
 #include "commands/explain.h"
 #include "commands/trigger.h"
 #include "commands/user.h"
+#include "commands/vacuum.h"
 #include "common/jsonapi.h"
 #include "executor/execPartition.h"
 #include "executor/executor.h"
@@ -570,5 +571,31 @@ kluster_fire_before_delete(EState *estate, ResultRelInfo *target, HeapTuple row)
 	return ExecBRDeleteTriggers(estate, NULL, target, NULL, row, NULL);
 #endif
 }
+
+/* Stores the size of a table in pg_class, as ANALYZE does. */
+static inline void
+kluster_set_table_size(Relation table, BlockNumber pages, double rows)
+{
+#if PG_VERSION_NUM >= 180000
+	vac_update_relstats(table, pages, rows, 0, 0, true, InvalidTransactionId, 0, NULL, NULL, true);
+#else
+	vac_update_relstats(table, pages, rows, 0, true, InvalidTransactionId, 0, NULL, NULL, true);
+#endif
+}
+
+/* Members of PgStat_StatTabEntry. */
+#if PG_VERSION_NUM >= 160000
+#define KLUSTER_LIVE_ROWS live_tuples
+#define KLUSTER_UNANALYZED_ROWS mod_since_analyze
+#define KLUSTER_ANALYZE_TIME last_analyze_time
+#define KLUSTER_AUTOANALYZE_TIME last_autoanalyze_time
+#define KLUSTER_AUTOANALYZE_COUNT autoanalyze_count
+#else
+#define KLUSTER_LIVE_ROWS n_live_tuples
+#define KLUSTER_UNANALYZED_ROWS changes_since_analyze
+#define KLUSTER_ANALYZE_TIME analyze_timestamp
+#define KLUSTER_AUTOANALYZE_TIME autovac_analyze_timestamp
+#define KLUSTER_AUTOANALYZE_COUNT autovac_analyze_count
+#endif
 
 #endif

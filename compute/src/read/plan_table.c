@@ -13,6 +13,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/statistics/estimate.h"
 #include "read/indexes/portion_plan.h"
 #include "read/relation.h"
 #include "read/system_column.h"
@@ -200,8 +201,7 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 		info->is_one_row = true;
 		return;
 	}
-	if (rel->tuples <= 0)
-		rel->tuples = kluster_table_rows(relation, info->table);
+	rel->tuples = kluster_table_rows(relation, info->table);
 	info->indexes = kluster_describe_indexes(root, relation, rel);
 	set_baserel_size_estimates(root, rel);
 	info->scanned = rel->tuples;

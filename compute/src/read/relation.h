@@ -102,9 +102,6 @@ extern void kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, 
 extern ForeignScan *kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *path,
 									 List *targets, List *clauses, Plan *outer);
 
-/* estimate.c: number of rows according to the shard's statistics. */
-extern double kluster_table_rows(Oid relation, const KlusterTable *table);
-
 /* Sets the costs of a path. `scanned`: rows that the shard reads. `delivered`: rows that it returns. */
 extern void kluster_cost(Path *path, double scanned, double delivered);
 

@@ -116,6 +116,9 @@ extern void kluster_blame(KlusterConnection *connection, const KlusterBlame *bla
  */
 extern KlusterResult *kluster_query(KlusterConnection *connection, const char *sql);
 
+/* For a text with several queries that have the same columns: the rows of all follow each other. Call it before the first fetch. */
+extern void kluster_read_as_series(KlusterResult *result);
+
 extern int kluster_columns(KlusterResult *result);
 
 /*

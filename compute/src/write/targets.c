@@ -13,6 +13,7 @@
 #include "utils/rel.h"
 
 #include "read/own_changes.h"
+#include "read/statistics/tally.h"
 #include "remote/connection.h"
 #include "remote/connections/failure.h"
 #include "remote/statements/journal.h"
@@ -312,8 +313,9 @@ change_others(const KlusterChange *change, uint32 first_shard, uint64 first)
 }
 
 static void
-note(const KlusterChange *change)
+note(const KlusterChange *change, uint64 rows)
 {
+	kluster_count_rows(change->relation, change->operation, rows);
 	kluster_note_change(change->relation, change->operation,
 						change->estate != NULL ? change->estate->es_output_cid : GetCurrentCommandId(true));
 }
@@ -330,7 +332,7 @@ change_all(const KlusterChange *change)
 	if (change->shard == KLUSTER_ALL_SHARDS && (affected > 0 || !change->is_attempt))
 		change_others(&certain, shard, affected);
 	if (affected > 0)
-		note(change);
+		note(change, affected);
 	return affected;
 }
 
@@ -350,7 +352,7 @@ change_rows_later(const KlusterChange *change)
 		(void) kluster_change(change);
 		return;
 	}
-	note(change);
+	note(change, change->rows);
 	kluster_execute_later(connection_for(change, change->shard, KLUSTER_WRITE),
 						  with_hint(change, change->sql));
 }
@@ -367,7 +369,7 @@ insert_later(const KlusterChange *change)
 		(void) kluster_change(change);
 		return;
 	}
-	note(change);
+	note(change, change->rows);
 	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
 	{
 		/* It may have to be repeated in another way or leave a note, so its answer is needed now. */

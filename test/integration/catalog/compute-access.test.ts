@@ -54,6 +54,8 @@ const laterTables = [
   'kluster_moving_tables',
   'kluster_move_requests',
   'kluster_table_changes',
+  'kluster_table_counts',
+  'kluster_statistics',
 ];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);

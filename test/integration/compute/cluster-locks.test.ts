@@ -47,7 +47,7 @@ let early: Awaited<ReturnType<typeof actor>>;
 let publishedAlone: number;
 
 beforeAll(async () => {
-  node = await startComputeNode(15_741);
+  node = await startComputeNode(15_741, ['autovacuum=off']);
   early = await actor(node);
   await early.run('CREATE TABLE chore (id int PRIMARY KEY); CREATE TABLE spare (id int PRIMARY KEY)');
   await vi.waitUntil(
@@ -56,7 +56,7 @@ beforeAll(async () => {
   );
   await early.run('TABLE spare; BEGIN; LOCK TABLE chore');
   publishedAlone = await lockers();
-  other = await startSecondComputeNode(node, 2, 15_742);
+  other = await startSecondComputeNode(node, 2, 15_742, ['autovacuum=off']);
 });
 
 test('a node that is alone locks tables without the metadata server, and a new node waits for them', async () => {

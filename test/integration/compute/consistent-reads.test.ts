@@ -11,7 +11,7 @@ import { isolationCases, isolationTables, outcomeOf } from '../../support/sql/is
 let node: ComputeNode;
 
 beforeAll(async () => {
-  node = await startComputeNode(25_581);
+  node = await startComputeNode(25_581, ['autovacuum=off']);
 });
 
 // Readers beside commits on several shards need a manager: see atomic-commit.test.ts.

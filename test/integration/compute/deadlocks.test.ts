@@ -7,7 +7,7 @@ let node: ComputeNode;
 let session: Client;
 
 beforeAll(async () => {
-  node = await startComputeNode(22_471);
+  node = await startComputeNode(22_471, ['autovacuum=off']);
   const first = await node.session();
   await first.query(`CREATE TABLE one (id int PRIMARY KEY, note text) WITH (shard = 1);
     CREATE TABLE two (id int PRIMARY KEY, note text) WITH (shard = 2)`);

@@ -18,9 +18,9 @@ const rows = 2000;
 const patiently = { timeout: 20_000 };
 
 beforeAll(async () => {
-  node = await startComputeNode(15_631);
+  node = await startComputeNode(15_631, ['autovacuum=off']);
   one = await node.session();
-  other = await startSecondComputeNode(node, 2, 15_632);
+  other = await startSecondComputeNode(node, 2, 15_632, ['autovacuum=off']);
   await one.query('CREATE TABLE kind (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO kind VALUES (1)');
   const reported = `SELECT 1 FROM kluster_all_ddl_progress WHERE comp_id = 2 AND op_id > 0`;
   while ((await rowsAt(node, 'metadata', reported)).length === 0) await one.query('SELECT pg_sleep(0.05)');

@@ -7,7 +7,7 @@ import { rowsAt } from '../../support/second-compute-node.ts';
 let node: ComputeNode;
 
 beforeAll(async () => {
-  node = await startComputeNode(25_561);
+  node = await startComputeNode(25_561, ['autovacuum=off']);
 }, 180_000);
 
 /** Lets reads of a table wait until the returned function is called. */

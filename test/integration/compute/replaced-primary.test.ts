@@ -13,7 +13,7 @@ let generation = 1;
 let ownAddress = '';
 
 beforeAll(async () => {
-  node = await startComputeNode(22_430);
+  node = await startComputeNode(22_430, ['autovacuum=off']);
   admin = await node.session();
   await admin.query('CREATE TABLE one (id int PRIMARY KEY) WITH (shard = 1)');
   await admin.query('CREATE TABLE two (id int PRIMARY KEY) WITH (shard = 2)');

@@ -11,7 +11,7 @@ let node: ComputeNode;
 let session: Client;
 
 beforeAll(async () => {
-  node = await startComputeNode(22_410);
+  node = await startComputeNode(22_410, ['autovacuum=off']);
   const first = await node.session();
   await first.query('CREATE TABLE one (id int PRIMARY KEY, note text) WITH (shard = 1)');
   await first.query('CREATE TABLE two (id int PRIMARY KEY, note text) WITH (shard = 2)');

@@ -43,6 +43,7 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
+#include "definitions/statistics/schedule.h"
 #include "topology/topology.h"
 #include "base/update.h"
 #include "base/worker.h"
@@ -367,6 +368,8 @@ kluster_ddl_launcher_main(Datum argument)
 		pause = current ? kluster_ddl_poll_interval : RETRY_MILLISECONDS;
 		if (current && kluster_can_follow() && !look_safely(context))
 			pause = RETRY_MILLISECONDS;
+		else if (current && kluster_can_follow())
+			kluster_schedule_statistics();
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
 	}

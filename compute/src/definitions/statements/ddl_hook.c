@@ -25,6 +25,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
@@ -957,6 +958,32 @@ reindex(const Call *call, Oid relid)
 	complete(call, CMDTAG_REINDEX, 0);
 }
 
+/* PostgreSQL may commit in each of the two statements. The memory of the caller outlives this, but no snapshot does. */
+static void
+vacuum_and_analyze(Call *call)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	VacuumStmt *analysis;
+	PlannedStmt *planned;
+	bool needs_snapshot;
+
+	planned = call->planned = copyObject(call->planned);
+	analysis = kluster_remaining_analysis(castNode(VacuumStmt, planned->utilityStmt));
+	if (!kluster_is_storage_statement(planned->utilityStmt) ||
+		kluster_adapt_storage_statement(planned->utilityStmt))
+		pass_on(call);
+	if (analysis == NULL)
+		return;
+	MemoryContextSwitchTo(caller);
+	planned->utilityStmt = (Node *) analysis;
+	needs_snapshot = !ActiveSnapshotSet();
+	if (needs_snapshot)
+		PushActiveSnapshot(GetTransactionSnapshot());
+	pass_on(call);
+	if (needs_snapshot && ActiveSnapshotSet())
+		PopActiveSnapshot();
+}
+
 /* Handles statements about rows that PostgreSQL would execute incorrectly for a cluster. */
 static bool
 handle_rows(Call *call)
@@ -971,6 +998,11 @@ handle_rows(Call *call)
 	if (IsA(statement, CopyStmt) && kluster_copies_identities(castNode(CopyStmt, statement)))
 	{
 		copy_with_identities(call);
+		return true;
+	}
+	if (IsA(statement, VacuumStmt))
+	{
+		vacuum_and_analyze(call);
 		return true;
 	}
 	if (IsA(statement, LockStmt))

@@ -3,14 +3,14 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/table.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_foreign_table.h"
 #include "catalog/pg_inherits.h"
 #include "commands/cluster.h"
 #include "commands/defrem.h"
-#include "foreign/fdwapi.h"
-#include "foreign/foreign.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker_internals.h"
 #include "nodes/makefuncs.h"
@@ -193,14 +193,6 @@ copy_query(CopyStmt *copy)
 	copy->attlist = NIL;
 }
 
-/* Can the foreign data wrapper collect statistics? */
-static bool
-can_analyze(void)
-{
-	return GetFdwRoutineByServerId(get_foreign_server_oid(KLUSTER_SERVER, false))->AnalyzeForeignTable !=
-		   NULL;
-}
-
 /* PostgreSQL does not see the options if there is nothing to do. */
 static void
 check_vacuum(const VacuumStmt *vacuum)
@@ -230,41 +222,59 @@ check_vacuum(const VacuumStmt *vacuum)
 						errmsg("VACUUM FULL cannot run in parallel or without TOAST tables")));
 }
 
-/*
- * VACUUM has nothing to do, and VACUUM ANALYZE becomes ANALYZE. If the list also has other tables, VACUUM is
- * executed for these.
- */
+/* VACUUM has nothing to do for sharded tables. Returns false if the list has no others. */
 static bool
 adapt_vacuum(VacuumStmt *vacuum)
 {
-	bool analyze = false;
-	bool verbose = false;
-	List *sharded = NIL;
 	ListCell *cell;
 
 	check_vacuum(vacuum);
+	foreach(cell, vacuum->rels)
+		if (is_sharded(lfirst_node(VacuumRelation, cell)->relation))
+			vacuum->rels = foreach_delete_current(vacuum->rels, cell);
+	return vacuum->rels != NIL;
+}
+
+static List *
+managed_tables(void)
+{
+	Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	List *tables = NIL;
+	HeapTuple row;
+
+	while ((row = systable_getnext(scan)) != NULL)
+		if (kluster_is_managed(((Form_pg_foreign_table) GETSTRUCT(row))->ftrelid))
+			tables =
+				lappend(tables,
+						makeVacuumRelation(NULL, ((Form_pg_foreign_table) GETSTRUCT(row))->ftrelid, NIL));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return tables;
+}
+
+VacuumStmt *
+kluster_remaining_analysis(const VacuumStmt *vacuum)
+{
+	VacuumStmt *analysis = makeNode(VacuumStmt);
+	bool analyzes = !vacuum->is_vacuumcmd;
+	ListCell *cell;
+
 	foreach(cell, vacuum->options)
 	{
 		DefElem *option = lfirst_node(DefElem, cell);
 
 		if (strcmp(option->defname, "analyze") == 0)
-			analyze = defGetBoolean(option);
-		if (strcmp(option->defname, "verbose") == 0)
-			verbose = defGetBoolean(option);
+			analyzes = defGetBoolean(option);
+		else if (strcmp(option->defname, "verbose") == 0 || strcmp(option->defname, "skip_locked") == 0)
+			analysis->options = lappend(analysis->options, copyObject(option));
 	}
-	foreach(cell, vacuum->rels)
-	{
-		if (!is_sharded(lfirst_node(VacuumRelation, cell)->relation))
-			continue;
-		sharded = lappend(sharded, lfirst(cell));
-		vacuum->rels = foreach_delete_current(vacuum->rels, cell);
-	}
-	if (vacuum->rels != NIL)
-		return true;
-	vacuum->is_vacuumcmd = false;
-	vacuum->options = verbose ? list_make1(makeDefElem("verbose", NULL, -1)) : NIL;
-	vacuum->rels = sharded;
-	return analyze && can_analyze();
+	if (analyzes && vacuum->rels == NIL)
+		analysis->rels = managed_tables();
+	foreach(cell, analyzes && vacuum->is_vacuumcmd ? vacuum->rels : NIL)
+		if (is_sharded(lfirst_node(VacuumRelation, cell)->relation))
+			analysis->rels = lappend(analysis->rels, copyObject(lfirst_node(VacuumRelation, cell)));
+	return analysis->rels != NIL ? analysis : NULL;
 }
 
 static void

@@ -10,10 +10,13 @@
 #include "nodes/parsenodes.h"
 
 /*
- * Changes the statement so that PostgreSQL can execute it for sharded tables: COPY without FREEZE, ANALYZE
- * instead of VACUUM. Returns false if there is nothing left to execute.
+ * Changes the statement so that PostgreSQL can execute it for sharded tables: COPY without FREEZE, VACUUM
+ * without them. Returns false if there is nothing left to execute.
  */
 extern bool kluster_adapt_storage_statement(Node *statement);
+
+/* An ANALYZE of the sharded tables that VACUUM or ANALYZE means, and leaves out; NULL if there are none. */
+extern VacuumStmt *kluster_remaining_analysis(const VacuumStmt *vacuum);
 
 /* Must the statement be adapted? */
 extern bool kluster_is_storage_statement(Node *statement);

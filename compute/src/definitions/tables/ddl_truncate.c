@@ -14,6 +14,7 @@
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_truncate.h"
+#include "read/statistics/tally.h"
 #include "remote/connection.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
@@ -174,4 +175,6 @@ kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
 		relids = list_delete_oid(relids, place->relid);
 	}
 	kluster_delete_all_rows(relids);
+	foreach(cell, relations)
+		kluster_count_truncation(RelationGetRelid((Relation) lfirst(cell)));
 }

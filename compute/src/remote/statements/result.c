@@ -36,6 +36,7 @@ struct KlusterResult
 	bool started;	/* the server answered: columns are known */
 	bool delivered; /* some rows */
 	bool ended;
+	bool is_series; /* the rows of all its statements count, not only those of the first */
 	bool busy; /* its rows are being read: an error meanwhile means that the others are lost */
 	int level; /* nesting level of the subtransaction that reads them */
 
@@ -138,6 +139,24 @@ end_rows(KlusterResult *result)
 		kluster_fail(connection, result->sql);
 }
 
+/* After the last row of a statement: returns false if the series has no other. */
+static bool
+begin_next_rows(KlusterResult *result)
+{
+	KlusterConnection *connection = result->connection;
+	KlusterOutcome outcome = {0, NULL};
+
+	if (!result->is_series || !mysql_more_results(connection->mysql))
+		return false;
+	kluster_free_rows(connection);
+	connection->in_next = true;
+	kluster_start_step(connection, KLUSTER_STEP_NEXT, &outcome);
+	if (!kluster_finish_step(connection, KLUSTER_STEP_NEXT, &outcome, 0) ||
+		!kluster_advance_to_rows(connection, &outcome, 0))
+		kluster_fail(connection, result->sql);
+	return connection->rows != NULL;
+}
+
 static bool
 start_reading(KlusterResult *result, bool wait)
 {
@@ -232,6 +251,8 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 			send_query(result);
 			return fetch(result, wait, values, lengths);
 		}
+		if (begin_next_rows(result))
+			return fetch(result, wait, values, lengths);
 		end_rows(result);
 		return KLUSTER_END;
 	}
@@ -239,6 +260,12 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 	*values = outcome.row;
 	*lengths = mysql_fetch_lengths(connection->rows);
 	return KLUSTER_ROW;
+}
+
+void
+kluster_read_as_series(KlusterResult *result)
+{
+	result->is_series = true;
 }
 
 int

@@ -1,0 +1,125 @@
+/*
+ * definition_events.c: what DDL means for statistics (see definition_events.h).
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/index.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_database.h"
+#include "catalog/pg_namespace.h"
+#include "commands/dbcommands.h"
+#include "miscadmin.h"
+#include "postmaster/autovacuum.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+#include "base/ddl_settings.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/statistics/definition_events.h"
+#include "definitions/statistics/statistics_worker.h"
+#include "definitions/statistics/store.h"
+#include "read/statistics/activity.h"
+#include "read/statistics/tally.h"
+#include "table/table_shape.h"
+
+typedef struct Named
+{
+	KlusterStoredTable before;
+	Oid relid;
+} Named;
+
+/* In the memory of the transaction. It includes subtransactions that were rolled back. */
+typedef struct Events
+{
+	List *tables;	/* of Named: dropped or altered */
+	List *created;	/* relations of any kind */
+	char *database; /* that is dropped */
+	MemoryContextCallback forget;
+} Events;
+
+static Events *events = NULL;
+
+static void
+forget_events(void *argument)
+{
+	events = NULL;
+}
+
+/* The catalogs still show the former name. */
+static void
+note_table(Oid relid)
+{
+	Named *named;
+
+	if ((!kluster_is_sharded(relid) && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE) ||
+		get_rel_persistence(relid) == RELPERSISTENCE_TEMP)
+		return;
+	named = palloc(sizeof(Named));
+	*named = (Named){{.name = kluster_name_hash_of(relid)}, relid};
+	events->tables = lappend(events->tables, named);
+}
+
+void
+kluster_note_for_statistics(ObjectAccessType access, Oid class, Oid object, int column)
+{
+	MemoryContext caller;
+	ListCell *cell;
+
+	if ((class != RelationRelationId && class != NamespaceRelationId && class != DatabaseRelationId) ||
+		(access != OAT_POST_CREATE && access != OAT_POST_ALTER && access != OAT_DROP) || column != 0 ||
+		!kluster_shares_statistics() || kluster_local_ddl || kluster_replaying())
+		return;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	if (events == NULL)
+	{
+		events = palloc0(sizeof(Events));
+		events->forget.func = forget_events;
+		MemoryContextRegisterResetCallback(TopTransactionContext, &events->forget);
+	}
+	if (class == RelationRelationId && access == OAT_POST_CREATE)
+		events->created = lappend_oid(events->created, object);
+	else if (class == RelationRelationId)
+		note_table(object);
+	else if (class == NamespaceRelationId && access == OAT_POST_ALTER)
+		foreach(cell, kluster_sharded_tables_of(object))
+			note_table(lfirst_oid(cell));
+	else if (class == DatabaseRelationId && access == OAT_DROP)
+		events->database = get_database_name(object);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_settle_statistics(void)
+{
+	int check = autovacuum_start_daemon ? KLUSTER_TO_CHECK : 0;
+	List *freed = NIL;
+	ListCell *cell;
+
+	if (events == NULL)
+		return;
+	CommandCounterIncrement();
+	foreach(cell, events->tables)
+	{
+		Named *named = lfirst(cell);
+		uint64 name = kluster_name_hash_of(named->relid);
+
+		if (name != named->before.name)
+			freed = lappend(freed, &named->before);
+		if (name == 0)
+			kluster_forget_activity(MyDatabaseId, named->relid);
+		else if (name != named->before.name)
+			kluster_order_tasks_at_commit(named->relid, KLUSTER_TO_PUBLISH | check);
+	}
+	foreach(cell, events->created)
+	{
+		Oid table = IndexGetRelation(lfirst_oid(cell), true);
+
+		if (OidIsValid(table) && kluster_is_sharded(table) &&
+			kluster_analyzed_rows(table) > autovacuum_anl_thresh)
+			kluster_order_tasks_at_commit(table, check);
+	}
+	kluster_delete_stored_tables(freed);
+	if (events->database != NULL)
+		kluster_delete_stored_database(events->database);
+}

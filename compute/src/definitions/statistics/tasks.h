@@ -1,0 +1,16 @@
+/*
+ * tasks.h: carries out the tasks for statistics (read/statistics/activity.h), each in a transaction of the statistics worker.
+ *
+ * Both functions return false if the tasks must be tried again later.
+ */
+#ifndef KLUSTER_STATISTICS_TASKS_H
+#define KLUSTER_STATISTICS_TASKS_H
+
+#include "postgres.h"
+
+extern bool kluster_do_table_tasks(Oid relid, int tasks);
+
+/* Compares the tables of the database with those on the metadata server, and orders tasks for them. */
+extern bool kluster_do_database_tasks(int tasks);
+
+#endif

@@ -1,0 +1,197 @@
+/*
+ * tally.c: the rows that this transaction changes (see tally.h).
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+#include "utils/timestamp.h"
+
+#include "read/statistics/activity.h"
+#include "read/statistics/shown_counts.h"
+#include "read/statistics/tally.h"
+
+typedef struct Tally
+{
+	Oid relid;
+	uint64 name; /* 0: other compute nodes do not have the table */
+	float4 analyzed;
+	KlusterShownChanges shown;
+	KlusterOwnRows rows;
+	int64 changes; /* since its ANALYZE */
+	bool is_analyzed;
+	int tasks;
+} Tally;
+
+/* In the memory of the transaction. */
+static List *tallies = NIL;
+
+static void
+forget_tallies(void *argument)
+{
+	tallies = NIL;
+}
+
+float4
+kluster_analyzed_rows(Oid relid)
+{
+	HeapTuple row = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
+	float4 rows;
+
+	if (!HeapTupleIsValid(row))
+		return -1;
+	rows = ((Form_pg_class) GETSTRUCT(row))->reltuples;
+	ReleaseSysCache(row);
+	return rows;
+}
+
+static Tally *
+find_tally(Oid relid)
+{
+	for (int i = list_length(tallies) - 1; i >= 0; i--)
+		if (((Tally *) list_nth(tallies, i))->relid == relid)
+			return list_nth(tallies, i);
+	return NULL;
+}
+
+static uint64
+shared_name(Oid relid)
+{
+	uint64 name = kluster_name_hash_of(relid);
+
+	return name != 0 && get_rel_persistence(relid) != RELPERSISTENCE_TEMP ? name : 0;
+}
+
+static Tally *
+tally_of(Oid relid)
+{
+	static MemoryContextCallback forget = {.func = forget_tallies};
+	Tally *tally = find_tally(relid);
+	MemoryContext caller;
+
+	if (tally != NULL)
+		return tally;
+	tally = MemoryContextAlloc(TopTransactionContext, sizeof(Tally));
+	*tally = (Tally){.relid = relid,
+					 .name = shared_name(relid),
+					 .analyzed = kluster_analyzed_rows(relid),
+					 .rows.base = -1};
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	tallies = lappend(tallies, tally);
+	MemoryContextSwitchTo(caller);
+	if (list_length(tallies) == 1)
+		MemoryContextRegisterResetCallback(TopTransactionContext, &forget);
+	return tally;
+}
+
+void
+kluster_count_rows(Oid relid, CmdType operation, uint64 rows)
+{
+	Tally *tally = tally_of(relid);
+
+	tally->changes += (int64) rows;
+	if (operation == CMD_INSERT)
+	{
+		tally->shown.inserted += (int64) rows;
+		tally->rows.growth += (double) rows;
+	}
+	else if (operation == CMD_DELETE)
+	{
+		tally->shown.deleted += (int64) rows;
+		tally->rows.growth -= (double) rows;
+	}
+	else
+		tally->shown.updated += (int64) rows;
+}
+
+void
+kluster_count_truncation(Oid relid)
+{
+	Tally *tally = tally_of(relid);
+
+	tally->changes += (int64) Max(tally->analyzed, 0);
+	tally->rows = (KlusterOwnRows){0, 0};
+}
+
+void
+kluster_count_analysis(Oid relid, double rows)
+{
+	Tally *tally = tally_of(relid);
+
+	tally->is_analyzed = true;
+	tally->analyzed = (float4) rows;
+	tally->changes = 0;
+	tally->rows = (KlusterOwnRows){rows, 0};
+	tally->tasks |= KLUSTER_TO_PUBLISH;
+}
+
+void
+kluster_order_tasks_at_commit(Oid relid, int tasks)
+{
+	Tally *tally = tally_of(relid);
+
+	/* It may have been renamed. */
+	tally->name = shared_name(relid);
+	tally->tasks |= tasks;
+}
+
+KlusterOwnRows
+kluster_own_rows(Oid relid)
+{
+	const Tally *tally = find_tally(relid);
+
+	return tally != NULL ? tally->rows : (KlusterOwnRows){-1, 0};
+}
+
+void
+kluster_show_tallies(void)
+{
+	ListCell *cell;
+
+	foreach(cell, tallies)
+	{
+		const Tally *tally = lfirst(cell);
+
+		if (SearchSysCacheExists1(RELOID, ObjectIdGetDatum(tally->relid)))
+			kluster_show_changes(tally->relid, &tally->shown, tally->changes, tally->rows);
+	}
+}
+
+static void
+commit_tally(const Tally *tally)
+{
+	KlusterActivity *activity = kluster_lock_activity(MyDatabaseId, tally->relid);
+
+	if (tally->is_analyzed)
+	{
+		activity->unsent = 0;
+		kluster_note_statistics(activity, tally->analyzed, 0);
+	}
+	else if (!activity->has_base)
+		kluster_rebase_activity(activity, tally->analyzed);
+	activity->rows = Max(0, (tally->rows.base >= 0 ? tally->rows.base : activity->rows) + tally->rows.growth);
+	if (tally->name != 0)
+	{
+		activity->name = tally->name;
+		activity->unsent += tally->changes;
+		activity->tasks |= tally->tasks;
+		if (tally->changes > 0)
+			activity->changed_at = GetCurrentTimestamp();
+		if (tally->tasks != 0)
+			activity->not_before = activity->retry_pause = 0;
+	}
+	kluster_unlock_activity();
+}
+
+void
+kluster_commit_tallies(void)
+{
+	ListCell *cell;
+
+	foreach(cell, tallies)
+		commit_tally(lfirst(cell));
+}
