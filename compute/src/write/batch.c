@@ -70,13 +70,11 @@ locks_beside(const PlannedStmt *statement, Oid relid)
 KlusterBatch *
 kluster_begin_batch(KlusterModify *modify)
 {
-	KlusterBatch *batch;
+	KlusterBatch *batch = palloc0(sizeof(KlusterBatch));
+	Oid relid = RelationGetRelid(modify->relation);
 
-	if (!kluster_is_managed(RelationGetRelid(modify->relation)))
-		return NULL;
-	batch = palloc0(sizeof(KlusterBatch));
 	batch->modify = modify;
-	batch->most_rows = locks_beside(modify->estate->es_plannedstmt, RelationGetRelid(modify->relation))
+	batch->most_rows = !kluster_is_managed(relid) || locks_beside(modify->estate->es_plannedstmt, relid)
 						   ? 1
 						   : kluster_batch_size;
 	batch->slot =

@@ -24,7 +24,7 @@ typedef struct KlusterRowChange
 	bool unchecked;			  /* the compute node enforces all its foreign keys */
 } KlusterRowChange;
 
-/* NULL for a table that was not made by CREATE TABLE: only the shard knows how many of its rows a key identifies. */
+/* For a table that was not made by CREATE TABLE, each row is sent alone, and its condition can be any. */
 extern KlusterBatch *kluster_begin_batch(KlusterModify *modify);
 
 /* The attribute numbers of the written columns in which the rows differ. */

@@ -19,6 +19,7 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
@@ -148,7 +149,9 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	else
 	{
 		modify->identity = kluster_identity(modify->relation, modify->table, below->targetlist);
-		modify->batch = kluster_begin_batch(modify);
+		/* Of other tables, only the shard knows how many rows a key identifies. */
+		if (kluster_is_managed(RelationGetRelid(modify->relation)))
+			modify->batch = kluster_begin_batch(modify);
 		modify->collects = modify->batch != NULL;
 		kluster_keep_modify(modify);
 	}

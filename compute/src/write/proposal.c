@@ -15,6 +15,7 @@
 #include "base/assertion.h"
 #include "base/settings.h"
 #include "read/calls.h"
+#include "table/table_shape.h"
 #include "write/arbiter.h"
 #include "write/modify.h"
 #include "write/proposal.h"
@@ -48,7 +49,8 @@ can_prepare(const ResultRelInfo *target)
 
 	return target->ri_FdwRoutine != NULL && target->ri_FdwRoutine->ExecForeignInsert == kluster_insert &&
 		   (triggers == NULL || (!triggers->trig_insert_before_row && !triggers->trig_update_before_row)) &&
-		   modify->searcher != NULL && modify->searcher->columns != NULL;
+		   modify->searcher != NULL && modify->searcher->columns != NULL &&
+		   kluster_is_managed(RelationGetRelid(modify->relation));
 }
 
 /* Does what PostgreSQL will do again before it hands the row over. Returns NULL if that could have effects. */

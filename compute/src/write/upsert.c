@@ -27,6 +27,7 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
+#include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -44,11 +45,6 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
 	KlusterUpsert *upsert = palloc0(sizeof(KlusterUpsert));
 
 	modify->batch = kluster_begin_batch(modify);
-	if (modify->batch == NULL)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("ON CONFLICT DO UPDATE is not supported for foreign table \"%s\"",
-							   RelationGetRelationName(modify->relation)),
-						errhint("It needs a table that was made by CREATE TABLE.")));
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
 	modify->searcher = upsert->arbiter;
@@ -115,7 +111,9 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 	if (change.changed == NULL)
 		return false;
 	initStringInfo(&condition);
-	if (modify->stored_key != NULL)
+	if (!kluster_is_managed(RelationGetRelid(modify->relation)))
+		appendStringInfoString(&condition, modify->upsert->arbiter->key.data + strlen(" WHERE "));
+	else if (modify->stored_key != NULL)
 		kluster_append_key(&condition, modify->stored_key, before);
 	else
 	{

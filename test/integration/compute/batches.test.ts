@@ -1,6 +1,7 @@
 import { DatabaseError, type Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import {
   batchCases,
@@ -260,4 +261,18 @@ describe('beside other sessions', () => {
       { n: sessions.length * rounds + 1, count: 1 },
     ]);
   });
+});
+
+test('an upsert works for a table that was created in MySQL', async () => {
+  await rowsAt(node, 1, 'CREATE TABLE `postgres_$$_public`.visit (page int UNIQUE, n int)');
+  await sharded.query(`CREATE FOREIGN TABLE visit (page int, n int) SERVER kluster OPTIONS (shard '1');
+    CREATE UNIQUE INDEX ON visit (page)`);
+  const count = 'ON CONFLICT (page) DO UPDATE SET n = visit.n + 1';
+  await sharded.query(`INSERT INTO visit VALUES (1, 1), (2, 1) ${count}`);
+  await sharded.query(`INSERT INTO visit VALUES (1, 1), (2, 1), (3, 1) ${count}`);
+  expect((await sharded.query('SELECT n FROM visit ORDER BY page')).rows).toEqual([
+    { n: 2 },
+    { n: 2 },
+    { n: 1 },
+  ]);
 });
