@@ -10,30 +10,49 @@ type Command = readonly [file: string, ...args: string[]];
 
 interface Application {
   readonly name: string;
-  /** The file that names its libraries. */
-  readonly libraries: string;
-  readonly install: Command;
+  /** The file that names its libraries, unless `install` does. */
+  readonly libraries?: string;
+  readonly install: readonly Command[];
+  /** Options of CREATE DATABASE. */
+  readonly database?: string;
   readonly command: Command;
 }
 
+const fromNpm = (name: string): Application => ({
+  name,
+  libraries: 'package.json',
+  install: [['npm', 'install', '--ignore-scripts', '--no-audit']],
+  command: [process.execPath, `${name}.mjs`],
+});
+
 const applications: readonly Application[] = [
+  fromNpm('graphile-worker'),
+  fromNpm('pg-boss'),
   {
-    name: 'graphile-worker',
-    libraries: 'package.json',
-    install: ['npm', 'install', '--ignore-scripts', '--no-audit'],
-    command: [process.execPath, 'graphile-worker.mjs'],
+    name: 'miniflux',
+    install: [['go', 'install', 'miniflux.app/v2@v2.3.5']],
+    command: [process.execPath, 'miniflux.mjs'],
+  },
+  {
+    name: 'synapse',
+    install: [
+      ['python3', '-m', 'venv', 'synapse'],
+      ['synapse/bin/pip', 'install', '--quiet', 'matrix-synapse==1.163.2', 'psycopg2-binary'],
+    ],
+    database: "TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'",
+    command: [process.execPath, 'synapse.mjs'],
   },
   {
     name: 'flyway',
     libraries: 'pom.xml',
-    install: ['mvn', '--batch-mode', '--quiet', 'dependency:copy-dependencies', '-DoutputDirectory=jars'],
+    install: [['mvn', '--batch-mode', '--quiet', 'dependency:copy-dependencies', '-DoutputDirectory=jars']],
     command: ['java', '--class-path', 'jars/*', 'Migrate.java'],
   },
 ];
 const deadlineMs = 600_000;
 
 /**
- * Runs applications that rely on advisory locks and notifications, each with two addresses: twice that of PostgreSQL, then those
+ * Runs real applications, each with two addresses: twice that of PostgreSQL, then those
  * of two compute nodes. Sets the exit code if one fails, or prints other results on the compute nodes.
  */
 export async function runApplications(names: readonly string[]): Promise<void> {
@@ -60,24 +79,31 @@ export async function runApplications(names: readonly string[]): Promise<void> {
 }
 
 /** Needs the network only when the libraries have changed. */
-async function install({ name, libraries, install: command }: Application, directory: string): Promise<void> {
-  const wanted = await readFile(join(directory, libraries), 'utf8');
+async function install(
+  { name, libraries, install: commands }: Application,
+  directory: string,
+): Promise<void> {
+  const wanted =
+    libraries === undefined ? JSON.stringify(commands) : await readFile(join(directory, libraries), 'utf8');
   const stamp = join(directory, `${name}.installed`);
   if (existsSync(stamp) && (await readFile(stamp, 'utf8')) === wanted) return;
-  await runOrFail(command, `It needs the program ${command[0]} and its registry.`, {
-    directory,
-    deadlineMs,
-  });
+  const environment = { GOBIN: join(directory, 'bin'), CGO_ENABLED: '0' };
+  for (const command of commands)
+    await runOrFail(command, `It needs the program ${command[0]} and its registry.`, {
+      directory,
+      environment,
+      deadlineMs,
+    });
   await writeFile(stamp, wanted);
 }
 
 async function resultsOn(
   servers: readonly [SqlAddress, SqlAddress],
-  { name, command }: Application,
+  { name, command, database: options = '' }: Application,
   directory: string,
 ): Promise<{ readonly isDone: boolean; readonly text: string }> {
   const database = name.replace('-', '_');
-  await runStatements(servers[0], 'postgres', [`CREATE DATABASE ${database}`]);
+  await runStatements(servers[0], 'postgres', [`CREATE DATABASE ${database} ${options}`]);
   const environment = {
     DATABASES: servers.map(({ hostaddr, port }) => `${hostaddr}:${String(port)}/${database}`).join(' '),
     PGUSER: servers[0].user,

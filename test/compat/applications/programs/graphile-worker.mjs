@@ -1,17 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Logger, makeWorkerUtils, run, runMigrations } from 'graphile-worker';
+import { show, urls } from './support.mjs';
 
 /** Workers on both addresses in DATABASES share a queue. They poll so seldom that only notifications start their jobs. */
 
-const show = (name, value) => process.stdout.write(`result ${name} ${JSON.stringify(value)}\n`);
 const logger = new Logger(() => (level, message) => {
   if (level === 'error' && !message.includes('on purpose')) show('error', message);
 });
-const { PGUSER, PGPASSWORD, DATABASES } = process.env;
-const [first, second] = DATABASES.split(' ').map((at) => ({
-  connectionString: `postgres://${PGUSER}:${encodeURIComponent(PGPASSWORD)}@${at}`,
-  logger,
-}));
+const [first, second] = urls.map((connectionString) => ({ connectionString, logger }));
 
 const done = [];
 let running = 0;
