@@ -3,6 +3,7 @@ import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
+import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';
 import { migrateBesideWrites } from './migration.ts';
 import { layouts, nameOf, type Table } from './tables.ts';
@@ -111,6 +112,7 @@ const repartition: Action = async (life) => {
   life.wayBack = null;
   await writer.between(async () => {
     await twins.define(life.maker.create(fresh, random.pick(layouts), await life.shardIds()));
+    await twins.define(computedIndexes(fresh));
   });
   writer.mayFindClosed = true;
   const { status } = await life.job('repartition_tables', {

@@ -1,4 +1,5 @@
 import type { Client } from 'pg';
+import { lookups } from './indexes.ts';
 
 /** The definitions, and the rows of each table, as sorted texts. */
 export type Content = Readonly<Record<string, readonly string[]>>;
@@ -27,5 +28,12 @@ export async function contentOf(session: Client): Promise<Content> {
       session,
       `SELECT left(whole, 1000) || ' ' || md5(whole) AS v FROM (SELECT t::text AS whole FROM ONLY ${table} t OFFSET 0) AS texts`,
     );
+  const indexed = `${tables} AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = pg_class.oid AND attname = 'twice')`;
+  for (const table of await texts(session, indexed))
+    for (const lookup of lookups)
+      content[`${table} ${lookup}`] = await texts(
+        session,
+        `SELECT id::text AS v FROM ONLY ${table} WHERE ${lookup}`,
+      );
   return content;
 }

@@ -1,5 +1,6 @@
 import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
 import { text } from './column-types.ts';
+import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';
 import { layouts, nameOf, type Layout, type Table } from './tables.ts';
 
@@ -9,6 +10,7 @@ export async function createTable(life: Life, layout: Layout, columns: number): 
   await addSome(life, table);
   life.tables.push(table);
   await life.writer.fill(table);
+  await life.twins.define(computedIndexes(table));
   await addLayeredColumn(life, table);
   return table;
 }
@@ -56,6 +58,7 @@ export const changes: readonly Change[] = [
   (life, table) => (life.tables.length > 4 ? dropTable(life, table) : Promise.resolve()),
   (life, table) => life.tryToDefine(life.random.pick(life.maker.additions(table))),
   (life, table) => life.tryToDefine(`TRUNCATE ${nameOf(table)}`),
+  (life, table) => life.tryToDefine(`REINDEX TABLE ${nameOf(table)}`),
   addForeignKey,
   async (life, table) => {
     const column = life.maker.column();

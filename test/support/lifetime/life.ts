@@ -5,10 +5,11 @@ import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
 import { readShardedTables, type ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { eventually, type CatalogProbe } from '../catalog/catalog-probe.ts';
-import { expectHealthy, isIdle } from '../healthy.ts';
+import { expectHealthy } from '../healthy.ts';
 import type { ProcessInstallation } from '../installation-process.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';
 import { contentOf, type Content } from './content.ts';
+import { expectRightEntries, isSound } from './indexes.ts';
 import { cancel, killAgents, killManager, runJob, type Disturbance } from './jobs.ts';
 import { TableMaker, type Table } from './tables.ts';
 import type { Twins } from './twins.ts';
@@ -161,13 +162,18 @@ export class Life {
 
   /** Waits until nothing is left to repair, compares the cluster with PostgreSQL, and remembers this moment. */
   async check(name: string): Promise<void> {
-    await expectHealthy(this.#installation.client, healMs, isIdle);
+    await expectHealthy(
+      this.#installation.client,
+      healMs,
+      (report) => isSound(report) && report.jobs_under_way.length === 0,
+    );
     await eventually(async () => {
       const { shards } = await this.#installation.client.cluster(String(this.cluster));
       expect(shards.filter(({ state }) => state !== 'healthy')).toEqual([]);
     }, healMs);
     await this.writer.between(async () => {
       await this.twins.expectEqual();
+      await expectRightEntries(this.twins.node());
       await this.#expectEqualMirrors();
       await this.remember(`after ${name}`);
     });

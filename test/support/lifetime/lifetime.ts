@@ -10,6 +10,7 @@ import { actions, type ActionName } from './actions.ts';
 import { commonObjects } from './column-types.ts';
 import { contentOf } from './content.ts';
 import { createTable } from './definitions.ts';
+import { expectRightEntries, isSound } from './indexes.ts';
 import { runJob } from './jobs.ts';
 import { Life, type Moment, type Plan } from './life.ts';
 import { commonTables, family, layouts, nameOf } from './tables.ts';
@@ -91,12 +92,13 @@ export class Lifetimes {
       const session = await connect(address);
       try {
         expect(await contentOf(session), `the restore to the moment ${name}`).toEqual(content);
+        await expectRightEntries(session);
         for (const table of tables) await expectNewSerial(session, nameOf(table));
       } finally {
         await session.end();
       }
     }
-    await expectHealthy(this.#installation.client);
+    await expectHealthy(this.#installation.client, undefined, isSound);
     await this.#deleteCluster(target);
   }
 

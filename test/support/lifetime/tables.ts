@@ -174,6 +174,11 @@ export class TableMaker {
       index('(upper(email)) WHERE amount > 0'),
       index('USING hash (email)'),
       index("USING gin (to_tsvector('simple', email))"),
+      index('(email COLLATE "de-x-icu" DESC NULLS LAST, (amount / 3.0))'),
+      index("USING gin (jsonb_set('{}', '{a}', amount::text::jsonb) jsonb_path_ops) WHERE parent IS NULL"),
+      index('USING gist (int4range(amount, amount + 5))'),
+      unique(`((email::citext)${id})`),
+      unique(`(md5(body), (id::numeric)${id})`),
       this.audit(table),
       `CREATE TRIGGER ${name()} BEFORE UPDATE OF email ON ${on} FOR EACH ROW EXECUTE FUNCTION count_up()`,
     ];
