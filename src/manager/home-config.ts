@@ -90,6 +90,8 @@ export const homeConfigSchema = Type.Object(
         { additionalProperties: false },
       ),
     ),
+    /** False: the manager starts no jobs that rebuild indexes or compute their entries. */
+    indexUpkeep: Type.Optional(Type.Boolean()),
     /** Directories of the engines, if they are not installed in the default places. */
     mysqlDirectory: Type.Optional(Type.String({ minLength: 1 })),
     postgresDirectory: Type.Optional(Type.String({ minLength: 1 })),

@@ -16,6 +16,8 @@ import { createBackupStorage } from '../backups/missions/backup-storage/create.t
 import { deleteBackupStorage } from '../backups/missions/backup-storage/delete.ts';
 import { updateBackupStorage } from '../backups/missions/backup-storage/update.ts';
 import { changeTable } from '../moves/missions/change-table/mission.ts';
+import { checkIndexesMission } from '../moves/missions/indexes/check-indexes.ts';
+import { rebuildIndexesMission } from '../moves/missions/indexes/rebuild-indexes.ts';
 import { controlInstance } from '../missions/control-instance/mission.ts';
 import { createCluster } from '../missions/create-cluster/mission.ts';
 import { createMachine } from '../missions/create-machine.ts';
@@ -95,6 +97,8 @@ export const missions: readonly AnyMission<Services>[] = [
   repartitionTables,
   deleteSourceTables,
   changeTable,
+  checkIndexesMission,
+  rebuildIndexesMission,
   expandCluster,
   moveBack,
   rebalance,

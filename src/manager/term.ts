@@ -42,6 +42,7 @@ import { startRequestedMoves } from '../moves/manager/requested-moves.ts';
 import { startScheduledDrops } from '../moves/manager/scheduled-drops.ts';
 import { startTableChanges } from '../moves/manager/table-changes.ts';
 import { withStartRetries } from './start-retries.ts';
+import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
 import { makeWatches, type Watches } from './watches.ts';
 
@@ -300,9 +301,10 @@ export class Term {
     startTableChanges(services, this.#resources);
     startAlarms({ services, readTopology: (signal) => this.topology(signal) }, this.#resources);
     startAlarmMessages(services, this.#resources);
-    const waysBack = watchWaysBack({ ...this.#options, onLostLeadership }, services);
-    waysBack.start();
-    this.#resources.add('watch of ways back', () => waysBack.stop());
+    const watching = { ...this.#options, onLostLeadership };
+    this.#startWatches([['watch of ways back', watchWaysBack(watching, services)]]);
+    if (config.indexUpkeep !== false)
+      this.#startWatches([['watch of indexes', new IndexWatch(watching, services)]]);
     this.#confirmLeadership();
   }
 

@@ -143,6 +143,18 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '作业所跟踪的 DDL 语句失败或已被取消，表保持原样。',
     '错误见该语句的客户端和计算节点的日志。请重新执行该语句。',
   ],
+  no_room_for_indexes: [
+    '磁盘空间不足，无法为重建索引复制表。表保持原样。',
+    '释放磁盘空间，或将表迁移到其他分片。管理器会自动重试。',
+  ],
+  indexes_not_rebuilt: [
+    '集群中仍有计算节点使用旧版扩展，索引保持原有形式。',
+    '更新并重启所有计算节点（包括已停止的）。之后管理器会重建索引。',
+  ],
+  index_duplicates: [
+    '有程序直接在分片上写入了违反唯一索引的行。其他差异均已修复。',
+    '用 GROUP BY … HAVING count(*) > 1 找出这些行，删除或修改后重新发送请求。',
+  ],
   copied_table_busy: ['表上的事务没有结束，无法停止写入。', '结束消息中列出的会话，或在较空闲时重新发送。'],
   operation_not_found: ['代理没有此键的操作。', '它已被删除或早已结束：重新开始。'],
   nick_name_exists: ['另一个集群已使用此别名。', '选择其他集群没有使用的别名。'],

@@ -31,6 +31,8 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   logical_restore: '把表、模式或数据库恢复到某一时刻的状态',
   repartition_tables: '在使用中把表复制为其他分区方式的表，可在其他分片或集群',
   del_table_partition_source_table: '删除已被 repartition_tables 复制的源表',
+  check_indexes: '将索引与表中的行进行比对，并修复差异',
+  rebuild_indexes: '重建旧版 Kluster 或 ICU 的索引；管理器会自动启动此作业',
   change_table: '跟踪耗时较长的 ALTER TABLE 或 CREATE INDEX；管理器会自动启动此作业',
   expand_cluster: '在读写进行时把表移到集群的另一个分片',
   move_back: '在读写进行时把表移回原来的分片',

@@ -7,10 +7,12 @@ import { CommandExit, exitCodeOf } from '../exit.ts';
 import type { ManagerApi } from '../manager-api.ts';
 import { printable } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
+import { watchJob } from '../watch-job.ts';
 
 interface DoctorOptions extends GlobalOptions {
   readonly cluster?: string;
   readonly json?: boolean;
+  readonly repair?: boolean;
 }
 
 /** For monitoring scripts; these exit codes differ from those of other commands. */
@@ -22,17 +24,21 @@ export function addDoctorCommand(program: Command, context: CliContext): void {
     .command('doctor')
     .summary('Compare the catalog with reality')
     .description(
-      'Compare the catalog with the real processes, directories, ports, replication and accounts.\n' +
-        'For each difference, print what to do. Changes nothing.\n\n' +
+      'Compare the catalog with the real processes, directories, ports, replication and accounts,\nand indexes with the rows of small tables.\n' +
+        'For each difference, print what to do. Changes nothing without --repair.\n\n' +
         'Exit codes: 0 no difference, 1 differences, 2 something could not be checked.',
     )
     .option('--cluster <id or name>', 'check only this cluster')
+    .option('--repair', 'first read all tables, and repair indexes that differ from their rows')
     .option('--json', 'print JSON, for programs')
     .action(async (_options: unknown, command: Command) => {
       const options = command.optsWithGlobals<DoctorOptions>();
-      const report = await ask(await connectManager(context, options), options.cluster).catch(
-        (error: unknown) => couldNotCheck(context, error),
-      );
+      const api = await connectManager(context, options);
+      const examine = async (): Promise<DoctorJson> => {
+        if (options.repair === true) await repairIndexes(context, api, options);
+        return ask(api, options.cluster);
+      };
+      const report = await examine().catch((error: unknown) => couldNotCheck(context, error));
       if (options.json === true) printJson(context.terminal, report);
       else printLine(context.terminal, describe(report));
       if (report.findings.length > 0) throw new CommandExit(doctorExit.differences);
@@ -46,6 +52,23 @@ function couldNotCheck(context: CliContext, error: unknown): never {
   throw new CommandExit(doctorExit.couldNotCheck);
 }
 
+/** What a job could not repair is in the report afterwards. */
+async function repairIndexes(
+  context: CliContext,
+  api: ManagerApi,
+  { cluster, json }: DoctorOptions,
+): Promise<void> {
+  const clusters =
+    cluster === undefined ? (await api.clusters()).map(({ cluster_id: id }) => String(id)) : [cluster];
+  for (const id of clusters) {
+    const paras = { cluster_id: id, repair: '1' };
+    const reply = await api.submit({ job_type: 'check_indexes', paras, user_name: userName() });
+    if (!('job_id' in reply)) throw new KlusterError('internal', 'the manager answered without a job');
+    const { terminal, interrupted: signal } = context;
+    await watchJob(reply.job_id, { api, terminal, signal, quiet: json === true });
+  }
+}
+
 async function ask(api: ManagerApi, cluster: string | undefined): Promise<DoctorJson> {
   const paras = cluster === undefined ? {} : { cluster_id: cluster };
   const reply = await api.submit({ job_type: 'doctor', paras, user_name: userName() });
@@ -56,13 +79,17 @@ async function ask(api: ManagerApi, cluster: string | undefined): Promise<Doctor
   return attachment as unknown as DoctorJson;
 }
 
-function describe({ clean, findings, not_seen: unseen, jobs_under_way: jobs }: DoctorJson): string {
+function describe({
+  clean,
+  findings,
+  notices = [],
+  not_seen: unseen,
+  jobs_under_way: jobs,
+}: DoctorJson): string {
   const lines = [
-    ...findings.flatMap(({ what, where, why, to_do: remedy }) => [
-      `${what}: ${where}`,
-      `  why    ${why}`,
-      `  to do  ${remedy}`,
-    ]),
+    ...[...findings, ...notices.map((notice) => ({ ...notice, what: `notice ${notice.what}` }))].flatMap(
+      ({ what, where, why, to_do: remedy }) => [`${what}: ${where}`, `  why    ${why}`, `  to do  ${remedy}`],
+    ),
     ...unseen.map(({ where, why }) => `not checked: ${where}: ${why}`),
     ...jobs.map((job) => `running, not checked: job ${job.job_id} ${job.job_type} (${job.phase})`),
     clean

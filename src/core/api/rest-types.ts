@@ -124,6 +124,8 @@ export interface DoctorJson {
     readonly why: string;
     readonly to_do: string;
   }[];
+  /** What an operator should know, although it is no difference. Absent in answers of earlier versions. */
+  readonly notices?: DoctorJson['findings'];
   readonly not_seen: readonly { readonly where: string; readonly why: string }[];
   /** Running jobs. The objects that they change are not compared. */
   readonly jobs_under_way: readonly {

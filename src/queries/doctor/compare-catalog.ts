@@ -7,6 +7,8 @@ import type { UnderWay } from './under-way.ts';
 
 /** Jobs without an event for this time count as stuck; the longest deadline of a step is shorter. */
 const stuckAfterSeconds = 2 * 3600;
+/** These wait for one statement, whose time depends on the size of its table. */
+const withoutLimit: ReadonlySet<string> = new Set(['change_table', 'check_indexes', 'rebuild_indexes']);
 
 function leaderTerm({ epoch, leaders }: CatalogFacts): readonly Finding[] {
   const findings: Finding[] = [];
@@ -187,6 +189,7 @@ function jobs({
   return [
     ...unfinished
       .filter(({ phase, quietSeconds }) => phase !== 'queued' && quietSeconds > stuckAfterSeconds)
+      .filter(({ jobType }) => !withoutLimit.has(jobType))
       .map(({ id, jobType, quietSeconds }) => {
         const why = `${jobType}: no progress for ${String(Math.round(quietSeconds / 60))} minutes`;
         return finding('job_stuck', `job ${String(id)}`, why);

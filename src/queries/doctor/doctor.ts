@@ -6,12 +6,15 @@ import { sleep } from '../../core/timing.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
 import { compare, type Comparison } from './compare.ts';
+import { examineIndexes } from './examine-indexes.ts';
 import type { Facts } from './facts.ts';
 import type { Finding } from './findings.ts';
 import { gather } from './gather.ts';
 
 /** In ms, between two checks; enough for quick repairs and running commits. */
 const settleMs = 1000;
+/** In ms since the request; until then tables are compared with their indexes. */
+const readUntilMs = 15_000;
 
 /** Findings contain their cluster as `cluster 7 …`, or their instance as `cluster7-…`. */
 function concerns({ where }: Finding, cluster: number | undefined): boolean {
@@ -53,15 +56,23 @@ export const doctor = defineImmediateJob<Services>()({
   example: { cluster_id: '1' },
   changes: false,
   async answer(services, { cluster_id: cluster }, signal) {
-    const { findings, unseen, facts } = await settledCheck(
+    const began = performance.now();
+    const { facts, unseen, ...settled } = await settledCheck(
       () => examine(services, cluster, signal),
       () => sleep(settleMs, signal),
     );
+    const indexes = await examineIndexes(services, facts, {
+      readMs: began + readUntilMs - performance.now(),
+      signal,
+    });
+    const findings = [...settled.findings, ...indexes.findings];
     const isAsked = ({ locks }: { readonly locks: readonly string[] }): boolean =>
-      cluster === undefined || locks.includes(`cluster:${String(cluster)}`);
+      cluster === undefined ||
+      ['cluster', 'indexes'].some((kind) => locks.includes(`${kind}:${String(cluster)}`));
     const report: DoctorJson = {
       clean: findings.length === 0 && unseen.length === 0,
       findings,
+      notices: indexes.notices,
       not_seen: unseen,
       jobs_under_way: facts.catalog.jobs.filter(isAsked).map(({ id, jobType, phase }) => ({
         job_id: String(id),

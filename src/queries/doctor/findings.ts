@@ -73,6 +73,16 @@ const remedies = {
     'The reason is in cluster_scheduler_jobs. move_back is not possible any more; expand_cluster can move the tables to their old shard.',
   old_tables_kept:
     'The tables were moved to another shard, and these copies do not change any more. Drop them when you do not need them.',
+  index_unusable:
+    'Queries read the table instead. Drop the index, or replace it by a kind that docs/sql-indexes.md lists.',
+  index_earlier:
+    'Answers are right. The manager rebuilds the index when all compute nodes have the new extension; so does rebuild_indexes.',
+  index_outdated:
+    'This compute node reads the table instead. Give all compute nodes the same version of ICU; the manager then rebuilds the index.',
+  index_differs:
+    'A program has written to the shard directly. Queries can miss rows with a wrong entry. Run kluster doctor --repair.',
+  indexes_not_compared:
+    'If programs write to shards directly, compare these tables with kluster check-indexes.',
   lock_left: 'The job has ended but still has a lock, so other jobs wait for ever. Restart the manager.',
 } as const satisfies Record<string, string>;
 

@@ -40,6 +40,8 @@ export function clusterCases(mode: Mode): readonly MissionCase[] {
 const sameInEveryMode: ReadonlySet<string> = new Set([
   'add_comps',
   'delete_comp',
+  'check_indexes',
+  'rebuild_indexes',
   'set_poolers',
   'set_poolers:off',
   'set_cluster_variable:computer',
@@ -122,6 +124,12 @@ const growth: readonly ModelCase[] = [
     ends: ['add_comps'],
     paras: (state) => ({ cluster_id: clusterId(state), comp_id: String(lastCompOf(state).comp_id) }),
   },
+  ...['check_indexes', 'rebuild_indexes'].map((jobType) => ({
+    name: jobType,
+    jobType,
+    needs: ['create_cluster'],
+    paras: (state: SweepState) => ({ cluster_id: clusterId(state) }),
+  })),
   {
     name: 'set_poolers',
     jobType: 'set_poolers',

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { RewritingCluster, tableRows } from '../../support/clusters/rewriting-cluster.ts';
+import { askDoctor } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
@@ -127,4 +128,40 @@ it('ends when its job is cancelled', async () => {
   expect(await held.outcome).toMatchObject({ code: '57014' });
   expect(await installation.ended(job)).toMatchObject({ status: 'failed' });
   expect(await cluster.row('SELECT code FROM cancelled WHERE id = 1')).toEqual({ code: '1' });
+});
+
+it('rebuilds indexes of an earlier version, and repairs what a program has written to the shard', async () => {
+  const listed = async (): Promise<readonly string[]> => {
+    const { findings, notices = [] } = await askDoctor(installation.client);
+    return [...findings, ...notices].filter(({ where }) => where.endsWith('.aged')).map(({ what }) => what);
+  };
+  const [client, paras] = [await cluster.session(), { cluster_id: String(cluster.id) }];
+  await cluster.create('aged');
+  await probe.change(
+    "INSERT INTO kluster_all_ddl_progress VALUES (?, 999, 0, NOW() - INTERVAL 1 DAY, '1.3')",
+    [cluster.id],
+  );
+  await client.query('CREATE INDEX ON aged (md5(code))');
+  expect(await listed()).toEqual(['index_earlier']);
+  await probe.change('DELETE FROM kluster_all_ddl_progress WHERE comp_id = 999');
+  await cluster.whileWriting('aged', () => installation.done('rebuild_indexes', paras));
+  expect(await listed()).toEqual([]);
+
+  await client.query(
+    'CREATE UNIQUE INDEX ON aged (reverse(code)); CREATE INDEX ON aged USING gist (point(n, n))',
+  );
+  const { primary } = (await probe.cluster(cluster.id)).shards[0] ?? expect.fail('there is no shard');
+  const onShard = (sql: string) => probe.onStorage(primary, (session) => session.query(sql));
+  await onShard("UPDATE `postgres_$$_public`.aged SET code = 'direct' ORDER BY id LIMIT 1");
+  expect(await listed()).toEqual(['index_unusable', 'index_differs', 'index_differs']);
+  const { attachment } = await installation.done('check_indexes', { ...paras, repair: '1' });
+  expect(attachment?.['differences']).toMatchObject([{ wrong: 1 }, { wrong: 1 }]);
+  expect(await cluster.row("SELECT code FROM aged WHERE md5(code) = md5('direct')")).toEqual({
+    code: 'direct',
+  });
+
+  await onShard("INSERT INTO `postgres_$$_public`.aged (id, code) VALUES (-1, 'direct')");
+  await expect(installation.done('check_indexes', { ...paras, repair: '1' })).rejects.toThrow('the same key');
+  expect(await listed()).toEqual(['index_unusable', 'index_differs']);
+  await client.query('DROP TABLE aged');
 });

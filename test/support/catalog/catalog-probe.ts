@@ -58,6 +58,11 @@ export class CatalogProbe {
     return this.#catalog.database.read((sql) => sql.rows(text, [...parameters], (row) => row));
   }
 
+  /** For rows that compute nodes write. */
+  async change(text: string, parameters: readonly SqlParameter[] = []): Promise<void> {
+    await this.#catalog.database.administer((session) => session.execute(text, parameters));
+  }
+
   /** Runs `work`. Meanwhile the manager can read these storage nodes in the catalog, but cannot make one the primary. */
   async withoutPromotion<T>(nodes: readonly number[], work: () => Promise<T>): Promise<T> {
     return this.#catalog.database.read(async (sql) => {

@@ -61,6 +61,25 @@ export const copyErrors = {
       'The DDL statement that the job has followed has failed or was cancelled. The table is as it was.',
     hint: 'The client of the statement and the log of its compute node have the error. Run the statement again.',
   },
+  no_room_for_indexes: {
+    code: 70517,
+    status: 409,
+    meaning: 'A disk has no room for the copy of a table whose indexes are rebuilt. The table is as it was.',
+    hint: 'Free disk space, or move the table to another shard. The manager tries again by itself.',
+  },
+  indexes_not_rebuilt: {
+    code: 70517,
+    status: 409,
+    meaning: 'Indexes keep their form while a compute node of the cluster has an earlier extension.',
+    hint: 'Update and restart all compute nodes, also stopped ones. The manager then rebuilds the indexes.',
+  },
+  index_duplicates: {
+    code: 70517,
+    status: 409,
+    meaning:
+      'A program has stored rows on a shard that violate a unique index. All other differences are repaired.',
+    hint: 'Find the rows with GROUP BY … HAVING count(*) > 1, delete or change them, and send the request again.',
+  },
   copied_table_busy: {
     code: 70517,
     status: 409,

@@ -1,0 +1,165 @@
+import { withDeadline } from '../../core/abort.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
+import type { ComputeNode } from '../../core/model.ts';
+import {
+  checkIndexes,
+  differenceText,
+  inEachDatabase,
+  placeText,
+  readIndexedTables,
+  type FlawedIndex,
+  type IndexedTable,
+} from '../../engines/postgres/indexes.ts';
+import { EngineSqlError } from '../../engines/sql-error.ts';
+import type { SqlSession } from '../../engines/sql.ts';
+import type { Services } from '../../jobs/services.ts';
+import { clusterScope } from '../../trust/catalog/credentials.ts';
+import { NodeAccess } from '../../catalog/node-access.ts';
+import type { Facts } from './facts.ts';
+import { finding, type Finding } from './findings.ts';
+import { mapParallel } from './map-parallel.ts';
+import { UnderWay } from './under-way.ts';
+
+export interface IndexReport {
+  readonly findings: Finding[];
+  /** No differences, but an operator should know them. */
+  readonly notices: Finding[];
+}
+
+/** The doctor reads tables of a cluster, smallest first, until they have so many rows together. */
+const mostRows = 500_000;
+/** In ms; for the rest of a cluster, when there is no time left to read its tables. */
+const spareMs = 3000;
+const namesShown = 5;
+
+/**
+ * The indexes of clusters that work, and that no job changes.
+ * @param readMs how long tables may be read
+ */
+export async function examineIndexes(
+  { catalog }: Pick<Services, 'catalog'>,
+  facts: Facts,
+  { readMs, signal }: { readonly readMs: number; readonly signal: AbortSignal },
+): Promise<IndexReport> {
+  const underWay = new UnderWay(facts.catalog);
+  const readUntil = performance.now() + readMs;
+  const clusters = facts.catalog.clusters
+    .map(({ cluster }) => cluster.id)
+    .filter((id) => !underWay.cluster(id) && !facts.troubles.some(({ clusterId }) => clusterId === id));
+  const reports = await mapParallel(clusters, async (id) => {
+    const comps = facts.comps.filter(({ clusterId, answer }) => clusterId === id && answer !== null);
+    const examination = new Examination(`cluster ${String(id)}`, readUntil);
+    if (comps.length === 0) return examination;
+    const account = new NodeAccess(await catalog.credentials.read(clusterScope(id), signal)).account(
+      'compute_superuser',
+    );
+    try {
+      await withDeadline(Math.max(readUntil + spareMs - performance.now(), 1), signal, async (bounded) => {
+        for (const [at, { comp }] of comps.entries())
+          await inEachDatabase(
+            { hostaddr: comp.hostaddr, port: comp.port, ...account },
+            bounded,
+            (session, database) => examination.examine(session, { comp, database, isFirst: at === 0 }),
+          );
+      });
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof KlusterError)) throw error;
+      examination.notices.push(finding('indexes_not_compared', examination.where, errorText(error)));
+    }
+    examination.end();
+    return examination;
+  });
+  return {
+    findings: reports.flatMap(({ findings }) => findings),
+    notices: reports.flatMap(({ notices }) => notices),
+  };
+}
+
+/** That of one cluster. */
+class Examination implements IndexReport {
+  readonly findings: Finding[] = [];
+  readonly notices: Finding[] = [];
+  readonly where: string;
+  readonly #readUntil: number;
+  readonly #unread: string[] = [];
+  #rows = 0;
+
+  constructor(where: string, readUntil: number) {
+    this.where = where;
+    this.#readUntil = readUntil;
+  }
+
+  /** Compute nodes differ only in which indexes are outdated. */
+  async examine(
+    session: SqlSession,
+    {
+      comp,
+      database,
+      isFirst,
+    }: { readonly comp: ComputeNode; readonly database: string; readonly isFirst: boolean },
+  ): Promise<void> {
+    await session.query("SET lock_timeout = '200ms'");
+    const tables = (await readIndexedTables(session, database)) ?? [];
+    for (const table of tables)
+      for (const index of table.flawed)
+        if (isFirst || index.state === 'outdated') this.#report(table, index, comp);
+    if (isFirst) for (const table of tables) if (table.hasColumns) await this.#compare(session, table);
+  }
+
+  end(): void {
+    if (this.#unread.length === 0) return;
+    const more =
+      this.#unread.length > namesShown ? ` and ${String(this.#unread.length - namesShown)} more` : '';
+    const why = `these tables were too large or locked: ${this.#unread.slice(0, namesShown).join(', ')}${more}`;
+    this.notices.push(finding('indexes_not_compared', this.where, why));
+  }
+
+  #report(
+    table: IndexedTable,
+    { name, state, reason, isOfConstraint }: FlawedIndex,
+    comp: ComputeNode,
+  ): void {
+    const where = this.#placeOf(table, name);
+    if (state === 'earlier') this.notices.push(finding('index_earlier', where, reason));
+    else if (state === 'outdated')
+      this.findings.push(finding('index_outdated', where, `on ${comp.name}: ${reason}`));
+    else (isOfConstraint ? this.notices : this.findings).push(finding('index_unusable', where, reason));
+  }
+
+  async #compare(session: SqlSession, table: IndexedTable): Promise<void> {
+    this.#rows += table.rows;
+    const leftMs = Math.ceil(this.#readUntil - performance.now());
+    const isRead = this.#rows <= mostRows && leftMs > 0 && (await this.#check(session, table, leftMs));
+    if (isRead) return;
+    this.#unread.push(placeText(table));
+    await this.#check(session, table, null);
+  }
+
+  /**
+   * @param readMs null: only rows that are not computed
+   * @returns false if the table is locked, or the time is over
+   */
+  async #check(session: SqlSession, table: IndexedTable, readMs: number | null): Promise<boolean> {
+    await session.rows("SELECT set_config('statement_timeout', $1, false)", [String(readMs ?? 1000)]);
+    try {
+      for (const difference of await checkIndexes(session, table, {
+        repairs: false,
+        onlyMissing: readMs === null,
+      })) {
+        const why = `it has ${differenceText(difference)}`;
+        this.findings.push(finding('index_differs', this.#placeOf(table, difference.index), why));
+      }
+      return true;
+    } catch (error) {
+      if (error instanceof EngineSqlError && ['57014', '55P03'].includes(error.sqlState ?? '')) return false;
+      throw error;
+    } finally {
+      await session.query('SET statement_timeout = 0');
+    }
+  }
+
+  #placeOf(table: IndexedTable, index: string): string {
+    return `${this.where} index ${index} of ${placeText(table)}`;
+  }
+}

@@ -1,0 +1,167 @@
+import { join } from 'node:path';
+import type { Client } from 'pg';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
+import { RewritingCluster } from '../support/clusters/rewriting-cluster.ts';
+import { kluster } from '../support/command-line.ts';
+import { askDoctor, expectHealthy, isIdle } from '../support/healthy.ts';
+import { ProcessInstallation } from '../support/installation-process.ts';
+import { expectRightEntries } from '../support/lifetime/indexes.ts';
+import { runJob } from '../support/lifetime/jobs.ts';
+import { connect } from '../support/lifetime/twins.ts';
+import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
+import { shardWork } from '../support/shard-work.ts';
+import { timeAfterCommits } from '../support/time-after-commits.ts';
+
+/** Indexes whose entries compute nodes compute, from an update through moves to a restore. Each test continues the last one. */
+
+vi.setConfig({ testTimeout: 600_000 });
+
+let installation: ProcessInstallation;
+let probe: CatalogProbe;
+let cluster: RewritingCluster;
+let session: Client;
+
+const job = (jobType: string, paras: Readonly<Record<string, string | number | readonly string[]>> = {}) =>
+  runJob(installation, { jobType, paras: { cluster_id: cluster.id, ...paras } });
+
+beforeAll(async () => {
+  installation = await ProcessInstallation.start(await scratchDirectory(), {
+    network: '127.0.94',
+    machines: 2,
+  });
+  probe = await CatalogProbe.open(installation.home);
+  const storage = { name: 'indexes', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') };
+  await runJob(installation, { jobType: 'create_backup_storage', paras: storage });
+  const paras = { ha_mode: 'rbr', shards: '2', nodes: '2', comps: '2', dbcfg: '1', max_connections: '60' };
+  const { attachment } = await runJob(installation, { jobType: 'create_cluster', paras });
+  cluster = new RewritingCluster(probe, Number(attachment?.['cluster_id']));
+  const [comp = expect.fail('no compute node')] = (await probe.cluster(cluster.id)).comps;
+  const account = await probe.account(cluster.id, 'compute_superuser');
+  session = await connect({ host: comp.hostaddr, port: comp.port, ...account, database: 'postgres' });
+}, 600_000);
+afterAll(async () => {
+  await session?.end();
+  await cluster?.endSessions();
+  await probe?.close();
+  await installation?.end();
+});
+
+const indexes = (table: string): string => `CREATE INDEX ON ${table} (md5(code));
+  CREATE INDEX ON ${table} USING gin ((ARRAY[code, 'all']))`;
+
+/** The most rows that the shards read for a lookup through one of `indexes`. */
+async function rowsOfLookup(table: string): Promise<number> {
+  const shards = (await probe.cluster(cluster.id)).shards.map(({ id }) => id);
+  const counts: number[] = [];
+  for (const condition of ["md5(code) = md5('4000')", "ARRAY[code, 'all'] @> '{4000}'"]) {
+    const lookUp = async (): Promise<void> =>
+      expect((await session.query(`SELECT id FROM ${table} WHERE ${condition}`)).rows).toEqual([
+        { id: 4000 },
+      ]);
+    await lookUp();
+    counts.push((await shardWork(session, lookUp, shards)).rowsRead);
+  }
+  return Math.max(...counts);
+}
+
+async function expectWorking(table: string): Promise<void> {
+  expect(await rowsOfLookup(table)).toBeLessThan(100);
+  await expectRightEntries(session);
+}
+
+async function shardOf(table: string): Promise<number> {
+  const { rows } = await session.query<{ shard: string }>(
+    `SELECT option_value AS shard FROM pg_foreign_table, pg_options_to_table(ftoptions)
+      WHERE ftrelid = $1::regclass AND option_name = 'shard'`,
+    [table],
+  );
+  return Number(rows[0]?.shard);
+}
+
+async function onShard(table: string, statement: string): Promise<void> {
+  const id = await shardOf(table);
+  const { primary } =
+    (await probe.cluster(cluster.id)).shards.find((one) => one.id === id) ?? expect.fail('no shard');
+  await probe.onStorage(primary, (mysql) =>
+    mysql.query(statement.replace('@', `\`postgres_$$_public\`.${table}`)),
+  );
+}
+
+test('indexes of an earlier version begin to work when the last compute node has restarted', async () => {
+  const [, last = expect.fail('no second compute node')] = (await probe.cluster(cluster.id)).comps;
+  const node = { hostaddr: last.hostaddr, port: last.port, machine_type: 'computer' };
+  await cluster.create('item');
+  await job('control_instance', { ...node, control: 'stop' });
+  await probe.change("UPDATE kluster_all_ddl_progress SET extension_version = '1.3' WHERE comp_id = ?", [
+    last.id,
+  ]);
+  await session.query(indexes('item'));
+  expect(await rowsOfLookup('item')).toBeGreaterThan(4000);
+  expect((await askDoctor(installation.client)).notices?.map(({ what }) => what)).toEqual([
+    'index_earlier',
+    'index_earlier',
+  ]);
+  await job('control_instance', { ...node, control: 'start' });
+  await eventually(async () => {
+    const { jobs } = await installation.client.jobs({ job_type: 'rebuild_indexes' });
+    expect(jobs.map(({ status }) => status)).toEqual(['done']);
+  }, 120_000);
+  await expectWorking('item');
+  expect(await askDoctor(installation.client)).toMatchObject({ clean: true, notices: [] });
+});
+
+test('the doctor repairs what a program has changed on the shard', async () => {
+  await onShard('item', "UPDATE @ SET code = 'direct' WHERE id = 1");
+  const found = await kluster(installation.home.directory, ['doctor']);
+  expect([found.exitCode, found.stdout]).toEqual([1, expect.stringContaining('1 row with a wrong entry')]);
+  const repaired = await kluster(installation.home.directory, ['doctor', '--repair']);
+  expect([repaired.exitCode, repaired.stdout]).toEqual([0, expect.stringContaining('No differences')]);
+  await session.query("UPDATE item SET code = '1' WHERE md5(code) = md5('direct')");
+});
+
+test('they work after a move of files, a move back, and a move of rows', async () => {
+  // Only a table of some size is moved as files. A column that was added in place makes the move rebuild it first.
+  await session.query("ALTER TABLE item ADD ballast text; UPDATE item SET ballast = repeat('x', 2000)");
+  await session.query('CREATE TABLE small (id int PRIMARY KEY, code text)');
+  await session.query(`${indexes('small')}; INSERT INTO small SELECT id, code FROM item WHERE id > 3000`);
+  await job('manual_backup_cluster');
+  const move = async (table: string) => {
+    const from = await shardOf(table);
+    const to = (await probe.cluster(cluster.id)).shards.find(({ id }) => id !== from)?.id ?? 0;
+    return job('expand_cluster', {
+      src_shard_id: from,
+      dst_shard_id: to,
+      table_list: [`postgres.public.${table}`],
+    });
+  };
+  await cluster.whileWriting('item', async () => {
+    const moved = await move('item');
+    expect(JSON.stringify(moved.attachment)).toContain('physical');
+    await expectRightEntries(session);
+    await job('move_back', { move_id: moved.job_id });
+  });
+  await session.query("INSERT INTO item VALUES (4000, '4000') ON CONFLICT DO NOTHING");
+  await expectWorking('item');
+  await move('small');
+  await expectWorking('small');
+});
+
+test('they work on a new shard, in a backup, and in a table that is restored under another name', async () => {
+  await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
+  await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
+  await job('add_shards', { shards: '1', nodes: '2' });
+  await expectWorking('everywhere');
+  await job('manual_backup_cluster');
+  await job('verify_backup');
+  const names = { db_table: 'postgres.public.small', new_db_table: 'postgres.public.former' };
+  const paras = {
+    src_cluster_id: cluster.id,
+    dst_cluster_id: cluster.id,
+    ...names,
+    restore_time: await timeAfterCommits(),
+  };
+  await runJob(installation, { jobType: 'logical_restore', paras });
+  await expectWorking('former');
+  await expectHealthy(installation.client, 60_000, isIdle);
+});
