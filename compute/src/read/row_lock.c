@@ -20,6 +20,7 @@
 #include "base/quote.h"
 #include "read/calls.h"
 #include "read/consistent_read.h"
+#include "read/indexes/index_use.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -79,6 +80,29 @@ kluster_may_change_meanwhile(const PlannerInfo *root)
 	return kluster_plans_cursor || root->parse->hasModifyingCTE || kluster_calls_volatile(root);
 }
 
+/*
+ * Does a unique key find the row, which further conditions may then leave out? MySQL would wait for its lock before it checks them.
+ * A lookup by the primary key does without the second request.
+ */
+static bool
+may_wait_in_vain(RelOptInfo *rel)
+{
+	bool may = false;
+	const ListCell *cell;
+
+	foreach(cell, kluster_rel(rel)->uses)
+	{
+		const KlusterUse *use = lfirst(cell);
+
+		if (!use->is_one_row || !bms_is_empty(use->outer))
+			continue;
+		if (use->index->is_primary)
+			return false;
+		may = may || list_length(rel->baserestrictinfo) > list_length(use->keys);
+	}
+	return may;
+}
+
 bool
 kluster_locks_later(PlannerInfo *root)
 {
@@ -97,7 +121,9 @@ kluster_locks_later(PlannerInfo *root)
 			continue;
 		if (!kluster_can_lock_later(root, mark->rti))
 			return false;
-		wanted = wanted || kluster_rel(rel)->local != NIL;
+		/* The checks of foreign keys must also wait for rows that they cannot see yet. */
+		wanted = wanted || kluster_rel(rel)->local != NIL ||
+				 (mark->strength != LCS_FORKEYSHARE && may_wait_in_vain(rel));
 	}
 	return wanted || kluster_may_change_meanwhile(root);
 }

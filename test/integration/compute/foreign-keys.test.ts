@@ -205,6 +205,34 @@ test.for(actions)(
   },
 );
 
+test('a transaction that adds a row and its partition lets others read the referenced table', async () => {
+  const [sql, other] = [await pair.node.session(), await pair.node.session()];
+  await sql.query(`CREATE TABLE line (name text PRIMARY KEY) WITH (shard = 1); INSERT INTO line VALUES ('old');
+    CREATE TABLE task (line text, n int) PARTITION BY LIST (line)`);
+  await sql.query(`BEGIN; INSERT INTO line VALUES ('new'); CREATE TABLE new_task (LIKE task) WITH (shard = 1);
+    ALTER TABLE new_task ADD FOREIGN KEY (line) REFERENCES line DEFERRABLE; ALTER TABLE new_task ADD CHECK (line = 'new');
+    CREATE INDEX ON new_task (n); ALTER TABLE task ATTACH PARTITION new_task FOR VALUES IN ('new')`);
+  await other.query("SET lock_timeout = '50ms'");
+  expect((await other.query('TABLE line')).rows).toEqual([{ name: 'old' }]);
+  await sql.query("COMMIT; INSERT INTO task VALUES ('new', 1)");
+  await expect(sql.query('DELETE FROM line')).rejects.toMatchObject({ code: '23503' });
+  await sql.query('DROP TABLE task, line');
+});
+
+test('a locked row that a unique key finds, but that does not match, makes nobody wait', async () => {
+  const [sql, other] = [await pair.node.session(), await pair.node.session()];
+  await sql.query(`CREATE TABLE holder (name int, token int, UNIQUE (name, token)) WITH (shard = 1);
+    CREATE TABLE latch (name int UNIQUE, token bigint, FOREIGN KEY (name, token) REFERENCES holder (name, token)) WITH (shard = 1);
+    INSERT INTO holder VALUES (1, 1), (1, 2); INSERT INTO latch VALUES (1, 1)`);
+  await sql.query('BEGIN; SELECT FROM latch FOR UPDATE');
+  await other.query("SET lock_timeout = '1s'");
+  expect((await other.query('SELECT FROM latch WHERE name = 1 AND token = 2 FOR UPDATE')).rowCount).toBe(0);
+  expect((await other.query('DELETE FROM holder WHERE name = 1 AND token = 2')).rowCount).toBe(1);
+  await sql.query('COMMIT');
+  await expect(other.query('DELETE FROM holder')).rejects.toMatchObject({ code: '23503' });
+  await sql.query('DROP TABLE latch, holder');
+});
+
 test('a compute node that comes later enforces the same keys', { timeout: 120_000 }, async () => {
   await pair.compute
     .query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO team VALUES (1), (2);

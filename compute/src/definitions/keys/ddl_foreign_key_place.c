@@ -16,6 +16,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
@@ -95,6 +96,19 @@ kluster_lacks_room(Relation relation, Oid constraint)
 
 	if (!kluster_replaying() && !is_partitioned(relation) &&
 		!kluster_has_room_for_foreign_key(relation, constraint) && kluster_may_add_columns())
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
+}
+
+bool
+kluster_would_lock_out(Relation relation, Oid constraint)
+{
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
+	char *decision = psprintf("no lock for %s of %s", key->name, kluster_quoted_name(key->relid));
+
+	if (key->deferrable && !kluster_replaying() && !is_partitioned(relation) &&
+		kluster_is_held_by_branch(kluster_read_place(key->referenced)) &&
+		kluster_is_new_and_unused(kluster_read_place(key->relid)) && kluster_may_add_columns())
 		kluster_decide(decision);
 	return kluster_is_decided(decision);
 }
@@ -185,7 +199,8 @@ check_table(const KlusterForeignKeyEntry *key)
 	/* MySQL would wait for this transaction itself. */
 	if (kluster_is_shard_in_use(place))
 	{
-		check_rows(key);
+		if (!kluster_is_new_and_empty(place))
+			check_rows(key);
 		return;
 	}
 	PG_TRY();

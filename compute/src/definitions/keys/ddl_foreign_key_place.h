@@ -29,6 +29,12 @@ extern bool kluster_would_delay(Oid constraint);
 /* Is it a new key whose columns do not fit into an index of the shard? */
 extern bool kluster_lacks_room(Relation relation, Oid constraint);
 
+/*
+ * Is it a deferrable key of a new table, to a table that this transaction has used? For the shard's key, the transaction would lock
+ * the referenced table against readers (ddl_autocommit.h). Applications add partitions in this way while they run, and would deadlock.
+ */
+extern bool kluster_would_lock_out(Relation relation, Oid constraint);
+
 /* Has the shard a unique key on the columns of this index, to which its foreign keys can refer? */
 extern bool kluster_is_shard_key(Oid index);
 

@@ -3,8 +3,10 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "base/ddl_settings.h"
 #include "constraints/deferred_key.h"
@@ -13,6 +15,7 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_shards.h"
 #include "remote/statements/branch.h"
 #include "remote/transactions/transaction.h"
 #include "table/shape_foreign_key.h"
@@ -191,6 +194,38 @@ kluster_can_free_for_ddl(const KlusterTableShape *place)
 			return false;
 	}
 	return true;
+}
+
+bool
+kluster_is_held_by_branch(const KlusterTableShape *place)
+{
+	List *tables = list_make1(kluster_table_text(place->database, place->table));
+	ListCell *cell;
+
+	foreach(cell, kluster_shards_of(place))
+	{
+		KlusterConnection *branch = kluster_cached_connection(KLUSTER_DATA, (uint32) lfirst_int(cell));
+
+		if (branch->begun && kluster_branch_blocks(branch, tables))
+			return true;
+	}
+	return false;
+}
+
+bool
+kluster_is_new_and_unused(const KlusterTableShape *place)
+{
+	Relation table = table_open(place->relid, AccessShareLock);
+	bool is_new = table->rd_createSubid != InvalidSubTransactionId;
+
+	table_close(table, NoLock);
+	return is_new && !kluster_is_changing_rows() && !kluster_is_held_by_branch(place);
+}
+
+bool
+kluster_is_new_and_empty(const KlusterTableShape *place)
+{
+	return kluster_is_new_and_unused(place) && !kluster_has_rows(place);
 }
 
 static void

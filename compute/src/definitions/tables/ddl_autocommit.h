@@ -23,7 +23,19 @@ kluster_free_for_ddl(uint32 shard, const KlusterTableShape *before, const Kluste
 /* On the shards of the table, would this keep the transaction atomic, without an error? It cannot know about tables that a job is moving. */
 extern bool kluster_can_free_for_ddl(const KlusterTableShape *place);
 
-/* The same for all shards, whatever the DDL is. */
+/* Would DDL on the table wait for a branch of this transaction? */
+extern bool kluster_is_held_by_branch(const KlusterTableShape *place);
+
+/* Has this transaction created the table, and does no branch hold it? */
+extern bool kluster_is_new_and_unused(const KlusterTableShape *place);
+
+/*
+ * Is it also empty? A check of its rows through the branch would put the branch in the way of
+ * the next change of the table.
+ */
+extern bool kluster_is_new_and_empty(const KlusterTableShape *place);
+
+/* Ends the branches on all shards, whatever the DDL is. */
 extern void kluster_commit_before_ddl(const char *table);
 
 #endif

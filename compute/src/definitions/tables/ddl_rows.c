@@ -24,6 +24,7 @@
 #include "base/relation_facts.h"
 #include "constraints/reference_check.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/owner_query.h"
@@ -52,7 +53,8 @@ kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot
 
 	/* MySQL would wait for this transaction itself, so the rows are locked by the query instead. */
 	if (kluster_is_shard_in_use(place))
-		return kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), row) > 0;
+		return !kluster_is_new_and_empty(place) &&
+			   kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), row) > 0;
 	PG_TRY();
 	{
 		kluster_lock_writers_out(place);
