@@ -105,7 +105,7 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 
 	/* These depend on no other step. */
 	query = kluster_replace_identities(query);
-	kluster_prepare_dumped_sequences(query, text);
+	kluster_prepare_read_sequences(query, text);
 
 	kluster_plans_cursor = (options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) != 0;
 	planned = next_planner(query, text, options, parameters);

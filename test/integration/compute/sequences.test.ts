@@ -242,6 +242,17 @@ test(
   },
 );
 
+test('last_value is not behind the values of another compute node', async () => {
+  const [here, there] = [await node.session(), await other.session()];
+  const lastValue = async (session: Client): Promise<number> =>
+    Number(await text(session, 'SELECT last_value - (NOT is_called)::int FROM watched'));
+  await here.query('CREATE SEQUENCE watched');
+  await draw(here, 'watched', 5);
+  expect([await lastValue(here), await lastValue(there)]).toEqual([5, 100]);
+  await draw(there, 'watched', 3);
+  expect([await lastValue(here), await lastValue(there)]).toEqual([200, 103]);
+});
+
 test('a dump of any compute node has where the cluster is', async () => {
   const [here, there] = [await node.session(), await other.session()];
   await here.query('CREATE SEQUENCE dumped');

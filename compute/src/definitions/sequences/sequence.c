@@ -19,6 +19,7 @@
 #include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
 #include "commands/sequence.h"
+#include "common/int.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
@@ -282,6 +283,34 @@ kluster_sequence_dumped(Oid relid)
 		XactReadOnly = read_only;
 	}
 	PG_END_TRY();
+}
+
+/* The position of the cluster is less than a block ahead of the compute node that has reserved the last block. */
+static bool
+is_overtaken(Oid relid)
+{
+	KlusterSequence sequence = kluster_read_sequence(relid);
+	int64 own;
+	int64 shared;
+	int64 distance;
+	bool called;
+	bool given;
+
+	kluster_local_position(relid, &own, &called);
+	if (!kluster_read_position(&sequence, &shared, &given))
+		return false;
+	if (pg_sub_s64_overflow(shared, own, &distance))
+		return true;
+	return (double) distance / (double) sequence.increment + given - called >=
+		   (called ? kluster_sequence_block : 1);
+}
+
+void
+kluster_sequence_read(Oid relid)
+{
+	if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK && !kluster_replaying() &&
+		!kluster_work_restarts(relid) && kluster_is_shared_sequence(relid) && is_overtaken(relid))
+		kluster_sequence_dumped(relid);
 }
 
 /*

@@ -30,6 +30,9 @@ extern char *kluster_sequence_position(Oid relid);
  */
 extern void kluster_sequence_dumped(Oid relid);
 
+/* The same for any other query, if another compute node has reserved later values. This one loses the rest of its block then. */
+extern void kluster_sequence_read(Oid relid);
+
 /* Lets a sequence that this statement has created continue after a value. */
 extern void kluster_sequence_used_up_to(Oid relid, int64 last);
 

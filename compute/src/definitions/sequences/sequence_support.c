@@ -117,9 +117,8 @@ has_identities(Node *node, void *argument)
 	return expression_tree_walker(node, has_identities, argument);
 }
 
-/* Prepares the sequences that a dump reads. */
 static void
-prepare_dump(const Query *query)
+prepare_read_sequences(const Query *query)
 {
 	ListCell *cell;
 
@@ -127,8 +126,12 @@ prepare_dump(const Query *query)
 	{
 		const RangeTblEntry *entry = lfirst_node(RangeTblEntry, cell);
 
-		if (entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_SEQUENCE)
+		if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_SEQUENCE)
+			continue;
+		if (kluster_is_dump())
 			kluster_sequence_dumped(entry->relid);
+		else
+			kluster_sequence_read(entry->relid);
 	}
 }
 
@@ -161,10 +164,10 @@ kluster_replace_identities(Query *query)
 }
 
 void
-kluster_prepare_dumped_sequences(const Query *query, const char *source)
+kluster_prepare_read_sequences(const Query *query, const char *source)
 {
-	if (query->commandType == CMD_SELECT && kluster_is_dump())
-		prepare_dump(query);
+	if (query->commandType == CMD_SELECT)
+		prepare_read_sequences(query);
 	if (kluster_is_dump() && source != NULL && strstr(source, "pg_get_sequence_data") != NULL)
 		prepare_all_sequences();
 }

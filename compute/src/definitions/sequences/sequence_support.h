@@ -14,7 +14,7 @@ extern Expr *kluster_identity_call(const NextValueExpr *expression);
 /* Before planning: returns the query with such expressions for its identity columns. */
 extern Query *kluster_replace_identities(Query *query);
 
-/* Before planning: if the query is one of pg_dump, lets the sequences that it reads show the position of the cluster. */
-extern void kluster_prepare_dumped_sequences(const Query *query, const char *source);
+/* Before planning: lets the sequences that the query reads show the position of the cluster. */
+extern void kluster_prepare_read_sequences(const Query *query, const char *source);
 
 #endif
