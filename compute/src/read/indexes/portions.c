@@ -1,5 +1,5 @@
 /*
- * portions.c: sends the statements of a scan in portions, and checks their rows.
+ * portions.c: decides the size of each portion, and checks its rows.
  */
 #include "postgres.h"
 
@@ -14,11 +14,10 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "base/quote.h"
 #include "read/consistent_read.h"
 #include "read/indexes/placement.h"
 #include "read/indexes/portions.h"
-#include "read/indexes/route_text.h"
+#include "read/indexes/ranges.h"
 #include "read/row_digest.h"
 
 #define GROWTH 10
@@ -26,19 +25,13 @@
 /* A statement for more rows has no limit. This bounds the memory for the keys of returned rows. */
 #define MOST_ROWS 100000
 
-/* Reading so many needless rows is cheaper than stopping their statement. */
-#define ROWS_TO_SKIP 2000
-
 /* Beyond twice the LIMIT, for rows that fail the conditions. */
 #define SPARE_ROWS 10
 
 typedef struct Progress
 {
 	bool has_started;
-	List *ranges; /* filled statements without a limit */
-	int sent;	  /* how many of them */
-	uint64 limit; /* of this portion; 0: none */
-	uint64 read;
+	KlusterRanges ranges;
 	uint64 wanted;		   /* by the LIMIT of the query; 0: not known */
 	bool is_last;		   /* no portion follows this one */
 	bool is_replaced;	   /* `rest` has all rows again */
@@ -128,124 +121,28 @@ context_of(const KlusterPortions *portions)
 	return portions->scan->node->ss.ps.ps_ExprContext;
 }
 
-/* Without a limit, MySQL ignores the order of a range in a union. */
-static char *
-range_text(const KlusterPortions *portions, int range, bool is_in_union)
-{
-	const Progress *now = &portions->now;
-	const char *sql = list_nth(now->ranges, range);
-
-	if ((range == 0 && has_flag(portions, KLUSTER_PORTIONS_HAVE_MISSING)) ||
-		(now->limit == 0 && !is_in_union))
-		return pstrdup(sql);
-	return psprintf("%s LIMIT " UINT64_FORMAT, sql, now->limit == 0 ? PG_UINT64_MAX : now->limit - now->read);
-}
-
-/*
- * In READ COMMITTED only one statement reads one moment. MySQL executes the parts of a UNION ALL one after the other. Above that
- * level, locks and proofs need plain statements (snapshot_scan.h).
- */
-static void
-send_next(KlusterPortions *portions)
-{
-	Progress *now = &portions->now;
-	char *sql;
-
-	if (list_length(now->ranges) == 1 || IsolationUsesXactSnapshot())
-		sql = range_text(portions, now->sent++, false);
-	else
-	{
-		sql = psprintf("(%s)" KLUSTER_BETWEEN_RANGES "(%s)", range_text(portions, 0, true),
-					   range_text(portions, 1, true));
-		if (now->limit != 0 && !has_flag(portions, KLUSTER_PORTIONS_HAVE_MISSING))
-			sql = psprintf("%s LIMIT " UINT64_FORMAT, sql, now->limit);
-		now->sent = list_length(now->ranges);
-	}
-	kluster_send_scan(portions->scan, sql);
-}
-
-static void
-skip_needless_rows(KlusterPortions *portions)
-{
-	Progress *now = &portions->now;
-	char **values;
-	unsigned long *lengths;
-
-	if (portions->scan->result == NULL || portions->scan->done || now->limit == 0 ||
-		now->limit - now->read > ROWS_TO_SKIP)
-		return;
-	for (int i = 0; i <= ROWS_TO_SKIP && kluster_fetch_scan(portions->scan, &values, &lengths); i++)
-		CHECK_FOR_INTERRUPTS();
-}
-
 static void
 send_portion(KlusterPortions *portions, uint64 limit)
 {
-	Progress *now = &portions->now;
-
-	skip_needless_rows(portions);
-	now->limit = limit;
-	now->is_last = now->is_last || limit == 0;
-	now->read = now->sent = 0;
-	send_next(portions);
+	portions->now.is_last = portions->now.is_last || limit == 0;
+	kluster_send_ranges(&portions->now.ranges, limit);
 }
 
-/* Each field follows its length, and ends with a zero byte. */
-static Datum
-pack(const KlusterPortions *portions, char **values, const unsigned long *lengths)
+static KlusterStep
+receive(KlusterPortions *portions, Datum *fields)
 {
-	StringInfoData bytes;
+	KlusterStep step = kluster_receive_fields(&portions->now.ranges, fields);
 
-	initStringInfo(&bytes);
-	appendStringInfoSpaces(&bytes, VARHDRSZ);
-	for (int i = 0; i < portions->fields; i++)
-	{
-		int32 size = values[i] == NULL ? 0 : (int32) lengths[i] + 1;
-
-		appendBinaryStringInfo(&bytes, (char *) &size, sizeof(size));
-		if (size > 0)
-			appendBinaryStringInfo(&bytes, values[i], size);
-	}
-	SET_VARSIZE(bytes.data, bytes.len);
-	return PointerGetDatum(bytes.data);
+	return step == KLUSTER_STEP_CUT && portions->now.is_last ? KLUSTER_STEP_LAST : step;
 }
 
 static void
 unpack(KlusterPortions *portions, TupleTableSlot *entry)
 {
 	bool is_null;
-	char *at = VARDATA_ANY(DatumGetPointer(slot_getattr(entry, KLUSTER_ENTRY_FIELDS + 1, &is_null)));
 
-	for (int i = 0; i < portions->fields; i++)
-	{
-		int32 size;
-
-		memcpy(&size, at, sizeof(size));
-		portions->values[i] = size == 0 ? NULL : at + sizeof(size);
-		portions->lengths[i] = size == 0 ? 0 : size - 1;
-		at += sizeof(size) + size;
-	}
-}
-
-/* The fields are copied, because a condition can send other statements on the connection. */
-static KlusterStep
-receive(KlusterPortions *portions, Datum *fields)
-{
-	Progress *now = &portions->now;
-	char **values;
-	unsigned long *lengths;
-
-	if (now->limit != 0 && now->read == now->limit)
-		return now->is_last ? KLUSTER_STEP_LAST : KLUSTER_STEP_CUT;
-	while (!kluster_fetch_scan(portions->scan, &values, &lengths))
-	{
-		if (now->sent == list_length(now->ranges))
-			return KLUSTER_STEP_LAST;
-		send_next(portions);
-	}
-	now->read += !has_flag(portions, KLUSTER_PORTIONS_HAVE_MISSING) || values[portions->fields - 1] != NULL;
-	*fields = pack(portions, values, lengths);
-	return KLUSTER_STEP_ENTRY;
+	kluster_unpack_fields(&portions->now.ranges, slot_getattr(entry, KLUSTER_ENTRY_FIELDS + 1, &is_null),
+						  portions->values, portions->lengths);
 }
 
 static bool
@@ -397,7 +294,7 @@ next_portion(KlusterPortions *portions)
 	if (now->is_replaced)
 		now->is_replaced = false;
 	else
-		send_portion(portions, now->limit * GROWTH > MOST_ROWS ? 0 : now->limit * GROWTH);
+		send_portion(portions, now->ranges.limit * GROWTH > MOST_ROWS ? 0 : now->ranges.limit * GROWTH);
 }
 
 static Tuplestorestate *
@@ -433,7 +330,7 @@ keep_enough(KlusterPortions *portions)
 		{
 			now->kept = kept;
 			now->is_last = true;
-			skip_needless_rows(portions);
+			kluster_skip_needless_rows(&now->ranges);
 			return;
 		}
 		tuplestore_end(kept);
@@ -491,17 +388,6 @@ first_as_needed(KlusterPortions *portions)
 	return portions->first;
 }
 
-static List *
-split_ranges(const char *sql)
-{
-	const char *between = sql[0] == '(' ? kluster_find_outside(sql, KLUSTER_BETWEEN_RANGES) : NULL;
-	const char *second = between == NULL ? NULL : between + strlen(KLUSTER_BETWEEN_RANGES);
-
-	if (between == NULL)
-		return list_make1(pstrdup(sql));
-	return list_make2(pnstrdup(sql + 1, between - sql - 2), pnstrdup(second + 1, strlen(second) - 2));
-}
-
 /* `can_check`: the conditions may be evaluated now. */
 static void
 start(KlusterPortions *portions, bool can_check)
@@ -512,7 +398,8 @@ start(KlusterPortions *portions, bool can_check)
 	uint64 first;
 
 	now->has_started = true;
-	now->ranges = split_ranges(sql);
+	now->ranges = kluster_make_ranges(portions->scan, sql, portions->fields,
+									  has_flag(portions, KLUSTER_PORTIONS_HAVE_MISSING));
 	MemoryContextSwitchTo(context_of(portions)->ecxt_per_tuple_memory);
 	first = has_flag(portions, KLUSTER_PORTIONS_TO_LIMIT)	 ? first_for_limit(portions, can_check)
 			: has_flag(portions, KLUSTER_PORTIONS_AS_NEEDED) ? first_as_needed(portions)
@@ -596,9 +483,9 @@ is_affected(const KlusterPortions *portions, const List *changed)
 {
 	const Progress *now = &portions->now;
 
-	if (now->sent == 0 || now->kept != NULL || now->rest != NULL || portions->scan->done ||
+	if (now->ranges.sent == 0 || now->kept != NULL || now->rest != NULL || portions->scan->done ||
 		has_flag(portions, KLUSTER_PORTIONS_TO_LOCK) ||
-		(now->is_last && now->sent == list_length(now->ranges)))
+		(now->is_last && now->ranges.sent == list_length(now->ranges.texts)))
 		return false;
 	return changed == NIL ? now->needs_snapshot
 						  : list_member_oid(changed, linitial_oid(portions->scan->relids));
@@ -639,7 +526,7 @@ kluster_stop_portions(KlusterPortions *portions)
 {
 	Progress *now = &portions->now;
 
-	skip_needless_rows(portions);
+	kluster_skip_needless_rows(&now->ranges);
 	kluster_reset_placement(portions->placement);
 	ExecClearTuple(portions->stored);
 	if (now->rest != NULL)

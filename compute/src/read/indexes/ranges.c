@@ -1,0 +1,144 @@
+/*
+ * ranges.c: sends the ranges of a scan, and receives their rows.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+
+#include "base/quote.h"
+#include "read/indexes/ranges.h"
+#include "read/indexes/route_text.h"
+
+/* Reading so many needless rows is cheaper than stopping their statement. */
+#define ROWS_TO_SKIP 2000
+
+static List *
+split(const char *sql)
+{
+	const char *between;
+	const char *second;
+
+	if (sql[0] != '(')
+		return list_make1(pstrdup(sql));
+	between = kluster_find_outside(sql, KLUSTER_BETWEEN_RANGES);
+	second = between + strlen(KLUSTER_BETWEEN_RANGES);
+	return list_make2(pnstrdup(sql + 1, between - sql - 2), pnstrdup(second + 1, strlen(second) - 2));
+}
+
+KlusterRanges
+kluster_make_ranges(KlusterScan *scan, const char *sql, int fields, bool has_missing)
+{
+	return (KlusterRanges){.scan = scan, .texts = split(sql), .fields = fields, .has_missing = has_missing};
+}
+
+/* Without a limit, MySQL ignores the order of a range in a union. */
+static const char *
+range_text(const KlusterRanges *ranges, int range, bool is_in_union)
+{
+	const char *sql = list_nth(ranges->texts, range);
+
+	if ((range == 0 && ranges->has_missing) || (ranges->limit == 0 && !is_in_union))
+		return sql;
+	return psprintf("%s LIMIT " UINT64_FORMAT, sql,
+					ranges->limit == 0 ? PG_UINT64_MAX : ranges->limit - ranges->read);
+}
+
+/*
+ * In READ COMMITTED only one statement reads one moment. MySQL executes the parts of a UNION ALL one after the other. Above that
+ * level, locks and proofs need plain statements (snapshot_scan.h).
+ */
+static void
+send_next(KlusterRanges *ranges)
+{
+	const char *sql;
+
+	if (list_length(ranges->texts) == 1 || IsolationUsesXactSnapshot())
+		sql = range_text(ranges, ranges->sent++, false);
+	else
+	{
+		sql = psprintf("(%s)" KLUSTER_BETWEEN_RANGES "(%s)", range_text(ranges, 0, true),
+					   range_text(ranges, 1, true));
+		if (ranges->limit != 0 && !ranges->has_missing)
+			sql = psprintf("%s LIMIT " UINT64_FORMAT, sql, ranges->limit);
+		ranges->sent = list_length(ranges->texts);
+	}
+	kluster_send_scan(ranges->scan, sql);
+}
+
+void
+kluster_skip_needless_rows(KlusterRanges *ranges)
+{
+	char **values;
+	unsigned long *lengths;
+
+	if (ranges->limit == 0 || ranges->limit - ranges->read > ROWS_TO_SKIP || ranges->scan->result == NULL ||
+		ranges->scan->done)
+		return;
+	for (int i = 0; i <= ROWS_TO_SKIP && kluster_fetch_scan(ranges->scan, &values, &lengths); i++)
+		CHECK_FOR_INTERRUPTS();
+}
+
+void
+kluster_send_ranges(KlusterRanges *ranges, uint64 limit)
+{
+	kluster_skip_needless_rows(ranges);
+	ranges->limit = limit;
+	ranges->read = ranges->sent = 0;
+	send_next(ranges);
+}
+
+/* Each field follows its length, and ends with a zero byte. */
+static Datum
+pack(int count, char **values, const unsigned long *lengths)
+{
+	StringInfoData bytes;
+
+	initStringInfo(&bytes);
+	appendStringInfoSpaces(&bytes, VARHDRSZ);
+	for (int i = 0; i < count; i++)
+	{
+		int32 size = values[i] == NULL ? 0 : (int32) lengths[i] + 1;
+
+		appendBinaryStringInfo(&bytes, (char *) &size, sizeof(size));
+		if (size > 0)
+			appendBinaryStringInfo(&bytes, values[i], size);
+	}
+	SET_VARSIZE(bytes.data, bytes.len);
+	return PointerGetDatum(bytes.data);
+}
+
+void
+kluster_unpack_fields(const KlusterRanges *ranges, Datum fields, char **values, unsigned long *lengths)
+{
+	char *at = VARDATA_ANY(DatumGetPointer(fields));
+
+	for (int i = 0; i < ranges->fields; i++)
+	{
+		int32 size;
+
+		memcpy(&size, at, sizeof(size));
+		values[i] = size == 0 ? NULL : at + sizeof(size);
+		lengths[i] = size == 0 ? 0 : size - 1;
+		at += sizeof(size) + size;
+	}
+}
+
+KlusterStep
+kluster_receive_fields(KlusterRanges *ranges, Datum *fields)
+{
+	char **values;
+	unsigned long *lengths;
+
+	if (ranges->limit != 0 && ranges->read == ranges->limit)
+		return KLUSTER_STEP_CUT;
+	while (!kluster_fetch_scan(ranges->scan, &values, &lengths))
+	{
+		if (ranges->sent == list_length(ranges->texts))
+			return KLUSTER_STEP_LAST;
+		send_next(ranges);
+	}
+	ranges->read += !ranges->has_missing || values[ranges->fields - 1] != NULL;
+	*fields = pack(ranges->fields, values, lengths);
+	return KLUSTER_STEP_ENTRY;
+}
