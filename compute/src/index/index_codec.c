@@ -169,6 +169,13 @@ kluster_estimate_on(KlusterIndexCodec *codec, KlusterConnection *connection, con
 	codec->estimator = connection;
 	codec->table = table;
 	codec->column = column;
+	codec->lacks_estimate = false;
+}
+
+bool
+kluster_lacks_estimate(const KlusterIndexCodec *codec)
+{
+	return codec->lacks_estimate;
 }
 
 const char *

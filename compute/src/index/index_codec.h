@@ -86,6 +86,9 @@ extern void kluster_append_lookup(StringInfo out, KlusterIndexCodec *codec, cons
 extern void kluster_estimate_on(KlusterIndexCodec *codec, KlusterConnection *connection, const char *table,
 								const char *column);
 
+/* Would a search since then have asked, but had no connection? */
+extern bool kluster_lacks_estimate(const KlusterIndexCodec *codec);
+
 /* Is this the entry of such a row, as a shard returns it? Terms can be right although they differ from those of a new row. */
 extern bool kluster_is_right_entry(KlusterIndexCodec *codec, const char *stored, Size length,
 								   const Datum *values, const bool *nulls);

@@ -200,19 +200,13 @@ plan_lookup(const KlusterText *text)
 
 /* Those that the planner expects the shard to use. `route`: NULL for groups and joins. */
 static List *
-indexes_of(PlannerInfo *root, RelOptInfo *from, const KlusterRoute *route)
+indexes_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *route)
 {
-	Relation table;
-	Oid primary;
-
-	if (kluster_rel(from)->table == NULL)
-		return NIL;
-	if (!kluster_rel(from)->is_one_row)
-		return kluster_route_indexes(route != NULL ? route : kluster_native_route(from, NULL));
-	table = table_open(planner_rt_fetch(from->relid, root)->relid, NoLock);
-	primary = kluster_primary_key_index(table);
-	table_close(table, NoLock);
-	return OidIsValid(primary) ? list_make1_oid(primary) : NIL;
+	if (select->limit != NULL && select->limit->leader != NULL)
+		return select->limit->leader->indexes;
+	if (route != NULL && !kluster_rel(select->from)->is_one_row)
+		return kluster_route_indexes(route);
+	return kluster_native_indexes(root, select->from, NULL);
 }
 
 ForeignScan *
@@ -294,7 +288,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	private = lappend(private, is_lookup ? plan_lookup(&text) : NULL);
 	private = lappend(private, snapshot_candidates);
 	private = lappend(private, portions);
-	private = lappend(private, indexes_of(root, select.from, route));
+	private = lappend(private, indexes_of(root, &select, route));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,

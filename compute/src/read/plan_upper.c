@@ -273,6 +273,9 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 	path = kluster_upper_path(root, output, root->upper_targets[UPPERREL_FINAL], limited_rows(input, extra),
 							  pathkeys, list_make1(limit));
 	kluster_cost(&path->path, limited_work(input, pathkeys, extra, limit), limited_rows(input, extra));
+	/* Less than a Limit node above the same statement, for which the shard would not stop. */
+	path->path.startup_cost -= cpu_tuple_cost;
+	path->path.total_cost -= cpu_tuple_cost;
 	if (kluster_rel(input)->table != NULL && !kluster_route_limit(input, path, extra))
 		return;
 	kluster_share_round_trip(root, &path->path, kluster_rel(info->below)->remote);

@@ -196,6 +196,7 @@ fill_search(KlusterQuery *query, int hole, KlusterSearch *search, ExprContext *c
 	if (kluster_search_estimates(search))
 		kluster_give_estimator(search, query->connect == NULL ? NULL : query->connect(query->argument));
 	kluster_append_searched(&query->filled, search, values, nulls);
+	query->lacks_estimate = query->lacks_estimate || kluster_search_lacks_estimate(search);
 }
 
 const char *
@@ -209,6 +210,7 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 		return query->sql;
 	caller = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
 	resetStringInfo(&query->filled);
+	query->lacks_estimate = false;
 	for (int i = 0; i < query->count; i++)
 	{
 		appendBinaryStringInfo(&query->filled, query->sql + done, query->offsets[i] - done);

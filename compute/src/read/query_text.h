@@ -69,6 +69,7 @@ typedef struct KlusterQuery
 	/* For searches that ask the shard before they are written; NULL: they do without. */
 	struct KlusterConnection *(*connect)(void *argument);
 	void *argument;
+	bool lacks_estimate; /* the filled text has such a search, which had to do without */
 } KlusterQuery;
 
 extern KlusterQuery *kluster_query_begin(List *node, List *expressions, PlanState *parent);

@@ -33,6 +33,7 @@ typedef struct KlusterRel
 	RelOptInfo *inner;
 	JoinType type;
 	List *on;					  /* conditions of another join than an inner one */
+	List *join_indexes;			  /* OIDs, for EXPLAIN */
 	struct KlusterLeader *leader; /* joins/sent_join.h; NULL: it has none */
 
 	/* Groups of `below`. */

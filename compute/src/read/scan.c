@@ -249,8 +249,8 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
  * deadlock would change these numbers (journal.h). So such a scan counts as a write, which prevents the
  * repetition.
  */
-static KlusterAccess
-access_of(const KlusterScan *scan)
+KlusterAccess
+kluster_access_of(const KlusterScan *scan)
 {
 	for (int i = 0; scan->candidates != NULL && i < scan->fields; i++)
 		if (scan->codecs[i] == NULL)
@@ -261,7 +261,7 @@ access_of(const KlusterScan *scan)
 static KlusterConnection *
 connect_scan(void *scan)
 {
-	return kluster_scan_connection(scan, access_of(scan));
+	return kluster_scan_connection(scan, kluster_access_of(scan));
 }
 
 /* Returns another statement if the scan needs its rows instead (long_order.h); otherwise NULL. */

@@ -111,6 +111,9 @@ extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **va
 /* All scans (KlusterScan) of the statement. */
 extern List *kluster_scans_of(EState *estate);
 
+/* What the statement of the scan counts as for its connection. */
+extern KlusterAccess kluster_access_of(const KlusterScan *scan);
+
 /* NULL if the node is no scan on a shard. */
 extern KlusterScan *kluster_scan_in(const PlanState *node);
 

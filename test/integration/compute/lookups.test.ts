@@ -1,7 +1,6 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { rowsAt } from '../../support/second-compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import { LookupGenerator } from '../../support/sql/lookup-generator.ts';
 
@@ -42,12 +41,6 @@ beforeAll(async () => {
   [sharded, local] = [await node.session(), await node.session()];
   await sharded.query(definitions(true));
   await local.query(definitions(false));
-  for (const [shard, tables] of [
-    [1, 'person near parted_0'],
-    [2, 'far parted_1 pair'],
-  ] as const)
-    for (const table of tables.split(' '))
-      await rowsAt(node, shard, `ANALYZE TABLE \`postgres_$$_public\`.${table}`);
   // Snapshots on several shards need statements of their own.
   await sharded.query('SET kluster.consistent_reads = off');
 });
@@ -263,6 +256,58 @@ test('rows are looked up by two columns', async () => {
     1,
     130,
   );
+});
+
+test('rows are looked up in a GIN index', async () => {
+  const rows = `SELECT g, ARRAY[0, g] FROM generate_series(1, 2000) AS g`;
+  for (const [session, kind] of [
+    [sharded, ''],
+    [local, 'TEMPORARY'],
+  ] as const)
+    await session.query(`CREATE ${kind} TABLE tagged (id int PRIMARY KEY, tags int[]);
+      CREATE INDEX ON tagged USING gin (tags); INSERT INTO tagged ${rows}; ANALYZE tagged`);
+  const lookup = (tags: string): string =>
+    `SELECT (SELECT id FROM tagged WHERE tags @> ARRAY[${tags}]) FROM generate_series(1, 10) AS k`;
+  await check(lookup('k'), 1, 200);
+  await check(lookup('0, k'), 20, 200);
+});
+
+test('rows are looked up by long keys, and in their order', async () => {
+  const name = `repeat('x', g % 3 * 1500) || g * 7 % 601`;
+  for (const [session, kind] of [
+    [sharded, ''],
+    [local, 'TEMPORARY'],
+  ] as const)
+    await session.query(`CREATE ${kind} TABLE named (name text COLLATE "C" PRIMARY KEY, id int, part int);
+      CREATE INDEX ON named (part); INSERT INTO named SELECT ${name}, g, g % 100 FROM generate_series(1, 600) AS g; ANALYZE named`);
+  await check(`SELECT (SELECT id FROM named WHERE name = ${name}) FROM generate_series(1, 150) AS g`, 1, 200);
+  const first =
+    'SELECT ARRAY(SELECT id FROM named WHERE part = k ORDER BY name LIMIT 4) FROM generate_series(1, 9) AS k';
+  expect(await rowsOf(sharded, first)).toEqual(await rowsOf(local, first));
+});
+
+test('rows that are locked one by one are looked up together', async () => {
+  await onBoth('BEGIN', 'ROLLBACK');
+  await check(
+    `SELECT k, at FROM generate_series(1, 60) AS k JOIN far ON id = k AND note ~ '0$' ORDER BY at LIMIT 2 FOR UPDATE`,
+    4,
+    80,
+  );
+});
+
+test('EXPLAIN names the indexes of a join on a shard', async () => {
+  const plan = await rowsOf(
+    sharded,
+    'EXPLAIN SELECT FROM person p WHERE id < 9 AND EXISTS (SELECT FROM near WHERE person = p.id)',
+  );
+  expect(plan.join()).toContain('Index: person_pkey, near_person_at_idx');
+});
+
+test('a join with a limit and no order stops early', async () => {
+  const work = await shardWork(sharded, () =>
+    sharded.query('SELECT code FROM person p JOIN near e ON e.person = p.id LIMIT 5'),
+  );
+  expect(work.rowsRead).toBeLessThan(50);
 });
 
 test('a partition is asked only for its keys', async () => {

@@ -17,7 +17,8 @@ struct KlusterIndexCodec
 	int count;		/* of the parts that it contains; the last one of a span is its range */
 	KlusterEncoder *encoders[INDEX_MAX_KEYS];
 	struct KlusterGinClass *classes[INDEX_MAX_KEYS]; /* for terms; NULL for a part without any */
-	KlusterConnection *estimator;					 /* of kluster_estimate_on(), with the next two */
+	bool lacks_estimate;
+	KlusterConnection *estimator; /* of kluster_estimate_on(), with the next two */
 	const char *table;
 	const char *column;
 	List *common_terms; /* integers: those that the shard has called common */

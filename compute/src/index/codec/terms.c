@@ -349,6 +349,7 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 			append_overlap(out, column, list_make2_int(NOT_COMPUTED, IN_PREDICATE));
 		return;
 	}
+	codec->lacks_estimate = list_length(needs) > 1 && codec->estimator == NULL;
 	needs = rarest_first(codec, needs);
 	appendStringInfoChar(out, '(');
 	for (int i = 1; i < Min(list_length(needs), 1 + MOST_FILTERS); i++)

@@ -174,9 +174,9 @@ kluster_search_estimates(const KlusterSearch *search)
 }
 
 bool
-kluster_needs_estimate(const char *sql)
+kluster_search_lacks_estimate(const KlusterSearch *search)
 {
-	return strstr(sql, " AND JSON_OVERLAPS(") != NULL;
+	return kluster_search_estimates(search) && kluster_lacks_estimate(search->codec);
 }
 
 void

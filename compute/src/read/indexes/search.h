@@ -27,14 +27,14 @@ extern int kluster_search_values(List *node);
 extern bool kluster_search_estimates(const KlusterSearch *search);
 extern void kluster_give_estimator(KlusterSearch *search, KlusterConnection *connection);
 
+/* Would it have asked for the last condition, but had no estimator? */
+extern bool kluster_search_lacks_estimate(const KlusterSearch *search);
+
 /* Appends the condition. Leaves garbage in the current memory context. */
 extern void
 kluster_append_searched(StringInfo out, const KlusterSearch *search, const Datum *values, const bool *nulls);
 
 /* For display, with $first and the following numbers for its values. */
 extern void kluster_show_search(StringInfo out, List *node, int first);
-
-/* Does a statement that was written without an estimator search several terms, of which the rarest should come first? */
-extern bool kluster_needs_estimate(const char *sql);
 
 #endif

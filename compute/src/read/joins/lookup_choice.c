@@ -56,9 +56,9 @@ is_plain(const KlusterScan *scan, const KlusterConsumer *use)
 	const ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
 	const List *portions = list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS);
 
-	if (portions == NIL || scan->candidates != NULL)
-		return scan->candidates == NULL;
-	return use->bound != NULL && plan->scan.plan.qual == NIL &&
+	if (portions == NIL)
+		return true;
+	return use->bound != NULL && scan->candidates == NULL && plan->scan.plan.qual == NIL &&
 		   (intVal(list_nth(portions, KLUSTER_PORTION_FLAGS)) & KLUSTER_PORTIONS_HAVE_PLACES) == 0 &&
 		   *kluster_find_outside(scan->query->sql, KLUSTER_BETWEEN_RANGES) == '\0';
 }
@@ -69,7 +69,7 @@ may_ask_ahead(const KlusterScan *scan, const KlusterLoop *loop, const KlusterCon
 {
 	if (!is_plain(scan, use))
 		return false;
-	return scan->access == KLUSTER_READ ||
+	return kluster_access_of(scan) == KLUSTER_READ ||
 		   (loop == use->loop && use->is_certain && !loop->demand.is_partial && !use->demand.is_partial &&
 			!(IsolationUsesXactSnapshot() &&
 			  scan->node->ss.ps.state->es_plannedstmt->commandType == CMD_SELECT));

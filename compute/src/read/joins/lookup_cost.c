@@ -4,9 +4,13 @@
 #include "postgres.h"
 
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
+#include "optimizer/restrictinfo.h"
+#include "parser/parsetree.h"
 
 #include "read/calls.h"
+#include "read/joins/effects.h"
 #include "read/joins/lookup_cost.h"
 #include "read/joins/row_buffer.h"
 #include "read/relation.h"
@@ -43,15 +47,41 @@ runs_of(PlannerInfo *root, Relids outer, List *conditions)
 		root->parent_root != NULL && has_outer_column((Node *) conditions, root) ? RUNS_OF_SUBQUERY : 1;
 
 	for (int table = -1; (table = bms_next_member(outer, table)) >= 0;)
-		if (table < root->simple_rel_array_size && root->simple_rel_array[table] != NULL)
+		if (root->simple_rel_array[table] != NULL)
 			runs = Max(runs, root->simple_rel_array[table]->rows);
 	return runs;
 }
 
-/* lookup_plan.c has the exact rules. Rows that are locked one by one need a round trip each in any plan. */
 static bool
-may_batch(PlannerInfo *root)
+has_volatile_rows(PlannerInfo *root, const RelOptInfo *rel)
 {
+	const RangeTblEntry *entry = planner_rt_fetch(rel->relid, root);
+
+	return contain_volatile_functions((Node *) rel->baserestrictinfo) ||
+		   (entry->rtekind == RTE_SUBQUERY && contain_volatile_functions((Node *) entry->subquery));
+}
+
+/* The usual obstacles. lookup_choice.c has the exact rules. */
+static bool
+may_batch(PlannerInfo *root, const Path *path)
+{
+	Relids outer = PATH_REQ_OUTER(path);
+	List *keys =
+		path->param_info == NULL ? NIL : extract_actual_clauses(path->param_info->ppi_clauses, false);
+	ListCell *cell;
+
+	for (int table = -1; (table = bms_next_member(outer, table)) >= 0;)
+		if (root->simple_rel_array[table] != NULL && has_volatile_rows(root, root->simple_rel_array[table]))
+			return false;
+	foreach(cell, keys)
+	{
+		ListCell *side;
+
+		foreach(side, IsA(lfirst(cell), OpExpr) ? lfirst_node(OpExpr, cell)->args : NIL)
+			if (!bms_overlap(pull_varnos(root, lfirst(side)), path->parent->relids) &&
+				kluster_expression_effects(lfirst(side)).runs_code)
+				return false;
+	}
 	return kluster_lookup_batch_size() > 1 && !kluster_calls_volatile(root);
 }
 
@@ -72,7 +102,7 @@ kluster_share_round_trip(PlannerInfo *root, Path *path, List *conditions)
 {
 	double runs = runs_of(root, PATH_REQ_OUTER(path), conditions);
 
-	if (runs >= 2 && may_batch(root))
+	if (runs >= 2 && may_batch(root, path))
 		share(path, runs);
 }
 

@@ -13,7 +13,6 @@
 
 #include "base/assertion.h"
 #include "read/consistent_read.h"
-#include "read/indexes/search.h"
 #include "read/joins/lookups.h"
 #include "read/joins/request.h"
 #include "read/joins/text_map.h"
@@ -83,7 +82,7 @@ take_statement(const char *sql, void *argument)
 	const KlusterLookups *lookups = batch->scan->lookups;
 
 	if (number_of(lookups, sql) < 0 && text_map_lookup(batch->known, sql) == NULL &&
-		!kluster_needs_estimate(sql))
+		!batch->scan->query->lacks_estimate)
 	{
 		MemoryContext caller = MemoryContextSwitchTo(batch->memory);
 		bool found;
@@ -126,7 +125,8 @@ index_of(const KlusterScan *scan)
 	Relation table;
 	bool is_primary;
 
-	if (list_length(indexes) != 1 || intVal(list_nth(private, KLUSTER_SCAN_SEARCHES)))
+	if (list_length(scan->relids) != 1 || list_length(indexes) != 1 ||
+		intVal(list_nth(private, KLUSTER_SCAN_SEARCHES)))
 		return NULL;
 	table = table_open(linitial_oid(scan->relids), NoLock);
 	is_primary = kluster_remote_primary_key(table) == linitial_oid(indexes);
@@ -253,7 +253,7 @@ send_batch(Batch *batch, const KlusterAsking *asking)
 	KlusterAnswer *answers;
 	KlusterResult *result;
 
-	batch->connection = kluster_scan_connection(scan, scan->access);
+	batch->connection = kluster_scan_connection(scan, kluster_access_of(scan));
 	request = kluster_make_request(batch->statements, asking);
 	if (request.count < list_length(batch->statements))
 		lookups->size = request.count;
@@ -324,7 +324,7 @@ find_answer(KlusterScan *scan)
 	lookups->current = number_of(lookups, sql);
 	if (lookups->current < 0 && lookups->pause > 0)
 		lookups->pause--;
-	else if (lookups->current < 0 && !kluster_needs_estimate(sql))
+	else if (lookups->current < 0 && !scan->query->lacks_estimate)
 		lookups->current = ask(scan, sql);
 	if (lookups->current < 0)
 		return;

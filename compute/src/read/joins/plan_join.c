@@ -136,16 +136,18 @@ work_of(RelOptInfo *join, const KlusterRel *sides, double probing)
 }
 
 static void
-note_leader(PlannerInfo *root, KlusterRel *info, RelOptInfo *outer, double probing)
+note_leader(PlannerInfo *root, KlusterRel *info, const KlusterRel *sides, double probing)
 {
 	const KlusterLeader *leader =
-		root->limit_tuples > 0 && probing >= 0 ? kluster_leader_of(root, outer) : NULL;
+		root->limit_tuples > 0 && probing >= 0 ? kluster_leader_of(root, sides->outer) : NULL;
 
 	if (leader == NULL || (info->leader != NULL && info->leader->work <= leader->work + probing))
 		return;
 	info->leader = palloc(sizeof(KlusterLeader));
 	*info->leader = *leader;
 	info->leader->work += probing;
+	info->leader->indexes =
+		list_union_oid(leader->indexes, kluster_native_indexes(root, sides->inner, sides->outer));
 }
 
 static void
@@ -188,10 +190,12 @@ kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, R
 		join->fdw_private = joined(root, join, sides, extra->restrictlist);
 	if (join->fdw_private == NULL)
 		return;
-	note_leader(root, kluster_rel(join), outer, probing);
+	note_leader(root, kluster_rel(join), &sides, probing);
 	if (sides.scanned > kluster_rel(join)->scanned)
 		return;
 	kluster_rel(join)->scanned = sides.scanned;
+	kluster_rel(join)->join_indexes =
+		list_union_oid(kluster_native_indexes(root, outer, NULL), kluster_native_indexes(root, inner, outer));
 	add_join_path(root, join, NIL);
 	if (kluster_ships_pathkeys(root, join, root->query_pathkeys))
 		add_join_path(root, join, root->query_pathkeys);

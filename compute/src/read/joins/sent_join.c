@@ -3,6 +3,10 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
+#include "parser/parsetree.h"
+
+#include "base/compat.h"
 #include "base/quote.h"
 #include "read/deparse.h"
 #include "read/indexes/route.h"
@@ -11,17 +15,38 @@
 /* The search of an index, in rows of a scan. */
 #define PROBE_WORK 8
 
+/* The conditions of a partition name the partitioned table of the other side. */
+static Relids
+sources_in(const RelOptInfo *outer)
+{
+	return outer == NULL ? NULL : bms_union(outer->relids, outer->top_parent_relids);
+}
+
+List *
+kluster_native_indexes(PlannerInfo *root, RelOptInfo *rel, const RelOptInfo *outer)
+{
+	Relation table;
+	Oid primary;
+
+	if (kluster_rel(rel)->table == NULL)
+		return kluster_rel(rel)->join_indexes;
+	if (!kluster_rel(rel)->is_one_row)
+		return kluster_route_indexes(kluster_native_route(rel, sources_in(outer)));
+	table = table_open(planner_rt_fetch(rel->relid, root)->relid, NoLock);
+	primary = kluster_primary_key_index(table);
+	table_close(table, NoLock);
+	return OidIsValid(primary) ? list_make1_oid(primary) : NIL;
+}
+
 double
 kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, JoinType type)
 {
 	const KlusterRel *info = kluster_rel(inner);
-	/* The conditions of a partition name the partitioned table of the other side. */
-	Relids sources = bms_union(outer->relids, outer->top_parent_relids);
 	double rows;
 
 	if (info->table == NULL)
 		return -1;
-	rows = kluster_native_rows(root, inner, sources);
+	rows = kluster_native_rows(root, inner, sources_in(outer));
 	if (rows > 1 && rows >= info->scanned)
 		return -1;
 	if ((type == JOIN_SEMI || type == JOIN_ANTI) && info->remote == NIL)
@@ -54,7 +79,8 @@ kluster_leader_of(PlannerInfo *root, RelOptInfo *rel)
 		if (!gives_whole_order(root, route) || (best != NULL && best->work <= work))
 			continue;
 		best = palloc(sizeof(KlusterLeader));
-		*best = (KlusterLeader){rel, route->is_forced ? index->name : NULL, work};
+		*best =
+			(KlusterLeader){rel, route->is_forced ? index->name : NULL, work, kluster_route_indexes(route)};
 	}
 	return best;
 }

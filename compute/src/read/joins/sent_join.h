@@ -16,10 +16,14 @@ typedef struct KlusterLeader
 	RelOptInfo *table;
 	const char *index; /* its name on the shard; NULL: the shard may take another one */
 	double work;	   /* for all rows of the join */
+	List *indexes;	   /* OIDs of all that the join uses then */
 } KlusterLeader;
 
 /* The work of looking up the partners of each outer row. Negative if the inner side has no index for this. */
 extern double kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, JoinType type);
+
+/* The OIDs of the indexes that the shard is expected to use. `outer`: the relation whose rows give values; NULL: none. */
+extern List *kluster_native_indexes(PlannerInfo *root, RelOptInfo *rel, const RelOptInfo *outer);
 
 /* NULL if the relation has none. */
 extern KlusterLeader *kluster_leader_of(PlannerInfo *root, RelOptInfo *rel);
