@@ -115,7 +115,7 @@ test('long values in keys are rewritten, moved and repartitioned while rows get 
     )
     .join(';');
   const digest = async (table: string): Promise<unknown> =>
-    (await session.query(`SELECT n, md5(entry::text) FROM ${table} AS entry ORDER BY n`)).rows;
+    (await session.query(`SELECT n::int, md5(entry::text) FROM ${table} AS entry ORDER BY n`)).rows;
 
   const migration = await connect({ ...address, database: 'postgres' });
   onTestFinished(() => migration.end());
