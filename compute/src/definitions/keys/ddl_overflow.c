@@ -349,6 +349,7 @@ review_pair(const KlusterForeignKeyEntry *key, int part)
 	longest = shortest_of(columns, INT_MAX);
 	if (!can_all_agree(columns, longest))
 	{
+		kluster_take_over_key(key->constraint);
 		kluster_decide_compute_key(key->constraint);
 		return true;
 	}
@@ -378,12 +379,13 @@ void
 kluster_review_overflows(void)
 {
 	List *tables;
+	ListCell *cell;
 
 	CommandCounterIncrement();
+	foreach(cell, kluster_replaying() ? kluster_decided_compute_keys() : NIL)
+		kluster_take_over_key(lfirst_oid(cell));
 	do
 	{
-		ListCell *cell;
-
 		tables = NIL;
 		foreach(cell, kluster_tracked_tables())
 			if (kluster_is_managed(lfirst_oid(cell)))

@@ -20,7 +20,6 @@
 #include "utils/varlena.h"
 
 #include "base/relation_facts.h"
-#include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_store.h"
@@ -195,7 +194,6 @@ kluster_decide_overflow(Oid relid, AttrNumber number, int longest)
 void
 kluster_decide_compute_key(Oid constraint)
 {
-	kluster_take_over_key(constraint);
 	decide_later(ConstraintRelationId, constraint, 0);
 }
 
@@ -221,15 +219,47 @@ kluster_decide_rewritten(Oid relid)
 		kluster_decide(psprintf(REWRITTEN "%s", kluster_quoted_name(relid)));
 }
 
-/* The table that a decision with this beginning names, or InvalidOid. `names`: of its schema, itself and perhaps a column. */
+/* Those of a schema, a table and perhaps more; NIL if the decision has another beginning. */
+static List *
+decided_names(const char *decision, const char *beginning)
+{
+	List *names;
+
+	if (strncmp(decision, beginning, strlen(beginning)) != 0)
+		return NIL;
+	if (!SplitIdentifierString(pstrdup(decision + strlen(beginning)), '.', &names) || list_length(names) < 2)
+		elog(ERROR, "an entry of the DDL log has the decision \"%s\"", decision);
+	return names;
+}
+
+/* The table that a decision with this beginning names, or InvalidOid. */
 static Oid
 decided_table(const char *decision, const char *beginning, List **names)
 {
-	if (strncmp(decision, beginning, strlen(beginning)) != 0)
+	*names = decided_names(decision, beginning);
+	if (*names == NIL)
 		return InvalidOid;
-	if (!SplitIdentifierString(pstrdup(decision + strlen(beginning)), '.', names) || list_length(*names) < 2)
-		elog(ERROR, "an entry of the DDL log has the decision \"%s\"", decision);
 	return RangeVarGetRelid(makeRangeVar(linitial(*names), lsecond(*names), -1), AccessExclusiveLock, false);
+}
+
+List *
+kluster_decided_compute_keys(void)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach(cell, decisions)
+	{
+		List *names = decided_names(strVal(lfirst(cell)), COMPUTE_KEY);
+		Oid relid = names == NIL
+						? InvalidOid
+						: RangeVarGetRelid(makeRangeVar(linitial(names), lsecond(names), -1), NoLock, true);
+		Oid key = OidIsValid(relid) ? get_relation_constraint_oid(relid, llast(names), true) : InvalidOid;
+
+		if (OidIsValid(key))
+			keys = lappend_oid(keys, key);
+	}
+	return keys;
 }
 
 void
@@ -251,7 +281,5 @@ kluster_apply_decisions(void)
 			kluster_set_layer(relid, get_attnum(relid, llast(names)), false);
 		else if (OidIsValid(relid = decided_table(decision, OVERFLOW_OF, &names)))
 			set_overflow(relid, get_attnum(relid, lthird(names)), atoi(llast(names)));
-		else if (OidIsValid(relid = decided_table(decision, COMPUTE_KEY, &names)))
-			kluster_take_over_key(get_relation_constraint_oid(relid, llast(names), false));
 	}
 }

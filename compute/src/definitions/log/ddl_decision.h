@@ -44,11 +44,14 @@ extern void kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer);
 /* The same for the length of a column's stand-ins (table/keys/overflow.h); 0 removes its overflow. */
 extern void kluster_decide_overflow(Oid relid, AttrNumber number, int longest);
 
-/* The same for a foreign key that the compute nodes take over (ddl_foreign_key_place.h). */
-extern void kluster_decide_compute_key(Oid constraint);
-
 /* The same for a table whose rows are in another MySQL table now: older snapshots cannot read it any more. */
 extern void kluster_decide_rewritten(Oid relid);
+
+/* Records that the compute nodes have taken a foreign key over (ddl_foreign_key_place.h). */
+extern void kluster_decide_compute_key(Oid constraint);
+
+/* The OIDs of these keys for the entry that is being applied, as far as they exist yet. */
+extern List *kluster_decided_compute_keys(void);
 
 /* Call it after the statement of an entry. */
 extern void kluster_apply_decisions(void);
