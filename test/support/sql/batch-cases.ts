@@ -1,6 +1,6 @@
 /** Changes of many rows. Each runs on the same tables, on shards and as temporary tables. */
 
-export const batchRows = 1500;
+const batchRows = 1500;
 
 const numbers = (from: number, to: number): string => `generate_series(${String(from)}, ${String(to)}) AS g`;
 const all = numbers(1, batchRows);

@@ -1,6 +1,6 @@
 /** Tables with every kind of index, and statements that PostgreSQL answers from a few of their rows. */
 
-export const rowsOfTable = 4000;
+const rowsOfTable = 4000;
 
 export const columns =
   'grp, email, login, name, icu, essay, code, price, ip, created, seen, day, score, flag, state, attrs, tags, words, span';

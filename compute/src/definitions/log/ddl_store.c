@@ -184,11 +184,11 @@ lock_name(void)
 static bool
 has_nodes_of(const char *versions)
 {
-	return !has_versions() || kluster_metadata_number(
-								  psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
-										   " AND COALESCE(extension_version, '1.0') IN (%s)",
-										   kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
-										   kluster_topology()->comp_id, versions)) > 0;
+	return !has_versions() ||
+		   kluster_metadata_number(psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
+											" AND COALESCE(extension_version, '1.0') IN (%s)",
+											kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
+											kluster_topology()->comp_id, versions)) > 0;
 }
 
 bool
