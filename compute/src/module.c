@@ -21,6 +21,7 @@
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/sequences/sequence_block.h"
+#include "definitions/statistics/schedule.h"
 #include "definitions/statistics/statistics_worker.h"
 #include "hooks.h"
 #include "member_worker.h"
@@ -74,6 +75,7 @@ _PG_init(void)
 	kluster_row_security_init();
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
+	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;
 	kluster_update_init();

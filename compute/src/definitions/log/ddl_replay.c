@@ -43,7 +43,6 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
-#include "definitions/statistics/schedule.h"
 #include "topology/topology.h"
 #include "base/update.h"
 #include "base/worker.h"
@@ -71,6 +70,8 @@ typedef struct Order
 	uint64 up_to;
 	int holder; /* its process id; 0: none */
 } Order;
+
+void (*kluster_after_log_round)(void) = NULL;
 
 /* Records why an entry cannot be applied, and raises the error again. */
 static void
@@ -369,7 +370,7 @@ kluster_ddl_launcher_main(Datum argument)
 		if (current && kluster_can_follow() && !look_safely(context))
 			pause = RETRY_MILLISECONDS;
 		else if (current && kluster_can_follow())
-			kluster_schedule_statistics();
+			kluster_after_log_round();
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
 	}

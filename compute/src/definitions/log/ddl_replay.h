@@ -23,6 +23,9 @@ extern void kluster_admit(const char *user, int status);
  */
 extern void kluster_keep_clients_out(void);
 
+/* What else the launcher does when it has applied the log, outside of a transaction. Set once when the module is loaded. */
+extern void (*kluster_after_log_round)(void);
+
 /* Registers the launcher; called once when the module is loaded. */
 extern void kluster_replay_init(void);
 

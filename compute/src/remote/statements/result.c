@@ -37,8 +37,8 @@ struct KlusterResult
 	bool delivered; /* some rows */
 	bool ended;
 	bool is_series; /* the rows of all its statements count, not only those of the first */
-	bool busy; /* its rows are being read: an error meanwhile means that the others are lost */
-	int level; /* nesting level of the subtransaction that reads them */
+	bool busy;		/* its rows are being read: an error meanwhile means that the others are lost */
+	int level;		/* nesting level of the subtransaction that reads them */
 
 	/* Rows that are stored locally. */
 	Tuplestorestate *store;
