@@ -33,7 +33,7 @@ beforeAll(async () => {
   probe = await CatalogProbe.open(installation.home);
   const storage = { name: 'indexes', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') };
   await runJob(installation, { jobType: 'create_backup_storage', paras: storage });
-  const paras = { ha_mode: 'rbr', shards: '2', nodes: '2', comps: '2', dbcfg: '1', max_connections: '60' };
+  const paras = { ha_mode: 'rbr', shards: '2', nodes: '3', comps: '2', dbcfg: '1', max_connections: '60' };
   const { attachment } = await runJob(installation, { jobType: 'create_cluster', paras });
   cluster = new RewritingCluster(probe, Number(attachment?.['cluster_id']));
   const [comp = expect.fail('no compute node')] = (await probe.cluster(cluster.id)).comps;
@@ -84,7 +84,7 @@ async function onShard(table: string, statement: string): Promise<void> {
   const { primary } =
     (await probe.cluster(cluster.id)).shards.find((one) => one.id === id) ?? expect.fail('no shard');
   await probe.onStorage(primary, (mysql) =>
-    mysql.query(statement.replace('@', `\`postgres_$$_public\`.${table}`)),
+    mysql.query(statement.replace('@', () => `\`postgres_$$_public\`.${table}`)),
   );
 }
 
@@ -109,6 +109,24 @@ test('indexes of an earlier version begin to work when the last compute node has
   }, 120_000);
   await expectWorking('item');
   expect(await askDoctor(installation.client)).toMatchObject({ clean: true, notices: [] });
+});
+
+test('an index of another ICU is rebuilt when no compute node can use it', async () => {
+  await session.query('CREATE INDEX in_german ON item (code COLLATE "de-x-icu")');
+  const account = await probe.account(cluster.id, 'compute_superuser');
+  const { comps } = await probe.cluster(cluster.id);
+  for (const [at, { hostaddr, port }] of comps.entries()) {
+    const own = await connect({ host: hostaddr, port, ...account, database: 'postgres' });
+    await own.query(`UPDATE pg_attribute SET attfdwoptions = ARRAY[replace(attfdwoptions[1], ';', '.1;')]
+      WHERE attrelid = 'in_german'::regclass`);
+    await own.end();
+    if (at === 0)
+      expect((await askDoctor(installation.client)).findings).toMatchObject([{ what: 'index_outdated' }]);
+    else await job('control_instance', { hostaddr, port, control: 'restart' });
+  }
+  await expectHealthy(installation.client, 120_000, isIdle);
+  expect((await installation.client.jobs({ job_type: 'rebuild_indexes' })).jobs).toHaveLength(2);
+  await expectWorking('item');
 });
 
 test('the doctor repairs what a program has changed on the shard', async () => {
@@ -150,7 +168,7 @@ test('they work after a move of files, a move back, and a move of rows', async (
 test('they work on a new shard, in a backup, and in a table that is restored under another name', async () => {
   await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
   await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
-  await job('add_shards', { shards: '1', nodes: '2' });
+  await job('add_shards', { shards: '1', nodes: '3' });
   await expectWorking('everywhere');
   await job('manual_backup_cluster');
   await job('verify_backup');

@@ -114,6 +114,8 @@ export class IndexWatch {
     } finally {
       this.#working -= 1;
     }
+    // That look forgets the attempts that have helped.
+    if (due.length > 0) return { inMs: refreshMs };
     const waits = [...watched.attempts.values()].map(({ nextAt }) => nextAt - performance.now());
     return { inMs: Math.max(0, Math.min(spread(quietMs).inMs, ...waits)) };
   }
