@@ -18,6 +18,7 @@
 
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/indexes/locking_search.h"
 #include "read/indexes/portions.h"
 #include "read/long_order.h"
 #include "read/joins/explain_work.h"
@@ -268,7 +269,8 @@ connect_scan(void *scan)
 static const char *
 send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql)
 {
-	const char *isolated = IsolationUsesXactSnapshot() ? kluster_isolate_scan(scan, connection, sql) : sql;
+	const char *isolated = IsolationUsesXactSnapshot() ? kluster_isolate_scan(scan, connection, sql)
+													   : kluster_locking_search(scan, sql);
 	ResourceOwner owner = CurrentResourceOwner;
 	const char *wider = NULL;
 

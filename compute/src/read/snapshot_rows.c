@@ -120,6 +120,12 @@ names_of(Oid relid, const Bitmapset *columns)
 	return names.data;
 }
 
+char *
+kluster_key_names(Oid relid)
+{
+	return names_of(relid, kluster_key_columns(relid));
+}
+
 static KlusterCodec *
 codec_of(Oid relid, AttrNumber column)
 {
@@ -179,7 +185,7 @@ KlusterValueReader *
 kluster_read_keys(const KlusterRows *rows, bool newest)
 {
 	Bitmapset *keys = kluster_key_columns(rows->relid);
-	KlusterValueReader *reader = new_reader(names_of(rows->relid, keys), Max(bms_num_members(keys), 1));
+	KlusterValueReader *reader = new_reader(kluster_key_names(rows->relid), Max(bms_num_members(keys), 1));
 	KlusterRead read = {rows->shard, select_text(rows, reader->columns), rows->relid, true};
 	KlusterConnection *connection = kluster_connection(rows->shard, KLUSTER_READ);
 

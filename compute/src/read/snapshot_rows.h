@@ -33,6 +33,9 @@ extern KlusterRows kluster_rows_in(Oid relid, const char *text);
 /* Has the table a primary key in MySQL? Otherwise its rows can only be locked by their condition. */
 extern bool kluster_has_row_keys(Oid relid);
 
+/* Its columns, as "`a`,`b`". */
+extern char *kluster_key_names(Oid relid);
+
 /* The attribute numbers of the columns in unique keys, which FOR KEY SHARE protects. */
 extern Bitmapset *kluster_unique_columns(Oid relid);
 

@@ -173,6 +173,31 @@ describe('with statistics', () => {
     await other.query('UPDATE item SET price = 701 / 100.0 WHERE id = 701');
   });
 
+  test.each([
+    ['id int PRIMARY KEY', "UPDATE player SET seen = true WHERE lower(team) = 't7'"],
+    ['id int', "DELETE FROM player WHERE lower(team) = 't7'"],
+    [
+      'id text PRIMARY KEY',
+      "UPDATE player SET seen = true FROM (VALUES ('t7'), ('none')) AS v (name) WHERE lower(team) = name",
+    ],
+  ])('a row that moves within the index meanwhile is changed too: %s, %s', async (id, statement) => {
+    await sharded.query(`CREATE TABLE player (${id}, team text, score numeric, seen boolean) WITH (shard = 1);
+      CREATE INDEX ON player (lower(team), score); CREATE INDEX ON player (id);
+      INSERT INTO player SELECT g, 'T' || g % 500, g FROM generate_series(1, 2000) AS g`);
+    await sharded.query('ANALYZE player');
+    const other = await node.session();
+    onTestFinished(async () => {
+      await other.query('ROLLBACK; DROP TABLE player');
+    });
+    await other.query("BEGIN; SELECT FROM player WHERE id IN ('507') FOR UPDATE");
+    const changed = sharded.query(statement);
+    const waits = 'SELECT 1 FROM performance_schema.data_lock_waits';
+    await expect.poll(() => rowsAt(node, 1, waits), { timeout: 20_000 }).toHaveLength(1);
+    await other.query(`UPDATE player SET score = 0 WHERE id IN ('507', '1007');
+      UPDATE player SET team = 'left' WHERE id = '1507'; COMMIT`);
+    expect((await changed).rowCount).toBe(3);
+  });
+
   test('EXPLAIN names the index of a change that is sent as a whole', async () => {
     expect((await rowsOf(sharded, 'EXPLAIN DELETE FROM item WHERE id = 5')).join()).toContain(
       'Index: item_pkey',

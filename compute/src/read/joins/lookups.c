@@ -13,6 +13,7 @@
 
 #include "base/assertion.h"
 #include "read/consistent_read.h"
+#include "read/indexes/locking_search.h"
 #include "read/joins/lookups.h"
 #include "read/joins/request.h"
 #include "read/joins/text_map.h"
@@ -101,7 +102,8 @@ isolate(const char *sql, void *argument)
 {
 	Batch *batch = argument;
 
-	return kluster_isolate_scan(batch->scan, batch->connection, sql);
+	return IsolationUsesXactSnapshot() ? kluster_isolate_scan(batch->scan, batch->connection, sql)
+									   : kluster_locking_search(batch->scan, sql);
 }
 
 static int64
@@ -146,7 +148,7 @@ asking_of(Batch *batch)
 		.bound = scan->lookup != NULL ? 0 : bound_of(scan->lookups),
 		.index = index_of(scan),
 		.is_by_statement = scan->lookups->is_by_statement,
-		.adapt = IsolationUsesXactSnapshot() ? isolate : NULL,
+		.adapt = IsolationUsesXactSnapshot() || scan->access == KLUSTER_WRITE ? isolate : NULL,
 		.argument = batch,
 	};
 

@@ -1,0 +1,19 @@
+/*
+ * locking_search.h: searches of index columns whose rows are locked, in READ COMMITTED.
+ *
+ * A locking read of MySQL follows the newest entries of its index. It misses a row whose entry another transaction moves to a place
+ * that it has passed, although the row matches before and after. It also locks the entry before the row, and so deadlocks with
+ * those who have the row and change the entry. So the index is read without locks, at one moment. Each row is then locked by its
+ * primary key, and checked again, as in PostgreSQL.
+ */
+#ifndef KLUSTER_LOCKING_SEARCH_H
+#define KLUSTER_LOCKING_SEARCH_H
+
+#include "postgres.h"
+
+#include "read/scan.h"
+
+/* Returns a statement of the scan in that form, or unchanged if it is no such search. */
+extern const char *kluster_locking_search(const KlusterScan *scan, const char *sql);
+
+#endif
