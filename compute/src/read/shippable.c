@@ -304,7 +304,7 @@ operands_match(const Operator *found, OpExpr *operation, KlusterForm left, Klust
 		case NEED_ORDER:
 			return same_family(left, right) && has_order(left, collation);
 		case NEED_BYTES:
-			return left == KLUSTER_TEXT && right == KLUSTER_TEXT;
+			return left == right && (left == KLUSTER_TEXT || left == KLUSTER_PADDED);
 		case NEED_BIGINT:
 			return left == KLUSTER_INTEGER && right == KLUSTER_INTEGER && operation->opresulttype == INT8OID;
 		case NEED_DIVISOR:

@@ -287,6 +287,20 @@ test('long values of a key come in their order, also beside NULLs', async () => 
   expect(await faultsOf(['url', 'url DESC', 'url NULLS FIRST'].map(first))).toBe('');
 });
 
+test('a prefix of a char(n) is found by an index for patterns', async () => {
+  const rows = `(id int PRIMARY KEY, code char(8)); CREATE INDEX ON part (code bpchar_pattern_ops);
+    INSERT INTO part SELECT g, 'c' || g / 3 || (ARRAY['', ' x', chr(9)])[g % 3 + 1] FROM generate_series(1, 2000) AS g`;
+  await sharded.query(`CREATE TABLE part ${rows.replace(';', ' WITH (shard = 1);')}`);
+  await plain.query(`CREATE TEMP TABLE part ${rows}`);
+  const found = (condition: string): Scan => ({
+    query: `SELECT id FROM part WHERE ${condition} ORDER BY id`,
+    index: 'code_idx',
+    rows: 150,
+  });
+  const conditions = ["code LIKE 'c55%'", "code LIKE 'c55 x%'", "code ~>~ 'c55  ' AND code ~<=~ 'c551 '"];
+  expect(await faultsOf(conditions.map(found))).toBe('');
+});
+
 test('long values that begin alike are found by their sort key', async () => {
   const rows = `(id int PRIMARY KEY, path text); CREATE INDEX ON file (path);
     INSERT INTO file SELECT g, repeat('/x', 150) || g FROM generate_series(1, 1000) AS g`;
