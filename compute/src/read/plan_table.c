@@ -41,8 +41,8 @@
 /* They read rows again. But estimates of what a LIMIT needs are poor, so this is just enough for the planner to tell a difference. */
 #define PORTIONS_FACTOR 1.02
 
-/* Cost of two ranges in a scan that runs for each row of another one: its runs cannot share a request. */
-#define RANGES_COST 3.0
+/* Cost of two ranges in a scan that runs for each row of another one: a request takes fewer of its runs. */
+#define RANGES_COST 0.3
 
 /*
  * Cost of locking all rows that a scan reads if a join determines which rows are needed. Other transactions

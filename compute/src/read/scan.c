@@ -293,11 +293,22 @@ kluster_send_scan(KlusterScan *scan, const char *sql)
 	KlusterConnection *connection = connect_scan(scan);
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
 
+	if (scan->lookups != NULL)
+		scan->lookups->current = KLUSTER_NO_ANSWER;
 	if (scan->order != NULL)
 		kluster_reset_long_order(scan->order);
 	while (sql != NULL)
 		sql = send_statement(scan, connection, sql);
 	MemoryContextSwitchTo(caller);
+}
+
+bool
+kluster_look_up_portion(KlusterScan *scan, const struct KlusterRanges *ranges)
+{
+	if (scan->lookups == NULL || !scan->lookups->has_portions)
+		return false;
+	scan->lookups->ranges = ranges;
+	return kluster_find_answer(scan);
 }
 
 /* Starts the scan for the statement that it belongs to, which may be an outer one. */
@@ -533,6 +544,8 @@ kluster_abort_scans(ResourceOwner owner)
 bool
 kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths)
 {
+	if (scan->lookups != NULL && scan->lookups->current >= 0)
+		return kluster_fetch_answer(scan, values, lengths) == KLUSTER_ROW;
 	if (scan->order != NULL)
 		return kluster_fetch_in_order(scan->order, scan->result, values, lengths);
 	return kluster_fetch(scan->result, values, lengths);
@@ -584,7 +597,7 @@ kluster_iterate_scan(ForeignScanState *node)
 	char **values;
 	unsigned long *lengths;
 
-	if (!scan->done && scan->result == NULL && scan->lookups != NULL)
+	if (!scan->done && scan->result == NULL && scan->lookups != NULL && !scan->lookups->has_portions)
 	{
 		fetched = kluster_fetch_answer(scan, &values, &lengths);
 		scan->done = fetched == KLUSTER_END;

@@ -100,6 +100,10 @@ extern void kluster_abort_scans(ResourceOwner owner);
 
 /* For portions: sends a statement instead of the last one, and reads its rows. */
 extern void kluster_send_scan(KlusterScan *scan, const char *sql);
+
+/* Instead, for the first portion: gets it together with those of the coming runs (joins/lookups.h). False if it cannot. */
+struct KlusterRanges;
+extern bool kluster_look_up_portion(KlusterScan *scan, const struct KlusterRanges *ranges);
 extern bool kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths);
 
 /* Lets scans in portions read their rest before these tables change; NIL: before the snapshots of a query end. */

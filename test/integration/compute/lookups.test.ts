@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import { lookupKinds, lookupTables } from '../../support/sql/lookup-cases.ts';
@@ -98,6 +98,30 @@ test.each([
     1,
     130,
   );
+});
+
+describe('the first rows of many groups', () => {
+  beforeAll(async () => {
+    for (const session of [sharded, local])
+      await session.query(`CREATE ${session === local ? 'TEMP' : ''} TABLE sale
+          (id int PRIMARY KEY, shop int, region text, total numeric, day date, path text);
+        CREATE INDEX ON sale (shop, day); CREATE INDEX ON sale (lower(region), total DESC); CREATE INDEX ON sale (shop, path);
+        INSERT INTO sale SELECT g, g % 20, 'R' || g % 20, nullif(g, 45) / 4.0,
+          CASE WHEN g > 30 THEN date '2000-01-01' + g END, CASE WHEN g % 20 = 3 THEN repeat('x', 2000) ELSE '' END || md5(g::text)
+          FROM generate_series(1, 5000) AS g`);
+    await sharded.query('ANALYZE sale');
+  });
+
+  test.each([
+    ["SELECT max(total) FROM sale WHERE lower(region) = 'r' || k", 1, 400],
+    ["SELECT id FROM sale WHERE lower(region) = 'r' || k ORDER BY total DESC LIMIT 2 OFFSET 1", 1, 500],
+    ['SELECT day FROM sale WHERE shop = k ORDER BY day DESC LIMIT 3', 1, 200],
+    ['SELECT day FROM sale WHERE shop = k ORDER BY day NULLS FIRST LIMIT 1', 1, 200],
+    // One group needs further portions.
+    ['SELECT id FROM sale WHERE shop = k ORDER BY path LIMIT 2', 4, 900],
+  ])('come in one request: %s', async (inner, statements, rows) => {
+    await check(`SELECT k, ARRAY(${inner})::text FROM generate_series(0, 24) AS k`, statements, rows);
+  });
 });
 
 test('rows are looked up by two columns', async () => {

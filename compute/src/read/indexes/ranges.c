@@ -13,8 +13,8 @@
 /* Reading so many needless rows is cheaper than stopping their statement. */
 #define ROWS_TO_SKIP 2000
 
-static List *
-split(const char *sql)
+List *
+kluster_split_ranges(const char *sql)
 {
 	const char *between;
 	const char *second;
@@ -29,7 +29,10 @@ split(const char *sql)
 KlusterRanges
 kluster_make_ranges(KlusterScan *scan, const char *sql, int fields, bool has_missing)
 {
-	return (KlusterRanges){.scan = scan, .texts = split(sql), .fields = fields, .has_missing = has_missing};
+	return (KlusterRanges){.scan = scan,
+						   .texts = kluster_split_ranges(sql),
+						   .fields = fields,
+						   .has_missing = has_missing};
 }
 
 /* Without a limit, MySQL ignores the order of a range in a union. */
@@ -42,6 +45,22 @@ range_text(const KlusterRanges *ranges, int range, bool is_in_union)
 		return sql;
 	return psprintf("%s LIMIT " UINT64_FORMAT, sql,
 					ranges->limit == 0 ? PG_UINT64_MAX : ranges->limit - ranges->read);
+}
+
+static const char *
+union_text(const KlusterRanges *ranges)
+{
+	return psprintf("(%s)" KLUSTER_BETWEEN_RANGES "(%s)", range_text(ranges, 0, true),
+					range_text(ranges, 1, true));
+}
+
+const char *
+kluster_portion_like(const KlusterRanges *ranges, const char *sql)
+{
+	KlusterRanges other = *ranges;
+
+	other.texts = kluster_split_ranges(sql);
+	return list_length(other.texts) == 1 ? range_text(&other, 0, false) : union_text(&other);
 }
 
 /*
@@ -57,8 +76,7 @@ send_next(KlusterRanges *ranges)
 		sql = range_text(ranges, ranges->sent++, false);
 	else
 	{
-		sql = psprintf("(%s)" KLUSTER_BETWEEN_RANGES "(%s)", range_text(ranges, 0, true),
-					   range_text(ranges, 1, true));
+		sql = union_text(ranges);
 		if (ranges->limit != 0 && !ranges->has_missing)
 			sql = psprintf("%s LIMIT " UINT64_FORMAT, sql, ranges->limit);
 		ranges->sent = list_length(ranges->texts);
@@ -82,10 +100,15 @@ kluster_skip_needless_rows(KlusterRanges *ranges)
 void
 kluster_send_ranges(KlusterRanges *ranges, uint64 limit)
 {
+	bool is_first = ranges->sent == 0;
+
 	kluster_skip_needless_rows(ranges);
 	ranges->limit = limit;
 	ranges->read = ranges->sent = 0;
-	send_next(ranges);
+	if (is_first && limit != 0 && kluster_look_up_portion(ranges->scan, ranges))
+		ranges->sent = list_length(ranges->texts);
+	else
+		send_next(ranges);
 }
 
 /* Each field follows its length, and ends with a zero byte. */

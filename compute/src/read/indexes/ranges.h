@@ -20,6 +20,12 @@ typedef struct KlusterRanges
 	uint64 read;
 } KlusterRanges;
 
+/* The one or two SELECTs of a statement. */
+extern List *kluster_split_ranges(const char *sql);
+
+/* The portion that is about to be sent, for another filled statement of the scan. Each of two ranges has the limit. */
+extern const char *kluster_portion_like(const KlusterRanges *ranges, const char *sql);
+
 /* In the current memory context. */
 extern KlusterRanges kluster_make_ranges(KlusterScan *scan, const char *sql, int fields, bool has_missing);
 

@@ -63,11 +63,23 @@ is_plain(const KlusterScan *scan, const KlusterConsumer *use)
 		   *kluster_find_outside(scan->query->sql, KLUSTER_BETWEEN_RANGES) == '\0';
 }
 
+/* Otherwise its runs can share a request for their first portions. Above READ COMMITTED, two ranges are two statements. */
+static bool
+can_share_portions(const KlusterScan *scan, const KlusterConsumer *use)
+{
+	const List *portions =
+		list_nth(((ForeignScan *) scan->node->ss.ps.plan)->fdw_private, KLUSTER_SCAN_PORTIONS);
+
+	return (intVal(list_nth(portions, KLUSTER_PORTION_FLAGS)) & KLUSTER_PORTIONS_TO_LIMIT) != 0 &&
+		   use->bound != NULL && scan->candidates == NULL && scan->order == NULL &&
+		   !IsolationUsesXactSnapshot();
+}
+
 /* Locks are taken ahead only if all of them would be taken anyway. With a snapshot, a SELECT locks row by row. */
 static bool
 may_ask_ahead(const KlusterScan *scan, const KlusterLoop *loop, const KlusterConsumer *use)
 {
-	if (!is_plain(scan, use))
+	if (!is_plain(scan, use) && !can_share_portions(scan, use))
 		return false;
 	return kluster_access_of(scan) == KLUSTER_READ ||
 		   (loop == use->loop && use->is_certain && !loop->demand.is_partial && !use->demand.is_partial &&
@@ -141,6 +153,7 @@ add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const Klus
 	{
 		scan->lookups = lookups = kluster_make_lookups();
 		lookups->catches_errors = catches_errors;
+		lookups->has_portions = !is_plain(scan, use);
 		lookups->uses_first_row = use->uses_first_row && plan->scan.plan.qual == NIL;
 		lookups->limit = plan->scan.plan.qual == NIL ? use->bound : NULL;
 		use->findings->scans = lappend(use->findings->scans, scan);

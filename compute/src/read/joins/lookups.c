@@ -14,6 +14,7 @@
 #include "base/assertion.h"
 #include "read/consistent_read.h"
 #include "read/indexes/locking_search.h"
+#include "read/indexes/ranges.h"
 #include "read/joins/lookups.h"
 #include "read/joins/request.h"
 #include "read/joins/text_map.h"
@@ -76,11 +77,18 @@ number_of(const KlusterLookups *lookups, const char *sql)
 	return entry == NULL ? KLUSTER_NO_ANSWER : entry->number;
 }
 
+static const char *
+statement_of(const KlusterLookups *lookups, const char *filled)
+{
+	return lookups->has_portions ? kluster_portion_like(lookups->ranges, filled) : filled;
+}
+
 static bool
-take_statement(const char *sql, void *argument)
+take_statement(const char *filled, void *argument)
 {
 	Batch *batch = argument;
 	const KlusterLookups *lookups = batch->scan->lookups;
+	const char *sql = statement_of(lookups, filled);
 
 	if (number_of(lookups, sql) < 0 && text_map_lookup(batch->known, sql) == NULL &&
 		!batch->scan->query->lacks_estimate)
@@ -145,9 +153,9 @@ asking_of(Batch *batch)
 		.has_aggregates =
 			contain_agg_clause((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_scan_tlist),
 		/* A key has one row at most. */
-		.bound = scan->lookup != NULL ? 0 : bound_of(scan->lookups),
+		.bound = scan->lookup != NULL || scan->lookups->has_portions ? 0 : bound_of(scan->lookups),
 		.index = index_of(scan),
-		.is_by_statement = scan->lookups->is_by_statement,
+		.is_by_statement = scan->lookups->is_by_statement || scan->lookups->has_portions,
 		.adapt = IsolationUsesXactSnapshot() || scan->access == KLUSTER_WRITE ? isolate : NULL,
 		.argument = batch,
 	};
@@ -156,6 +164,8 @@ asking_of(Batch *batch)
 		asking.fields += scan->kinds[i] == KLUSTER_ONE_FIELD ? 1 : 2;
 	if (scan->order != NULL)
 		asking.fields = Max(asking.fields, 1) + 1;
+	if (scan->lookups->has_portions)
+		asking.fields = scan->lookups->ranges->fields;
 	return asking;
 }
 
@@ -323,7 +333,7 @@ find_answer(KlusterScan *scan)
 	const char *sql = kluster_query_fill(scan->query, scan->node->ss.ps.ps_ExprContext);
 	KlusterAnswer *answer;
 
-	lookups->current = number_of(lookups, sql);
+	lookups->current = number_of(lookups, statement_of(lookups, sql));
 	if (lookups->current < 0 && lookups->pause > 0)
 		lookups->pause--;
 	else if (lookups->current < 0 && !scan->query->lacks_estimate)
@@ -336,14 +346,10 @@ find_answer(KlusterScan *scan)
 	lookups->next_row = 0;
 }
 
-KlusterFetch
-kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths)
+bool
+kluster_find_answer(KlusterScan *scan)
 {
-	KlusterLookups *lookups = scan->lookups;
-	const KlusterAnswer *answer;
-	const KlusterRow *row;
-
-	if (lookups->current == KLUSTER_NOT_ASKED)
+	if (scan->lookups->current == KLUSTER_NOT_ASKED)
 	{
 		KlusterConnection *(*connect)(void *argument) = scan->query->connect;
 
@@ -352,7 +358,17 @@ kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths)
 		find_answer(scan);
 		scan->query->connect = connect;
 	}
-	if (lookups->current == KLUSTER_NO_ANSWER)
+	return scan->lookups->current != KLUSTER_NO_ANSWER;
+}
+
+KlusterFetch
+kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths)
+{
+	KlusterLookups *lookups = scan->lookups;
+	const KlusterAnswer *answer;
+	const KlusterRow *row;
+
+	if (!kluster_find_answer(scan))
 		return KLUSTER_LATER;
 	answer = list_nth(lookups->answers, lookups->current);
 	if (lookups->next_row == list_length(answer->rows))

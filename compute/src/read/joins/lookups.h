@@ -53,7 +53,10 @@ typedef struct KlusterLookups
 	bool catches_errors; /* of values that are computed ahead */
 	bool uses_first_row; /* of each statement, and no other */
 	LimitState *limit;	 /* bounds the rows that are used of each statement; NULL: none does */
-	int neighbours;		 /* scans of the query that have lookups, with this one */
+	bool
+		has_portions; /* the answers are first portions (indexes/portions.h), which the scan checks as usual */
+	const struct KlusterRanges *ranges; /* of such a scan, from its first run on */
+	int neighbours;						/* scans of the query that have lookups, with this one */
 
 	/* The rest belongs to lookups.c. */
 	MemoryContext memory;
@@ -76,6 +79,9 @@ extern void kluster_start_lookups(QueryDesc *query, int flags);
 
 /* lookups.c */
 extern KlusterLookups *kluster_make_lookups(void);
+
+/* Is there an answer for the current values? It is asked for if need be. */
+extern bool kluster_find_answer(KlusterScan *scan);
 
 /* The next row for the current values. KLUSTER_LATER: the scan must send its statement itself. */
 extern KlusterFetch kluster_fetch_answer(KlusterScan *scan, char ***values, unsigned long **lengths);

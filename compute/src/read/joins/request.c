@@ -10,6 +10,7 @@
 #include "utils/rel.h"
 
 #include "base/quote.h"
+#include "read/indexes/ranges.h"
 #include "read/joins/key_template.h"
 #include "read/joins/request.h"
 #include "read/joins/text_map.h"
@@ -84,17 +85,20 @@ static void
 as_union(KlusterRequest *request, const List *statements, const KlusterAsking *asking)
 {
 	StringInfoData sql;
+	ListCell *cell;
 
 	initStringInfo(&sql);
-	request->count = Min(request->count, PARTS_OF_UNION);
+	request->count =
+		Min(request->count, PARTS_OF_UNION / list_length(kluster_split_ranges(linitial(statements))));
 	for (int i = 0; i < request->count; i++)
-	{
-		const char *part = adapted(as_subquery(list_nth(statements, i), asking), asking);
-		const char *from = kluster_find_outside(part, " FROM ");
+		foreach(cell, kluster_split_ranges(list_nth(statements, i)))
+		{
+			const char *part = adapted(as_subquery(lfirst(cell), asking), asking);
+			const char *from = kluster_find_outside(part, " FROM ");
 
-		appendStringInfo(&sql, "%s(%.*s, %d%s)", i == 0 ? "" : " UNION ALL ", (int) (from - part), part, i,
-						 from);
-	}
+			appendStringInfo(&sql, "%s(%.*s, %d%s)", sql.len == 0 ? "" : " UNION ALL ", (int) (from - part),
+							 part, i, from);
+		}
 	request->sql = sql.data;
 }
 
