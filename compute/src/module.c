@@ -16,6 +16,7 @@
 #include "cluster/members/members.h"
 #include "cluster/calls/replaced_calls.h"
 #include "cluster/messenger/messenger.h"
+#include "definitions/indexes/index_change.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_replay.h"
@@ -25,6 +26,7 @@
 #include "definitions/statistics/statistics_worker.h"
 #include "hooks.h"
 #include "member_worker.h"
+#include "definitions/tables/ddl_track.h"
 #include "read/deparse.h"
 #include "read/row_security.h"
 #include "read/statistics/activity.h"
@@ -75,6 +77,7 @@ _PG_init(void)
 	kluster_row_security_init();
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
+	kluster_settle_index_columns = kluster_change_index_columns;
 	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;

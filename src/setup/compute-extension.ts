@@ -159,6 +159,7 @@ function isUnpacked(postgres: PostgresInstallation): boolean {
 const buildPackages = (postgres: PostgresInstallation): readonly string[] => [
   ...(isUnpacked(postgres) ? [] : [`postgresql-server-dev-${String(majorOf(postgres))}`]),
   'libmariadb-dev',
+  'libssl-dev',
   'gcc',
   'make',
 ];

@@ -19,7 +19,7 @@
 
 #include "base/compat.h"
 #include "base/quote.h"
-#include "definitions/indexes/index_choice.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/keys/ddl_overflow.h"
 #include "index/index_column.h"

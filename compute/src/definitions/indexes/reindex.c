@@ -17,7 +17,7 @@
 
 #include "base/compat.h"
 #include "definitions/indexes/index_check.h"
-#include "definitions/indexes/index_choice.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
@@ -26,7 +26,6 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
-#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"

@@ -43,7 +43,7 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
-#include "definitions/indexes/index_choice.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_index.h"

@@ -6,15 +6,16 @@
 #include "access/genam.h"
 #include "access/stratnum.h"
 #include "access/table.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "cluster/locks/table_locks.h"
 #include "constraints/conflict_check.h"
 #include "constraints/violation.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_unique.h"
-#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
@@ -83,7 +84,8 @@ check_index(Oid oid)
 	if (get_rel_name(oid) == NULL)
 		return;
 	/* Also for CONCURRENTLY, because writers who do not know the index would not check it. */
-	kluster_lock_without_queue(kluster_table_of_index(oid), ShareLock);
+	LockRelationOid(kluster_table_of_index(oid), ShareLock);
+	kluster_spread_locks();
 	index = index_open(oid, AccessShareLock);
 	check_rows(index);
 	index_close(index, AccessShareLock);

@@ -5,6 +5,7 @@
 
 #include "access/xact.h"
 #include "catalog/pg_inherits.h"
+#include "commands/defrem.h"
 #include "commands/event_trigger.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -25,7 +26,6 @@
 #include "definitions/rewrite/rewrite_mailbox.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_orders.h"
-#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
@@ -88,6 +88,18 @@ kluster_is_rehearsal(void)
 	return current != NULL && current->is_rehearsal;
 }
 
+bool
+kluster_reindexes_concurrently(const Node *statement)
+{
+	bool is_concurrent = false;
+	const ListCell *cell;
+
+	foreach(cell, IsA(statement, ReindexStmt) ? ((const ReindexStmt *) statement)->params : NIL)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "concurrently") == 0)
+			is_concurrent = defGetBoolean(lfirst(cell));
+	return is_concurrent;
+}
+
 /* Only these can change all rows, or make MySQL copy them. */
 static bool
 may_rewrite(const Node *statement)
@@ -97,7 +109,7 @@ may_rewrite(const Node *statement)
 	if (IsA(statement, IndexStmt))
 		return ((const IndexStmt *) statement)->concurrent;
 	if (IsA(statement, ReindexStmt))
-		return kluster_reindexes_concurrently(unconstify(Node *, statement));
+		return kluster_reindexes_concurrently(statement);
 	if (IsA(statement, DropStmt))
 		return true;
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)

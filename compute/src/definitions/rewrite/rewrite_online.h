@@ -19,6 +19,9 @@
 /* Executes the statement, which it may change. */
 typedef void (*KlusterAlter)(Oid relid, Node *statement);
 
+/* Is it REINDEX CONCURRENTLY? */
+extern bool kluster_reindexes_concurrently(const Node *statement);
+
 /* Might the statement be executed online? Then it must not lock its table before. */
 extern bool kluster_may_go_online(Oid relid, const Node *statement, bool outermost);
 

@@ -17,9 +17,9 @@
 #include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_scope.h"
-#include "definitions/statements/ddl_storage.h"
 #include "definitions/tables/ddl_moving.h"
 
 /* A dump in one transaction would fill PostgreSQL's table of locks. Without them, two equal names give an error. */

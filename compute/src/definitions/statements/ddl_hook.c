@@ -33,7 +33,6 @@
 #include "definitions/statements/ddl_event.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_publication.h"
-#include "definitions/statements/ddl_storage.h"
 #include "definitions/statements/remote_rights.h"
 #include "definitions/statements/row_statement.h"
 #include "definitions/tables/ddl_move.h"

@@ -34,13 +34,6 @@ has_option(List *options, const char *name)
 	return false;
 }
 
-bool
-kluster_reindexes_concurrently(Node *statement)
-{
-	return IsA(statement, ReindexStmt) &&
-		   has_option(castNode(ReindexStmt, statement)->params, "concurrently");
-}
-
 /* Is it a sharded table, or a partitioned one with only sharded partitions? */
 static bool
 is_sharded(const RangeVar *name)

@@ -21,7 +21,4 @@ extern VacuumStmt *kluster_remaining_analysis(const VacuumStmt *vacuum);
 /* Must the statement be adapted? */
 extern bool kluster_is_storage_statement(Node *statement);
 
-/* Is it REINDEX CONCURRENTLY? */
-extern bool kluster_reindexes_concurrently(Node *statement);
-
 #endif

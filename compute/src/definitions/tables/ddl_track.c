@@ -19,7 +19,6 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "definitions/indexes/index_change.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/ddl_settings.h"
 #include "definitions/atomic/branch_locks.h"
@@ -46,6 +45,8 @@ typedef struct Check
 	void (*run)(Oid object);
 	Oid object;
 } Check;
+
+void (*kluster_settle_index_columns)(const KlusterTableShape *before, KlusterTableShape *after);
 
 static int depth = 0;
 static uint64 seed = 0;
@@ -193,7 +194,7 @@ settle_table(const Tracked *entry)
 	between = kluster_common_foreign_keys(after, entry->before);
 	kluster_keep_own_indexes(between, entry->before, after);
 	kluster_alter_at_shards(entry->before, between);
-	kluster_change_index_columns(entry->before, between);
+	kluster_settle_index_columns(entry->before, between);
 	kluster_alter_at_shards(between, after);
 }
 

@@ -40,6 +40,9 @@ extern void kluster_track_replacement(KlusterTableShape *shape);
 /* The first part of kluster_track_settle(): drops foreign keys on the shards. */
 extern void kluster_settle_dropped_keys(void);
 
+/* The part of kluster_track_settle() for index columns (indexes/index_change.h). Set once when the module is loaded. */
+extern void (*kluster_settle_index_columns)(const KlusterTableShape *before, KlusterTableShape *after);
+
 /* Applies the changes to the shards now. */
 extern void kluster_track_settle(void);
 

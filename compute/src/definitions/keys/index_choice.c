@@ -18,7 +18,7 @@
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
-#include "definitions/indexes/index_choice.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
