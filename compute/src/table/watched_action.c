@@ -220,30 +220,56 @@ kluster_acted_on(Oid relid, CmdType command)
 	return command == CMD_INSERT ? NIL : reach_of(relid, command)->tables;
 }
 
-List *
-kluster_acting_on(Oid relid)
+static Bitmapset *
+set_of(const AttrNumber *columns, int count)
 {
-	List *tables = list_make1_oid(relid);
+	Bitmapset *set = NULL;
 
-	/* By index, because the list grows. */
-	for (int i = 0; i < list_length(tables); i++)
-	{
-		ListCell *cell;
+	for (int i = 0; i < count; i++)
+		set = bms_add_member(set, columns[i]);
+	return set;
+}
 
-		foreach(cell, kluster_foreign_keys_of(list_nth_oid(tables, i), 0))
+/* A walk from a change to its causes. */
+typedef struct Causes
+{
+	List *tables;
+	List *followed[2]; /* OIDs of keys, for their action ON DELETE and ON UPDATE */
+} Causes;
+
+/* `columns`: one of these must be set, if the change is an UPDATE. */
+static void
+add_causes(Causes *causes, Change change, const Bitmapset *columns)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(change.relid, 0))
+		for (int updates = 0; updates <= 1; updates++)
 		{
 			const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
-			Change deleted = caused_by(key, CMD_DELETE);
-			Change updated = caused_by(key, CMD_UPDATE);
+			Walk walk = {.command = updates ? CMD_UPDATE : CMD_DELETE};
+			Change caused = caused_by(key, walk.command);
 
-			if (key->relid != list_nth_oid(tables, i) || kluster_is_compute_key(key->constraint))
+			if (key->relid != change.relid || caused.command != change.command ||
+				(change.command == CMD_UPDATE && !bms_overlap(columns, set_of(key->columns, key->count))) ||
+				list_member_oid(causes->followed[updates], key->constraint) ||
+				kluster_is_compute_key(key->constraint) || sets_index_source(key, caused))
 				continue;
-			if (i == 0 ? (sets_index_source(key, deleted) || sets_index_source(key, updated))
-					   : (deleted.command != CMD_NOTHING || updated.command != CMD_NOTHING))
-				tables = list_append_unique_oid(tables, key->referenced);
+			causes->followed[updates] = lappend_oid(causes->followed[updates], key->constraint);
+			if (!copies_stand_in(&walk, key))
+				causes->tables = list_append_unique_oid(causes->tables, key->referenced);
+			add_causes(causes, (Change){key->referenced, walk.command},
+					   set_of(key->referenced_columns, key->count));
 		}
-	}
-	return list_delete_first(tables);
+}
+
+List *
+kluster_acting_on(Oid relid, const Bitmapset *columns)
+{
+	Causes causes = {NIL};
+
+	add_causes(&causes, (Change){relid, CMD_UPDATE}, columns);
+	return list_delete_oid(causes.tables, relid);
 }
 
 void

@@ -31,10 +31,10 @@ extern List *kluster_all_keys_from(Oid relid);
 extern const List *kluster_acted_on(Oid relid, CmdType command);
 
 /*
- * The other tables whose changes can lead to an action that sets a source of an index column of this one. Their writers do not lock
- * this table, so whoever fills a new index column must wait for them too.
+ * The other tables whose changes can let the shard itself set one of these columns. Their writers do not lock this table, so whoever
+ * fills a new index column must keep them out too. Call it before the index has its columns, which makes such actions watched.
  */
-extern List *kluster_acting_on(Oid relid);
+extern List *kluster_acting_on(Oid relid, const Bitmapset *columns);
 
 /* Ends the plan when the answer of kluster_is_watched() may have changed. */
 extern void kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command);

@@ -251,6 +251,70 @@ test('writers go on while CREATE INDEX CONCURRENTLY waits for a transaction, and
   await expectLookup(writer, "lower(email) = 'open'", [1]);
 });
 
+const untilWaiting = (statement: string): Promise<unknown> =>
+  vi.waitUntil(async () => {
+    const waiting = `SELECT 1 FROM pg_stat_activity WHERE query = $1 AND wait_event_type = 'Lock'`;
+    return (await one.query(waiting, [statement])).rowCount === 1;
+  }, patiently);
+
+test('a new index waits for the writers of a referenced table only if the shard runs their actions', async () => {
+  await one.query(`CREATE TABLE owner (id int PRIMARY KEY) WITH (shard = 1);
+    INSERT INTO owner SELECT generate_series(1, 1203)`);
+  onTestFinished(async () => {
+    await one.query('DROP TABLE owner CASCADE');
+  });
+  await createItems('boss int REFERENCES owner ON DELETE SET NULL, PRIMARY KEY (id)');
+  await one.query('ALTER TABLE item ADD FOREIGN KEY (id) REFERENCES owner ON UPDATE CASCADE');
+  const [writer, builder] = [await node.session(), await node.session()];
+  const [lockOwner, lockItem] = ['owner', 'item'].map((name) => `LOCK ${name} IN ROW EXCLUSIVE MODE`);
+
+  // One action would move rows away from the filling, and the other would set a source.
+  for (const definition of ['UNIQUE INDEX ON item (login)', 'INDEX ON item ((boss + 1))']) {
+    await writer.query(`BEGIN; ${lockOwner}`);
+    const built = builder.query(`CREATE ${definition}`);
+    await untilWaiting(`CREATE ${definition}`);
+    await writer.query('COMMIT');
+    await built;
+  }
+  await writer.query(`BEGIN; ${lockOwner}`);
+  await builder.query('CREATE INDEX ON item ((boss + 2))');
+  await writer.query('COMMIT');
+
+  // CONCURRENTLY holds neither table while it waits for the other.
+  await builder.query('SET kluster.online_rewrites = off');
+  for (const [first, second] of [
+    [lockOwner, lockItem],
+    [lockItem, lockOwner],
+  ]) {
+    await writer.query(`BEGIN; ${first}`);
+    const concurrently = 'CREATE UNIQUE INDEX CONCURRENTLY ON item (lower(email))';
+    const built = builder.query(concurrently);
+    await untilWaiting(concurrently);
+    await writer.query(`${second}; COMMIT`);
+    await built;
+  }
+  expect(await differences()).toEqual([]);
+});
+
+test('an index of a partitioned table takes only equal ones of its partitions', async () => {
+  await one.query(`CREATE COLLATION blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE TABLE tree (id int, name text, UNIQUE NULLS NOT DISTINCT (name, id)) PARTITION BY LIST (id);
+    CREATE TABLE branch PARTITION OF tree DEFAULT PARTITION BY LIST (id);
+    CREATE TABLE leaf PARTITION OF branch DEFAULT;
+    CREATE UNIQUE INDEX ON branch (id, name); CREATE UNIQUE INDEX ON tree (id, name COLLATE blind);
+    CREATE INDEX ON branch (lower(name)); CREATE INDEX ON tree (lower(name));
+    CREATE TABLE fruit (id int, name text, FOREIGN KEY (name, id) REFERENCES tree (name, id))`);
+  onTestFinished(async () => {
+    await one.query('DROP TABLE fruit, tree; DROP COLLATION blind');
+  });
+  for (const session of [one, await other.session()]) {
+    expect(await column(session, "SELECT 1 FROM pg_index WHERE indrelid = 'leaf'::regclass")).toHaveLength(4);
+    await expect(session.query("INSERT INTO tree VALUES (1, 'a'), (1, 'A')")).rejects.toMatchObject({
+      code: '23505',
+    });
+  }
+});
+
 test('an index that no shard can use gives a warning, and a hash index stays one', async () => {
   await createItems('place point, PRIMARY KEY (id)');
   expect(await warningsOf('CREATE INDEX near ON item USING gist (place)')).toEqual([

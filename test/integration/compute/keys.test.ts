@@ -152,7 +152,11 @@ test('keys from the time of an earlier compute node hold before and after REINDE
     ),
   );
   const link = 'ALTER TABLE aged_child ADD k numeric REFERENCES aged';
-  for (const unknown of [link, 'CREATE UNIQUE INDEX ON aged (code COLLATE blind)'])
+  for (const unknown of [
+    link,
+    'CREATE UNIQUE INDEX ON aged (code COLLATE blind)',
+    'CREATE TABLE aged_parts (n int UNIQUE NULLS NOT DISTINCT DEFERRABLE) PARTITION BY LIST (n)',
+  ])
     await expect(
       besideEarlierNode(pair.node, () => one.query(unknown)),
       unknown,

@@ -163,11 +163,13 @@ kluster_change_index_columns(const KlusterTableShape *before, KlusterTableShape 
 {
 	List *added = kluster_other_index_columns(after->index_columns, before->index_columns);
 	List *dropped = kluster_other_index_columns(before->index_columns, after->index_columns);
-	ListCell *cell;
+	const ListCell *cell;
 
 	if (added == NIL && dropped == NIL)
 		return;
 	LockRelationOid(after->relid, dropped != NIL ? AccessExclusiveLock : ShareLock);
+	foreach(cell, added == NIL ? NIL : kluster_tracked_acting())
+		LockRelationOid(lfirst_oid(cell), ShareLock);
 	kluster_spread_locks();
 	kluster_refuse_if_moving(before, after);
 	foreach(cell, kluster_shards_of(after))

@@ -672,11 +672,11 @@ matching_index(Relation partition, const IndexStmt *wanted, Oid parent)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
-		bool same =
-			form->indisprimary == wanted->primary && !form->indisexclusion &&
-			form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
-			(kluster_is_earlier_index(lfirst_oid(cell)) ? matches_earlier_index(partition, index, wanted)
-														: matches_index(partition, index, parent));
+		bool same = form->indisprimary == wanted->primary && !form->indisexclusion &&
+					form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
+					(kluster_is_earlier_index(parent) && kluster_is_earlier_index(lfirst_oid(cell))
+						 ? matches_earlier_index(partition, index, wanted)
+						 : matches_index(partition, index, parent));
 
 		index_close(index, AccessShareLock);
 		if (same)

@@ -10,7 +10,6 @@
 #include "common/hashfn.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "storage/lmgr.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -28,6 +27,7 @@
 #include "index/index_column.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
+#include "table/options.h"
 #include "table/watched_action.h"
 
 #define HASH_DECISION "hash indexes"
@@ -136,40 +136,52 @@ new_columns(Relation index)
 	return columns;
 }
 
+/* A row whose key changes can escape the filling. Searches would still find it, but a unique index would not hold for it. */
+static List *
+tables_acting_on(Relation index)
+{
+	Oid relid = index->rd_index->indrelid;
+	Bitmapset *key = index->rd_index->indisunique ? kluster_key_columns(relid) : NULL;
+
+	return kluster_acting_on(relid, bms_union(kluster_index_definition(index)->sources, key));
+}
+
 /* The writers of tables whose foreign keys change this one must learn of the columns too. */
 static void
-take_option(Oid index, const char *option)
+take_option(Oid index, const char *option, const List *acting)
 {
-	ListCell *cell;
+	const ListCell *cell;
 
 	kluster_set_index_option(index, option);
 	kluster_note_unique_index(index);
-	foreach(cell, *option == '\0' ? NIL : kluster_acting_on(kluster_table_of_index(index)))
-	{
-		LockRelationOid(lfirst_oid(cell), ShareLock);
+	kluster_track_acting(acting);
+	foreach(cell, acting)
 		CacheInvalidateRelcacheByRelid(lfirst_oid(cell));
-	}
 }
 
+/* The index of a partitioned table has no columns, but its option says by which rules it takes those of partitions (ddl_index.c). */
 void
 kluster_choose_index_columns(Oid index_oid)
 {
 	Relation index = index_open(index_oid, AccessShareLock);
+	Oid relid = index->rd_index->indrelid;
 	char *decision = psprintf("index %s has ", kluster_quoted_name(index_oid));
 	const char *option = NULL;
+	List *acting;
 
 	if (kluster_replaying())
 		option = kluster_decision_after(decision);
-	else if (kluster_is_managed(index->rd_index->indrelid) && kluster_may_add_columns())
+	else if (!kluster_may_add_columns())
+		kluster_check_earlier_index(index_oid);
+	else if (kluster_is_managed(relid) || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
 	{
 		option = kluster_index_option(new_columns(index));
 		kluster_decide(psprintf("%s%s", decision, option));
 	}
+	acting = option == NULL || *option == '\0' ? NIL : tables_acting_on(index);
 	index_close(index, NoLock);
 	if (option != NULL)
-		take_option(index_oid, option);
-	else if (!kluster_replaying() && kluster_is_managed(kluster_table_of_index(index_oid)))
-		kluster_check_earlier_index(index_oid);
+		take_option(index_oid, option, acting);
 }
 
 bool

@@ -433,6 +433,7 @@ lock_tables(Online *online)
 	List *locks = add_locks(NIL, tables, online->mode);
 	ListCell *cell;
 
+	locks = add_locks(locks, kluster_tracked_acting(), ShareLock);
 	foreach(cell, online->rewrites)
 		locks = add_locks(locks, kluster_linked_tables(((const KlusterRewrite *) lfirst(cell))->after->relid),
 						  ShareRowExclusiveLock);

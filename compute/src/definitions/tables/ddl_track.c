@@ -52,6 +52,7 @@ static int depth = 0;
 static uint64 seed = 0;
 static List *tracked = NIL;
 static List *checks = NIL;
+static List *acting = NIL;
 static MemoryContext context = NULL;
 
 void
@@ -61,6 +62,7 @@ kluster_track_forget(void)
 	kluster_forget_creations();
 	kluster_forget_retypings();
 	checks = NIL;
+	acting = NIL;
 }
 
 void
@@ -139,6 +141,21 @@ kluster_tracked_tables(void)
 	foreach(cell, tracked)
 		tables = lappend_oid(tables, ((Tracked *) lfirst(cell))->relid);
 	return tables;
+}
+
+void
+kluster_track_acting(const List *tables)
+{
+	MemoryContext caller = MemoryContextSwitchTo(context);
+
+	acting = list_concat_unique_oid(acting, tables);
+	MemoryContextSwitchTo(caller);
+}
+
+const List *
+kluster_tracked_acting(void)
+{
+	return acting;
 }
 
 static bool
@@ -279,7 +296,7 @@ kluster_track_end(bool failed)
 		run_checks();
 		kluster_progress_end_statement();
 	}
-	tracked = NIL;
+	tracked = acting = NIL;
 	MemoryContextDelete(context);
 	context = NULL;
 }

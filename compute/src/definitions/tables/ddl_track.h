@@ -25,6 +25,10 @@ extern void kluster_track_forget(void);
 /* The OIDs of the tables that the statement has changed so far. */
 extern List *kluster_tracked_tables(void);
 
+/* Notes tables whose writers must wait while the statement fills index columns (kluster_acting_on). */
+extern void kluster_track_acting(const List *tables);
+extern const List *kluster_tracked_acting(void);
+
 /* A random number that is the same until the end of the statement. */
 extern uint64 kluster_track_seed(void);
 
