@@ -293,6 +293,7 @@ kluster_send_scan(KlusterScan *scan, const char *sql)
 	KlusterConnection *connection = connect_scan(scan);
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
 
+	kluster_hold_referencing_rows(scan->node, sql);
 	if (scan->lookups != NULL)
 		scan->lookups->current = KLUSTER_NO_ANSWER;
 	if (scan->order != NULL)

@@ -26,6 +26,7 @@
 #include "read/deparse.h"
 #include "write/modify.h"
 #include "base/quote.h"
+#include "read/indexes/locking_search.h"
 #include "read/joins/explain_work.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
@@ -414,6 +415,7 @@ kluster_iterate_direct(ForeignScanState *node)
 		return ExecClearTuple(node->ss.ss_ScanTupleSlot);
 	}
 	kluster_send_deferred(node->ss.ps.state);
+	kluster_hold_referencing_rows(node, sql);
 	affected = kluster_change(&change);
 	if (direct->counts)
 		node->ss.ps.state->es_processed += affected;

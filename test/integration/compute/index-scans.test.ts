@@ -1,4 +1,4 @@
-import type { Client } from 'pg';
+import { DatabaseError, type Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
@@ -196,6 +196,34 @@ describe('with statistics', () => {
     await other.query(`UPDATE player SET score = 0 WHERE id IN ('507', '1007');
       UPDATE player SET team = 'left' WHERE id = '1507'; COMMIT`);
     expect((await changed).rowCount).toBe(3);
+  });
+
+  test.each([
+    ['int', 'CASCADE', 'deleted', 0],
+    ['int', 'SET NULL', 'deleted', 0],
+    ['numeric', 'CASCADE', 'deleted', 0],
+    ['int', 'NO ACTION', '23503', 1],
+    ['numeric', 'NO ACTION', '23503', 1],
+  ])('a foreign key of type %s with %s finds such a row too', async (type, action, outcome, left) => {
+    await sharded.query(`CREATE TABLE team (id ${type} PRIMARY KEY) WITH (shard = 2); INSERT INTO team VALUES (7), (8);
+      CREATE TABLE player (id int PRIMARY KEY, team ${type} REFERENCES team ON DELETE ${action}, score int) WITH (shard = 1);
+      CREATE INDEX ON player (team, score);
+      INSERT INTO player SELECT g, CASE g WHEN 507 THEN 7 WHEN 508 THEN 7 END, g FROM generate_series(1, 2000) AS g`);
+    await sharded.query('ANALYZE player');
+    const other = await node.session();
+    onTestFinished(async () => {
+      await other.query('ROLLBACK; DROP TABLE player, team');
+    });
+    await other.query('BEGIN; DELETE FROM player WHERE id = 507');
+    const ended = sharded.query('DELETE FROM team WHERE id = 7').then(
+      () => 'deleted',
+      (error: unknown) => (error instanceof DatabaseError ? error.code : error),
+    );
+    const waits = 'SELECT 1 FROM performance_schema.data_lock_waits';
+    await expect.poll(() => rowsAt(node, 1, waits), { timeout: 20_000 }).toHaveLength(1);
+    await other.query('UPDATE player SET score = 0 WHERE id = 508; COMMIT');
+    expect(await ended).toBe(outcome);
+    expect(await rowsOf(sharded, 'SELECT id FROM player WHERE team = 7')).toHaveLength(left);
   });
 
   test('EXPLAIN names the index of a change that is sent as a whole', async () => {

@@ -3,10 +3,39 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/sysattr.h"
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "utils/rel.h"
+
 #include "base/quote.h"
 #include "read/indexes/locking_search.h"
 #include "read/relation.h"
 #include "read/snapshot_rows.h"
+
+/* `hints`: for the search; empty, or a comment and a blank. `rest`: the statement from its WHERE on. */
+static const char *
+by_primary_key(const KlusterRows *rows, const char *hints, const char *columns, const char *rest)
+{
+	const char *keys = kluster_key_names(rows->relid);
+
+	return psprintf("SELECT %s FROM (SELECT %s%s FROM %s WHERE %s) AS found "
+					"STRAIGHT_JOIN %s FORCE INDEX (PRIMARY) USING (%s)%s",
+					columns, hints, keys, rows->table, rows->condition, rows->table, keys, rest);
+}
+
+/* Empty if it has none, or is no SELECT. */
+static const char *
+hints_of(const char *sql)
+{
+	const char *hints = sql + strlen("SELECT ");
+
+	if (strncmp(sql, "SELECT /*+", strlen("SELECT /*+")) != 0)
+		return "";
+	return pnstrdup(hints, kluster_find_outside(hints, "*/ ") + strlen("*/ ") - hints);
+}
 
 /* The checks and actions of foreign keys must also wait for rows that are not committed. Checks take shared locks. */
 static bool
@@ -24,21 +53,72 @@ is_locking_search(const KlusterScan *scan, const char *sql)
 const char *
 kluster_locking_search(const KlusterScan *scan, const char *sql)
 {
-	const char *hints = sql + strlen("SELECT ");
-	const char *columns = hints;
+	const char *hints;
+	const char *columns;
 	const char *from;
-	const char *keys;
 	KlusterRows rows;
 
 	if (!is_locking_search(scan, sql))
 		return sql;
-	if (strncmp(hints, "/*+", strlen("/*+")) == 0)
-		columns = kluster_find_outside(hints, "*/ ") + strlen("*/ ");
+	hints = hints_of(sql);
+	columns = sql + strlen("SELECT ") + strlen(hints);
 	from = kluster_find_outside(sql, " FROM ");
 	rows = kluster_rows_in(linitial_oid(scan->relids), from + strlen(" FROM "));
-	keys = kluster_key_names(rows.relid);
-	return psprintf("SELECT %.*s FROM (SELECT %.*s%s FROM %s WHERE %s) AS found "
-					"STRAIGHT_JOIN %s FORCE INDEX (PRIMARY) USING (%s)%s",
-					(int) (from - columns), columns, (int) (columns - hints), hints, keys, rows.table,
-					rows.condition, rows.table, keys, kluster_find_outside(from, " WHERE "));
+	return by_primary_key(&rows, hints, pnstrdup(columns, from - columns),
+						  kluster_find_outside(from, " WHERE "));
+}
+
+static bool
+is_among(const Relation index, int part, const Bitmapset *columns)
+{
+	return bms_is_member(index->rd_index->indkey.values[part] - FirstLowInvalidHeapAttributeNumber, columns);
+}
+
+/* Does an index begin with a column of the conditions, and go on with something else? */
+static bool
+rows_can_move(const ForeignScanState *node)
+{
+	const ForeignScan *plan = (ForeignScan *) node->ss.ps.plan;
+	Bitmapset *compared = NULL;
+	bool can_move = false;
+	ListCell *cell;
+
+	pull_varattnos((Node *) list_make2(plan->fdw_recheck_quals, plan->scan.plan.qual), plan->scan.scanrelid,
+				   &compared);
+	foreach(cell, RelationGetIndexList(node->ss.ss_currentRelation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		if (!index->rd_index->indisprimary && is_among(index, 0, compared))
+			for (int part = 1; part < index->rd_index->indnkeyatts; part++)
+				can_move = can_move || !is_among(index, part, compared);
+		index_close(index, AccessShareLock);
+	}
+	return can_move;
+}
+
+void
+kluster_hold_referencing_rows(const ForeignScanState *node, const char *sql)
+{
+	Relation table = node->ss.ss_currentRelation;
+	bool is_query = ((ForeignScan *) node->ss.ps.plan)->operation == CMD_SELECT;
+	const char *rest;
+	KlusterRows rows;
+	KlusterResult *result;
+	char **values;
+	unsigned long *lengths;
+
+	if (!kluster_needs_newest_rows(node->ss.ps.state) || IsolationUsesXactSnapshot() || table == NULL)
+		return;
+	rest = kluster_find_outside(sql, " WHERE ");
+	if (*rest == '\0' || (is_query && *kluster_find_outside(rest, " FOR ") == '\0') ||
+		!kluster_has_row_keys(RelationGetRelid(table)) || !rows_can_move(node))
+		return;
+	rows = kluster_rows_in(RelationGetRelid(table), is_query ? kluster_find_outside(sql, " FROM ") : sql);
+	result = kluster_query(kluster_connection(rows.shard, KLUSTER_WRITE),
+						   by_primary_key(&rows, hints_of(sql), "1",
+										  is_query ? rest : psprintf("%s FOR UPDATE", rest)));
+	while (kluster_fetch(result, &values, &lengths))
+		CHECK_FOR_INTERRUPTS();
+	kluster_close(result);
 }

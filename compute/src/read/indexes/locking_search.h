@@ -1,5 +1,5 @@
 /*
- * locking_search.h: searches of index columns whose rows are locked, in READ COMMITTED.
+ * locking_search.h: searches whose rows are locked, in READ COMMITTED.
  *
  * A locking read of MySQL follows the newest entries of its index. It misses a row whose entry another transaction moves to a place
  * that it has passed, although the row matches before and after. It also locks the entry before the row, and so deadlocks with
@@ -15,5 +15,11 @@
 
 /* Returns a statement of the scan in that form, or unchanged if it is no such search. */
 extern const char *kluster_locking_search(const KlusterScan *scan, const char *sql);
+
+/*
+ * Call it before a scan or a direct change sends `sql`. If this checks a foreign key or runs its action, it must follow the newest
+ * entries of any index. So the committed rows are locked first in the way above, and cannot move any more.
+ */
+extern void kluster_hold_referencing_rows(const ForeignScanState *node, const char *sql);
 
 #endif
