@@ -105,6 +105,9 @@ extern bool kluster_is_managed(Oid relid);
 /* Do the table's options name its MySQL table? */
 extern bool kluster_names_its_place(Oid relid);
 
+/* OIDs of all foreign tables of the database. */
+extern List *kluster_foreign_tables(void);
+
 /* OIDs of the managed sharded tables in a schema. */
 extern List *kluster_sharded_tables_of(Oid namespace);
 

@@ -178,6 +178,9 @@ test('rows that another program has written are found and repaired', async () =>
   await one.query('DELETE FROM item WHERE id = 8');
   await one.query('REINDEX INDEX by_email');
   expect(await differences()).toEqual([]);
+  await rowsAt(node, 1, `UPDATE ${stored} SET email = 'Again' WHERE id = 2`);
+  await one.query('REINDEX SCHEMA public');
+  expect(await differences()).toEqual([]);
 });
 
 test('indexes from the time of an earlier compute node work after REINDEX', async () => {

@@ -4,10 +4,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "access/htup_details.h"
 #include "access/relation.h"
-#include "access/table.h"
-#include "catalog/pg_foreign_table.h"
 #include "commands/defrem.h"
 #include "funcapi.h"
 #include "storage/lmgr.h"
@@ -26,21 +23,6 @@
 #include "table/table_shape.h"
 
 typedef void (*Describe)(ReturnSetInfo *result, Relation table, Relation index);
-
-static List *
-managed_tables(void)
-{
-	Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	List *tables = NIL;
-	HeapTuple tuple;
-
-	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
-		tables = lappend_oid(tables, ((Form_pg_foreign_table) GETSTRUCT(tuple))->ftrelid);
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return tables;
-}
 
 static void
 describe_table(ReturnSetInfo *result, Oid relid, Describe describe)
@@ -68,7 +50,7 @@ describe_tables(FunctionCallInfo fcinfo, Describe describe, bool waits)
 	ListCell *cell;
 
 	InitMaterializedSRF(fcinfo, 0);
-	foreach(cell, managed_tables())
+	foreach(cell, kluster_foreign_tables())
 	{
 		MemoryContext caller;
 

@@ -5,10 +5,12 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "commands/dbcommands.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
@@ -182,4 +184,29 @@ kluster_repair_indexes(Oid relid)
 								errdetail("A program has stored duplicates directly on the shard."),
 								errhint("Delete or change them, and repeat the statement.")));
 		}
+}
+
+/* Holds one lock at a time, because there may be more tables than locks. */
+void
+kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost)
+{
+	List *tables = NIL;
+	ListCell *cell;
+
+	/* PostgreSQL refuses the statement in these cases. */
+	if (IsInTransactionBlock(outermost) || XactReadOnly)
+		return;
+	if (statement->kind == REINDEX_OBJECT_SCHEMA)
+		tables = kluster_sharded_tables_of(get_namespace_oid(statement->name, false));
+	if (statement->kind == REINDEX_OBJECT_DATABASE &&
+		(statement->name == NULL || get_database_oid(statement->name, true) == MyDatabaseId))
+		tables = kluster_foreign_tables();
+	foreach(cell, tables)
+	{
+		if (!kluster_is_managed(lfirst_oid(cell)) ||
+			!object_ownercheck(RelationRelationId, lfirst_oid(cell), GetUserId()))
+			continue;
+		kluster_repair_indexes(lfirst_oid(cell));
+		UnlockRelationOid(lfirst_oid(cell), RowExclusiveLock);
+	}
 }

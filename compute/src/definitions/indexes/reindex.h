@@ -27,4 +27,7 @@ extern void kluster_renew_indexes(Oid relid, Node *statement);
 /* Executes any other one. */
 extern void kluster_repair_indexes(Oid relid);
 
+/* For REINDEX SCHEMA and DATABASE, which repair the tables that the user owns. Does nothing for other statements. */
+extern void kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost);
+
 #endif

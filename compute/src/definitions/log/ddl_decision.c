@@ -79,21 +79,48 @@ kluster_decide(const char *decision)
 	MemoryContextSwitchTo(caller);
 }
 
+/* What follows the beginning in the text; NULL if it begins otherwise. */
+static const char *
+behind(const char *text, const char *beginning, bool ignores_quotes)
+{
+	for (;; text++, beginning++)
+	{
+		while (ignores_quotes && *text == '"')
+			text++;
+		while (ignores_quotes && *beginning == '"')
+			beginning++;
+		if (*beginning == '\0' || *text != *beginning)
+			return *beginning == '\0' ? text : NULL;
+	}
+}
+
+/* Another version of PostgreSQL has other keywords, and so may have quoted the names of an entry differently. */
+static const char *
+find_decision(const char *beginning, bool is_whole)
+{
+	ListCell *cell;
+
+	for (int ignores_quotes = 0; ignores_quotes <= (int) kluster_replaying(); ignores_quotes++)
+		foreach(cell, decisions)
+		{
+			const char *rest = behind(strVal(lfirst(cell)), beginning, ignores_quotes);
+
+			if (rest != NULL && (!is_whole || *rest == '\0'))
+				return rest;
+		}
+	return NULL;
+}
+
 bool
 kluster_is_decided(const char *decision)
 {
-	return list_member(decisions, makeString(pstrdup(decision)));
+	return find_decision(decision, true) != NULL;
 }
 
 const char *
 kluster_decision_after(const char *beginning)
 {
-	ListCell *cell;
-
-	foreach(cell, decisions)
-		if (strncmp(strVal(lfirst(cell)), beginning, strlen(beginning)) == 0)
-			return strVal(lfirst(cell)) + strlen(beginning);
-	return NULL;
+	return find_decision(beginning, false);
 }
 
 static void

@@ -265,6 +265,9 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		reindex(&call, kluster_reindexed_table(planned->utilityStmt));
 		return;
 	}
+	if (IsA(planned->utilityStmt, ReindexStmt) && kluster_is_in_cluster())
+		kluster_repair_many_indexes(castNode(ReindexStmt, planned->utilityStmt),
+									context == PROCESS_UTILITY_TOPLEVEL);
 	if (kluster_handle_rows(&call))
 		return;
 	if (!concerns_cluster(planned->utilityStmt))
