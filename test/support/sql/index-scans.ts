@@ -123,6 +123,17 @@ export const firstRows: readonly Scan[] = [
     query: "SELECT seen FROM item WHERE grp = {1} AND seen < {'2024-02-01'} ORDER BY seen DESC LIMIT {20}",
     index: 'grp_seen_idx',
   },
+  ...[
+    'ORDER BY grp, seen',
+    'ORDER BY grp DESC, seen DESC',
+    "WHERE (grp, seen) > ({1}, {'2024-06-10'}) ORDER BY grp, seen",
+    "WHERE (grp, seen) < ({2}, {'2024-01-02'}) ORDER BY grp DESC, seen DESC",
+  ].map((rest) => ({
+    query: `SELECT grp, seen FROM item ${rest} LIMIT {20}`,
+    index: 'grp_seen_idx',
+    rows: 100,
+    statements: 2,
+  })),
   { query: 'SELECT day FROM item WHERE grp = {1} ORDER BY day LIMIT {20}', index: 'grp_day_idx' },
   { query: 'SELECT min(day) FROM item WHERE grp = {1}', index: 'grp_day_idx' },
   {
@@ -150,6 +161,11 @@ const asNeeded = { rows: 450, statements: 10 };
 
 export const belowOtherNodes: readonly Scan[] = [
   { query: 'SELECT id FROM item ORDER BY name, price LIMIT 5', index: 'name_idx', ...asNeeded },
+  {
+    query: 'SELECT DISTINCT ON (grp, seen) grp, seen FROM item ORDER BY grp DESC, seen DESC LIMIT 12',
+    index: 'grp_seen_idx',
+    ...asNeeded,
+  },
   {
     query: 'SELECT DISTINCT ON (price) price FROM item ORDER BY price LIMIT 5',
     index: 'price_idx',

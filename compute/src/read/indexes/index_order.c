@@ -48,7 +48,7 @@ has_sort_key_order(const KlusterIndex *index, int part, const PathKey *pathkey, 
 /* A native index has the order of the shard, whatever its operator class is. */
 static bool
 has_native_order(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex *index, int part,
-				 PathKey *pathkey, const EquivalenceMember *member)
+				 PathKey *pathkey, const EquivalenceMember *member, bool may_misplace)
 {
 	RelOptInfo *rel = index->info.rel;
 	bool has_overflow = kluster_longest_value(planner_rt_fetch(rel->relid, root)->relid,
@@ -56,20 +56,26 @@ has_native_order(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex
 
 	if (bms_is_member(part, index->prefixes) || kluster_sort_expression(rel, pathkey) != member->em_expr)
 		return false;
-	if (order->splits_nulls && has_overflow)
+	if ((order->splits_nulls || order->misplaced != NULL) && has_overflow)
 		return false;
-	if (kluster_sorts_nulls_alike(root, rel, pathkey, kluster_rel(rel)->remote))
-		return true;
-	if (order->pathkeys != NIL)
-		return false;
-	order->splits_nulls = true;
-	order->has_runs = has_overflow;
+	if (!kluster_sorts_nulls_alike(root, rel, pathkey, kluster_rel(rel)->remote))
+	{
+		if (order->pathkeys == NIL)
+			order->splits_nulls = true;
+		else if (may_misplace && !order->has_overflow && !has_overflow)
+			order->misplaced = bms_add_member(order->misplaced, list_length(order->pathkeys));
+		else
+			return false;
+		order->has_runs = has_overflow || order->misplaced != NULL;
+	}
+	order->has_overflow = order->has_overflow || has_overflow;
 	return true;
 }
 
 /* Returns true if all parts are used up. */
 static bool
-follow_parts(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex *index, const Bitmapset *fixed)
+follow_parts(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex *index, const Bitmapset *fixed,
+			 bool may_misplace)
 {
 	for (int part = 0; part < index->parts; part++)
 	{
@@ -86,8 +92,9 @@ follow_parts(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex *in
 			continue;
 		is_backward = kluster_is_descending(pathkey) != index->is_descending[part];
 		if (member == NULL || (next > 0 && is_backward != order->is_backward) ||
-			!(index->column != NULL ? has_sort_key_order(index, part, pathkey, is_backward)
-									: has_native_order(root, order, index, part, pathkey, member)))
+			!(index->column != NULL
+				  ? has_sort_key_order(index, part, pathkey, is_backward)
+				  : has_native_order(root, order, index, part, pathkey, member, may_misplace)))
 			return false;
 		order->is_backward = is_backward;
 		for (int i = 0; i <= part && order->index->column == NULL; i++)
@@ -144,7 +151,7 @@ has_range(const KlusterUse *use)
 }
 
 KlusterIndexOrder *
-kluster_index_order(PlannerInfo *root, const KlusterUse *use)
+kluster_index_order(PlannerInfo *root, const KlusterUse *use, bool may_misplace)
 {
 	const KlusterIndex *index = use->index;
 	KlusterIndexOrder *order;
@@ -156,10 +163,10 @@ kluster_index_order(PlannerInfo *root, const KlusterUse *use)
 	order = palloc0(sizeof(KlusterIndexOrder));
 	order->index = index;
 	order->has_runs = index->column != NULL;
-	is_used_up = follow_parts(root, order, index, use->fixed);
+	is_used_up = follow_parts(root, order, index, use->fixed, may_misplace);
 	order->own = list_length(order->pathkeys);
 	if (is_used_up && is_extended(index) && (index->column == NULL || order->own > 0))
-		(void) follow_parts(root, order, index->primary, NULL);
+		(void) follow_parts(root, order, index->primary, NULL, false);
 	/* MySQL reads an index with both directions backwards only for single values, not for ranges. */
 	return order->pathkeys == NIL || (order->is_mixed && order->is_backward && has_range(use)) ? NULL : order;
 }

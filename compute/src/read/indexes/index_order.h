@@ -20,9 +20,13 @@ typedef struct KlusterIndexOrder
 	/* The first pathkey wants its NULLs at the other end than MySQL has them. So they are a range of their own. */
 	bool splits_nulls;
 	bool has_runs; /* of rows that the statement with two ranges does not sort exactly (placement.h) */
+
+	/* The positions of later pathkeys that want their NULLs at the other end (null_order.h). */
+	Bitmapset *misplaced;
+	bool has_overflow; /* in one of the columns (table/keys/overflow.h) */
 } KlusterIndexOrder;
 
-/* NULL if it gives none. */
-extern KlusterIndexOrder *kluster_index_order(PlannerInfo *root, const KlusterUse *use);
+/* NULL if it gives none. Without `may_misplace`, it ends before a later pathkey whose NULLs are misplaced. */
+extern KlusterIndexOrder *kluster_index_order(PlannerInfo *root, const KlusterUse *use, bool may_misplace);
 
 #endif

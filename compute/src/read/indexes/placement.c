@@ -18,6 +18,8 @@ typedef struct Progress
 	bool has_ahead; /* `ahead_step` is what the source has answered last, and is not used yet */
 	KlusterStep ahead_step;
 	Tuplesortstate *run;
+	TupleTableSlot *bound; /* NULL: no entry of a run that is cut is certain */
+	int bound_values;
 
 	bool has_computed; /* the same for the next computed entry in the exact order */
 	KlusterStep computed_step;
@@ -32,6 +34,7 @@ struct KlusterPlacement
 	MemoryContext context;
 	TupleDesc entries;
 	int count;
+	int run_values; /* 0: the places tell the runs */
 	AttrNumber *columns;
 	Oid *operators;
 	Oid *collations;
@@ -93,21 +96,41 @@ kluster_reset_placement(KlusterPlacement *placement)
 	placement->now = (Progress){0};
 }
 
-bool
-kluster_comes_before(KlusterPlacement *placement, TupleTableSlot *entry, TupleTableSlot *other)
+void
+kluster_form_runs_by_values(KlusterPlacement *placement, int values)
+{
+	placement->run_values = values;
+}
+
+void
+kluster_bound_cut_run(KlusterPlacement *placement, TupleTableSlot *bound, int values)
+{
+	placement->now.bound = bound;
+	placement->now.bound_values = values;
+}
+
+int
+kluster_compare_entries(const KlusterPlacement *placement, TupleTableSlot *entry, TupleTableSlot *other,
+						int values)
 {
 	slot_getallattrs(entry);
 	slot_getallattrs(other);
-	for (int i = 0; i < placement->count; i++)
+	for (int i = 0; i < values; i++)
 	{
 		int at = KLUSTER_ENTRY_VALUES + i;
 		int result = ApplySortComparator(entry->tts_values[at], entry->tts_isnull[at], other->tts_values[at],
 										 other->tts_isnull[at], &placement->comparers[i]);
 
 		if (result != 0)
-			return result < 0;
+			return result;
 	}
-	return false;
+	return 0;
+}
+
+bool
+kluster_comes_before(KlusterPlacement *placement, TupleTableSlot *entry, TupleTableSlot *other)
+{
+	return kluster_compare_entries(placement, entry, other, placement->count) < 0;
 }
 
 static void
@@ -136,8 +159,10 @@ place_of(TupleTableSlot *entry)
 }
 
 static bool
-is_same_run(TupleTableSlot *entry, TupleTableSlot *other)
+is_same_run(const KlusterPlacement *placement, TupleTableSlot *entry, TupleTableSlot *other)
 {
+	if (placement->run_values > 0)
+		return kluster_compare_entries(placement, entry, other, placement->run_values) == 0;
 	return datum_image_eq(PointerGetDatum(place_of(entry)), PointerGetDatum(place_of(other)), false, -1);
 }
 
@@ -161,13 +186,26 @@ read_ahead(KlusterPlacement *placement, KlusterEntrySource source, void *argumen
 	return true;
 }
 
+/* For an entry of the sorted run. */
+static bool
+is_certain(const KlusterPlacement *placement, TupleTableSlot *entry)
+{
+	const Progress *now = &placement->now;
+	int result;
+
+	if (now->ahead_step != KLUSTER_STEP_CUT)
+		return true;
+	result = kluster_compare_entries(placement, entry, now->bound, now->bound_values);
+	return result < 0 || (result == 0 && now->bound_values == placement->count);
+}
+
 static KlusterStep
 next_computed(KlusterPlacement *placement, KlusterEntrySource source, void *argument)
 {
 	Progress *now = &placement->now;
 
 	if (now->run != NULL && tuplesort_gettupleslot(now->run, true, false, placement->computed, NULL))
-		return KLUSTER_STEP_ENTRY;
+		return is_certain(placement, placement->computed) ? KLUSTER_STEP_ENTRY : KLUSTER_STEP_CUT;
 	end_sort(&now->run);
 	if (!now->has_ahead)
 		(void) read_ahead(placement, source, argument);
@@ -179,8 +217,9 @@ next_computed(KlusterPlacement *placement, KlusterEntrySource source, void *argu
 		return KLUSTER_STEP_ENTRY;
 	do
 		add_to_sort(placement, &now->run, placement->ahead);
-	while (read_ahead(placement, source, argument) && is_same_run(placement->computed, placement->ahead));
-	if (now->ahead_step == KLUSTER_STEP_CUT)
+	while (read_ahead(placement, source, argument) &&
+		   is_same_run(placement, placement->computed, placement->ahead));
+	if (now->ahead_step == KLUSTER_STEP_CUT && now->bound == NULL)
 		return KLUSTER_STEP_CUT;
 	tuplesort_performsort(now->run);
 	return next_computed(placement, source, argument);

@@ -42,6 +42,19 @@ extern KlusterStep kluster_next_placed(KlusterPlacement *placement, KlusterEntry
 /* Forgets the entries, and is ready for another statement. */
 extern void kluster_reset_placement(KlusterPlacement *placement);
 
+/* From now on, a run is the entries that are equal in so many of the first values. */
+extern void kluster_form_runs_by_values(KlusterPlacement *placement, int values);
+
+/*
+ * Until the next reset: of the run that is cut, those entries are certain that come before `bound` by so many of the first values.
+ * If these are all values, equal entries are certain too. The caller keeps `bound`.
+ */
+extern void kluster_bound_cut_run(KlusterPlacement *placement, TupleTableSlot *bound, int values);
+
+/* By so many of the first values. */
+extern int kluster_compare_entries(const KlusterPlacement *placement, TupleTableSlot *entry,
+								   TupleTableSlot *other, int values);
+
 extern bool kluster_comes_before(KlusterPlacement *placement, TupleTableSlot *entry, TupleTableSlot *other);
 
 #endif

@@ -15,6 +15,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/indexes/null_order.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/portions.h"
 #include "read/row_lock.h"
@@ -279,7 +280,7 @@ kluster_plan_portions(PlannerInfo *root, KlusterSelect *select, const KlusterRou
 		key = add_key(table_of(root, select->from), select);
 	if (route->order != NULL && (flags & (KLUSTER_PORTIONS_HAVE_PLACES | KLUSTER_PORTIONS_BY_KEY)) != 0)
 		order = add_order(select, route->order, expressions);
-	return list_make4(makeInteger(flags),
+	return list_make5(makeInteger(flags),
 					  makeInteger(first_rows(root, route->order == NULL && select->pathkeys != NIL)), key,
-					  order);
+					  order, kluster_plan_null_order(root, select->from, route->order));
 }

@@ -15,6 +15,7 @@
 #include "utils/tuplestore.h"
 
 #include "read/consistent_read.h"
+#include "read/indexes/null_order.h"
 #include "read/indexes/placement.h"
 #include "read/indexes/portions.h"
 #include "read/indexes/ranges.h"
@@ -25,7 +26,7 @@
 /* A statement for more rows has no limit. This bounds the memory for the keys of returned rows. */
 #define MOST_ROWS 100000
 
-/* Beyond twice the LIMIT, for rows that fail the conditions. */
+/* Beyond twice the LIMIT, for rows that fail the conditions; beyond the LIMIT, for misplaced NULLs. */
 #define SPARE_ROWS 10
 
 typedef struct Progress
@@ -34,6 +35,7 @@ typedef struct Progress
 	KlusterRanges ranges;
 	uint64 wanted;		   /* by the LIMIT of the query; 0: not known */
 	bool is_last;		   /* no portion follows this one */
+	bool is_repeated;	   /* this portion has the limit of the one before */
 	bool is_replaced;	   /* `rest` has all rows again */
 	bool needs_snapshot;   /* of the query, for the next portion */
 	bool has_last;		   /* `last` is the entry that was returned last */
@@ -51,6 +53,7 @@ struct KlusterPortions
 	List *expressions; /* ExprStates */
 	ExprState *conditions;
 	KlusterPlacement *placement;
+	KlusterNullOrder *nulls; /* NULL: the shard sends all NULLs in their places */
 	int fields;
 	char **values;
 	unsigned long *lengths;
@@ -102,6 +105,8 @@ kluster_begin_portions(KlusterScan *scan, List *private)
 	portions->lengths = palloc(sizeof(unsigned long) * (portions->fields + 1));
 	entries = describe_entries(list_copy_tail(portions->expressions, KLUSTER_PORTION_VALUES));
 	portions->placement = kluster_begin_placement(entries, list_nth(private, KLUSTER_PORTION_ORDER));
+	portions->nulls =
+		kluster_begin_null_order(list_nth(private, KLUSTER_PORTION_NULLS), entries, portions->placement);
 	portions->entry = MakeSingleTupleTableSlot(entries, &TTSOpsVirtual);
 	portions->stored = MakeSingleTupleTableSlot(entries, &TTSOpsMinimalTuple);
 	portions->last = MakeSingleTupleTableSlot(entries, &TTSOpsMinimalTuple);
@@ -125,6 +130,8 @@ static void
 send_portion(KlusterPortions *portions, uint64 limit)
 {
 	portions->now.is_last = portions->now.is_last || limit == 0;
+	if (limit == 0)
+		kluster_set_nulls_range(&portions->now.ranges, NULL);
 	kluster_send_ranges(&portions->now.ranges, limit);
 }
 
@@ -222,26 +229,54 @@ note_seen(KlusterPortions *portions)
 		(void) kluster_note(portions->now.seen, key->data, key->len);
 }
 
+/* Of the fields that were unpacked last. */
+static void
+fill_row(KlusterPortions *portions)
+{
+	TupleTableSlot *row = portions->scan->node->ss.ss_ScanTupleSlot;
+
+	kluster_fill_slot(portions->scan, row, portions->values, portions->lengths);
+	row->tts_tableOid = linitial_oid(portions->scan->relids);
+	context_of(portions)->ecxt_scantuple = row;
+}
+
+static void
+compute_values(KlusterPortions *portions, TupleTableSlot *entry)
+{
+	for (int i = 0; i < entry->tts_tupleDescriptor->natts - KLUSTER_ENTRY_VALUES; i++)
+		entry->tts_values[KLUSTER_ENTRY_VALUES + i] =
+			ExecEvalExpr(list_nth(portions->expressions, KLUSTER_PORTION_VALUES + i), context_of(portions),
+						 &entry->tts_isnull[KLUSTER_ENTRY_VALUES + i]);
+}
+
+/* Has the range for NULLs brought this row already? Also notes the last row of the portion. Its values are plain columns. */
+static bool
+is_duplicate(KlusterPortions *portions, TupleTableSlot *entry)
+{
+	const KlusterRanges *ranges = &portions->now.ranges;
+
+	if (ranges->limit == 0 || portions->values[portions->fields - 1] == NULL ||
+		(!ranges->has_missing && ranges->read < ranges->limit))
+		return false;
+	fill_row(portions);
+	compute_values(portions, entry);
+	if (ranges->read == ranges->limit)
+		kluster_note_last_entry(portions->nulls, entry);
+	return kluster_is_read_apart(portions->nulls, entry);
+}
+
 /* The values for the order come after the conditions, which may keep their expressions from failing. */
 static bool
 complete_entry(KlusterPortions *portions, TupleTableSlot *entry)
 {
-	ScanState *node = &portions->scan->node->ss;
-	ExprContext *context = context_of(portions);
-	int count = entry->tts_tupleDescriptor->natts - KLUSTER_ENTRY_VALUES;
 	int place = portions->fields - 1;
 
-	if (portions->conditions == NULL && count == 0)
+	if (portions->conditions == NULL && entry->tts_tupleDescriptor->natts == KLUSTER_ENTRY_VALUES)
 		return true;
-	kluster_fill_slot(portions->scan, node->ss_ScanTupleSlot, portions->values, portions->lengths);
-	node->ss_ScanTupleSlot->tts_tableOid = linitial_oid(portions->scan->relids);
-	context->ecxt_scantuple = node->ss_ScanTupleSlot;
-	if (!ExecQual(portions->conditions, context))
+	fill_row(portions);
+	if (!ExecQual(portions->conditions, context_of(portions)))
 		return false;
-	for (int i = 0; i < count; i++)
-		entry->tts_values[KLUSTER_ENTRY_VALUES + i] =
-			ExecEvalExpr(list_nth(portions->expressions, KLUSTER_PORTION_VALUES + i), context,
-						 &entry->tts_isnull[KLUSTER_ENTRY_VALUES + i]);
+	compute_values(portions, entry);
 	if (has_flag(portions, KLUSTER_PORTIONS_HAVE_PLACES) && portions->values[place] != NULL)
 	{
 		entry->tts_values[KLUSTER_ENTRY_PLACE] = PointerGetDatum(
@@ -268,7 +303,7 @@ next_checked(void *argument, TupleTableSlot **entry)
 			return step;
 		*entry = begin_entry(portions->entry, fields);
 		unpack(portions, *entry);
-		if (was_seen(portions))
+		if ((portions->nulls != NULL && is_duplicate(portions, *entry)) || was_seen(portions))
 			continue;
 		if (complete_entry(portions, *entry))
 			return step;
@@ -285,16 +320,38 @@ next_entry(KlusterPortions *portions, TupleTableSlot **entry)
 	return next_checked(portions, entry);
 }
 
+/* Returns the limit of the next statement, which is `larger` unless it is worth repeating the last one with the NULLs. */
+static uint64
+prepare_nulls(KlusterPortions *portions, uint64 larger)
+{
+	Progress *now = &portions->now;
+	MemoryContext caller;
+
+	now->is_repeated = !now->is_repeated && !now->is_replaced && kluster_lacks_nulls(portions->nulls);
+	if (now->is_replaced || (larger == 0 && !now->is_repeated))
+	{
+		kluster_reset_null_order(portions->nulls);
+		return 0;
+	}
+	caller = MemoryContextSwitchTo(portions->context);
+	kluster_set_nulls_range(&now->ranges, kluster_next_nulls(portions->nulls));
+	MemoryContextSwitchTo(caller);
+	return now->is_repeated ? now->ranges.limit : larger;
+}
+
 static void
 next_portion(KlusterPortions *portions)
 {
 	Progress *now = &portions->now;
+	uint64 limit = now->ranges.limit * GROWTH > MOST_ROWS ? 0 : now->ranges.limit * GROWTH;
 
 	kluster_reset_placement(portions->placement);
+	if (portions->nulls != NULL)
+		limit = prepare_nulls(portions, limit);
 	if (now->is_replaced)
 		now->is_replaced = false;
 	else
-		send_portion(portions, now->ranges.limit * GROWTH > MOST_ROWS ? 0 : now->ranges.limit * GROWTH);
+		send_portion(portions, limit);
 }
 
 static Tuplestorestate *
@@ -366,8 +423,10 @@ first_for_limit(KlusterPortions *portions, bool can_check)
 		return now->wanted;
 	if (now->wanted == 0 || now->wanted > MOST_ROWS || !can_check)
 		return 0;
+	if (portions->conditions != NULL)
+		return 2 * now->wanted + SPARE_ROWS;
 	/* One more tells where a run ends. */
-	return portions->conditions == NULL ? now->wanted + 1 : 2 * now->wanted + SPARE_ROWS;
+	return now->wanted + (portions->nulls != NULL ? SPARE_ROWS : 1);
 }
 
 static uint64
@@ -528,6 +587,8 @@ kluster_stop_portions(KlusterPortions *portions)
 
 	kluster_skip_needless_rows(&now->ranges);
 	kluster_reset_placement(portions->placement);
+	if (portions->nulls != NULL)
+		kluster_reset_null_order(portions->nulls);
 	ExecClearTuple(portions->stored);
 	if (now->rest != NULL)
 		tuplestore_end(now->rest);

@@ -11,7 +11,7 @@
  *   one that it has returned. Only a row that another transaction has inserted or moved there since the last statement can be such.
  * - The rows are locked later (row_lock.h), which reads their newest version anyway.
  *
- * Otherwise the scan asks for all rows at once. It also reads statements with two ranges (route_text.h).
+ * Otherwise the scan asks for all rows at once. It also reads statements with several ranges (route_text.h).
  */
 #ifndef KLUSTER_PORTIONS_H
 #define KLUSTER_PORTIONS_H
@@ -26,7 +26,8 @@ typedef enum KlusterPortionItem
 	KLUSTER_PORTION_FLAGS, /* integer */
 	KLUSTER_PORTION_FIRST, /* integer: the rows of the first statement if the LIMIT does not tell them */
 	KLUSTER_PORTION_KEY,   /* integers: the fields that identify a row */
-	KLUSTER_PORTION_ORDER  /* for kluster_begin_placement() */
+	KLUSTER_PORTION_ORDER, /* for kluster_begin_placement() */
+	KLUSTER_PORTION_NULLS  /* for kluster_begin_null_order() */
 } KlusterPortionItem;
 
 #define KLUSTER_PORTIONS_TO_LIMIT 0x01

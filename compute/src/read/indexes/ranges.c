@@ -16,23 +16,49 @@
 List *
 kluster_split_ranges(const char *sql)
 {
-	const char *between;
-	const char *second;
+	List *texts = NIL;
 
 	if (sql[0] != '(')
 		return list_make1(pstrdup(sql));
-	between = kluster_find_outside(sql, KLUSTER_BETWEEN_RANGES);
-	second = between + strlen(KLUSTER_BETWEEN_RANGES);
-	return list_make2(pnstrdup(sql + 1, between - sql - 2), pnstrdup(second + 1, strlen(second) - 2));
+	for (;;)
+	{
+		const char *end = kluster_find_outside(sql, KLUSTER_BETWEEN_RANGES);
+
+		texts = lappend(texts, pnstrdup(sql + 1, end - sql - 2));
+		if (*end == '\0')
+			return texts;
+		sql = end + strlen(KLUSTER_BETWEEN_RANGES);
+	}
 }
 
 KlusterRanges
 kluster_make_ranges(KlusterScan *scan, const char *sql, int fields, bool has_missing)
 {
-	return (KlusterRanges){.scan = scan,
-						   .texts = kluster_split_ranges(sql),
-						   .fields = fields,
-						   .has_missing = has_missing};
+	KlusterRanges ranges = {.scan = scan,
+							.texts = kluster_split_ranges(sql),
+							.fields = fields,
+							.has_missing = has_missing};
+	const char *first = linitial(ranges.texts);
+	const char *condition = kluster_find_outside(first, KLUSTER_NULLS_OF_GROUP);
+
+	if (*condition != '\0')
+	{
+		ranges.for_nulls = pnstrdup(first, condition - first);
+		ranges.texts = list_delete_first(ranges.texts);
+	}
+	return ranges;
+}
+
+void
+kluster_set_nulls_range(KlusterRanges *ranges, const char *condition)
+{
+	if (ranges->for_nulls == NULL)
+		return;
+	if (ranges->has_missing)
+		ranges->texts = list_delete_first(ranges->texts);
+	ranges->has_missing = condition != NULL;
+	if (ranges->has_missing)
+		ranges->texts = lcons(psprintf("%s(%s)", ranges->for_nulls, condition), ranges->texts);
 }
 
 /* Without a limit, MySQL ignores the order of a range in a union. */
@@ -50,8 +76,11 @@ range_text(const KlusterRanges *ranges, int range, bool is_in_union)
 static const char *
 union_text(const KlusterRanges *ranges)
 {
-	return psprintf("(%s)" KLUSTER_BETWEEN_RANGES "(%s)", range_text(ranges, 0, true),
-					range_text(ranges, 1, true));
+	const char *sql = psprintf("(%s)", range_text(ranges, 0, true));
+
+	for (int i = 1; i < list_length(ranges->texts); i++)
+		sql = psprintf("%s" KLUSTER_BETWEEN_RANGES "(%s)", sql, range_text(ranges, i, true));
+	return sql;
 }
 
 const char *
@@ -59,7 +88,7 @@ kluster_portion_like(const KlusterRanges *ranges, const char *sql)
 {
 	KlusterRanges other = *ranges;
 
-	other.texts = kluster_split_ranges(sql);
+	other.texts = kluster_make_ranges(ranges->scan, sql, ranges->fields, ranges->has_missing).texts;
 	return list_length(other.texts) == 1 ? range_text(&other, 0, false) : union_text(&other);
 }
 

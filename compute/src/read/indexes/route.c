@@ -144,6 +144,19 @@ kluster_best_route(RelOptInfo *rel, Relids outer)
 	return route;
 }
 
+static KlusterRoute *
+ordered_route(PlannerInfo *root, RelOptInfo *rel, KlusterUse *use, KlusterIndexOrder *order)
+{
+	KlusterRoute *route = palloc0(sizeof(KlusterRoute));
+
+	route->uses = list_make1(use);
+	route->order = order;
+	route->is_forced =
+		use->index->column != NULL || (root->tuple_fraction > 0 && !has_other_equality(rel, use));
+	return route;
+}
+
+/* Not every scan can read ranges, so an order with misplaced NULLs is offered beside the shorter one without them. */
 List *
 kluster_ordered_routes(PlannerInfo *root, RelOptInfo *rel)
 {
@@ -155,20 +168,18 @@ kluster_ordered_routes(PlannerInfo *root, RelOptInfo *rel)
 		const KlusterIndex *index = lfirst(cell);
 		KlusterUse *use = best_use_of(rel, index, rel->lateral_relids);
 		KlusterIndexOrder *order;
-		KlusterRoute *route;
 
 		if (index->info.indpred != NIL && !index->info.predOK)
 			continue;
 		if (use == NULL)
 			use = kluster_use_without_keys(root, index);
-		if ((order = kluster_index_order(root, use)) == NULL)
-			continue;
-		route = palloc0(sizeof(KlusterRoute));
-		route->uses = list_make1(use);
-		route->order = order;
-		route->is_forced =
-			index->column != NULL || (root->tuple_fraction > 0 && !has_other_equality(rel, use));
-		routes = lappend(routes, route);
+		order = kluster_index_order(root, use, true);
+		if (order != NULL && order->misplaced != NULL)
+			routes = lappend(routes, ordered_route(root, rel, use, order));
+		if (order == NULL || order->misplaced != NULL)
+			order = kluster_index_order(root, use, false);
+		if (order != NULL)
+			routes = lappend(routes, ordered_route(root, rel, use, order));
 	}
 	return routes;
 }
@@ -193,7 +204,7 @@ kluster_route_searches(const KlusterRoute *route)
 bool
 kluster_has_ranges(const KlusterRoute *route)
 {
-	return route->order != NULL && (route->order->splits_nulls || route->order->index->column != NULL);
+	return route->order != NULL && (route->order->splits_nulls || route->order->has_runs);
 }
 
 static List *

@@ -39,7 +39,7 @@ extern Selectivity kluster_route_share(const KlusterRoute *route);
 /* Does it need an index column? Statements that are sent as a whole do without. */
 extern bool kluster_route_searches(const KlusterRoute *route);
 
-/* Has its statement two ranges, which only portions.h can read? */
+/* Has its statement several ranges or runs, which only portions.h can read? */
 extern bool kluster_has_ranges(const KlusterRoute *route);
 
 /* The OIDs of its indexes in PostgreSQL. */

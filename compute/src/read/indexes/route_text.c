@@ -11,6 +11,7 @@
 
 #include "base/compat.h"
 #include "base/quote.h"
+#include "read/indexes/null_order.h"
 #include "read/indexes/route_text.h"
 #include "read/indexes/search.h"
 #include "read/shippable.h"
@@ -189,13 +190,26 @@ add_computed(KlusterDeparse *deparse, const char *prefix, const void *use)
 }
 
 static void
-deparse_ranges(KlusterDeparse *deparse, const KlusterSelect *first, const KlusterSelect *second)
+add_nulls_of_group(KlusterDeparse *deparse, const char *prefix, const void *route)
 {
-	appendStringInfoChar(&deparse->out->sql, '(');
-	kluster_deparse_select(deparse, first);
-	appendStringInfoString(&deparse->out->sql, ")" KLUSTER_BETWEEN_RANGES "(");
-	kluster_deparse_select(deparse, second);
-	appendStringInfoChar(&deparse->out->sql, ')');
+	Conjunction conjunction = {prefix, false};
+
+	deparse_uses(deparse, &conjunction, ((const KlusterRoute *) route)->uses);
+	begin_condition(deparse, &conjunction);
+	appendStringInfoString(&deparse->out->sql, KLUSTER_NULLS_OF_GROUP);
+}
+
+static void
+deparse_ranges(KlusterDeparse *deparse, const KlusterSelect *ranges, int count)
+{
+	for (int i = 0; i < count; i++)
+	{
+		if (count > 1)
+			appendStringInfoString(&deparse->out->sql, i == 0 ? "(" : KLUSTER_BETWEEN_RANGES "(");
+		kluster_deparse_select(deparse, &ranges[i]);
+		if (count > 1)
+			appendStringInfoChar(&deparse->out->sql, ')');
+	}
 }
 
 static void
@@ -214,7 +228,7 @@ deparse_by_sort_key(KlusterDeparse *deparse, KlusterSelect *select, const Kluste
 	select->add_conditions = add_computed;
 	select->first_order = psprintf("%s%s", column, order->is_backward ? " DESC" : "");
 	select->pathkeys = list_copy_tail(order->pathkeys, order->own);
-	deparse_ranges(deparse, &missing, select);
+	deparse_ranges(deparse, (KlusterSelect[]){missing, *select}, 2);
 }
 
 static Expr *
@@ -279,14 +293,29 @@ deparse_with_nulls_apart(KlusterDeparse *deparse, KlusterSelect *select, const K
 {
 	Expr *column = linitial_node(EquivalenceMember, order->members)->em_expr;
 	bool nulls_first = linitial_node(PathKey, order->pathkeys)->pk_nulls_first;
-	KlusterSelect first;
-	KlusterSelect second;
+	KlusterSelect ranges[3];
+	int count = 0;
 
 	if (order->has_runs)
-		select->last_field = place_of_long_value(deparse, column);
-	first = with_null_test(select, order, column, nulls_first);
-	second = with_null_test(select, order, column, !nulls_first);
-	deparse_ranges(deparse, &first, &second);
+		select->last_field = order->misplaced != NULL ? "1" : place_of_long_value(deparse, column);
+	if (kluster_has_late_nulls(order))
+	{
+		KlusterSelect nulls = *select;
+
+		nulls.where = copyObject(select->where);
+		nulls.last_field = "NULL";
+		nulls.add_conditions = add_nulls_of_group;
+		nulls.pathkeys = NIL;
+		ranges[count++] = nulls;
+	}
+	if (order->splits_nulls)
+	{
+		ranges[count++] = with_null_test(select, order, column, nulls_first);
+		ranges[count++] = with_null_test(select, order, column, !nulls_first);
+	}
+	else
+		ranges[count++] = *select;
+	deparse_ranges(deparse, ranges, count);
 }
 
 void
