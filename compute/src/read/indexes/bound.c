@@ -9,11 +9,14 @@
 #include "access/transam.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/array.h"
 #include "utils/date.h"
 #include "utils/datetime.h"
+#include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/timestamp.h"
+#include "utils/typcache.h"
 
 #include "read/indexes/bound.h"
 #include "read/shippable.h"
@@ -36,19 +39,49 @@ is_float(Oid type)
 	return type == FLOAT4OID || type == FLOAT8OID;
 }
 
+static bool
+is_integer(Oid type)
+{
+	return type == INT2OID || type == INT4OID || type == INT8OID;
+}
+
+Oid
+kluster_bound_operator(const Expr *condition, List **arguments)
+{
+	const ScalarArrayOpExpr *list = (const ScalarArrayOpExpr *) condition;
+	const OpExpr *operation = (const OpExpr *) condition;
+
+	*arguments = IsA(condition, OpExpr) ? operation->args : list->args;
+	return IsA(condition, OpExpr) ? operation->opno : list->opno;
+}
+
+/* The range between the values of = ANY could be most of the table. */
+static bool
+is_range_of_list(const Expr *condition)
+{
+	const ScalarArrayOpExpr *list = (const ScalarArrayOpExpr *) condition;
+
+	return IsA(condition, ScalarArrayOpExpr) && list->useOr && get_oprrest(list->opno) != F_EQSEL;
+}
+
 bool
 kluster_can_bound(Relids own, Expr *condition)
 {
-	const OpExpr *operation = (const OpExpr *) condition;
+	bool is_list = is_range_of_list(condition);
+	List *arguments;
 	Oid column;
 	Oid value;
 
-	if (!IsA(condition, OpExpr) || operation->opno >= FirstGenbkiObjectId ||
-		!kluster_is_value(own, lsecond(operation->args)))
+	if ((!IsA(condition, OpExpr) && !is_list) ||
+		kluster_bound_operator(condition, &arguments) >= FirstGenbkiObjectId ||
+		!kluster_is_value(own, lsecond(arguments)))
 		return false;
-	column = getBaseType(exprType(linitial(operation->args)));
-	value = getBaseType(exprType(lsecond(operation->args)));
-	return (is_moment(column) && is_moment(value)) || (is_float(column) && is_float(value));
+	column = getBaseType(exprType(linitial(arguments)));
+	value = getBaseType(exprType(lsecond(arguments)));
+	if (is_list)
+		value = get_element_type(value);
+	return (is_moment(column) && is_moment(value)) || (is_float(column) && is_float(value)) ||
+		   (is_list && is_integer(column) && is_integer(value));
 }
 
 /* NaN is greater than all numbers. */
@@ -110,11 +143,40 @@ append_moment(StringInfo out, KlusterCodec *codec, Oid type, Datum value, bool i
 								 : TimestampGetDatum(moment));
 }
 
+/* Returns false if the array has no value. */
+static bool
+find_extreme(ArrayType *array, bool is_upper, Datum *extreme)
+{
+	FmgrInfo *compare = &lookup_type_cache(ARR_ELEMTYPE(array), TYPECACHE_CMP_PROC_FINFO)->cmp_proc_finfo;
+	ArrayIterator items = array_create_iterator(array, 0, NULL);
+	bool found = false;
+	Datum item;
+	bool is_null;
+
+	while (array_iterate(items, &item, &is_null))
+	{
+		if (!is_null && (!found || (DatumGetInt32(FunctionCall2(compare, item, *extreme)) > 0) == is_upper))
+			*extreme = item;
+		found = found || !is_null;
+	}
+	array_free_iterator(items);
+	return found;
+}
+
 void
 kluster_append_bound(StringInfo out, KlusterCodec *codec, Oid type, Datum value, bool is_upper)
 {
 	type = getBaseType(type);
-	if (is_float(type))
+	if (type_is_array(type))
+	{
+		if (find_extreme(DatumGetArrayTypeP(value), is_upper, &value))
+			kluster_append_bound(out, codec, get_element_type(type), value, is_upper);
+		else
+			appendStringInfoString(out, "NULL");
+	}
+	else if (is_integer(type))
+		appendStringInfo(out, INT64_FORMAT, kluster_integer(type, value));
+	else if (is_float(type))
 		append_float(out, type == FLOAT4OID ? DatumGetFloat4(value) : DatumGetFloat8(value));
 	else
 		append_moment(out, codec, type, value, is_upper);

@@ -11,6 +11,7 @@
 
 #include "base/compat.h"
 #include "base/quote.h"
+#include "read/indexes/bound.h"
 #include "read/indexes/null_order.h"
 #include "read/indexes/route_text.h"
 #include "read/indexes/search.h"
@@ -27,31 +28,31 @@ deparse_search(KlusterDeparse *deparse, const KlusterUse *use, bool with_missing
 }
 
 static void
-deparse_bound(KlusterDeparse *deparse, const OpExpr *operation, bool is_upper)
+deparse_bound(KlusterDeparse *deparse, const List *arguments, bool is_upper)
 {
-	Node *column = linitial(operation->args);
+	Node *column = linitial(arguments);
 
 	kluster_deparse_expression(deparse, (Expr *) column);
 	appendStringInfoString(&deparse->out->sql, is_upper ? " <= " : " >= ");
 	kluster_text_hole(deparse->out, is_upper ? KLUSTER_HOLE_UPPER : KLUSTER_HOLE_LOWER,
-					  copyObject(lsecond(operation->args)), getBaseType(exprType(column)), -1);
+					  copyObject(lsecond(arguments)), getBaseType(exprType(column)), -1);
 }
 
 static void
 deparse_bounds(KlusterDeparse *deparse, const KlusterIndex *index, const KlusterKey *key)
 {
-	const OpExpr *operation = castNode(OpExpr, key->condition);
-	int strategy =
-		index->info.relam == HASH_AM_OID
-			? BTEqualStrategyNumber
-			: get_op_opfamily_strategy(operation->opno, index->info.opfamily[linitial_int(key->parts)]);
+	List *arguments;
+	Oid comparison = kluster_bound_operator(key->condition, &arguments);
+	int strategy = index->info.relam == HASH_AM_OID
+					   ? BTEqualStrategyNumber
+					   : get_op_opfamily_strategy(comparison, index->info.opfamily[linitial_int(key->parts)]);
 
 	if (strategy >= BTEqualStrategyNumber)
-		deparse_bound(deparse, operation, false);
+		deparse_bound(deparse, arguments, false);
 	if (strategy == BTEqualStrategyNumber)
 		appendStringInfoString(&deparse->out->sql, " AND ");
 	if (strategy <= BTEqualStrategyNumber)
-		deparse_bound(deparse, operation, true);
+		deparse_bound(deparse, arguments, true);
 }
 
 /* Conditions that are joined by AND. */
