@@ -9,7 +9,9 @@ import {
   create,
   fill,
   firstRows,
+  ofSparse,
   searches,
+  sparseRows,
   withConstants,
   withParameters,
   type Scan,
@@ -313,33 +315,9 @@ describe('a scan in portions', () => {
 });
 
 test('NULLs in several columns of a native index come in their places', async () => {
-  const rows = `(id int PRIMARY KEY, a varchar(9), b real, c date); CREATE INDEX ON sparse (a, b, c);
-    CREATE INDEX ON sparse (c NULLS FIRST, b DESC); INSERT INTO sparse SELECT g, CASE WHEN g % 97 > 0 THEN 'it''s ' || g % 3 END,
-    CASE WHEN g % 89 > 0 THEN g % 5 / 10.0 END, CASE WHEN g % 83 > 0 THEN '2024-01-01'::date + g % 7 END FROM generate_series(1, 3000) AS g`;
-  await sharded.query(`CREATE TABLE sparse ${rows.replace(';', ' WITH (shard = 1);')}; ANALYZE sparse`);
-  await plain.query(`CREATE TEMP TABLE sparse ${rows}`);
-  const orders = [
-    ['a, b, c, id', 'a_b_c_idx'],
-    ['a DESC, b DESC, c DESC, id DESC', 'a_b_c_idx'],
-    ['a NULLS FIRST, b NULLS FIRST, c, id', 'a_b_c_idx'],
-    ['a DESC NULLS LAST, b DESC, c DESC NULLS LAST, id DESC', 'a_b_c_idx'],
-    ['c NULLS FIRST, b DESC, id', 'c_b_idx'],
-    ['c DESC NULLS LAST, b, id DESC', 'c_b_idx'],
-  ] as const;
-  const scans = orders.flatMap(([order, index]) =>
-    [
-      { rest: `ORDER BY ${order} LIMIT 5`, rows: 400 },
-      { rest: `ORDER BY ${order} LIMIT 30 OFFSET 25`, rows: 1000 },
-      { rest: `WHERE id % 4 + 0.0 < 1 ORDER BY ${order} LIMIT 12`, rows: 1500 },
-      { rest: `ORDER BY ${order} LIMIT 50 OFFSET 190`, rows: 3500 },
-    ].map(({ rest, rows: most }) => ({
-      query: `SELECT id FROM sparse ${rest}`,
-      index,
-      rows: most,
-      statements: 4,
-    })),
-  );
-  expect(await faultsOf(scans)).toBe('');
+  await sharded.query(`CREATE TABLE sparse ${sparseRows.replace(';', ' WITH (shard = 1);')}; ANALYZE sparse`);
+  await plain.query(`CREATE TEMP TABLE sparse ${sparseRows}`);
+  expect(await faultsOf(ofSparse)).toBe('');
 });
 
 test('long values of a key come in their order, also beside NULLs', async () => {
