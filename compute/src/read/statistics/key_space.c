@@ -49,10 +49,13 @@ typedef struct KlusterKeyPart
 	List *alphabet; /* ascending symbols */
 } KlusterKeyPart;
 
+/* The type itself has an alignment of 16 bytes, which palloc() does not give. PostgreSQL declares int128 in the same way. */
+typedef long double StoredNumber pg_attribute_aligned(MAXIMUM_ALIGNOF);
+
 /* A string has the number 0, and a number has no symbols. */
 typedef struct Value
 {
-	long double number;
+	StoredNumber number;
 	int length;
 	int *symbols;
 	char *literal;
@@ -63,6 +66,8 @@ struct KlusterKeyPlace
 	int count;
 	Value values[FLEXIBLE_ARRAY_MEMBER];
 };
+
+StaticAssertDecl(__alignof__(KlusterKeyPlace) <= MAXIMUM_ALIGNOF, "palloc() must align places");
 
 static bool
 is_string(Kind kind)
