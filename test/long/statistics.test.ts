@@ -84,12 +84,21 @@ test('a new compute node loads statistics, makes missing ones, catches up after 
   const one = await node.session('shop');
   await one.query(`CREATE TABLE known (id int PRIMARY KEY); INSERT INTO known SELECT generate_series(1, 500);
     CREATE TABLE unknown (id int PRIMARY KEY); INSERT INTO unknown SELECT generate_series(1, 700)`);
+  // As after a restore, if InnoDB had not saved its estimate since the load.
+  await one.query('CREATE TABLE stale (id int PRIMARY KEY)');
+  await rowsAt(node, 1, 'ALTER TABLE `shop_$$_public`.stale STATS_AUTO_RECALC = 0');
+  await one.query('INSERT INTO stale SELECT generate_series(1, 600)');
+  await rowsAt(node, 1, 'FLUSH LOCAL TABLES `shop_$$_public`.stale');
+  expect(
+    await rowsAt(node, 1, 'EXPLAIN FORMAT=TRADITIONAL SELECT 1 FROM `shop_$$_public`.stale'),
+  ).toMatchObject([{ rows: expect.toSatisfy((estimate) => Number(estimate) <= 1) as unknown }]);
   await one.query('ANALYZE known');
   const stored = () =>
     rowsAt(node, 'metadata', "SELECT 1 FROM kluster_all_statistics WHERE db_name = 'shop'");
   await expect.poll(stored, patiently).toHaveLength(1);
   const other = await startSecondComputeNode(node, 2, 15_976);
   await expect.poll(() => analyzedRows(one, 'unknown'), patiently).toBe(700);
+  await expect.poll(() => analyzedRows(one, 'stale'), patiently).toBe(600);
   const sizeThere = async (): Promise<unknown> => {
     const two = await other.session({ database: 'shop' });
     const counts =

@@ -190,6 +190,15 @@ managed_tables(Relation table)
 	return leaves;
 }
 
+/* InnoDB saves its estimate only now and then. After a restore or a crash, it can be that of the table before its load. */
+static bool
+has_other_size(const KlusterTable *table, double analyzed)
+{
+	return kluster_sizes_differ(kluster_rows_at_shard(table), analyzed) ||
+		   (analyzed <= autovacuum_anl_thresh &&
+			kluster_has_more_rows(table, (int64) analyzed + autovacuum_anl_thresh));
+}
+
 static bool
 needs_sample(Relation table, const KlusterStoredTable *stored)
 {
@@ -212,7 +221,7 @@ needs_sample(Relation table, const KlusterStoredTable *stored)
 	if (analyzed > autovacuum_anl_thresh && (stored->version == 0 || kluster_has_unanalyzed_index(table)))
 		return true;
 	if (table->rd_rel->relkind != RELKIND_PARTITIONED_TABLE)
-		return kluster_sizes_differ(kluster_rows_at_shard(kluster_table(RelationGetRelid(table))), analyzed);
+		return has_other_size(kluster_table(RelationGetRelid(table)), analyzed);
 	foreach(cell, leaves)
 		rows += Max(kluster_analyzed_rows(lfirst_oid(cell)), 0);
 	return kluster_sizes_differ(rows, analyzed);

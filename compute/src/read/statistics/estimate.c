@@ -17,6 +17,7 @@
 #include "read/statistics/activity.h"
 #include "read/statistics/queries.h"
 #include "read/statistics/tally.h"
+#include "remote/statements/metadata.h"
 #include "table/mirrors.h"
 
 /* In ms. A plan for a table that seems empty can be very bad, so the pauses for such a table begin short. */
@@ -38,6 +39,19 @@ kluster_rows_at_shard(const KlusterTable *table)
 	appendStringInfoString(&sql, "SELECT 1 FROM ");
 	kluster_append_table(&sql, table);
 	return kluster_estimate_query(kluster_reading_shard(table->shard), sql.data);
+}
+
+bool
+kluster_has_more_rows(const KlusterTable *table, int64 rows)
+{
+	uint32 shard = kluster_reading_shard(table->shard);
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT 1 FROM ");
+	kluster_append_table(&sql, table);
+	appendStringInfo(&sql, " LIMIT " INT64_FORMAT ", 1", rows);
+	return kluster_rows(kluster_connection_in_snapshot(shard), sql.data) != NIL;
 }
 
 bool
