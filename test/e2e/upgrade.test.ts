@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { packageRoot } from '../../src/system/package-root.ts';
 import { makeFirstInstallation } from '../support/first-installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
@@ -28,6 +28,15 @@ test('an installation of the first version still works: rows, sequences and DDL,
   await makeFirstInstallation({ home, hostaddr });
   await kluster('up', '--no-cluster');
   expect(await kluster('doctor')).toContain('No differences');
+  // The manager renews the text key of `countries`, and the doctor finds no difference meanwhile.
+  const earlierIndexes = "SELECT index_name FROM kluster.index_states WHERE state <> 'ready'";
+  await vi.waitUntil(
+    async () => {
+      expect(await kluster('doctor')).toContain('No differences');
+      return (await query('postgres', earlierIndexes)) === '';
+    },
+    { timeout: 120_000, interval: 200 },
+  );
   // All its servers have got certificates, and its machine can get new secrets after a theft.
   await expect
     .poll(
@@ -59,12 +68,12 @@ test('an installation of the first version still works: rows, sequences and DDL,
     await query(
       'postgres',
       "INSERT INTO accounts (owner) VALUES ('dee') RETURNING id > 3",
-      "INSERT INTO countries VALUES ('be', 'Belgium')",
+      "INSERT INTO countries VALUES ('be', 'Belgium'), (repeat('x', 1000), 'Long')",
       'CREATE TABLE later (id int PRIMARY KEY REFERENCES accounts)',
       'INSERT INTO later VALUES (1)',
       "SELECT extversion <> '1.0' FROM pg_extension WHERE extname = 'kluster'",
     ),
-  ).toBe('t\nINSERT 0 1\nINSERT 0 1\nCREATE TABLE\nINSERT 0 1\nt\n');
+  ).toBe('t\nINSERT 0 1\nINSERT 0 2\nCREATE TABLE\nINSERT 0 1\nt\n');
   // Stored words depend on the configuration, so only new databases search in English.
   await query('postgres', 'CREATE DATABASE recent');
   const words = ['postgres', 'shop', 'recent'].map((name) => query(name, "SELECT to_tsvector('cats')"));
