@@ -319,8 +319,10 @@ kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 	if (!uses_shards(query->plannedstmt))
 		return;
 	prepare_part(query->planstate, calls);
+	/* The main part of a rule's action is in this list too. */
 	foreach(cell, query->estate->es_auxmodifytables)
-		prepare_part(lfirst(cell), calls);
+		if (lfirst(cell) != query->planstate)
+			prepare_part(lfirst(cell), calls);
 	if (calls.volatiles == 0 && has_conflict_part(query->estate))
 		read_independent_parts(query->planstate);
 }

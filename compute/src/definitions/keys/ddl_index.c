@@ -197,9 +197,14 @@ require_immutable(Relation relation, Node *expression, const char *part)
 static void
 read_expression(Relation relation, const IndexElem *element, IndexColumns *columns, int position)
 {
-	require_immutable(relation, element->expr, "expression");
+	Node *value = element->expr;
+
+	/* The index has the collation itself. A column alone stays an expression, because the shape of its table depends on that. */
+	while (IsA(value, CollateExpr) && !IsA(castNode(CollateExpr, value)->arg, Var))
+		value = (Node *) castNode(CollateExpr, value)->arg;
+	require_immutable(relation, value, "expression");
 	columns->info->ii_IndexAttrNumbers[position] = 0;
-	columns->info->ii_Expressions = lappend(columns->info->ii_Expressions, element->expr);
+	columns->info->ii_Expressions = lappend(columns->info->ii_Expressions, value);
 	columns->collations[position] = exprCollation(element->expr);
 }
 

@@ -12,6 +12,7 @@
 #include "storage/lmgr.h"
 #include "tcop/cmdtag.h"
 #include "tcop/utility.h"
+#include "utils/lsyscache.h"
 
 #include "cluster/locks/table_locks.h"
 #include "constraints/deferred_key.h"
@@ -215,6 +216,10 @@ reindex(const KlusterCall *call, Oid relid)
 
 	if (kluster_reindexes_concurrently((Node *) statement) && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE && !kluster_replaying())
+		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL,
+								  statement->kind == REINDEX_OBJECT_INDEX ? "REINDEX INDEX"
+																		  : "REINDEX TABLE");
 	if (!kluster_replaying())
 		PreventCommandIfReadOnly("REINDEX");
 	if (kluster_replaying() || kluster_renews_indexes(relid, statement))

@@ -299,7 +299,8 @@ kluster_start_lookups(QueryDesc *query, int flags)
 	use.demand.is_partial =
 		findings.is_cursor || query->dest->mydest == DestSPI || query->dest->mydest == DestSQLFunction;
 	foreach(cell, estate->es_auxmodifytables)
-		walk_with_query(lfirst(cell), use);
+		if (lfirst(cell) != query->planstate)
+			walk_with_query(lfirst(cell), use);
 	walk(query->planstate, use);
 	make_buffers(&findings, false);
 	make_buffers(&findings, true);
