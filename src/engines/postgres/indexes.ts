@@ -147,6 +147,8 @@ export function differenceText({ missing, wrong, duplicates }: IndexDifference):
 export async function rebuildIndexes(session: SqlSession, table: TablePlace): Promise<void> {
   await session.query('SET kluster.online_rewrites_only = on');
   await session.query(`REINDEX TABLE CONCURRENTLY ${relationOf(table)}`);
+  // InnoDB may have computed its statistics at the begin of the copy. MySQL would read the whole table until it does so again.
+  await session.query(`ANALYZE ${relationOf(table)}`);
 }
 
 /** Otherwise a statement would go on for hours after its session was cut. */
