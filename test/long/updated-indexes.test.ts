@@ -1,0 +1,182 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { ComputeNodeJson } from '../../src/core/api/rest-types.ts';
+import { enginesDirectory, findPostgres } from '../../src/engines/installation/installation.ts';
+import type { PostgresInstallation } from '../../src/engines/installation/postgres-installation.ts';
+import { installMs, runIn } from '../support/clone.ts';
+import { kluster, status, succeeds } from '../support/command-line.ts';
+import { copyEngines, earlierBuild, hasCommit, replaceExtension } from '../support/update/earlier-build.ts';
+import { ownDirectory } from '../support/scratch.ts';
+import { timeAfterCommits } from '../support/time-after-commits.ts';
+import { EarlierApplication } from '../support/update/earlier-application.ts';
+import { earlierTables } from '../support/update/earlier-tables.ts';
+
+/** It has extension 1.2. */
+const commit = '35fa3358';
+const hostaddr = '127.0.6.43';
+const size = ['--ha-mode', 'no_rep', '--shards', '2', '--nodes', '1', '--dbcfg', '1'];
+const patiently = { timeout: 240_000, interval: 1000 };
+const renewing = /index_earlier|rebuild_indexes/;
+
+let home: string;
+let build: string;
+let today: PostgresInstallation;
+const sessions: EarlierApplication[] = [];
+
+const earlier = (...words: readonly string[]): Promise<string> =>
+  runIn(
+    build,
+    'env',
+    `KLUSTER_ENGINES=${enginesDirectory()}`,
+    process.execPath,
+    'bin/kluster',
+    '--home',
+    home,
+    ...words,
+  );
+
+async function connect(cluster: string, comp: number, run = current): Promise<EarlierApplication> {
+  const url = await run('url', '--cluster', cluster, '--comp', String(comp));
+  const session = await EarlierApplication.connect(url.trim(), `compute node ${String(comp)}`);
+  sessions.push(session);
+  return session;
+}
+
+function current(...words: readonly string[]): Promise<string> {
+  return succeeds(home, ...words);
+}
+
+const written = (): readonly number[] => sessions.flatMap(({ kept }) => kept);
+
+async function comps(cluster: number): Promise<readonly ComputeNodeJson[]> {
+  return (await status(home)).clusters[cluster - 1]?.comps ?? [];
+}
+
+async function restartProgram(name: 'manager' | 'agent'): Promise<void> {
+  // The earlier version writes JSON into this file.
+  const { pid } = JSON.parse(await readFile(join(home, 'run', `${name}.pid`), 'utf8')) as { pid: number };
+  process.kill(pid);
+  // A process that has ended has no command line, also before its parent has noticed.
+  await expect
+    .poll(() => readFile(`/proc/${String(pid)}/cmdline`, 'utf8').catch(() => ''), patiently)
+    .toBe('');
+  await current('up', '--no-cluster');
+}
+
+/** @returns a session that writes through the restarted node */
+async function restartNode(comp: number, writer: EarlierApplication): Promise<EarlierApplication> {
+  await writer.end();
+  const port = String((await comps(1)).find(({ comp_id: id }) => id === comp)?.port);
+  await current(
+    'control-instance',
+    '--hostaddr',
+    hostaddr,
+    '--port',
+    port,
+    '--control',
+    'restart',
+    '--watch',
+  );
+  const session = await connect('1', comp);
+  session.startWriting();
+  return session;
+}
+
+async function expectRenewed(session: EarlierApplication): Promise<void> {
+  const unready = `SELECT index_name::text, state, reason FROM kluster.index_states WHERE state <> 'ready'`;
+  await expect.poll(() => session.rows(unready), patiently).toEqual([]);
+  const names = earlierTables.map(({ name }) => `'${name}'`).join();
+  const unknown = `SELECT unnest(ARRAY[${names}]) EXCEPT SELECT tablename::text FROM pg_stats`;
+  await expect.poll(() => session.rows(unknown), patiently).toEqual([]);
+}
+
+async function expectUsable(session: EarlierApplication, ids: readonly number[]): Promise<void> {
+  await expectRenewed(session);
+  await session.expectContent(ids);
+  await session.expectWorkingIndexes();
+  await session.expectLongKeys();
+}
+
+/** A rebuild is no difference. */
+async function doctorsReport(): Promise<string> {
+  const { stdout, stderr } = await kluster(home, ['doctor']);
+  expect.soft(stdout + stderr).toContain('No differences');
+  return stdout;
+}
+
+describe.skipIf(!(await hasCommit(commit)))('an update from extension 1.2', { timeout: 900_000 }, () => {
+  let first: EarlierApplication;
+  let second: EarlierApplication;
+  let restoreTime: string;
+
+  beforeAll(async () => {
+    [today, build] = [await findPostgres(), await earlierBuild(commit)];
+    const directory = await ownDirectory();
+    home = join(directory, 'home');
+    await copyEngines(build, join(directory, 'engines'));
+    process.env['KLUSTER_ENGINES'] = join(directory, 'engines');
+    await earlier('up', '--hostaddr', hostaddr, '--no-cluster');
+    await earlier('create-cluster', '--nick-name', 'kept', ...size, '--comps', '2', '--watch');
+    [first, second] = [await connect('1', 1, earlier), await connect('1', 2, earlier)];
+  }, 2 * installMs);
+  afterAll(async () => {
+    await Promise.allSettled(sessions.map((session) => session.end()));
+    await kluster(home, ['down', '--purge']);
+  });
+
+  test('the earlier version stores tables and a backup', async () => {
+    await first.expectRows(`SELECT extversion FROM pg_extension WHERE extname = 'kluster'`, [
+      { extversion: '1.2' },
+    ]);
+    await first.load();
+    const storage = ['--name', 'local', '--stype', 'LOCAL', '--path', join(home, '..', 'backups')];
+    await earlier('create-backup-storage', ...storage, '--watch');
+    await earlier('manual-backup-cluster', '--cluster-id', '1', '--urgent', '--watch');
+    restoreTime = await timeAfterCommits();
+    await second.writeRound();
+    await first.expectContent(written());
+  });
+
+  test('applications work during the update, and the manager renews the indexes', async () => {
+    for (const session of [first, second]) session.startWriting();
+    await replaceExtension(today, await findPostgres());
+    await restartProgram('manager');
+    await restartProgram('agent');
+    first = await restartNode(1, first);
+    await expect.poll(() => first.kept.length, patiently).toBeGreaterThan(1);
+    for (const table of earlierTables) {
+      await first.expectFound(table, second.kept.at(-1) ?? 0);
+      await second.expectFound(table, first.kept.at(-1) ?? 0);
+    }
+    second = await restartNode(2, second);
+    await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
+    await expectRenewed(await connect('1', 1));
+    for (const session of [first, second]) await session.stopWriting();
+    for (const session of [first, second]) await expectUsable(session, written());
+    expect(await doctorsReport()).not.toContain('index');
+  });
+
+  test('the tables can be altered, and a new compute node uses their indexes', async () => {
+    for (const { name } of earlierTables) {
+      await first.rows(`ALTER TABLE ${name} ADD COLUMN added int DEFAULT 1`);
+      await second.rows(`ALTER TABLE ${name} ALTER COLUMN added TYPE text`);
+    }
+    await current('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
+    const third = await connect('1', 3);
+    await third.writeRound();
+    await expectUsable(third, written());
+    await first.expectContent(written());
+  });
+
+  test('the earlier backup is restored, and gets working indexes', async () => {
+    await current('create-cluster', '--nick-name', 'restored', ...size, '--comps', '1', '--watch');
+    const clusters = ['--src-cluster-id', '1', '--dst-cluster-id', '2'];
+    await current('cluster-restore', ...clusters, '--restore-time', restoreTime, '--watch');
+    const restored = await connect('2', (await comps(2))[0]?.comp_id ?? 0);
+    await restored.writeRound();
+    await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
+    await expectUsable(restored, restored.kept);
+    expect(await doctorsReport()).not.toContain('index');
+  });
+});
