@@ -139,8 +139,10 @@ test.for(timings)('inserts before changes of the referenced row cause no deadloc
 
 test('no session can delete a row to which an unchecked row of another session refers', async () => {
   const [writer, deleter] = [await pair.node.session(), await pair.node.session()];
-  await writer.query(`CREATE TABLE owner (id int PRIMARY KEY); INSERT INTO owner VALUES (1), (2);
-    CREATE TABLE owned (id int PRIMARY KEY, owner int REFERENCES owner INITIALLY DEFERRED)`);
+  // The rows come last, so that the shard gets the key.
+  await writer.query(`CREATE TABLE owner (id int PRIMARY KEY);
+    CREATE TABLE owned (id int PRIMARY KEY, owner int REFERENCES owner INITIALLY DEFERRED);
+    INSERT INTO owner VALUES (1), (2)`);
   await writer.query('BEGIN; INSERT INTO owned VALUES (1, 9), (2, 1)');
   const refused = expect(deleter.query('DELETE FROM owner WHERE id = 1')).rejects.toMatchObject({
     code: '23503',
