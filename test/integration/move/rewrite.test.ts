@@ -71,7 +71,7 @@ it('copies the table for a concurrent index that MySQL could only build with a l
       code: '23505',
     });
   });
-  expect((await jobs()) - before).toBe(3);
+  expect((await jobs()) - before).toBe(2);
   expect(await cluster.row("SELECT bool_and(note = 'x') AS kept FROM indexed")).toEqual({ kept: true });
 });
 

@@ -117,7 +117,9 @@ new_columns(Relation index)
 	Relation table = table_open(index->rd_index->indrelid, NoLock);
 	const KlusterTableShape *before = kluster_shape_at_shards(RelationGetRelid(table));
 	KlusterIndexDefinition *definition = kluster_index_definition(index);
-	bool is_large = index->rd_index->indisunique && before != NULL && kluster_is_large(before);
+	/* A conversion copies the table anyway. */
+	bool is_large = index->rd_index->indisunique && before != NULL &&
+					keeps_values(before->relid, definition->sources) && kluster_is_large(before);
 	List *columns = NIL;
 	ListCell *cell;
 
