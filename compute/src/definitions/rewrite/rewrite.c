@@ -212,7 +212,10 @@ replace_tables(const List *rewrites)
 		kluster_copy_last_changes();
 	else
 		foreach(cell, rewrites)
+		{
 			fill_copy(lfirst(cell), pace);
+			kluster_analyze_copy(lfirst(cell));
+		}
 	foreach(cell, rewrites)
 	{
 		free_table(lfirst(cell));

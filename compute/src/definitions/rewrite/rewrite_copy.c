@@ -251,6 +251,17 @@ kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows,
 	pfree(sql.data);
 }
 
+void
+kluster_analyze_copy(const KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	foreach(cell, rewrite->shards)
+		(void) kluster_has_row(kluster_ddl_connection((uint32) lfirst_int(cell)),
+							   psprintf("ANALYZE LOCAL TABLE %s",
+										kluster_table_text(rewrite->after->database, rewrite->copy.table)));
+}
+
 static void
 alter_copy(const KlusterRewrite *rewrite, uint32 shard, const StringInfoData *clauses)
 {

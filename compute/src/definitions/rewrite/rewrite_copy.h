@@ -31,6 +31,9 @@ extern char *kluster_fields_text(const KlusterRewrite *rewrite);
 extern void
 kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written);
 
+/* InnoDB has computed its statistics at the first rows. Until it does so again, MySQL would prefer scans to the indexes. */
+extern void kluster_analyze_copy(const KlusterRewrite *rewrite);
+
 /* Removes what the copy has needed only while it was filled. */
 extern void kluster_finish_copy(const KlusterRewrite *rewrite, uint32 shard);
 

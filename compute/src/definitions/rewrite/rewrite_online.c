@@ -468,6 +468,15 @@ attempt_lock(void *argument)
 	ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
 }
 
+static void
+analyze_copies(void *argument)
+{
+	ListCell *cell;
+
+	foreach(cell, ((const Online *) argument)->rewrites)
+		kluster_analyze_copy(lfirst(cell));
+}
+
 /* Ends with the tables locked, and with an order `ready` that has no answer yet. */
 static void
 copy_and_lock(Online *online)
@@ -480,6 +489,9 @@ copy_and_lock(Online *online)
 		ErrorData *error;
 
 		serve_or_fail(online, &copying);
+		error = online->attempts == 0 ? kluster_try_through_failover(analyze_copies, online) : NULL;
+		if (error != NULL)
+			ReThrowError(error);
 		error = kluster_try(attempt_lock, online);
 		if (error == NULL)
 			return;
