@@ -133,7 +133,9 @@ describe('with statistics', () => {
 
   test('a transaction that has written, and so can take no snapshot', async () => {
     await begin('BEGIN; UPDATE item SET grp = grp WHERE id = 1', 'ROLLBACK');
-    expect(await faultsOf([...firstRows, ...belowOtherNodes])).toBe('');
+    expect(await faultsOf([...firstRows, ...belowOtherNodes.filter(({ index }) => index === 'pkey')])).toBe(
+      '',
+    );
   });
 
   test.for([
@@ -286,31 +288,18 @@ describe('a scan in portions', () => {
     expect((await rowsOf(sharded, text)).map(([id]) => id)).toEqual(expected.flatMap((id) => [id, id]));
   });
 
-  /** The rows by `at`, if another transaction commits `change` while the query is at its first row. */
-  async function answerDuring(change: string, before = ''): Promise<unknown[]> {
+  test('does not see what another transaction changes between its statements', async () => {
     await createTable();
     const other = await node.session();
     await other.query('BEGIN; LOCK TABLE pg_catalog.pg_description');
     await sharded.query(`CREATE OR REPLACE FUNCTION pg_temp.wait() RETURNS int LANGUAGE plpgsql STABLE
       AS 'BEGIN PERFORM FROM pg_description LIMIT 1; RETURN 1; END'`);
-    await begin(`BEGIN; ${before}`, 'ROLLBACK');
     const answer = rowsOf(sharded, limited('at', 'pg_temp.wait()'));
     await expect
       .poll(() => rowsOf(other, 'SELECT count(*)::int FROM pg_locks WHERE NOT granted'), { timeout: 20_000 })
       .toEqual([[1]]);
-    await other.query(`${change}; COMMIT`);
-    return (await answer).map(([id]) => id);
-  }
-
-  test('does not see what another transaction changes between its statements', async () => {
-    expect(await answerDuring('UPDATE moving SET at = -at')).toEqual(expected.flatMap((id) => [id, id]));
-  });
-
-  test('without a snapshot returns no row twice or out of order', async () => {
-    const moves = `UPDATE moving SET at = CASE id WHEN 100 THEN 650 WHEN 500 THEN 1 ELSE 750 END WHERE id IN (100, 500, 600);
-      DELETE FROM moving WHERE id < 90`;
-    const before = 'DELETE FROM moving WHERE id = 200';
-    expect(await answerDuring(moves, before)).toEqual([100, 300, 400, 700, 600].flatMap((id) => [id, id]));
+    await other.query('UPDATE moving SET at = -at; COMMIT');
+    expect((await answer).map(([id]) => id)).toEqual(expected.flatMap((id) => [id, id]));
   });
 });
 

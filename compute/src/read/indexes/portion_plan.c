@@ -204,6 +204,22 @@ add_key(Oid table, KlusterSelect *select)
 	return positions;
 }
 
+static bool
+is_by_key(Oid table, const KlusterIndexOrder *order)
+{
+	Bitmapset *key = kluster_key_columns(table);
+	ListCell *cell;
+
+	foreach(cell, order == NULL ? NIL : order->members)
+	{
+		Node *column = strip_implicit_coercions((Node *) lfirst_node(EquivalenceMember, cell)->em_expr);
+
+		if (!IsA(column, Var) || !bms_is_member(((Var *) column)->varattno, key))
+			return false;
+	}
+	return !bms_is_empty(key);
+}
+
 static List *
 add_order(KlusterSelect *select, const KlusterIndexOrder *order, List **expressions)
 {
@@ -249,8 +265,7 @@ flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *rou
 		return flags | KLUSTER_PORTIONS_AS_NEEDED | KLUSTER_PORTIONS_TO_LOCK;
 	if (route->reading == KLUSTER_READ_AS_NEEDED)
 		return flags | KLUSTER_PORTIONS_AS_NEEDED |
-			   (bms_is_empty(kluster_key_columns(table_of(root, select->from))) ? 0
-																				: KLUSTER_PORTIONS_BY_KEY);
+			   (is_by_key(table_of(root, select->from), route->order) ? KLUSTER_PORTIONS_BY_KEY : 0);
 	return flags |
 		   (route->reading == KLUSTER_READ_TO_LIMIT && select->limit == NULL ? KLUSTER_PORTIONS_TO_LIMIT : 0);
 }

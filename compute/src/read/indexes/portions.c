@@ -494,7 +494,7 @@ kluster_portions_want_snapshot(const KlusterPortions *portions)
 	return has_flag(portions, KLUSTER_PORTIONS_AS_NEEDED) && !has_flag(portions, KLUSTER_PORTIONS_TO_LOCK);
 }
 
-/* A row that was inserted or changed since the last portion can belong before those that were returned. */
+/* A row that was inserted since the last portion can belong before those that were returned. */
 static bool
 is_late(KlusterPortions *portions, TupleTableSlot *entry)
 {

@@ -5,10 +5,8 @@
  * all. Other transactions can change rows between these statements, so one of these rules keeps the result right:
  *
  * - The LIMIT counts the rows of the scan. Then it returns none before one statement has brought enough.
- * - The query holds a snapshot (consistent_read.h). Then the scan leaves out the rows that it has returned. Before the snapshot ends
- *   or its transaction changes the table, it reads the rest.
- * - The query can get no snapshot, and the table has a primary key. Then the scan also leaves out rows that belong before the last
- *   one that it has returned. Only a row that another transaction has inserted or moved there since the last statement can be such.
+ * - The query holds a snapshot (consistent_read.h), or the order is that of the primary key, in which no row can move. Then the scan
+ *   leaves out the rows that it has returned. Before the snapshot ends or its transaction changes the table, it reads the rest.
  * - The rows are locked later (row_lock.h), which reads their newest version anyway.
  *
  * Otherwise the scan asks for all rows at once. It also reads statements with several ranges (route_text.h).
@@ -32,8 +30,8 @@ typedef enum KlusterPortionItem
 
 #define KLUSTER_PORTIONS_TO_LIMIT 0x01
 #define KLUSTER_PORTIONS_AS_NEEDED 0x02
-#define KLUSTER_PORTIONS_BY_KEY 0x04  /* a primary key identifies the rows, so a snapshot is not required */
-#define KLUSTER_PORTIONS_TO_LOCK 0x08 /* a row that has moved may come out of order, as in PostgreSQL */
+#define KLUSTER_PORTIONS_BY_KEY 0x04	   /* no row can move in this order */
+#define KLUSTER_PORTIONS_TO_LOCK 0x08	   /* a row that has moved may come out of order, as in PostgreSQL */
 #define KLUSTER_PORTIONS_HAVE_PLACES 0x10  /* in the last field */
 #define KLUSTER_PORTIONS_HAVE_MISSING 0x20 /* the first range has the rows that are not computed */
 
