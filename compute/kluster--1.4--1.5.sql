@@ -1,0 +1,1 @@
+\echo Use "ALTER EXTENSION kluster UPDATE" to load this file. \quit
