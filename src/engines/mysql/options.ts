@@ -88,6 +88,9 @@ const replication: MysqlOptions = {
   // ON would delete relay logs with transactions that this replica has acknowledged.
   relay_log_recovery: 'OFF',
   replica_preserve_commit_order: 'ON',
+  // The default of MySQL 8.4. Each commit over several shards clears this history, which takes a third of a primary's processor time
+  // with the ten million entries of MySQL 9.7.
+  binlog_transaction_dependency_history_size: '25000',
   // The default is 60 s. Not shorter than a failover takes: afterwards the replica tries to connect to the lost machine,
   // and cannot be stopped for as long again.
   replica_net_timeout: '10',
