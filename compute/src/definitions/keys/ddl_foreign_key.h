@@ -36,7 +36,10 @@ extern bool kluster_is_foreign_keys(const Node *part);
  * The shard of the first table to which a new table refers, by itself or with the foreign keys of its partitioned
  * table; 0 if there is none.
  */
-extern uint32 kluster_referenced_shard(const CreateStmt *statement);
+extern uint32 kluster_referenced_shard(const CreateStmt *statement, Oid parent);
+
+/* The shard that can enforce the foreign keys that a partition of this table inherits; 0 if there is none. */
+extern uint32 kluster_shard_for_inherited_keys(Oid parent);
 
 /* Checks that TRUNCATE includes all tables with references to the truncated ones. */
 extern void kluster_check_truncate(const TruncateStmt *statement);

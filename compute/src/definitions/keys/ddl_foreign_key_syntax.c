@@ -95,11 +95,9 @@ shard_of(const Constraint *constraint)
 	return OidIsValid(relid) && kluster_is_sharded(relid) ? kluster_read_place(relid)->shard : 0;
 }
 
-/* The shard that can enforce the foreign keys of a new partition; 0 if there is none. */
-static uint32
-inherited_shard(const CreateStmt *statement)
+uint32
+kluster_shard_for_inherited_keys(Oid parent)
 {
-	Oid parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), NoLock, true);
 	ListCell *cell;
 
 	foreach(cell, OidIsValid(parent) ? kluster_own_foreign_keys(parent) : NIL)
@@ -113,9 +111,9 @@ inherited_shard(const CreateStmt *statement)
 }
 
 uint32
-kluster_referenced_shard(const CreateStmt *statement)
+kluster_referenced_shard(const CreateStmt *statement, Oid parent)
 {
-	uint32 shard = statement->partbound == NULL ? 0 : inherited_shard(statement);
+	uint32 shard = kluster_shard_for_inherited_keys(parent);
 	ListCell *cell;
 
 	foreach(cell, statement->tableElts)

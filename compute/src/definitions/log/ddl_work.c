@@ -62,8 +62,9 @@ static struct
 {
 	MemoryContext context;
 	uint64 token;
-	bool begun;		   /* it has the locks that all DDL needs */
-	bool locked;	   /* it has the definitions lock */
+	bool begun;	 /* it has the locks that all DDL needs */
+	bool locked; /* it has the definitions lock */
+	bool has_user_locks;
 	bool is_exclusive; /* ... until its end, as earlier versions expect */
 	int marks;
 	List *steps;	  /* of KlusterStep */
@@ -109,9 +110,9 @@ take_right(void)
 static void
 give_right_back(void)
 {
-	if (work.locked)
+	if (work.locked || work.has_user_locks)
 		kluster_right_give_back();
-	work.locked = false;
+	work.locked = work.has_user_locks = false;
 }
 
 /* Passes the definitions lock, with which a job keeps new DDL out. */
@@ -143,6 +144,12 @@ kluster_work_begin_with(KlusterLock *scope)
 	(void) kluster_take_locks(kluster_scope_locks(scope), false);
 	if (!work.begun)
 		enter();
+}
+
+void
+kluster_work_takes_user_locks(void)
+{
+	work.has_user_locks = true;
 }
 
 void

@@ -54,6 +54,9 @@ extern void kluster_work_begin(void);
 /* The same with a `scope` that keeps other DDL out (ddl_turn.h; NULL: none). The caller applies the log. */
 extern void kluster_work_begin_with(KlusterLock *scope);
 
+/* Records that the transaction takes user locks on the metadata server. They are released at its end. */
+extern void kluster_work_takes_user_locks(void);
+
 /* Returns a mark for the comment of the next table that is created or altered. */
 extern char *kluster_work_mark(void);
 

@@ -45,7 +45,9 @@
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/placement/attached_place.h"
 #include "definitions/rewrite/rewrite.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_policy.h"
@@ -621,6 +623,16 @@ review_keys(Oid relid)
 		kluster_review_keys(lfirst_oid(cell));
 }
 
+/* Is the attachment the statement in the log, and not a part of another one? */
+static bool
+is_logged_attachment(void)
+{
+	const AlterTableStmt *statement = (const AlterTableStmt *) kluster_defining.current->planned->utilityStmt;
+
+	return kluster_defining.depth == 1 && IsA(statement, AlterTableStmt) && statement->cmds != NIL &&
+		   linitial_node(AlterTableCmd, statement->cmds)->subtype == AT_AttachPartition;
+}
+
 static void
 finish(const Alteration *alteration)
 {
@@ -631,6 +643,8 @@ finish(const Alteration *alteration)
 	{
 		kluster_show_indexes(alteration->hidden);
 		kluster_show_foreign_keys(alteration->hidden_keys);
+		if (is_logged_attachment())
+			kluster_place_attached(alteration->attached);
 		kluster_inherit_indexes(alteration->relid, alteration->attached);
 		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
 	}

@@ -27,6 +27,8 @@
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/placement/chosen_shard.h"
+#include "definitions/placement/partition_place.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_place.h"
 #include "definitions/tables/ddl_rows.h"
@@ -119,10 +121,8 @@ take_shard(CreateStmt *statement)
 static uint32
 choose_by_itself(const CreateStmt *statement)
 {
-	uint32 shard = kluster_referenced_shard(statement);
+	uint32 shard = kluster_referenced_shard(statement, InvalidOid);
 
-	if (shard == 0 && statement->partbound != NULL)
-		return kluster_place_partition();
 	if (shard == 0)
 		shard = (uint32) kluster_default_shard;
 	if (shard == 0)
@@ -173,19 +173,6 @@ shard_of_parent(Oid parent, bool is_first)
 	return NULL;
 }
 
-/* The shard for a table that names none: from its partitioned table, from the log, or chosen here. */
-static char *
-choose_shard(const CreateStmt *statement, Oid parent, uint32 beside)
-{
-	char *shard = OidIsValid(parent) ? shard_of_parent(parent, beside == 0) : NULL;
-
-	if (shard != NULL)
-		return shard;
-	if (kluster_replaying())
-		return psprintf("%u", logged_shard(statement));
-	return psprintf("%u", beside != 0 ? beside : choose_by_itself(statement));
-}
-
 /*
  * Changes the elements of an analysed statement so that they can be analysed again without further changes. The second
  * analysis adds the columns of an OF type again.
@@ -230,8 +217,33 @@ typedef struct Creation
 	Oid parent;			   /* of a partition */
 	char *shard;		   /* NULL: partitioned */
 	char *partition_shard; /* that a partitioned table names; NULL: none */
+	uint32 beside;
+	bool is_chosen;	   /* the statement names no shard */
+	bool awaits_place; /* a partition, whose shard depends on its bounds */
+	uint32 referenced; /* the shard that could enforce the foreign keys of such a partition; 0: none */
 	KlusterExecute execute;
 } Creation;
+
+/* The shard for a table that names none: from its partitioned table, from the log, or chosen here. */
+static char *
+choose_shard(Creation *creation, const CreateStmt *statement)
+{
+	bool is_partition = OidIsValid(creation->parent);
+	char *shard = is_partition ? shard_of_parent(creation->parent, creation->beside == 0) : NULL;
+
+	creation->is_chosen = shard == NULL || strcmp(shard, "all") != 0;
+	if (shard != NULL)
+		return shard;
+	creation->awaits_place = is_partition;
+	if (kluster_replaying())
+		return psprintf("%u", logged_shard(statement));
+	if (is_partition)
+		creation->referenced = kluster_referenced_shard(statement, creation->parent);
+	if (creation->beside != 0)
+		return psprintf("%u", creation->beside);
+	return psprintf("%u", is_partition ? (uint32) linitial_int(kluster_accepting_shards())
+									   : choose_by_itself(statement));
+}
 
 static void
 create_relation(Creation *creation, CreateStmt *statement)
@@ -251,6 +263,12 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_show_foreign_keys(hidden_keys);
 	CommandCounterIncrement();
 	creation->relid = RangeVarGetRelid(statement->relation, NoLock, false);
+	/* Only now, because PostgreSQL has computed the bounds. */
+	if (creation->awaits_place)
+		creation->shard = psprintf("%u", kluster_place_new_partition(creation->relid, creation->referenced,
+																	 creation->beside));
+	if (creation->is_chosen)
+		kluster_mark_chosen_shard(creation->relid);
 	if (creation->shard != NULL)
 		kluster_keep_default_identity(creation->relid);
 	if (creation->partition_shard != NULL)
@@ -327,7 +345,7 @@ expand_like(RangeVar *table, const TableLikeClause *like)
 uint32
 kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, KlusterExecute execute)
 {
-	Creation creation = {.execute = execute};
+	Creation creation = {.beside = beside, .execute = execute};
 	List *parts;
 	char *named;
 
@@ -341,7 +359,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 	if (statement->partspec != NULL)
 		creation.partition_shard = named;
 	else
-		creation.shard = named != NULL ? named : choose_shard(statement, creation.parent, beside);
+		creation.shard = named != NULL ? named : choose_shard(&creation, statement);
 	parts = transformCreateStmt(statement, source);
 	while (parts != NIL)
 	{

@@ -16,7 +16,7 @@ typedef void (*KlusterExecute)(Node *statement);
  * existed already.
  *
  * `beside`: shard of an earlier table of the same statement, or 0. CREATE SCHEMA may create several tables,
- * but its log entry has only one shard.
+ * but its log entry has only one shard. Partitions can have others, as decisions of the statement.
  */
 extern uint32
 kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, KlusterExecute execute);

@@ -27,21 +27,20 @@ typedef struct Candidate
 	int in_database;
 } Candidate;
 
-/* Copied, because the topology may be replaced while a shard is asked. */
-static Candidate *
-candidates(int *count)
+List *
+kluster_accepting_shards(void)
 {
 	const KlusterTopology *topology = kluster_topology();
-	Candidate *found = palloc0(sizeof(Candidate) * (topology->shard_count + 1));
+	List *shards = NIL;
 
-	*count = 0;
 	for (int i = 0; i < topology->shard_count; i++)
 		if (topology->shards[i].primary != NULL && !topology->shards[i].mirrors_only)
-			found[(*count)++].shard = topology->shards[i].id;
-	if (*count == 0)
+			shards = lappend_int(shards, (int) topology->shards[i].id);
+	if (shards == NIL)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("the cluster has no shard that accepts tables")));
-	return found;
+	list_sort(shards, list_int_cmp);
+	return shards;
 }
 
 /* Counts a table, unless it is a partition: these are spread on purpose. */
@@ -95,22 +94,23 @@ measure(uint32 shard, uint64 *units, uint64 *tables)
 	kluster_close(result);
 }
 
-static uint32
-emptiest(const Candidate *shards, int count)
+uint32
+kluster_emptiest_shard(const List *shards)
 {
 	uint32 best = 0;
 	uint64 best_units = 0;
 	uint64 best_tables = 0;
+	const ListCell *cell;
 
-	for (int i = 0; i < count; i++)
+	foreach(cell, shards)
 	{
 		uint64 units;
 		uint64 tables;
 
-		measure(shards[i].shard, &units, &tables);
+		measure((uint32) lfirst_int(cell), &units, &tables);
 		if (best != 0 && (units > best_units || (units == best_units && tables >= best_tables)))
 			continue;
-		best = shards[i].shard;
+		best = (uint32) lfirst_int(cell);
 		best_units = units;
 		best_tables = tables;
 	}
@@ -120,10 +120,13 @@ emptiest(const Candidate *shards, int count)
 uint32
 kluster_place_table(Oid namespace)
 {
-	int count;
-	Candidate *shards = candidates(&count);
+	List *ids = kluster_accepting_shards();
+	int count = list_length(ids);
+	Candidate *shards = palloc0(sizeof(Candidate) * count);
 	const Candidate *best = shards;
 
+	for (int i = 0; i < count; i++)
+		shards[i].shard = (uint32) list_nth_int(ids, i);
 	if (count == 1)
 		return best->shard;
 	count_tables(shards, count, namespace);
@@ -131,16 +134,7 @@ kluster_place_table(Oid namespace)
 		if (shards[i].in_schema > best->in_schema ||
 			(shards[i].in_schema == best->in_schema && shards[i].in_database > best->in_database))
 			best = &shards[i];
-	return best->in_database > 0 ? best->shard : emptiest(shards, count);
-}
-
-uint32
-kluster_place_partition(void)
-{
-	int count;
-	const Candidate *shards = candidates(&count);
-
-	return emptiest(shards, count);
+	return best->in_database > 0 ? best->shard : kluster_emptiest_shard(ids);
 }
 
 char *

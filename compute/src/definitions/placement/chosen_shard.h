@@ -1,0 +1,21 @@
+/*
+ * chosen_shard.h: tables whose shard nobody has named, in the catalogs of this compute node.
+ *
+ * Such a table depends on the foreign data wrapper, with the shard as refobjsubid. So the mark is in no dump, earlier versions
+ * need not know it, and it no longer holds after a move.
+ */
+#ifndef KLUSTER_CHOSEN_SHARD_H
+#define KLUSTER_CHOSEN_SHARD_H
+
+#include "postgres.h"
+
+/* Records that the present shard of the table was chosen for it. */
+extern void kluster_mark_chosen_shard(Oid relid);
+
+/* The shard that was chosen for the table; 0: none. */
+extern uint32 kluster_chosen_shard(Oid relid);
+
+/* Changes the option `shard` of a table, and nothing on the shards. */
+extern void kluster_set_shard_option(Oid relid, uint32 shard);
+
+#endif
