@@ -1,8 +1,10 @@
 import type { BenchOptions } from './options.ts';
 import type { Result } from './page/result.ts';
 
+type Bench = (options: BenchOptions) => Promise<Result>;
+
 /** By the name of the command. Each has a section in docs/benchmarks.md. */
-export const benches: Readonly<Record<string, (options: BenchOptions) => Promise<Result>>> = {
+export const benches: Readonly<Record<string, Bench>> = {
   archive: async (options) => (await import('./archive.ts')).benchArchive(options),
   backup: async (options) => (await import('./backup.ts')).benchBackup(options),
   http: async (options) => (await import('./http.ts')).benchHttp(options),
@@ -12,6 +14,7 @@ export const benches: Readonly<Record<string, (options: BenchOptions) => Promise
   'consistent-reads': async (options) =>
     (await import('./consistent-reads.ts')).benchConsistentReads(options),
   control: async (options) => (await import('./control.ts')).benchControl(options),
+  distributed: async (options) => (await import('./distributed.ts')).benchDistributed(options),
   everyday: async (options) => (await import('./everyday.ts')).benchEveryday(options),
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
@@ -21,7 +24,13 @@ export const benches: Readonly<Record<string, (options: BenchOptions) => Promise
   migrations: async (options) => (await import('./migrations.ts')).benchMigrations(options),
   move: async (options) => (await import('./move.ts')).benchMove(options),
   oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
-  orders: async (options) => (await import('./orders.ts')).benchOrders(options),
   sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
+  shards: async (options) => (await import('./shards.ts')).benchShards(options),
+  tpch: async (options) => (await import('./distributed.ts')).benchTpch(options),
 };
+
+const tpcc: Bench = async (options) => (await import('./distributed.ts')).benchTpcc(options);
+
+/** Their figures are in the section of `distributed`. `orders` is the earlier name. */
+export const partsOfDistributed: Readonly<Record<string, Bench>> = { tpcc, orders: tpcc };

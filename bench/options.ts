@@ -1,3 +1,5 @@
+import type { Login } from './distributed/subject.ts';
+
 /** Command line options of a benchmark. */
 export interface BenchOptions {
   /** Default: as many as necessary for a stable median. */
@@ -8,10 +10,16 @@ export interface BenchOptions {
   readonly megabytes: number | undefined;
   /** Rows in each table of `everyday`; default: 200,000. */
   readonly rows: number | undefined;
-  /** The parts of `everyday` to run: statements by their titles, `inserts` and `growth`. Default: all. */
+  /** The parts of `everyday` to run: statements by their titles, `inserts` and `growth`; or the queries of `tpch`. Default: all. */
   readonly only: RegExp | undefined;
   /** HA mode of the shards for `failover` (default: both in sequence) and `archive` (default: rbr). */
   readonly haMode: 'rbr' | 'mgr' | undefined;
+  /** Scale factor of `tpch`; default: 0.1. */
+  readonly scale: number | undefined;
+  /** A further server for `tpcc`, `tpch` and `distributed`. */
+  readonly peer: Login | undefined;
+  /** The path of go-tpc, which then drives TPC-C; default: the driver in test/support/tpcc. */
+  readonly goTpc: string | undefined;
   /** Runs only a small part, to check that the benchmark works; its results mean nothing. */
   readonly quick: boolean;
 }

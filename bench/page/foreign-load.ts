@@ -29,12 +29,21 @@ const keyOf = ({ pid, startTime }: ProcessSample): string => `${String(pid)} ${S
 export class ForeignTicks {
   readonly #self: number;
   readonly #usesWorkspace: (pid: number) => Promise<boolean>;
+  readonly #guests: readonly number[];
   readonly #isOwn = new Map<string, boolean>();
   #latest: number | undefined;
   #total = 0;
 
-  /** @param usesWorkspace finds the servers of the benchmark whose parent has ended */
-  constructor(self: number, usesWorkspace: (pid: number) => Promise<boolean>) {
+  /**
+   * @param usesWorkspace finds the servers of the benchmark whose parent has ended
+   * @param guests servers that the benchmark measures, but has not started
+   */
+  constructor(
+    self: number,
+    usesWorkspace: (pid: number) => Promise<boolean>,
+    guests: readonly number[] = [],
+  ) {
+    this.#guests = guests;
     this.#self = self;
     this.#usesWorkspace = usesWorkspace;
   }
@@ -64,6 +73,7 @@ export class ForeignTicks {
     const isOwn =
       one.pid === this.#self ||
       one.isKernel ||
+      this.#guests.includes(one.pid) ||
       (parent !== undefined && (await this.#belongs(parent, byPid))) ||
       // A server that is there before the start belongs to another run.
       (this.#latest !== undefined && (await this.#usesWorkspace(one.pid)));
@@ -73,7 +83,7 @@ export class ForeignTicks {
 }
 
 /** Empty if the process has ended, or is hidden from this user. */
-const unlessGone = (text: Promise<string>): Promise<string> =>
+export const unlessGone = (text: Promise<string>): Promise<string> =>
   text.catch((error: unknown) => {
     if (hasCode(error, 'ENOENT', 'ESRCH', 'EACCES', 'EPERM')) return '';
     throw error;
@@ -106,8 +116,9 @@ async function everyProcess(): Promise<readonly ProcessSample[]> {
 /** Runs `work`, and measures how many cores other programs use meanwhile, on average. */
 export async function withForeignLoad<T>(
   work: () => Promise<T>,
+  guests: readonly number[] = [],
 ): Promise<{ readonly value: T; readonly foreignCores: number }> {
-  const ticks = new ForeignTicks(process.pid, usesWorkspace);
+  const ticks = new ForeignTicks(process.pid, usesWorkspace, guests);
   await ticks.add(await everyProcess());
   const begun = performance.now();
   const ended = new AbortController();

@@ -7,10 +7,14 @@ type Row = readonly string[];
 export interface Result {
   /** The first row is the head. */
   readonly table: readonly Row[];
+  /** A second table, below the method. */
+  readonly details?: readonly Row[];
   /** Sizes and rounds, in whole sentences. */
   readonly method: string;
   /** For the README. It has only numbers that are also in the table or in the method. */
   readonly headline?: string;
+  /** Wrong answers and wrong rows. With one of them, the command fails and publishes nothing. */
+  readonly faults?: readonly string[];
 }
 
 export const notMeasured = 'not measured';

@@ -16,17 +16,20 @@ const end = '<!-- end -->';
 
 export const percentOfCore = (cores: number): string => `${(100 * cores).toFixed(0)} % of a core`;
 
+export const tableText = ([head = [], ...rows]: Result['table']): string =>
+  [head, head.map((_, column) => (column === 0 ? '---' : '--:')), ...rows]
+    .map((row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
+    .join('\n');
+
 /** The table, and below it how and where it was measured. */
-export function sectionOf({ table: [head = [], ...rows], method }: Result, run: Run): string {
-  const lines = [head, head.map((_, column) => (column === 0 ? '---' : '--:')), ...rows].map(
-    (row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`,
-  );
+export function sectionOf({ table, details, method }: Result, run: Run): string {
   return [
-    ...lines,
+    tableText(table),
     '',
     `\`npm run bench -- ${run.words.join(' ')}\`. ${method}`,
     `${run.date.toISOString().slice(0, 10)}, commit ${run.commit}; ${run.machine}.`,
     `Other programs used ${percentOfCore(run.foreignCores)}.`,
+    ...(details === undefined ? [] : ['', tableText(details)]),
   ].join('\n');
 }
 

@@ -23,6 +23,13 @@ describe('npm run bench', () => {
 
   it('refuses unknown arguments', async () => {
     await expect(runBench('nonsense')).rejects.toMatchObject({ code: 2 });
+    for (const args of [
+      ['orders', '--write'],
+      ['tpch', '--write'],
+      ['tpch', '--scale', '0'],
+      ['tpcc', '--go-tpc', '.'],
+    ])
+      await expect(runBench(...args)).rejects.toMatchObject({ code: 2 });
     await expect(runBench('http', '--rounds', '0')).rejects.toMatchObject({
       code: 2,
     });

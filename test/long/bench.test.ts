@@ -92,8 +92,29 @@ describe('npm run bench', () => {
     });
   });
 
-  it('orders: compares one shard with two', { timeout: 240_000 }, async () => {
-    expect(await benchFigures('orders')).toMatchObject({ figures: { 'two shards ÷ one': positive } });
+  it(
+    'distributed: runs TPC-C, TPC-H, lookups and transfers beside PostgreSQL',
+    { timeout: 240_000 },
+    async () => {
+      expect(await benchFigures('distributed')).toMatchObject({
+        figures: {
+          'tpmC: PostgreSQL': positive,
+          'tpmC: Kluster': positive,
+          'statements on the shards for each transaction': positive,
+          'time ÷ PostgreSQL, geometric mean: Kluster': positive,
+          'refused: Kluster': 0,
+          'different: Kluster': 0,
+          'lookups per second: many partitions': positive,
+          'two shards ÷ one: Kluster': positive,
+        },
+      });
+    },
+  );
+
+  it('shards: compares clusters whose shards have a CPU limit', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('shards')).toMatchObject({
+      figures: { 'lookups per second: 4 shards ÷ 1 shard': positive, 'tpmC: 4 shards': positive },
+    });
   });
 
   it('foreign-keys: compares keys between shards with those of a shard', { timeout: 240_000 }, async () => {

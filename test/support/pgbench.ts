@@ -4,6 +4,18 @@ import type { SqlAddress } from '../../src/engines/sql.ts';
 import type { PostgresInstallation } from '../../src/engines/installation/installation.ts';
 
 const run = promisify(execFile);
+const deadlineMs = 900_000;
+
+interface Output {
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+function rateIn(output: string): number {
+  const found = /^tps = ([\d.]+)/mu.exec(output)?.[1];
+  if (found === undefined) throw new Error(`pgbench says no rate: ${output}`);
+  return Number(found);
+}
 
 /** Runs the unmodified pgbench. */
 export class Pgbench {
@@ -21,14 +33,25 @@ export class Pgbench {
 
   /** Transactions per second; `args` set the number of transactions or the duration. */
   async rate(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<number> {
-    const output = await this.pgbench([...args, '-n'], environment);
-    const found = /^tps = ([\d.]+)/mu.exec(output)?.[1];
-    if (found === undefined) throw new Error(`pgbench says no rate: ${output}`);
-    return Number(found);
+    return rateIn((await this.pgbench([...args, '-n'], environment)).stdout);
   }
 
-  private async pgbench(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<string> {
-    const { hostaddr, port, user, password } = this.address;
+  /** The rate in these seconds, after a first one in which the sessions connect to their shards and fill their caches. */
+  async steadyRate(
+    seconds: number,
+    args: readonly string[],
+    environment: NodeJS.ProcessEnv,
+  ): Promise<number> {
+    const timing = [`--time=${String(seconds + 1)}`, '--progress=1', '-n'];
+    const { stdout, stderr } = await this.pgbench([...args, ...timing], environment);
+    const [, ...later] = stderr.match(/(?<=^progress: [\d.]+ s, )[\d.]+/gmu) ?? [];
+    // The line of the last second can be missing.
+    if (later.length === 0) return rateIn(stdout);
+    return later.reduce((sum, rate) => sum + Number(rate), 0) / later.length;
+  }
+
+  private pgbench(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Output> {
+    const { hostaddr, port, user, password, database = 'postgres' } = this.address;
     const { file, args: all } = this.installation.command('pgbench', [
       '-h',
       hostaddr,
@@ -37,11 +60,11 @@ export class Pgbench {
       '-U',
       user,
       ...args,
-      'postgres',
+      database,
     ]);
-    const { stdout } = await run(file, [...all], {
+    return run(file, [...all], {
       env: { ...process.env, ...environment, PGPASSWORD: password },
+      timeout: deadlineMs,
     });
-    return stdout;
   }
 }

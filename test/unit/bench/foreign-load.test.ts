@@ -39,6 +39,18 @@ it('counts the children of other programs once, also if they end between two sam
   expect(await ticksOf(running, [one(editor, init, { ticks: 1000, childTicks: 7 + 4 })])).toBe(11);
 });
 
+it('does not count a server that the benchmark measures, nor its sessions', async () => {
+  const ticks = new ForeignTicks(self, () => Promise.resolve(false), [40]);
+  await ticks.add([...atStart, one(40, init)]);
+  await ticks.add([
+    ...atStart,
+    one(40, init, { childTicks: 5 }),
+    one(41, 40, { ticks: 9 }),
+    one(30, shell, { ticks: 7 }),
+  ]);
+  expect(ticks.total).toBe(7);
+});
+
 it('counts the servers that another run has left', async () => {
   expect(await ticksOf([one(51, init, { ticks: 9 })])).toBe(9);
 });
