@@ -32,6 +32,7 @@
 #include "read/statistics/activity.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
+#include "remote/connections/prepared.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/silence.h"
@@ -54,6 +55,7 @@ _PG_init(void)
 						errmsg("kluster must be in shared_preload_libraries")));
 	kluster_define_settings();
 	kluster_define_ddl_settings();
+	kluster_prepared_init();
 	/* Before the first background worker is registered, because it makes room for them. */
 	kluster_holders_init();
 	kluster_topology_init();

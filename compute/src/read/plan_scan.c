@@ -189,15 +189,6 @@ kinds_of(List *expressions)
 	return kinds;
 }
 
-/* The statement for prepared.h, as an item of the plan. */
-static Node *
-plan_lookup(const KlusterText *text)
-{
-	char *sql = kluster_text_lookup(text);
-
-	return sql == NULL ? NULL : (Node *) makeString(sql);
-}
-
 /* Those that the planner expects the shard to use. `route`: NULL for groups and joins. */
 static List *
 indexes_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *route)
@@ -285,7 +276,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 						 kinds_of(select.targets), makeInteger((int) info->shard),
 						 makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
-	private = lappend(private, is_lookup ? plan_lookup(&text) : NULL);
+	private = lappend(private, makeInteger(is_lookup));
 	private = lappend(private, snapshot_candidates);
 	private = lappend(private, portions);
 	private = lappend(private, indexes_of(root, &select, route));

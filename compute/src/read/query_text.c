@@ -13,7 +13,6 @@
 #include "read/indexes/bound.h"
 #include "read/indexes/search.h"
 #include "read/query_text.h"
-#include "remote/connections/prepared.h"
 
 void
 kluster_text_init(KlusterText *text)
@@ -56,44 +55,6 @@ static List *
 searches_of(List *node)
 {
 	return list_nth(node, 6);
-}
-
-static bool
-all_integers(const KlusterText *text)
-{
-	ListCell *hole;
-	ListCell *type;
-
-	forboth(hole, text->holes, type, text->types)
-	{
-		KlusterType mapped;
-
-		if (lfirst_int(hole) != KLUSTER_HOLE_COMPARAND || !kluster_type_of(lfirst_oid(type), -1, &mapped) ||
-			mapped.form != KLUSTER_INTEGER)
-			return false;
-	}
-	return true;
-}
-
-char *
-kluster_text_lookup(const KlusterText *text)
-{
-	int count = list_length(text->offsets);
-	StringInfoData sql;
-	int done = 0;
-	ListCell *cell;
-
-	if (count == 0 || count > KLUSTER_LOOKUP_VALUES || !all_integers(text))
-		return NULL;
-	initStringInfo(&sql);
-	foreach(cell, text->offsets)
-	{
-		appendBinaryStringInfo(&sql, text->sql.data + done, lfirst_int(cell) - done);
-		appendStringInfoChar(&sql, '?');
-		done = lfirst_int(cell);
-	}
-	appendStringInfoString(&sql, text->sql.data + done);
-	return sql.data;
 }
 
 static KlusterCodec *
@@ -223,21 +184,6 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 	appendStringInfoString(&query->filled, query->sql + done);
 	MemoryContextSwitchTo(caller);
 	return query->filled.data;
-}
-
-bool
-kluster_query_integers(KlusterQuery *query, ExprContext *context, int64 *values)
-{
-	for (int i = 0; i < query->count; i++)
-	{
-		bool is_null;
-		Datum value = ExecEvalExprSwitchContext(list_nth(query->states, i), context, &is_null);
-
-		if (is_null)
-			return false;
-		values[i] = kluster_integer(query->codecs[i]->mapped.type, value);
-	}
-	return true;
 }
 
 char *

@@ -48,12 +48,6 @@ extern void kluster_text_search(KlusterText *text, List *search, List *values);
 /* Converts the text to a node for the plan; the expressions must be added to fdw_exprs. */
 extern List *kluster_text_node(const KlusterText *text);
 
-/*
- * The text with a `?` for each hole, for a statement that the shard keeps prepared. NULL if it has no holes, too many,
- * or others than integers to compare with.
- */
-extern char *kluster_text_lookup(const KlusterText *text);
-
 /* The text during execution. */
 typedef struct KlusterQuery
 {
@@ -76,9 +70,6 @@ extern KlusterQuery *kluster_query_begin(List *node, List *expressions, PlanStat
 
 /* The SQL with the current values; valid until the next call. */
 extern const char *kluster_query_fill(KlusterQuery *query, ExprContext *context);
-
-/* The current values for kluster_text_lookup(); false if one is NULL. */
-extern bool kluster_query_integers(KlusterQuery *query, ExprContext *context, int64 *values);
 
 /* The SQL with $1, $2 ... for display. */
 extern char *kluster_query_show(List *node);

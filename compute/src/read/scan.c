@@ -27,7 +27,6 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/snapshot_scan.h"
-#include "remote/connections/prepared.h"
 #include "table/mirrors.h"
 #include "table/watched_action.h"
 
@@ -197,8 +196,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	scan->shard = (uint32) intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_SHARD));
 	scan->relids = tables_of(plan, node->ss.ps.state);
 	scan->access = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOCKS)) ? KLUSTER_WRITE : KLUSTER_READ;
-	if (list_nth(plan->fdw_private, KLUSTER_SCAN_LOOKUP) != NULL)
-		scan->lookup = strVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOOKUP));
+	scan->is_one_row = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_IS_ONE_ROW)) != 0;
 	scan->depends = depends_on_rows(node);
 	scan->repeats = (flags & EXEC_FLAG_REWIND) != 0 || scan->depends;
 	scan->level = GetCurrentTransactionNestLevel();
@@ -322,28 +320,6 @@ start(ForeignScanState *node)
 		kluster_start_portions(scan->portions);
 	else
 		kluster_send_scan(scan, kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext));
-}
-
-/* Reads the only row, if the shard has prepared the statement; otherwise returns KLUSTER_LATER. */
-static KlusterFetch
-look_up(ForeignScanState *node, char ***values, unsigned long **lengths)
-{
-	KlusterScan *scan = node->fdw_state;
-	KlusterLookup lookup = {.sql = scan->lookup, .level = scan->level, .count = scan->query->count};
-	KlusterRow row = {NULL, NULL};
-	KlusterFetch fetched;
-	MemoryContext caller;
-
-	/* Above READ COMMITTED, reads are recorded or lock rows. Meters count only statements that are sent as text. */
-	if (scan->lookup == NULL || scan->meter != NULL || scan->is_async || IsolationUsesXactSnapshot() ||
-		!kluster_query_integers(scan->query, node->ss.ps.ps_ExprContext, lookup.values))
-		return KLUSTER_LATER;
-	caller = MemoryContextSwitchTo(scan->context);
-	fetched = kluster_look_up(kluster_scan_connection(scan, KLUSTER_READ), &lookup, &row);
-	MemoryContextSwitchTo(caller);
-	*values = row.values;
-	*lengths = row.lengths;
-	return fetched;
 }
 
 /* Can the scan start now, independent of other rows of the statement? */
@@ -602,13 +578,6 @@ kluster_iterate_scan(ForeignScanState *node)
 	{
 		fetched = kluster_fetch_answer(scan, &values, &lengths);
 		scan->done = fetched == KLUSTER_END;
-		if (fetched == KLUSTER_ROW)
-			return store_row(scan, slot, values, lengths);
-	}
-	if (!scan->done && scan->result == NULL)
-	{
-		fetched = look_up(node, &values, &lengths);
-		scan->done = fetched != KLUSTER_LATER;
 		if (fetched == KLUSTER_ROW)
 			return store_row(scan, slot, values, lengths);
 	}

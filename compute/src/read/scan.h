@@ -19,7 +19,7 @@
 typedef struct KlusterScan
 {
 	KlusterQuery *query;
-	const char *lookup; /* the same statement for prepared.h; NULL: it must be sent as text */
+	bool is_one_row;
 	uint32 shard;
 	List *relids; /* of the tables that it reads */
 	KlusterAccess access;

@@ -90,7 +90,7 @@ describe('reports over partitions', () => {
   });
 });
 
-describe('reads by key, which the shard keeps prepared', () => {
+describe('statements that the shard keeps prepared', () => {
   const first = { id: 1, note: 'ä'.repeat(400), price: '1.50', large: '-9007199254740993' };
 
   async function tableIn(session: Client): Promise<void> {
@@ -109,22 +109,25 @@ describe('reads by key, which the shard keeps prepared', () => {
     for (let round = 0; round < 8; round += 1) await work();
   }
 
-  async function executions(): Promise<number> {
-    const [row] = await rowsAt(node, 1, "SHOW GLOBAL STATUS LIKE 'Com_stmt_execute'");
-    return Number(row?.['Value']);
+  async function executions(session: Client): Promise<number> {
+    const { rows } = await session.query<{ value: string }>(
+      'SELECT fields[2] AS value FROM kluster.query_on_shard(1, $1) AS fields',
+      ["SHOW SESSION STATUS LIKE 'Com_stmt_execute'"],
+    );
+    return Number(rows[0]?.value);
   }
 
   test('return the same rows, also after the table was changed', async () => {
     const session = await node.session();
     await tableIn(session);
     const read = reader(session);
-    const before = await executions();
+    const before = await executions(session);
     await repeat(async () => {
       expect(await read(1)).toEqual([first]);
       expect(await read(-2)).toEqual([{ id: -2, note: '', price: null, large: null }]);
       expect([await read(3), await read(null)]).toEqual([[], []]);
     });
-    expect(await executions()).toBeGreaterThan(before + 15);
+    expect(await executions(session)).toBeGreaterThan(before + 15);
     // For the shard it is the same statement, with another type of a column.
     await session.query('ALTER TABLE keyed DROP price');
     await session.query('ALTER TABLE keyed ADD price double precision DEFAULT 1.5');
@@ -132,6 +135,70 @@ describe('reads by key, which the shard keeps prepared', () => {
     await repeat(async () => {
       expect(await again(1)).toEqual([{ ...first, price: 1.5 }]);
     });
+  });
+
+  test('store, compare and refuse values as their text does', async () => {
+    const samples = {
+      int: ['0', '-2147483648', '2147483647'],
+      bigint: ['-9223372036854775808', '9223372036854775807', '1'],
+      'numeric(30, 10)': ['1', '-0.0000000001', '99999999999999999999.9999999999'],
+      'double precision': ['0.1', '-1e300', '5'],
+      boolean: ['true', 'false', 'true'],
+      text: ['', "it's ? `a` \\ ; /* ", '😀'.repeat(300)],
+      'char(4)': ['a', 'A ', ''],
+      bytea: ['\\x', '\\x00ff27', '\\xc328'],
+      uuid: ['00000000-0000-0000-0000-000000000000', 'ffffffff-2727-0000-0000-0000000000a0', null],
+      date: ['0001-01-01', '9999-12-31', '2024-02-29'],
+      'timestamp(3)': ['2024-01-01 00:00:00', '0001-01-01 00:00:00.001', '2024-01-01 23:59:59.9994'],
+      timestamptz: ['-infinity', 'infinity', '2024-03-31 01:30:00.000001+02'],
+      time: ['24:00:00', '00:00:00', '01:02:03.000004'],
+      'text[]': ['{}', '{"a\'b",NULL}', '{{1},{2}}'],
+      jsonb: ['null', '"1"', '{"a": 1.0}'],
+    };
+    const session = await node.session();
+    const columns = Object.keys(samples).map((type, index) => `c${String(index)} ${type}`);
+    await session.query(`CREATE TABLE typed (id int PRIMARY KEY, ${columns.join(', ')}) WITH (shard = 1)`);
+    const answersWith = async (threshold: number): Promise<unknown[]> => {
+      const answers: unknown[] = [];
+      const ask = async (text: string, ...values: unknown[]): Promise<void> => {
+        const answer = await session.query({ text, values, types: { getTypeParser: () => String } });
+        answers.push([text, values, answer.rowCount, answer.rows]);
+      };
+      const refuse = async (sql: string): Promise<void> => {
+        // The read makes the savepoint on the shard, so that the statement is sent alone.
+        await session.query('SAVEPOINT s; SELECT 1 FROM typed WHERE id = 0');
+        await session.query(sql).catch((error: unknown) => answers.push(String(error)));
+        await session.query('ROLLBACK TO s');
+      };
+      await session.query(
+        `BEGIN; SET LOCAL kluster.prepare_threshold = ${String(threshold)}; INSERT INTO typed VALUES (0)`,
+      );
+      for (const [index, values] of Object.values(samples).entries()) {
+        const column = `c${String(index)}`;
+        for (const [row, value] of [...values, null].entries()) {
+          const id = index * 10 + row + 1;
+          await ask(`INSERT INTO typed (id, ${column}) VALUES ($1, $2)`, id, value);
+          await ask(`UPDATE typed SET ${column} = $2 WHERE id = $1`, 0, value);
+          await ask(`SELECT id, ${column} FROM typed WHERE ${column} = $1 AND id >= 0 FOR UPDATE`, value);
+          await ask(`SELECT ${column} FROM typed WHERE id IN ($1, $2)`, 0, id);
+        }
+      }
+      for (const summand of ['1', '0.00000000005', '-7.5'])
+        await ask('UPDATE typed SET c2 = c2 + $1 WHERE id = 21', summand);
+      await ask('SELECT c2 FROM typed WHERE id = 21');
+      await refuse('INSERT INTO typed VALUES (1)');
+      await refuse('UPDATE typed SET c0 = c0 + 1 WHERE id = 3');
+      await refuse('UPDATE typed SET c2 = c2 + 0.5 WHERE id = 23');
+      await ask('DELETE FROM typed WHERE id > $1', 100);
+      await session.query('ROLLBACK');
+      return answers;
+    };
+    const before = await executions(session);
+    const asText = await answersWith(0);
+    expect(await executions(session)).toBe(before);
+    expect(asText.filter((answer) => typeof answer === 'string')).toHaveLength(3);
+    expect(await answersWith(1)).toEqual(asText);
+    expect(await executions(session)).toBeGreaterThan(before + 180);
   });
 
   test('see the changes of their transaction, and can time out after a savepoint', async () => {

@@ -20,7 +20,6 @@
 #include "read/joins/text_map.h"
 #include "read/relation.h"
 #include "read/snapshot_scan.h"
-#include "remote/connections/prepared.h"
 #include "table/table_shape.h"
 
 /* In bytes; the statements of one request. */
@@ -153,7 +152,7 @@ asking_of(Batch *batch)
 		.has_aggregates =
 			contain_agg_clause((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_scan_tlist),
 		/* A key has one row at most. */
-		.bound = scan->lookup != NULL || scan->lookups->has_portions ? 0 : bound_of(scan->lookups),
+		.bound = scan->is_one_row || scan->lookups->has_portions ? 0 : bound_of(scan->lookups),
 		.index = index_of(scan),
 		.is_by_statement = scan->lookups->is_by_statement || scan->lookups->has_portions,
 		.adapt = IsolationUsesXactSnapshot() || scan->access == KLUSTER_WRITE ? isolate : NULL,

@@ -16,6 +16,13 @@
 #include "read/joins/row_buffer.h"
 #include "read/scan.h"
 
+/* The columns of a row, in the form of kluster_fetch(). */
+typedef struct KlusterRow
+{
+	char **values;
+	unsigned long *lengths;
+} KlusterRow;
+
 /* A partition is asked only for the keys for which PostgreSQL chooses this child of an Append. */
 typedef struct KlusterPruning
 {

@@ -10,7 +10,6 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "read/joins/lookups.h"
-#include "remote/connections/prepared.h"
 
 typedef struct Preview
 {

@@ -44,6 +44,9 @@
 	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 60) AS UNSIGNED);"                                \
 	" SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin"
 
+/* The prepared statements of one connection. A quarter of those that the server allows is left to other programs. */
+#define STATEMENT_ROOM "SELECT @@max_prepared_stmt_count * 3 DIV (4 * @@max_connections)"
+
 /* In ms, between attempts to connect; a new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
 
@@ -207,40 +210,51 @@ connect_now(KlusterConnection *connection)
 	connection->number = ++connections_made;
 }
 
-/* Reads the fence from the answer to the greeting. Returns false after an error. */
+/* Reads the next result with rows, which has one number or none. Returns false after an error. */
 static bool
-read_fence(KlusterConnection *connection)
+read_number(KlusterConnection *connection, KlusterWireStep step, uint64 *number)
 {
 	KlusterOutcome outcome = {connection->query_failed, NULL};
 
-	if (connection->mysql == NULL ||
-		!kluster_finish_step(connection, kluster_suspended_step(connection), &outcome, 0) ||
+	if (connection->mysql != NULL && step == KLUSTER_STEP_NEXT)
+	{
+		connection->in_next = true;
+		kluster_start_step(connection, step, &outcome);
+	}
+	if (connection->mysql == NULL || !kluster_finish_step(connection, step, &outcome, 0) ||
 		!kluster_advance_to_rows(connection, &outcome, 0))
 		return false;
-	if (connection->rows == NULL)
-		return true;
-	kluster_start_step(connection, KLUSTER_STEP_FETCH, &outcome);
-	if (!kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0))
-		return false;
-	if (outcome.row != NULL)
-		connection->fence = strtoull(outcome.row[0], NULL, 10);
-	else
-		kluster_release_rows(connection);
-	return kluster_skip_reply(connection, 0);
+	while (connection->rows != NULL)
+	{
+		kluster_start_step(connection, KLUSTER_STEP_FETCH, &outcome);
+		if (!kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0))
+			return false;
+		if (outcome.row != NULL)
+			*number = strtoull(outcome.row[0], NULL, 10);
+		else
+			kluster_release_rows(connection);
+	}
+	return mysql_errno(connection->mysql) == 0;
 }
 
 static void
 greet(KlusterConnection *connection)
 {
-	char *sql = connection->key.purpose == KLUSTER_ANY
-					? SESSION_SETTINGS
-					: psprintf(SESSION_SETTINGS "; %s", kluster_greeting_text(connection));
+	char *sql = connection->key.purpose == KLUSTER_ANY ? SESSION_SETTINGS
+													   : psprintf(SESSION_SETTINGS "; " STATEMENT_ROOM "; %s",
+																  kluster_greeting_text(connection));
+	uint64 room = 0;
+	bool greeted;
 
 	connection->fence = 0;
 	kluster_send(connection, sql, 0);
-	if (!read_fence(connection) && kluster_error_code(connection) != ER_NO_SUCH_TABLE &&
+	greeted = read_number(connection, KLUSTER_STEP_QUERY, &room) &&
+			  (!connection->in_reply || read_number(connection, KLUSTER_STEP_NEXT, &connection->fence));
+	connection->in_reply = false;
+	if (!greeted && kluster_error_code(connection) != ER_NO_SUCH_TABLE &&
 		kluster_error_code(connection) != ER_BAD_DB_ERROR)
 		kluster_raise(connection, sql);
+	connection->statement_room = (int) room;
 }
 
 static void

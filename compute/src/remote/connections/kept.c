@@ -1,5 +1,5 @@
 /*
- * kept.c: the statements that a connection remembers.
+ * kept.c: chooses the statements that a connection keeps prepared.
  */
 #include "postgres.h"
 
@@ -8,8 +8,25 @@
 
 #include "remote/connections/kept.h"
 
-/* Number of statements that a connection remembers. A server has at most 16382 prepared statements (max_prepared_stmt_count). */
-#define MOST_STATEMENTS 12
+/* Each needs some tens of kB on the server. */
+#define MOST_STATEMENTS 64
+
+/* Statements without a place are counted by their hash. Those with the same counter only delay each other. */
+#define COUNTERS 512
+
+/*
+ * A statement loses its place only if so many others have run since its last use. Otherwise a session with more statements than
+ * places would prepare one for each execution.
+ */
+#define IDLE_STATEMENTS 2000
+
+struct KlusterKeptSet
+{
+	uint64 statements;
+	KlusterKept places[MOST_STATEMENTS];
+	uint32 hashes[COUNTERS];
+	uint16 uses[COUNTERS];
+};
 
 /*
  * mysql_stmt_close() makes the socket blocking. Then reading from an encrypted connection could not be interrupted, so this is
@@ -23,7 +40,7 @@ kluster_close_kept(MYSQL *mysql, KlusterKept *kept)
 	if (kept->statement != NULL && mysql != NULL)
 		(void) pg_set_noblock(mysql_get_socket(mysql));
 	kept->statement = NULL;
-	kept->uses = 0;
+	kept->is_prepared = false;
 }
 
 static void
@@ -36,32 +53,58 @@ forget(MYSQL *mysql, KlusterKept *kept)
 }
 
 void
-kluster_forget_kept(KlusterKept *all)
+kluster_forget_kept(KlusterConnection *connection)
 {
-	for (int i = 0; all != NULL && i < MOST_STATEMENTS; i++)
-		forget(NULL, &all[i]);
+	if (connection->kept == NULL)
+		return;
+	for (int i = 0; i < MOST_STATEMENTS; i++)
+		forget(NULL, &connection->kept->places[i]);
+	pfree(connection->kept);
+	connection->kept = NULL;
+}
+
+static int
+count_use(KlusterKeptSet *set, uint32 hash)
+{
+	int counter = (int) (hash % COUNTERS);
+
+	if (set->hashes[counter] != hash)
+		set->uses[counter] = 0;
+	set->hashes[counter] = hash;
+	set->uses[counter] = Min(set->uses[counter] + 1, PG_UINT16_MAX);
+	return set->uses[counter];
 }
 
 KlusterKept *
-kluster_find_kept(KlusterKept **all, MYSQL *mysql, const char *sql)
+kluster_find_kept(KlusterConnection *connection, const char *sql, int length, int threshold)
 {
-	uint32 hash = hash_bytes((const unsigned char *) sql, (int) strlen(sql));
+	uint32 hash = hash_bytes((const unsigned char *) sql, length);
+	int places = Min(connection->statement_room, MOST_STATEMENTS);
+	KlusterKeptSet *set;
 	KlusterKept *oldest;
 
-	if (*all == NULL)
-		*all = MemoryContextAllocZero(TopMemoryContext, sizeof(KlusterKept) * MOST_STATEMENTS);
-	oldest = *all;
-	for (int i = 0; i < MOST_STATEMENTS; i++)
+	if (connection->kept == NULL)
+		connection->kept = MemoryContextAllocZero(TopMemoryContext, sizeof(KlusterKeptSet));
+	set = connection->kept;
+	set->statements++;
+	oldest = set->places;
+	for (KlusterKept *kept = set->places; kept < set->places + places; kept++)
 	{
-		KlusterKept *kept = &(*all)[i];
-
-		if (kept->sql != NULL && kept->hash == hash && strcmp(kept->sql, sql) == 0)
+		if (kept->hash == hash && kept->sql != NULL && strcmp(kept->sql, sql) == 0)
+		{
+			kept->used_at = set->statements;
 			return kept;
+		}
 		if (kept->used_at < oldest->used_at)
 			oldest = kept;
 	}
-	forget(mysql, oldest);
+	/* A threshold of 1 asks for all statements. */
+	if (places == 0 || count_use(set, hash) < threshold ||
+		(oldest->sql != NULL && threshold > 1 && set->statements - oldest->used_at < IDLE_STATEMENTS))
+		return NULL;
+	forget(connection->mysql, oldest);
 	oldest->sql = MemoryContextStrdup(TopMemoryContext, sql);
 	oldest->hash = hash;
+	oldest->used_at = set->statements;
 	return oldest;
 }

@@ -1,32 +1,29 @@
 /*
- * kept.h: the statements that a connection remembers, so that its server can keep them prepared (prepared.h).
+ * kept.h: the statements that the server of a connection keeps prepared (prepared.h).
  */
 #ifndef KLUSTER_KEPT_H
 #define KLUSTER_KEPT_H
 
-#include "remote/connection.h"
-
-/* Maximum number of values; a primary key in MySQL has at most 16 columns. */
-#define KLUSTER_LOOKUP_VALUES 16
+#include "remote/connections/state.h"
 
 typedef struct KlusterKept
 {
 	char *sql; /* NULL: this place is free */
 	uint32 hash;
-	uint64 used_at; /* number of this execution in the backend */
-	int uses;
-	bool refused;		   /* the shard cannot prepare it, or a column needs the text form */
-	MYSQL_STMT *statement; /* NULL: not prepared */
-	int64 values[KLUSTER_LOOKUP_VALUES];
+	uint64 used_at;		   /* number of this statement on the connection */
+	bool refused;		   /* it is sent as text */
+	MYSQL_STMT *statement; /* NULL: none */
+	bool is_prepared;
 } KlusterKept;
 
-/* Finds the statement, or gives it the place of the one that was not used for the longest time. `all`: NULL at first. */
-extern KlusterKept *kluster_find_kept(KlusterKept **all, MYSQL *mysql, const char *sql);
+/* Counts a use of the statement. Returns its place from the use number `threshold` on, if the connection has one for it. */
+extern KlusterKept *
+kluster_find_kept(KlusterConnection *connection, const char *sql, int length, int threshold);
 
-/* Lets the server release the statement. */
+/* Lets the server release the statement. `mysql`: NULL if the connection is closed. */
 extern void kluster_close_kept(MYSQL *mysql, KlusterKept *kept);
 
 /* Releases the statements of a connection that was closed. */
-extern void kluster_forget_kept(KlusterKept *all);
+extern void kluster_forget_kept(KlusterConnection *connection);
 
 #endif

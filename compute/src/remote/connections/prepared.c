@@ -1,67 +1,63 @@
 /*
- * prepared.c: reads single rows by statements that the shard keeps prepared.
+ * prepared.c: prepares and executes a statement without waiting, and converts its rows to text.
  */
 #include "postgres.h"
 
+#include <errmsg.h>
 #include <mysqld_error.h>
+#include <sys/socket.h>
 
-#include "access/xact.h"
+#include "lib/stringinfo.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
 
-#include "remote/connections/footprint.h"
+#include "remote/connections/kept.h"
 #include "remote/connections/prepared.h"
-#include "remote/connections/wait.h"
+#include "remote/connections/template.h"
 
-/* A statement is prepared when it is executed for this time, because preparing needs a round trip of its own. */
-#define USES_UNTIL_PREPARED 4
+/* Rows in text are read faster. So a statement that has returned more rows is sent as text from then on. */
+#define MOST_ROWS 200
 
-/* In bytes; longer values are copied once more. */
-#define SHORT_VALUE 256
+/* In bytes; the room for the values of a row that is kept between statements. */
+#define ROW_BYTES 8192
 
-static uint64 executions = 0;
-
-/* Continues the operation until its end; false if the connection was closed instead. */
-static bool
-complete(KlusterConnection *connection, int *outcome, TimestampTz until)
+struct KlusterExecution
 {
-	while (connection->waits != 0)
-	{
-		int happened = kluster_wait(connection, connection->waits, until);
+	KlusterKept *kept;
+	bool is_preparing;
+	char text[KLUSTER_TEMPLATE_BYTES + 1]; /* in case that the shard cannot use the prepared statement */
+	int rows;
+	int columns; /* that the arrays have room for */
+	char **values;
+	unsigned long *lengths;
+	StringInfoData row;
+};
 
-		if (happened == MYSQL_WAIT_TIMEOUT)
-		{
-			kluster_drop(connection);
-			return false;
-		}
-		connection->waits = connection->proceed(outcome, connection->running->statement, happened);
-	}
-	return true;
+static int prepare_threshold = 4;
+
+/* That of the statement which is being started. The client library has copied its values when the execution is suspended. */
+static KlusterTemplate template;
+
+void
+kluster_prepared_init(void)
+{
+	DefineCustomIntVariable("kluster.prepare_threshold",
+							"A shard prepares a statement when a session sends it for this time; 0: never.",
+							NULL, &prepare_threshold, prepare_threshold, 0, 1000, PGC_USERSET, 0, NULL, NULL,
+							NULL);
 }
 
-static bool
-prepare(KlusterConnection *connection, KlusterKept *kept, int count)
+bool
+kluster_is_preparing(const KlusterConnection *connection)
 {
-	MYSQL_BIND parameters[KLUSTER_LOOKUP_VALUES] = {0};
-	int failed = 0;
-
-	kept->refused = true;
-	kept->statement = mysql_stmt_init(connection->mysql);
-	if (kept->statement == NULL)
-		return false;
-	connection->proceed = mysql_stmt_prepare_cont;
-	connection->waits = mysql_stmt_prepare_start(&failed, kept->statement, kept->sql, strlen(kept->sql));
-	if (!complete(connection, &failed, 0) || failed != 0 || mysql_stmt_param_count(kept->statement) != count)
-		return false;
-	for (int i = 0; i < count; i++)
-		parameters[i] = (MYSQL_BIND){.buffer_type = MYSQL_TYPE_LONGLONG, .buffer = &kept->values[i]};
-	kept->refused = mysql_stmt_bind_param(kept->statement, parameters) != 0;
-	return !kept->refused;
+	return connection->running != NULL && connection->running->is_preparing;
 }
 
-/* Does the client library convert the values of this type to the same text as the server? */
+/* Is the text of a value the same as the server would send? The client library writes floating-point numbers differently. */
 static bool
-has_same_text(enum enum_field_types type)
+has_same_text(const MYSQL_FIELD *field)
 {
-	switch (type)
+	switch (field->type)
 	{
 		case MYSQL_TYPE_TINY:
 		case MYSQL_TYPE_SHORT:
@@ -77,165 +73,296 @@ has_same_text(enum enum_field_types type)
 		case MYSQL_TYPE_MEDIUM_BLOB:
 		case MYSQL_TYPE_LONG_BLOB:
 		case MYSQL_TYPE_JSON:
+		case MYSQL_TYPE_DATE:
+		case MYSQL_TYPE_DATETIME:
 			return true;
 		default:
 			return false;
 	}
 }
 
-/* A copy of the value with a zero byte at its end; NULL for NULL. */
-static char *
-copy_value(MYSQL_STMT *statement, int column, unsigned long *length)
+static bool
+has_same_texts(MYSQL_STMT *statement)
 {
-	char start[SHORT_VALUE];
-	my_bool is_null = 0;
-	MYSQL_BIND value = {.buffer_type = MYSQL_TYPE_STRING,
-						.buffer = start,
-						.buffer_length = sizeof(start),
-						.length = length,
-						.is_null = &is_null};
-	char *copy;
-
-	*length = 0;
-	mysql_stmt_fetch_column(statement, &value, column, 0);
-	if (is_null)
-		return NULL;
-	copy = palloc(*length + 1);
-	if (*length < sizeof(start))
-		memcpy(copy, start, *length);
-	else
-	{
-		value.buffer = copy;
-		value.buffer_length = *length;
-		mysql_stmt_fetch_column(statement, &value, column, 0);
-	}
-	copy[*length] = '\0';
-	return copy;
+	for (unsigned int i = 0; i < mysql_stmt_field_count(statement); i++)
+		if (!has_same_text(&mariadb_stmt_fetch_fields(statement)[i]))
+			return false;
+	return true;
 }
 
-static bool
-copy_row(MYSQL_STMT *statement, KlusterRow *row)
+/* After an error of the client library itself, the rest of the reply cannot be read. */
+static void
+lose_connection(MYSQL *mysql)
 {
-	int columns = (int) mysql_stmt_field_count(statement);
-	const MYSQL_FIELD *fields = mariadb_stmt_fetch_fields(statement);
+	(void) shutdown(mysql_get_socket(mysql), SHUT_RDWR);
+	mysql->net.last_errno = CR_SERVER_LOST;
+	strlcpy(mysql->net.last_error, "the answer to a prepared statement cannot be read",
+			sizeof(mysql->net.last_error));
+}
 
-	row->values = palloc(sizeof(char *) * (columns + 1));
-	row->lengths = palloc(sizeof(unsigned long) * (columns + 1));
-	for (int i = 0; i < columns; i++)
+static void
+send_as_text(KlusterConnection *connection, int *failed)
+{
+	KlusterExecution *execution = connection->running;
+
+	kluster_close_kept(connection->mysql, execution->kept);
+	connection->running = NULL;
+	connection->waits =
+		mysql_real_query_start(failed, connection->mysql, execution->text, strlen(execution->text));
+}
+
+static void
+end_execution(KlusterConnection *connection, int *failed)
+{
+	unsigned int code = mysql_errno(connection->mysql);
+
+	if (*failed != 0 && code == ER_NEED_REPREPARE)
 	{
-		if (!has_same_text(fields[i].type))
-			return false;
-		row->values[i] = copy_value(statement, i, &row->lengths[i]);
+		send_as_text(connection, failed);
+		return;
+	}
+	if (*failed != 0 && code == 0)
+		lose_connection(connection->mysql);
+	if (*failed != 0 || mysql_field_count(connection->mysql) == 0)
+		connection->running = NULL;
+	else if (!has_same_texts(connection->running->kept->statement))
+	{
+		/* DDL has changed a type. convert_row() keeps its values exact. */
+		connection->running->kept->refused = true;
+	}
+}
+
+static void
+execute(KlusterConnection *connection, int *failed)
+{
+	MYSQL_STMT *statement = connection->running->kept->statement;
+
+	if (mysql_stmt_param_count(statement) != template.count || !has_same_texts(statement) ||
+		mysql_stmt_bind_param(statement, template.values) != 0)
+	{
+		connection->running->kept->refused = true;
+		send_as_text(connection, failed);
+		return;
+	}
+	connection->waits = mysql_stmt_execute_start(failed, statement);
+	if (connection->waits == 0)
+		end_execution(connection, failed);
+}
+
+/* Has the wait for a lock or for the server failed? That is the outcome of the statement, and may have ended its transaction. */
+static bool
+is_failed_wait(unsigned int code)
+{
+	return code == ER_LOCK_DEADLOCK || code == ER_LOCK_WAIT_TIMEOUT || code == ER_QUERY_INTERRUPTED ||
+		   (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR);
+}
+
+static void
+end_preparation(KlusterConnection *connection, int *failed)
+{
+	KlusterExecution *execution = connection->running;
+	unsigned int code = mysql_errno(connection->mysql);
+
+	execution->is_preparing = false;
+	execution->kept->is_prepared = *failed == 0;
+	if (*failed != 0 && is_failed_wait(code))
+		connection->running = NULL;
+	else if (*failed != 0)
+	{
+		execution->kept->refused = true;
+		send_as_text(connection, failed);
+	}
+	else if (kluster_make_template(&template, execution->text))
+		execute(connection, failed);
+	else
+		send_as_text(connection, failed);
+}
+
+static KlusterExecution *
+execution_of(KlusterConnection *connection)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
+	KlusterExecution *execution = connection->execution;
+
+	if (execution == NULL)
+		execution = connection->execution = palloc0(sizeof(KlusterExecution));
+	if (execution->row.maxlen > ROW_BYTES)
+	{
+		pfree(execution->row.data);
+		execution->row = (StringInfoData){0};
+	}
+	if (execution->row.data == NULL)
+		initStringInfo(&execution->row);
+	MemoryContextSwitchTo(caller);
+	return execution;
+}
+
+bool
+kluster_start_prepared(KlusterConnection *connection, const char *text, int *failed)
+{
+	KlusterExecution *execution;
+	KlusterKept *kept;
+
+	if (prepare_threshold == 0 || connection->statement_room == 0 || !kluster_make_template(&template, text))
+		return false;
+	kept = kluster_find_kept(connection, template.sql, template.length, prepare_threshold);
+	if (kept != NULL && kept->refused)
+		kluster_close_kept(connection->mysql, kept);
+	if (kept == NULL || kept->refused)
+		return false;
+	execution = execution_of(connection);
+	execution->kept = kept;
+	execution->rows = 0;
+	execution->is_preparing = !kept->is_prepared;
+	strlcpy(execution->text, text, sizeof(execution->text));
+	if (kept->statement == NULL && (kept->statement = mysql_stmt_init(connection->mysql)) == NULL)
+		return false;
+	connection->running = execution;
+	if (!execution->is_preparing)
+		execute(connection, failed);
+	else
+	{
+		connection->waits = mysql_stmt_prepare_start(failed, kept->statement, kept->sql, template.length);
+		if (connection->waits == 0)
+			end_preparation(connection, failed);
 	}
 	return true;
 }
 
-static bool
-execute(KlusterConnection *connection, MYSQL_STMT *statement)
+void
+kluster_continue_prepared(KlusterConnection *connection, int *failed, int happened)
 {
-	int failed = 0;
+	KlusterExecution *execution = connection->running;
 
-	connection->proceed = mysql_stmt_execute_cont;
-	connection->waits = mysql_stmt_execute_start(&failed, statement);
-	return complete(connection, &failed, 0) && failed == 0;
-}
-
-/* Returns 0 if there is a row, MYSQL_NO_DATA at the end, and other values after a failure. */
-static int
-next_row(KlusterConnection *connection, MYSQL_STMT *statement, TimestampTz until)
-{
-	int outcome = 0;
-
-	connection->proceed = mysql_stmt_fetch_cont;
-	connection->waits = mysql_stmt_fetch_start(&outcome, statement);
-	return complete(connection, &outcome, until) ? outcome : 1;
-}
-
-static KlusterFetch
-run(KlusterConnection *connection, KlusterKept *kept, const KlusterLookup *lookup, KlusterRow *row)
-{
-	int outcome;
-
-	if (kept->statement == NULL && !prepare(connection, kept, lookup->count))
-		return KLUSTER_LATER;
-	memcpy(kept->values, lookup->values, sizeof(int64) * lookup->count);
-	if (!execute(connection, kept->statement))
-		return KLUSTER_LATER;
-	outcome = next_row(connection, kept->statement, 0);
-	if (outcome == MYSQL_NO_DATA)
-		return KLUSTER_END;
-	if (outcome != 0)
-		return KLUSTER_LATER;
-	kept->refused = !copy_row(kept->statement, row);
-	return !kept->refused && next_row(connection, kept->statement, 0) == MYSQL_NO_DATA ? KLUSTER_ROW
-																					   : KLUSTER_LATER;
-}
-
-/* Do neither rows of others nor the begin of a transaction have to be sent or read before? */
-static bool
-is_ready(KlusterConnection *connection, int level)
-{
-	return connection->mysql != NULL && !connection->in_reply && connection->rows == NULL &&
-		   (!connection->active || (connection->begun && connection->depth >= level));
-}
-
-/* Closes the running statement after reading its remaining rows, for which mysql_stmt_close() would wait without end. */
-static void
-end_running(KlusterConnection *connection, TimestampTz until)
-{
-	KlusterKept *kept = connection->running;
-
-	while (next_row(connection, kept->statement, until) == 0)
-		;
-	if (connection->mysql != NULL)
-		kluster_close_kept(connection->mysql, kept);
-}
-
-KlusterFetch
-kluster_look_up(KlusterConnection *connection, const KlusterLookup *lookup, KlusterRow *row)
-{
-	KlusterKept *kept;
-	KlusterFetch fetched;
-
-	if (!is_ready(connection, lookup->level))
-		return KLUSTER_LATER;
-	kluster_note_statement(connection, lookup->sql);
-	kept = kluster_find_kept(&connection->kept, connection->mysql, lookup->sql);
-	kept->used_at = ++executions;
-	if (kept->refused || ++kept->uses < USES_UNTIL_PREPARED)
-		return KLUSTER_LATER;
-	/* If the wait is interrupted, kluster_abandon_lookup() ends the statement. */
-	connection->in_reply = true;
-	connection->reply_level = GetCurrentTransactionNestLevel();
-	connection->stream = NULL;
-	connection->sending = false;
-	connection->running = kept;
-	fetched = run(connection, kept, lookup, row);
-	if (fetched == KLUSTER_LATER && connection->mysql != NULL && kept->statement != NULL)
+	if (execution->is_preparing)
 	{
-		/* The server has rolled back the transaction. So the same statement as text would read the rows of another one. */
-		if (connection->begun && mysql_stmt_errno(kept->statement) == ER_LOCK_DEADLOCK)
-			connection->doomed = true;
-		end_running(connection, 0);
+		connection->waits = mysql_stmt_prepare_cont(failed, execution->kept->statement, happened);
+		if (connection->waits == 0)
+			end_preparation(connection, failed);
+		return;
 	}
-	/* When the connection was closed, all statements were forgotten. */
-	if (connection->mysql == NULL)
-		return KLUSTER_LATER;
-	connection->in_reply = false;
-	connection->running = NULL;
-	return fetched;
+	connection->waits = mysql_stmt_execute_cont(failed, execution->kept->statement, happened);
+	if (connection->waits == 0)
+		end_execution(connection, failed);
+}
+
+MYSQL_RES *
+kluster_prepared_rows(KlusterConnection *connection)
+{
+	KlusterExecution *execution = connection->running;
+	int columns = (int) mysql_stmt_field_count(execution->kept->statement);
+	MYSQL_RES *rows;
+
+	if (columns > execution->columns)
+	{
+		char **values = MemoryContextAlloc(TopMemoryContext, (sizeof(char *) + sizeof(long)) * columns);
+
+		if (execution->values != NULL)
+			pfree(execution->values);
+		execution->values = values;
+		execution->lengths = (unsigned long *) (values + columns);
+		execution->columns = columns;
+	}
+	rows = mysql_stmt_result_metadata(execution->kept->statement);
+	if (rows == NULL)
+	{
+		lose_connection(connection->mysql);
+		return NULL;
+	}
+	/* For mysql_fetch_lengths(). */
+	rows->current_row = execution->values;
+	rows->lengths = execution->lengths;
+	return rows;
+}
+
+/* Appends the value and a zero byte. Returns false for NULL. */
+static bool
+append_value(StringInfo out, MYSQL_STMT *statement, int column, unsigned long *length)
+{
+	my_bool is_null = 0;
+	my_bool is_cut = 0;
+	double number = 0;
+	MYSQL_BIND value = {.buffer_type = MYSQL_TYPE_STRING,
+						.length = length,
+						.is_null = &is_null,
+						.error = &is_cut};
+	int start = out->len;
+
+	if (mariadb_stmt_fetch_fields(statement)[column].type == MYSQL_TYPE_DOUBLE)
+	{
+		value.buffer_type = MYSQL_TYPE_DOUBLE;
+		value.buffer = &number;
+		mysql_stmt_fetch_column(statement, &value, column, 0);
+		appendStringInfo(out, "%.17g", number);
+		*length = out->len - start;
+	}
+	else
+	{
+		/* The second attempt has room for the length that the first one has told. */
+		*length = 0;
+		do
+		{
+			enlargeStringInfo(out, (int) *length + 2);
+			value.buffer = out->data + start;
+			value.buffer_length = out->maxlen - start - 2;
+			mysql_stmt_fetch_column(statement, &value, column, 0);
+		} while (!is_null && *length > value.buffer_length);
+	}
+	if (is_null)
+		*length = 0;
+	out->len = start + (int) *length;
+	appendStringInfoChar(out, '\0');
+	return !is_null;
+}
+
+static MYSQL_ROW
+convert_row(KlusterExecution *execution)
+{
+	MYSQL_STMT *statement = execution->kept->statement;
+	int columns = (int) mysql_stmt_field_count(statement);
+	char *at;
+
+	resetStringInfo(&execution->row);
+	for (int i = 0; i < columns; i++)
+		execution->values[i] =
+			append_value(&execution->row, statement, i, &execution->lengths[i]) ? "" : NULL;
+	/* Only now, because the buffer may have moved. */
+	at = execution->row.data;
+	for (int i = 0; i < columns; i++)
+	{
+		if (execution->values[i] != NULL)
+			execution->values[i] = at;
+		at += execution->lengths[i] + 1;
+	}
+	if (++execution->rows > MOST_ROWS)
+		execution->kept->refused = true;
+	return execution->values;
+}
+
+static void
+end_fetch(KlusterConnection *connection, MYSQL_ROW *row, int outcome)
+{
+	if (connection->waits != 0)
+		return;
+	*row = outcome == 0 ? convert_row(connection->running) : NULL;
+	if (outcome != 0 && outcome != MYSQL_NO_DATA && mysql_errno(connection->mysql) == 0)
+		lose_connection(connection->mysql);
 }
 
 void
-kluster_abandon_lookup(KlusterConnection *connection, TimestampTz until)
+kluster_start_prepared_row(KlusterConnection *connection, MYSQL_ROW *row)
 {
-	int outcome;
+	int outcome = 0;
 
-	if (!complete(connection, &outcome, until))
-		return;
-	end_running(connection, until);
-	if (connection->mysql == NULL)
-		return;
-	connection->in_reply = false;
-	connection->running = NULL;
+	connection->waits = mysql_stmt_fetch_start(&outcome, connection->running->kept->statement);
+	end_fetch(connection, row, outcome);
+}
+
+void
+kluster_continue_prepared_row(KlusterConnection *connection, MYSQL_ROW *row, int happened)
+{
+	int outcome = 0;
+
+	connection->waits = mysql_stmt_fetch_cont(&outcome, connection->running->kept->statement, happened);
+	end_fetch(connection, row, outcome);
 }

@@ -1,40 +1,33 @@
 /*
- * prepared.h: reads of single rows by statements that the shard keeps prepared.
+ * prepared.h: executes statements that the shard keeps prepared, as if they had been sent as text.
  *
- * For such a read, a shard needs a quarter of its time for parsing the text. So a statement that a session repeats is
- * prepared, and later only its number and the values are sent. It is always possible to send the text instead, and
- * this is done whenever anything is unusual. So this file handles no errors.
+ * For a short statement, a shard needs a quarter of its time for parsing the text. So one that a session repeats with other
+ * literals is prepared, and later only its number and the values are sent. Only wire.c knows of this: errors, counts and rows
+ * are in the same places as for text. `connection->running` is set from the start of such a statement until its end.
  */
 #ifndef KLUSTER_PREPARED_H
 #define KLUSTER_PREPARED_H
 
-#include "remote/connections/kept.h"
-
-#include "datatype/timestamp.h"
-
-typedef struct KlusterLookup
-{
-	const char *sql; /* with a `?` for each value; returns at most one row, and locks nothing */
-	int level;		 /* nesting level of the subtransaction that it belongs to */
-	int count;
-	int64 values[KLUSTER_LOOKUP_VALUES];
-} KlusterLookup;
-
-/* The columns of a row, in the form of kluster_fetch(). */
-typedef struct KlusterRow
-{
-	char **values;
-	unsigned long *lengths;
-} KlusterRow;
+#include "remote/connections/state.h"
 
 /*
- * Reads the row into the current memory context. KLUSTER_LATER: nothing was done, the text must be sent instead. Then request
- * the connection again, because it may have been lost.
+ * Returns false if the text must be sent instead. Otherwise it is like mysql_real_query_start(): sets `connection->waits`, and
+ * `*failed` at the end. The text must exist until then.
  */
-extern KlusterFetch
-kluster_look_up(KlusterConnection *connection, const KlusterLookup *lookup, KlusterRow *row);
+extern bool kluster_start_prepared(KlusterConnection *connection, const char *text, int *failed);
+extern void kluster_continue_prepared(KlusterConnection *connection, int *failed, int happened);
 
-/* Ends a prepared statement whose wait was interrupted. Closes the connection if it takes too long. */
-extern void kluster_abandon_lookup(KlusterConnection *connection, TimestampTz until);
+/* Has the shard not been told yet to execute the statement? */
+extern bool kluster_is_preparing(const KlusterConnection *connection);
+
+/* Like mysql_use_result(). */
+extern MYSQL_RES *kluster_prepared_rows(KlusterConnection *connection);
+
+/* Like mysql_fetch_row_start() and mysql_fetch_row_cont(). */
+extern void kluster_start_prepared_row(KlusterConnection *connection, MYSQL_ROW *row);
+extern void kluster_continue_prepared_row(KlusterConnection *connection, MYSQL_ROW *row, int happened);
+
+/* Defines kluster.prepare_threshold; called once when the module is loaded. */
+extern void kluster_prepared_init(void);
 
 #endif

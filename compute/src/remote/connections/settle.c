@@ -8,7 +8,6 @@
 #include "utils/timestamp.h"
 
 #include "remote/connections/connect.h"
-#include "remote/connections/prepared.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -110,11 +109,6 @@ finish_reply(KlusterConnection *connection, TimestampTz until)
 	/* The next row was not requested yet. */
 	bool between_rows = step == KLUSTER_STEP_FETCH && connection->waits == 0;
 
-	if (connection->running != NULL)
-	{
-		kluster_abandon_lookup(connection, until);
-		return;
-	}
 	if (!kluster_finish_step(connection, step, &outcome, until))
 		kluster_drop(connection);
 	else if (step == KLUSTER_STEP_FETCH && outcome.row == NULL && !between_rows)

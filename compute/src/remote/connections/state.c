@@ -93,6 +93,7 @@ kluster_free_rows(KlusterConnection *connection)
 		mysql_free_result(connection->rows);
 	}
 	connection->rows = NULL;
+	connection->running = NULL;
 }
 
 void
@@ -112,8 +113,8 @@ kluster_drop(KlusterConnection *connection)
 		mysql_close(connection->mysql);
 	}
 	connection->mysql = NULL;
-	connection->running = NULL;
-	kluster_forget_kept(connection->kept);
+	kluster_forget_kept(connection);
+	connection->statement_room = 0;
 	connection->in_reply = false;
 	connection->waits = 0;
 	connection->explained = 0;

@@ -35,8 +35,9 @@ typedef enum KlusterPrepared
 	KLUSTER_MAY_COMMIT /* a decision to commit is recorded, or may be: the branch must not be rolled back */
 } KlusterPrepared;
 
-/* A statement that the server may have prepared (kept.h). */
-typedef struct KlusterKept KlusterKept;
+/* The statements that the server keeps prepared (kept.h), and one that it executes (prepared.h). */
+typedef struct KlusterKeptSet KlusterKeptSet;
+typedef struct KlusterExecution KlusterExecution;
 
 /* What a branch has done (footprint.h). */
 typedef struct KlusterFootprint KlusterFootprint;
@@ -89,9 +90,10 @@ struct KlusterConnection
 	uint64 metered_rows;			 /* what the session had read before it worked for the meter ... */
 	uint64 metered_session;			 /* ... and its `number` */
 
-	KlusterKept *kept;	  /* the statements that kept.c knows; NULL: none yet */
-	KlusterKept *running; /* the prepared statement whose operation is in progress; NULL: none */
-	int (*proceed)(int *outcome, MYSQL_STMT *statement, int happened); /* continues its operation */
+	int statement_room;			 /* how many prepared statements the server has for each of its connections */
+	KlusterKeptSet *kept;		 /* NULL: none yet */
+	KlusterExecution *execution; /* NULL: none yet */
+	KlusterExecution *running; /* the same while the reply is that of a prepared statement; otherwise NULL */
 
 	/*
 	 * The error after which the server was asked for the reason; 0: none. The client library knows only the error

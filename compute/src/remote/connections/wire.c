@@ -7,6 +7,7 @@
 
 #include "base/assertion.h"
 #include "remote/connections/level.h"
+#include "remote/connections/prepared.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 
@@ -19,7 +20,10 @@ kluster_start_step(KlusterConnection *connection, KlusterWireStep step, KlusterO
 			elog(ERROR, "a query is started with its text");
 			break;
 		case KLUSTER_STEP_FETCH:
-			connection->waits = mysql_fetch_row_start(&outcome->row, connection->rows);
+			if (connection->running != NULL)
+				kluster_start_prepared_row(connection, &outcome->row);
+			else
+				connection->waits = mysql_fetch_row_start(&outcome->row, connection->rows);
 			break;
 		case KLUSTER_STEP_NEXT:
 			connection->waits = mysql_next_result_start(&outcome->failed, connection->mysql);
@@ -33,10 +37,16 @@ continue_step(KlusterConnection *connection, KlusterWireStep step, KlusterOutcom
 	switch (step)
 	{
 		case KLUSTER_STEP_QUERY:
-			connection->waits = mysql_real_query_cont(&outcome->failed, connection->mysql, happened);
+			if (connection->running != NULL)
+				kluster_continue_prepared(connection, &outcome->failed, happened);
+			else
+				connection->waits = mysql_real_query_cont(&outcome->failed, connection->mysql, happened);
 			break;
 		case KLUSTER_STEP_FETCH:
-			connection->waits = mysql_fetch_row_cont(&outcome->row, connection->rows, happened);
+			if (connection->running != NULL)
+				kluster_continue_prepared_row(connection, &outcome->row, happened);
+			else
+				connection->waits = mysql_fetch_row_cont(&outcome->row, connection->rows, happened);
 			break;
 		case KLUSTER_STEP_NEXT:
 			connection->waits = mysql_next_result_cont(&outcome->failed, connection->mysql, happened);
@@ -96,7 +106,7 @@ kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
 {
 	KlusterOutcome outcome = {0, NULL};
 
-	KLUSTER_ASSERT(connection->mysql != NULL && connection->waits == 0 && connection->running == NULL);
+	KLUSTER_ASSERT(connection->mysql != NULL && connection->waits == 0);
 	kluster_assert_state(connection);
 
 	/*
@@ -107,9 +117,10 @@ kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
 	connection->in_reply = true;
 	connection->reply_level = kluster_writing_level();
 	connection->in_next = false;
-	connection->waits = mysql_real_query_start(&outcome.failed, connection->mysql, text, strlen(text));
+	if (!kluster_start_prepared(connection, text, &outcome.failed))
+		connection->waits = mysql_real_query_start(&outcome.failed, connection->mysql, text, strlen(text));
 	connection->sending = (connection->waits & MYSQL_WAIT_WRITE) != 0;
-	while (connection->waits != 0 && connection->sending)
+	while (connection->waits != 0 && (connection->sending || kluster_is_preparing(connection)))
 	{
 		int happened = kluster_wait(connection, connection->waits, until);
 
@@ -136,7 +147,8 @@ kluster_advance_to_rows(KlusterConnection *connection, KlusterOutcome *outcome, 
 		}
 		if (mysql_field_count(connection->mysql) > 0)
 		{
-			connection->rows = mysql_use_result(connection->mysql);
+			connection->rows = connection->running != NULL ? kluster_prepared_rows(connection)
+														   : mysql_use_result(connection->mysql);
 			return connection->rows != NULL;
 		}
 		if (!mysql_more_results(connection->mysql))
