@@ -42,6 +42,7 @@
 #include "read/cursor.h"
 #include "read/indexes/table_index.h"
 #include "read/joins/explain_work.h"
+#include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
 #include "read/own_changes.h"
 #include "read/row_lock.h"
@@ -153,6 +154,7 @@ start_executor(QueryDesc *query, int flags)
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 	{
 		next_start(query, flags);
+		kluster_start_key_filters(query, flags);
 		return;
 	}
 	kluster_check_advisory_locks();
@@ -179,6 +181,9 @@ start_executor(QueryDesc *query, int flags)
 	/* A volatile function could tell that rows were read before their turn. */
 	if (calls.volatiles == 0)
 		kluster_start_lookups(query, flags);
+
+	/* After the lookups, which read the inputs of some nodes. The keys must come from their results. */
+	kluster_start_key_filters(query, flags);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
 }

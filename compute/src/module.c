@@ -28,6 +28,7 @@
 #include "member_worker.h"
 #include "definitions/tables/ddl_track.h"
 #include "read/deparse.h"
+#include "read/joins/key_filter.h"
 #include "read/row_security.h"
 #include "read/statistics/activity.h"
 #include "remote/connections/deadlock.h"
@@ -56,6 +57,7 @@ _PG_init(void)
 	kluster_define_settings();
 	kluster_define_ddl_settings();
 	kluster_prepared_init();
+	kluster_define_key_filters();
 	/* Before the first background worker is registered, because it makes room for them. */
 	kluster_holders_init();
 	kluster_topology_init();

@@ -22,6 +22,7 @@
 #include "read/deparse.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
+#include "read/joins/key_column.h"
 #include "read/joins/sent_join.h"
 #include "read/relation.h"
 #include "read/row_lock.h"
@@ -281,6 +282,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	private = lappend(private, portions);
 	private = lappend(private, indexes_of(root, &select, route));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
+	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,
 							of_table ? select.where : NIL, outer);

@@ -134,7 +134,8 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_SNAPSHOT_CANDIDATES, /* rows that are locked later only if they come from a snapshot */
 	KLUSTER_SCAN_PORTIONS, /* indexes/portions.h; NIL: the text is one plain SELECT, which is sent as it is */
 	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
-	KLUSTER_SCAN_SEARCHES  /* integer: 1 when it needs an index column */
+	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
+	KLUSTER_SCAN_KEY_COLUMNS /* joins/key_column.h */
 } KlusterScanItem;
 
 #endif

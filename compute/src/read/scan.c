@@ -22,6 +22,7 @@
 #include "read/indexes/portions.h"
 #include "read/long_order.h"
 #include "read/joins/explain_work.h"
+#include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -315,11 +316,18 @@ static void
 start(ForeignScanState *node)
 {
 	KlusterScan *scan = node->fdw_state;
+	const char *sql;
 
 	if (scan->portions != NULL)
+	{
 		kluster_start_portions(scan->portions);
+		return;
+	}
+	sql = kluster_with_key_filters(scan, kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext));
+	if (sql == NULL)
+		scan->done = true;
 	else
-		kluster_send_scan(scan, kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext));
+		kluster_send_scan(scan, sql);
 }
 
 /* Can the scan start now, independent of other rows of the statement? */
@@ -534,7 +542,11 @@ next_row(KlusterScan *scan, char ***values, unsigned long **lengths)
 	if (scan->portions != NULL)
 		return kluster_fetch_portions(scan->portions, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
 	if (scan->result == NULL)
+		kluster_await_keys(scan);
+	if (scan->result == NULL && !scan->done)
 		start(scan->node);
+	if (scan->done)
+		return KLUSTER_END;
 	if (scan->is_async && scan->order == NULL)
 		return kluster_try_fetch(scan->result, values, lengths);
 	return kluster_fetch_scan(scan, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
@@ -647,6 +659,7 @@ kluster_explain_scan(ForeignScanState *node, ExplainState *explain)
 	ExplainPropertyText("Shard", shard == KLUSTER_ALL_SHARDS ? "any" : psprintf("%u", (uint32) shard),
 						explain);
 	explain_route(private, explain);
+	kluster_explain_key_filters(node, explain);
 	ExplainPropertyText("Remote SQL", kluster_query_show(list_nth(private, KLUSTER_SCAN_TEXT)), explain);
 	if (node->fdw_state != NULL)
 		kluster_explain_work(((KlusterScan *) node->fdw_state)->meter, explain);

@@ -31,6 +31,7 @@ const filters = ['', '', '', ' AND e.at > 2000', " AND e.note ~ '[1-5]$'", ' AND
 const settings = [
   'enable_hashjoin = off',
   'enable_mergejoin = off',
+  'enable_nestloop = off',
   'enable_memoize = off',
   'enable_material = off',
   'enable_hashagg = off',
@@ -78,6 +79,8 @@ export class LookupGenerator extends Drawing {
       `ARRAY(SELECT e.id ${this.partners()} ${order})::text`,
       `(SELECT sum((SELECT n FROM pair WHERE a = e.person AND b = 'b1')) ${this.partners()})`,
       `(SELECT count(p.code) FROM ${this.table()} JOIN person p ON p.id = e.at WHERE ${this.condition()})`,
+      `ARRAY(SELECT count(*) ${this.partners()} GROUP BY e.person ORDER BY e.person)::text`,
+      `(SELECT sum(p.id) FROM ${this.table()} JOIN person p ON p.boss = e.person WHERE ${this.condition()})`,
       `EXISTS (SELECT ${this.partners()})`,
       `CASE WHEN o.n % 4 = 0 THEN (SELECT count(*) ${this.partners()}) END`,
     ]);
@@ -89,6 +92,7 @@ export class LookupGenerator extends Drawing {
     return this.pick([
       `SELECT o.n, e.id, e.note FROM ${outer} ${join} ${this.table()} ON ${this.condition()}`,
       `SELECT o.n, e.id, ${this.value()} FROM ${outer} ${join} ${this.table()} ON ${this.condition()}`,
+      `SELECT o.n, e.id FROM ${outer} ${join} ${this.table()} ON ${this.condition()} AND ${this.value()}::text > e.at::text`,
       `SELECT o.n, l.* FROM ${outer} ${join} LATERAL (${latest}) AS l ON true`,
       `SELECT o.n, o.k FROM ${outer} WHERE ${this.pick(['', 'o.n = 2 OR '])}${not}EXISTS (SELECT ${this.partners()})`,
       `SELECT o.n, o.k FROM ${outer} WHERE o.n ${not}IN (SELECT e.id / 4 ${this.partners()})`,

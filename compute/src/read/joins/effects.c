@@ -31,6 +31,7 @@ static const Oid total_functions[] = {
 	F_NUMERIC_INT4,
 	F_NUMERIC_INT8,
 	F_NOW,
+	F_SATISFIES_HASH_PARTITION,
 };
 
 /* Comparisons in C count too. They fail for a wrong pattern, which is usually the same for all rows. */
@@ -235,6 +236,16 @@ kluster_subqueries_in(List *expressions)
 }
 
 KlusterEffects
+kluster_node_effects(PlanState *node)
+{
+	Reading reading = {0};
+
+	(void) note_expression((Node *) list_make2(node->plan->targetlist, node->plan->qual), &reading.effects);
+	note_node(node, false, &reading);
+	return reading.effects;
+}
+
+KlusterEffects
 kluster_reading_effects(PlanState *node, KlusterBufferKind kind)
 {
 	Reading reading = {0};
@@ -244,7 +255,7 @@ kluster_reading_effects(PlanState *node, KlusterBufferKind kind)
 	else
 		reading.skipped = kluster_subqueries_in(node->plan->targetlist);
 	if (kind == KLUSTER_BEFORE_FILTER)
-		reading.skipped = list_concat(reading.skipped, kluster_subqueries_in(node->plan->qual));
+		reading.skipped = list_concat(reading.skipped, kluster_subqueries_in(kluster_filter_of(node)));
 	else
 		(void) note_expression((Node *) node->plan->qual, &reading.effects);
 	note_node(node, true, &reading);

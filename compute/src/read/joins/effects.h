@@ -22,6 +22,9 @@ extern KlusterEffects kluster_expression_effects(Node *expression);
 /* The effects of reading further rows of this kind after the first one. */
 extern KlusterEffects kluster_reading_effects(PlanState *node, KlusterBufferKind kind);
 
+/* The same for all rows of a node. */
+extern KlusterEffects kluster_node_effects(PlanState *node);
+
 /* The SubPlans in expressions of a plan. */
 extern List *kluster_subqueries_in(List *expressions);
 

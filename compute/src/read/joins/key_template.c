@@ -75,7 +75,7 @@ read_key(const char *sql, const char *start, const char *end, KlusterTemplateKey
 static const char *
 end_of_conditions(const char *where)
 {
-	static const char *const clauses[] = {" GROUP BY ", " ORDER BY ", " LIMIT ", " FOR "};
+	static const char *const clauses[] = {" GROUP BY ", " HAVING ", " ORDER BY ", " LIMIT ", " FOR "};
 	const char *end = where + strlen(where);
 
 	for (size_t i = 0; i < lengthof(clauses); i++)
@@ -139,11 +139,21 @@ match(KlusterKeyTemplate *template, const char *sql, char **literals)
 	return strcmp(sql, template->sql + done) == 0;
 }
 
+static bool
+are_twins(char **literals, int keys, int statements, int one, int other)
+{
+	for (int i = 0; i < statements; i++)
+		if (strcmp(literals[i * keys + one], literals[i * keys + other]) != 0)
+			return false;
+	return true;
+}
+
 /* Keeps the keys that are not the same in all statements. `literals`: of all keys, one statement after the other. */
 static void
 keep_varying(KlusterKeyTemplate *template, char **literals, int statements)
 {
 	int found = template->count;
+	int *kept = palloc(sizeof(int) * found);
 
 	template->count = 0;
 	template->literals = palloc(sizeof(char *) * statements);
@@ -162,6 +172,11 @@ keep_varying(KlusterKeyTemplate *template, char **literals, int statements)
 			template->literals[i] = template->count == 0
 										? literals[i * found + key]
 										: psprintf("%s,%s", template->literals[i], literals[i * found + key]);
+		template->keys[key].twin = -1;
+		for (int earlier = template->count - 1; earlier >= 0; earlier--)
+			if (are_twins(literals, found, statements, kept[earlier], key))
+				template->keys[key].twin = earlier;
+		kept[template->count] = key;
 		template->keys[template->count++] = template->keys[key];
 	}
 }

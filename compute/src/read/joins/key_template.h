@@ -22,6 +22,7 @@ typedef struct KlusterTemplateKey
 {
 	char *column; /* quoted, with the alias of its table */
 	KlusterLiteralKind kind;
+	int twin; /* an earlier key with the same value in all statements; -1: there is none */
 
 	/* Offsets in the first statement. */
 	int start;

@@ -157,9 +157,47 @@ add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const Klus
 		lookups->uses_first_row = use->uses_first_row && plan->scan.plan.qual == NIL;
 		lookups->limit = plan->scan.plan.qual == NIL ? use->bound : NULL;
 		use->findings->scans = lappend(use->findings->scans, scan);
+		lookups->partitions = use->partitions != NULL ? use->partitions : palloc0(sizeof(KlusterPartitions));
+		lookups->partitions->scans = lappend(lookups->partitions->scans, scan);
+		lookups->may_ask_early = catches_errors && !lookups->has_portions && !use->demand.is_partial &&
+								 kluster_access_of(scan) == KLUSTER_READ;
 	}
 	lookups->sources = lappend(lookups->sources, source);
 	return true;
+}
+
+static Expr *
+value_in(const KlusterLoop *loop, const Expr *expression)
+{
+	ListCell *number;
+	ListCell *value;
+
+	forboth(number, loop->parameters, value, loop->values)
+		if (IsA(expression, Param) && ((const Param *) expression)->paramkind == PARAM_EXEC &&
+			((const Param *) expression)->paramid == lfirst_int(number))
+			return lfirst(value);
+	return NULL;
+}
+
+/*
+ * If a loop only passes on parameters of the next one, as a subquery in the filter of an inner scan does, its own rows all have the
+ * same key. Returns the loop whose rows have the coming keys, and changes `values` to its expressions.
+ */
+static KlusterLoop *
+loop_with_keys(KlusterLoop *loop, List **values, const KlusterFindings *findings)
+{
+	for (; loop->outer != NULL; loop = loop->outer)
+	{
+		List *outer_values = NIL;
+		ListCell *cell;
+
+		foreach(cell, *values)
+			outer_values = lappend(outer_values, value_in(loop->outer, lfirst(cell)));
+		if (list_member_ptr(outer_values, NULL) || !may_read_ahead(loop->outer, findings))
+			break;
+		*values = outer_values;
+	}
+	return loop;
 }
 
 void
@@ -185,6 +223,8 @@ kluster_choose_lookups(KlusterScan *scan, const KlusterConsumer *use)
 		if (values != NIL)
 			break;
 	}
+	if (loop != NULL && kluster_access_of(scan) == KLUSTER_READ)
+		loop = loop_with_keys(loop, &values, use->findings);
 	if (loop == NULL || !may_ask_ahead(scan, loop, use) || !may_read_ahead(loop, use->findings) ||
 		!add_source(scan, source, values, use))
 		return;

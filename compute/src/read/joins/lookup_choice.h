@@ -45,6 +45,7 @@ typedef struct KlusterConsumer
 	bool uses_first_row;
 	LimitState *bound; /* no row after those of this limit is used */
 	List *prunings;
+	KlusterPartitions *partitions; /* of the outermost Append within the loop; NULL: there is none */
 } KlusterConsumer;
 
 /* If it gets them, the findings get the scan and a wish. */

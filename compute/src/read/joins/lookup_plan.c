@@ -20,7 +20,8 @@ below(KlusterConsumer use, KlusterDemand demand)
 	return (KlusterConsumer){.findings = use.findings,
 							 .loop = use.loop,
 							 .demand = demand,
-							 .prunings = use.prunings};
+							 .prunings = use.prunings,
+							 .partitions = use.partitions};
 }
 
 static bool
@@ -95,14 +96,15 @@ subquery_loop(PlanState *node, SubPlan *subquery, const KlusterConsumer *use)
 		.demand = use->demand,
 	};
 	if (projects_last(node) && !use->goes_back &&
-		list_member_ptr(kluster_subqueries_in(list_make2(plan->targetlist, plan->qual)), subquery))
+		list_member_ptr(kluster_subqueries_in(list_make2(plan->targetlist, kluster_filter_of(node))),
+						subquery))
 	{
 		loop->rows = node;
-		loop->kind = node->qual != NULL && has_correlated_subquery(plan->qual) ? KLUSTER_BEFORE_FILTER
-																			   : KLUSTER_BEFORE_PROJECTION;
+		loop->kind = has_correlated_subquery(kluster_filter_of(node)) ? KLUSTER_BEFORE_FILTER
+																	  : KLUSTER_BEFORE_PROJECTION;
 	}
 	else if ((IsA(plan, Agg) || IsA(plan, Group) || IsA(plan, ProjectSet) || IsA(plan, NestLoop) ||
-			  IsA(plan, HashJoin) || IsA(plan, MergeJoin)) &&
+			  IsA(plan, HashJoin) || IsA(plan, Hash) || IsA(plan, MergeJoin)) &&
 			 !has_other_column((Node *) subquery->args, NULL))
 	{
 		loop->rows = outerPlanState(node);
@@ -128,6 +130,7 @@ walk_subqueries(PlanState *node, List *subqueries, const KlusterConsumer *use)
 		if (type == CTE_SUBLINK)
 			continue;
 		inner.uses_first_row = type == EXISTS_SUBLINK;
+		inner.partitions = NULL;
 		if (subquery->parParam != NIL)
 			inner.loop = subquery_loop(node, subquery, use);
 		walk(state->planstate, inner);
@@ -153,6 +156,7 @@ walk_nested_loop(PlanState *node, KlusterConsumer use)
 		inner.loop->values = lappend(inner.loop->values, lfirst_node(NestLoopParam, cell)->paramval);
 	}
 	inner.is_certain = true;
+	inner.partitions = NULL;
 	inner.uses_first_row = needs_one_match && plan->join.joinqual == NIL && !plan->join.inner_unique;
 	walk(innerPlanState(node), inner);
 }
@@ -175,6 +179,8 @@ walk_limit(LimitState *node, KlusterConsumer use)
 static void
 walk_partitions(PlanState **children, int count, PartitionPruneState *state, KlusterConsumer use)
 {
+	if (use.partitions == NULL)
+		use.partitions = palloc0(sizeof(KlusterPartitions));
 	for (int i = 0; i < count; i++)
 	{
 		KlusterConsumer inner = use;
@@ -198,6 +204,7 @@ walk_with_query(PlanState *node, KlusterConsumer use)
 		return;
 	use.findings->visited = lappend(use.findings->visited, node);
 	use.prunings = NIL;
+	use.partitions = NULL;
 	walk(node, below(use, use.demand));
 }
 
@@ -281,12 +288,25 @@ has_dependent_scan(EState *estate)
 	return false;
 }
 
+/* EXECUTE has a hidden portal, which it reads to its end. */
+static bool
+is_cursor(void)
+{
+	return kluster_opens_cursor() && ActivePortal->visible;
+}
+
+/* A function may take only the first row of its query. */
+bool
+kluster_may_stop_early(const QueryDesc *query)
+{
+	return is_cursor() || query->dest->mydest == DestSPI || query->dest->mydest == DestSQLFunction;
+}
+
 void
 kluster_start_lookups(QueryDesc *query, int flags)
 {
 	EState *estate = query->estate;
-	/* EXECUTE has a hidden portal, which it reads to its end. */
-	KlusterFindings findings = {.is_cursor = kluster_opens_cursor() && ActivePortal->visible};
+	KlusterFindings findings = {.is_cursor = is_cursor()};
 	KlusterConsumer use = {.findings = &findings, .goes_back = (flags & EXEC_FLAG_BACKWARD) != 0};
 	MemoryContext caller;
 	ListCell *cell;
@@ -295,9 +315,7 @@ kluster_start_lookups(QueryDesc *query, int flags)
 		kluster_lookup_batch_size() == 1)
 		return;
 	caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	/* A function may take only the first row of its query. */
-	use.demand.is_partial =
-		findings.is_cursor || query->dest->mydest == DestSPI || query->dest->mydest == DestSQLFunction;
+	use.demand.is_partial = kluster_may_stop_early(query);
 	foreach(cell, estate->es_auxmodifytables)
 		if (lfirst(cell) != query->planstate)
 			walk_with_query(lfirst(cell), use);

@@ -20,6 +20,7 @@
 #include "read/joins/text_map.h"
 #include "read/relation.h"
 #include "read/snapshot_scan.h"
+#include "table/mirrors.h"
 #include "table/table_shape.h"
 
 /* In bytes; the statements of one request. */
@@ -37,6 +38,9 @@
 /* Each time that the rows of two keys are too large, the pause doubles, so many times at most. */
 #define MOST_DOUBLINGS 20
 
+/* In bytes; the answers of each partition may take so much, however many there are. */
+#define LEAST_ANSWERS (128 * 1024)
+
 /* A request in the making. */
 typedef struct Batch
 {
@@ -46,6 +50,9 @@ typedef struct Batch
 	text_map_hash *known;
 	Size bytes;
 	MemoryContext memory;
+	bool has_repeats; /* several rows need one of its statements */
+	KlusterRequest request;
+	KlusterResult *result; /* NULL: it is not sent */
 } Batch;
 
 KlusterLookups *
@@ -89,8 +96,9 @@ take_statement(const char *filled, void *argument)
 	const KlusterLookups *lookups = batch->scan->lookups;
 	const char *sql = statement_of(lookups, filled);
 
-	if (number_of(lookups, sql) < 0 && text_map_lookup(batch->known, sql) == NULL &&
-		!batch->scan->query->lacks_estimate)
+	if (text_map_lookup(batch->known, sql) != NULL)
+		batch->has_repeats = true;
+	else if (number_of(lookups, sql) < 0 && !batch->scan->query->lacks_estimate)
 	{
 		MemoryContext caller = MemoryContextSwitchTo(batch->memory);
 		bool found;
@@ -147,14 +155,15 @@ static KlusterAsking
 asking_of(Batch *batch)
 {
 	const KlusterScan *scan = batch->scan;
+	Node *targets = (Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_scan_tlist;
 	KlusterAsking asking = {
 		.relid = list_length(scan->relids) == 1 ? linitial_oid(scan->relids) : InvalidOid,
-		.has_aggregates =
-			contain_agg_clause((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_scan_tlist),
+		.has_aggregates = contain_agg_clause(targets),
 		/* A key has one row at most. */
 		.bound = scan->is_one_row || scan->lookups->has_portions ? 0 : bound_of(scan->lookups),
 		.index = index_of(scan),
-		.is_by_statement = scan->lookups->is_by_statement || scan->lookups->has_portions,
+		.is_by_statement =
+			scan->lookups->is_by_statement || scan->lookups->has_portions || contain_window_function(targets),
 		.adapt = IsolationUsesXactSnapshot() || scan->access == KLUSTER_WRITE ? isolate : NULL,
 		.argument = batch,
 	};
@@ -198,21 +207,31 @@ note_overflow(KlusterLookups *lookups, int keys)
 	lookups->overflows += keys <= 2;
 }
 
+static Size
+room_for_answers(const KlusterLookups *lookups)
+{
+	Size all = work_mem * (Size) 1024;
+
+	return Min(all, Max(2 * all / list_length(lookups->partitions->scans), LEAST_ANSWERS));
+}
+
 /* Returns false if the rows cannot be kept. */
 static bool
 receive(const KlusterScan *scan, KlusterResult *result, const KlusterRequest *request, KlusterAnswer *answers)
 {
 	KlusterLookups *lookups = scan->lookups;
+	KlusterAnswer others = {NIL};
 	char **values;
 	unsigned long *lengths;
 
 	while (kluster_fetch(result, &values, &lengths))
 	{
 		int number = kluster_statement_of(request, values, lengths);
+		KlusterAnswer *answer;
 		MemoryContext caller;
 
 		CHECK_FOR_INTERRUPTS();
-		if (number < 0)
+		if (number == KLUSTER_NO_STATEMENT)
 		{
 			lookups->is_by_statement = true;
 			return false;
@@ -223,16 +242,20 @@ receive(const KlusterScan *scan, KlusterResult *result, const KlusterRequest *re
 			lookups->pause = PG_INT32_MAX;
 			return false;
 		}
-		if (MemoryContextMemAllocated(lookups->memory, false) > work_mem * (Size) 1024)
+		if (MemoryContextMemAllocated(lookups->memory, false) > room_for_answers(lookups))
 		{
 			note_overflow(lookups, request->count);
 			return false;
 		}
 		KLUSTER_ASSERT(number < request->count);
 		caller = MemoryContextSwitchTo(lookups->memory);
-		answers[number].rows = lappend(answers[number].rows, copy_row(request->fields, values, lengths));
+		answer = number == KLUSTER_OTHER_STATEMENTS ? &others : &answers[number];
+		answer->rows = lappend(answer->rows, copy_row(request->fields, values, lengths));
 		MemoryContextSwitchTo(caller);
 	}
+	for (int i = 0; i < request->count; i++)
+		if (answers[i].rows == NIL)
+			answers[i].rows = others.rows;
 	return true;
 }
 
@@ -255,33 +278,42 @@ keep_answers(KlusterLookups *lookups, const List *statements, KlusterAnswer *ans
 }
 
 static void
-send_batch(Batch *batch, const KlusterAsking *asking)
+send_batch(Batch *batch)
 {
 	KlusterScan *scan = batch->scan;
-	KlusterLookups *lookups = scan->lookups;
+	KlusterAsking asking = asking_of(batch);
 	ResourceOwner owner = CurrentResourceOwner;
-	KlusterRequest request;
-	KlusterAnswer *answers;
-	KlusterResult *result;
 
+	/* The scan can send a single statement itself, and stream its rows. */
+	if (batch->statements == NIL ||
+		(list_length(batch->statements) == 1 && !batch->has_repeats && asking.bound == 0))
+		return;
 	batch->connection = kluster_scan_connection(scan, kluster_access_of(scan));
-	request = kluster_make_request(batch->statements, asking);
-	if (request.count < list_length(batch->statements))
-		lookups->size = request.count;
-	answers = MemoryContextAllocZero(lookups->memory, sizeof(KlusterAnswer) * request.count);
+	batch->request = kluster_make_request(batch->statements, &asking);
+	if (batch->request.count < list_length(batch->statements))
+		scan->lookups->size = batch->request.count;
 	CurrentResourceOwner = scan->owner;
-	result = kluster_query_start(batch->connection, request.sql, scan->level);
+	batch->result = kluster_query_start(batch->connection, batch->request.sql, scan->level);
 	CurrentResourceOwner = owner;
-	if (receive(scan, result, &request, answers))
+}
+
+static void
+receive_batch(Batch *batch)
+{
+	KlusterLookups *lookups = batch->scan->lookups;
+	int count = batch->request.count;
+	KlusterAnswer *answers = MemoryContextAllocZero(lookups->memory, sizeof(KlusterAnswer) * count);
+
+	if (receive(batch->scan, batch->result, &batch->request, answers))
 	{
-		keep_answers(lookups, batch->statements, answers, request.count);
-		lookups->is_full = request.count == lookups->size;
+		keep_answers(lookups, batch->statements, answers, count);
+		lookups->is_full = count == lookups->size;
 		lookups->requests++;
-		lookups->asked += request.count;
+		lookups->asked += count;
 	}
 	else
 		forget_answers(lookups);
-	kluster_close(result);
+	kluster_close(batch->result);
 }
 
 /* Learns from the last request, and makes room for the next one. */
@@ -304,22 +336,98 @@ prepare_request(KlusterLookups *lookups)
 		forget_answers(lookups);
 }
 
+static Batch *
+make_batch(KlusterScan *scan)
+{
+	Batch *batch = palloc(sizeof(Batch));
+
+	*batch = (Batch){
+		.scan = scan,
+		.memory = CurrentMemoryContext,
+		.known = text_map_create(CurrentMemoryContext, 16, NULL),
+	};
+	return batch;
+}
+
+/* Can another partition get answers now, without losing rows that it is returning? */
+static bool
+can_ask_beside(const KlusterScan *other, const KlusterScan *scan)
+{
+	const PlanState *node = &other->node->ss.ps;
+
+	return other != scan && other->lookups->may_ask_early && other->lookups->pause == 0 &&
+		   other->result == NULL &&
+		   (other->done || other->lookups->current == KLUSTER_NOT_ASKED || node->chgParam != NULL) &&
+		   equal(((ForeignScan *) node->plan)->fdw_exprs,
+				 ((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs);
+}
+
+static bool
+take_first(const char *sql, void *argument)
+{
+	(void) take_statement(sql, argument);
+	return false;
+}
+
+/* Sends a request for another partition, if it will need one when it runs next. Otherwise returns NULL. */
+static Batch *
+ask_early(KlusterScan *scan)
+{
+	KlusterConnection *(*connect)(void *argument) = scan->query->connect;
+	Batch *batch = make_batch(scan);
+
+	scan->query->connect = NULL;
+	kluster_pending_statements(scan, take_first, batch);
+	if (batch->statements != NIL)
+	{
+		batch = make_batch(scan);
+		scan->lookups->current = KLUSTER_NOT_ASKED;
+		prepare_request(scan->lookups);
+		kluster_pending_statements(scan, take_statement, batch);
+		send_batch(batch);
+	}
+	scan->query->connect = connect;
+	return batch->result == NULL ? NULL : batch;
+}
+
+/* Lets each other shard work for one of the partitions meanwhile. Returns their requests. */
+static List *
+ask_other_shards(const KlusterScan *scan)
+{
+	List *busy = list_make1_oid(kluster_reading_shard(scan->shard));
+	List *batches = NIL;
+	ListCell *cell;
+
+	foreach(cell, scan->lookups->may_ask_early ? scan->lookups->partitions->scans : NIL)
+	{
+		KlusterScan *other = lfirst(cell);
+		uint32 shard = kluster_reading_shard(other->shard);
+		Batch *batch = !list_member_oid(busy, shard) && can_ask_beside(other, scan) ? ask_early(other) : NULL;
+
+		if (batch == NULL)
+			continue;
+		batches = lappend(batches, batch);
+		busy = lappend_oid(busy, shard);
+	}
+	return batches;
+}
+
 /* Returns the number of the statement's answer. */
 static int
 ask(KlusterScan *scan, const char *sql)
 {
-	KlusterLookups *lookups = scan->lookups;
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
-	Batch batch = {.scan = scan, .memory = scan->context, .known = text_map_create(scan->context, 16, NULL)};
-	KlusterAsking asking = asking_of(&batch);
+	Batch *batch = make_batch(scan);
 	int number;
+	ListCell *cell;
 
-	prepare_request(lookups);
-	if (take_statement(sql, &batch))
-		kluster_next_statements(scan, take_statement, &batch);
-	if (list_length(batch.statements) > 1 || asking.bound > 0)
-		send_batch(&batch, &asking);
-	number = number_of(lookups, linitial(batch.statements));
+	prepare_request(scan->lookups);
+	if (take_statement(sql, batch))
+		kluster_next_statements(scan, take_statement, batch);
+	send_batch(batch);
+	foreach(cell, batch->result == NULL ? NIL : lcons(batch, ask_other_shards(scan)))
+		receive_batch(lfirst(cell));
+	number = number_of(scan->lookups, linitial(batch->statements));
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(scan->context);
 	return number;

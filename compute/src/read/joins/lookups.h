@@ -50,6 +50,12 @@ typedef struct KlusterAnswer
 	bool is_used;
 } KlusterAnswer;
 
+/* Scans with lookups below the same Append. They share their memory, and those on different shards ask at the same time. */
+typedef struct KlusterPartitions
+{
+	List *scans;
+} KlusterPartitions;
+
 /* For the current values, in place of the number of an answer. */
 #define KLUSTER_NO_ANSWER (-1)
 #define KLUSTER_NOT_ASKED (-2)
@@ -64,6 +70,8 @@ typedef struct KlusterLookups
 		has_portions; /* the answers are first portions (indexes/portions.h), which the scan checks as usual */
 	const struct KlusterRanges *ranges; /* of such a scan, from its first run on */
 	int neighbours;						/* scans of the query that have lookups, with this one */
+	KlusterPartitions *partitions;		/* with this scan */
+	bool may_ask_early;					/* together with another partition, before it runs itself */
 
 	/* The rest belongs to lookups.c. */
 	MemoryContext memory;
@@ -84,6 +92,9 @@ typedef struct KlusterLookups
 /* lookup_plan.c: for a query whose nodes are ready. Decides which scans have lookups. `flags`: those of the executor. */
 extern void kluster_start_lookups(QueryDesc *query, int flags);
 
+/* May the caller of a query that is starting take only its first rows? */
+extern bool kluster_may_stop_early(const QueryDesc *query);
+
 /* lookups.c */
 extern KlusterLookups *kluster_make_lookups(void);
 
@@ -96,5 +107,9 @@ extern KlusterFetch kluster_fetch_answer(KlusterScan *scan, char ***values, unsi
 /* next_statements.c: calls `take` with the statement for each coming row, until it returns false. */
 extern void
 kluster_next_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument);
+
+/* The same, beginning with the current row, for a scan that has not run for this row. */
+extern void
+kluster_pending_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument);
 
 #endif

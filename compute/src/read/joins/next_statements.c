@@ -17,6 +17,7 @@ typedef struct Preview
 	const KlusterKeySource *source;
 	ExprContext *context;
 	const KlusterRow *origin_row; /* NULL: the row is in `context` */
+	bool is_current;			  /* the parameters have their values already */
 	bool (*take)(const char *sql, void *argument);
 	void *argument;
 } Preview;
@@ -54,7 +55,7 @@ statement_of(const Preview *preview)
 {
 	ListCell *cell;
 
-	for (int i = 0; i < list_length(preview->source->parameters); i++)
+	for (int i = 0; !preview->is_current && i < list_length(preview->source->parameters); i++)
 		set_parameter(preview, i);
 	foreach(cell, preview->source->prunings)
 	{
@@ -158,24 +159,39 @@ running_source(const KlusterLookups *lookups)
 	return latest;
 }
 
-void
-kluster_next_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument)
+static void
+offer_all(KlusterScan *scan, bool with_current, bool (*take)(const char *sql, void *argument), void *argument)
 {
 	Preview preview = {
 		.scan = scan,
 		.source = running_source(scan->lookups),
 		.context = CreateExprContext(scan->node->ss.ps.state),
+		.is_current = with_current,
 		.take = take,
 		.argument = argument,
 	};
 	int count = list_length(preview.source->parameters);
 	ParamExecData *current = palloc(sizeof(ParamExecData) * count);
+	bool wants_more = !with_current || offer(&preview);
 
 	for (int i = 0; i < count; i++)
 		current[i] = *parameter_of(&preview, i);
-	if (offer_buffer(&preview) && preview.source->origin != NULL)
+	preview.is_current = false;
+	if (wants_more && offer_buffer(&preview) && preview.source->origin != NULL)
 		offer_origin(&preview);
 	for (int i = 0; i < count; i++)
 		*parameter_of(&preview, i) = current[i];
 	FreeExprContext(preview.context, true);
+}
+
+void
+kluster_next_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument)
+{
+	offer_all(scan, false, take, argument);
+}
+
+void
+kluster_pending_statements(KlusterScan *scan, bool (*take)(const char *sql, void *argument), void *argument)
+{
+	offer_all(scan, true, take, argument);
 }

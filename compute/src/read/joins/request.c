@@ -1,6 +1,6 @@
 /*
- * request.c: the three forms of a request. A key costs MySQL about 3 microseconds in a list, 5 in a lateral join, and 25
- * in a union, which answers any statement.
+ * request.c: the four forms of a request. A key costs MySQL about 3 microseconds in a list, a little more with groups, 5 in a lateral
+ * join, and 25 in a union, which answers any statement.
  */
 #include "postgres.h"
 
@@ -27,6 +27,7 @@ typedef struct KlusterKeyMap
 	const KlusterKeyTemplate *template;
 	text_map_hash *statements; /* by their literals */
 	StringInfoData key;
+	bool has_row_for_others;
 } KlusterKeyMap;
 
 static bool
@@ -47,6 +48,17 @@ adapted(const char *sql, const KlusterAsking *asking)
 	return asking->adapt == NULL ? sql : asking->adapt(sql, asking->argument);
 }
 
+/* `hint`: with a blank before it. */
+static const char *
+with_hint(const char *sql, const char *hint)
+{
+	const char *columns = sql + strlen("SELECT ");
+
+	if (strncmp(columns, "/*+", strlen("/*+")) == 0)
+		return inserted(sql, columns + strlen("/*+"), hint);
+	return inserted(sql, columns, psprintf("/*+%s */ ", hint));
+}
+
 /*
  * MySQL prefers to read the table for a long list, or if its statistics are from before a load. It would then also wait for the locks
  * of other rows.
@@ -55,7 +67,6 @@ static const char *
 by_index(const char *sql, const KlusterAsking *asking)
 {
 	const char *alias = kluster_find_outside(kluster_find_outside(sql, " FROM "), " AS ") + strlen(" AS ");
-	const char *columns = sql + strlen("SELECT ");
 	StringInfoData hint;
 
 	if (!OidIsValid(asking->relid) || has_clause(sql, " INDEX(") ||
@@ -66,9 +77,7 @@ by_index(const char *sql, const KlusterAsking *asking)
 	if (asking->index != NULL)
 		kluster_append_identifier(&hint, asking->index);
 	appendStringInfoChar(&hint, ')');
-	if (strncmp(columns, "/*+", strlen("/*+")) == 0)
-		return inserted(sql, columns + strlen("/*+"), hint.data);
-	return inserted(sql, columns, psprintf("/*+%s */ ", hint.data));
+	return with_hint(sql, hint.data);
 }
 
 static const char *
@@ -102,24 +111,46 @@ as_union(KlusterRequest *request, const List *statements, const KlusterAsking *a
 	request->sql = sql.data;
 }
 
-static void
-as_list(KlusterRequest *request, const KlusterKeyTemplate *template, const KlusterAsking *asking)
+/* The columns of the keys, separated by commas. */
+static char *
+key_columns(const KlusterKeyTemplate *template)
 {
-	KlusterKeyMap *map = palloc(sizeof(KlusterKeyMap));
-	char **conditions = palloc(sizeof(char *) * template->count);
 	StringInfoData columns;
+
+	initStringInfo(&columns);
+	for (int i = 0; i < template->count; i++)
+		appendStringInfo(&columns, i == 0 ? "%s" : ", %s", template->keys[i].column);
+	return columns.data;
+}
+
+static char *
+with_fields(const char *sql, const char *fields)
+{
+	return inserted(sql, kluster_find_outside(sql, " FROM "), psprintf(", %s", fields));
+}
+
+/* The statement for the rows of all keys, with their columns as further fields. */
+static const char *
+with_list(KlusterRequest *request, const KlusterKeyTemplate *template, const KlusterAsking *asking)
+{
+	KlusterKeyMap *map = palloc0(sizeof(KlusterKeyMap));
+	char **conditions = palloc(sizeof(char *) * template->count);
+	const char *columns = key_columns(template);
 	StringInfoData list;
-	const char *sql;
 
 	map->template = template;
 	map->statements = text_map_create(CurrentMemoryContext, request->count, NULL);
+	request->key_map = map;
 	initStringInfo(&map->key);
-	initStringInfo(&columns);
 	initStringInfo(&list);
+	/* PostgreSQL omits the condition of a join if it compares both columns with the same value. */
 	for (int i = 0; i < template->count; i++)
 	{
-		appendStringInfo(&columns, i == 0 ? "%s" : ", %s", template->keys[i].column);
-		conditions[i] = "TRUE";
+		const KlusterTemplateKey *key = &template->keys[i];
+
+		conditions[i] = key->twin < 0 || OidIsValid(asking->relid)
+							? "TRUE"
+							: psprintf("(%s = %s)", key->column, template->keys[key->twin].column);
 	}
 	for (int i = 0; i < request->count; i++)
 	{
@@ -129,12 +160,74 @@ as_list(KlusterRequest *request, const KlusterKeyTemplate *template, const Klust
 		appendStringInfoString(&list, i == 0 ? "" : ",");
 		appendStringInfo(&list, template->count == 1 ? "%s" : "(%s)", template->literals[i]);
 	}
-	conditions[0] =
-		psprintf(template->count == 1 ? "(%s IN (%s))" : "((%s) IN (%s))", columns.data, list.data);
-	sql = by_index(kluster_with_key_conditions(template, conditions), asking);
-	sql = inserted(sql, kluster_find_outside(sql, " FROM "), psprintf(", %s", columns.data));
-	request->sql = adapted(sql, asking);
-	request->key_map = map;
+	conditions[0] = psprintf(template->count == 1 ? "(%s IN (%s))" : "((%s) IN (%s))", columns, list.data);
+	return with_fields(by_index(kluster_with_key_conditions(template, conditions), asking), columns);
+}
+
+/* Without a condition between two tables, the shard would join the rows of each key with those of all others. */
+static bool
+has_related_keys(const KlusterKeyTemplate *template)
+{
+	const char *first = template->keys[0].column;
+
+	for (int i = 1; i < template->count; i++)
+		if (template->keys[i].twin < 0 &&
+			strncmp(template->keys[i].column, first, strcspn(first, ".") + 1) != 0)
+			return false;
+	return true;
+}
+
+/* For a single key, MySQL finds a minimum or maximum at the end of a range of the index. */
+static bool
+suits_groups(const KlusterKeyTemplate *template, const KlusterAsking *asking)
+{
+	const char *sql = template->sql;
+
+	if (has_clause(sql, " LIMIT ") || has_clause(sql, " FOR ") || !has_related_keys(template))
+		return false;
+	if (has_clause(sql, " GROUP BY "))
+		return asking->bound == 0;
+	return asking->has_aggregates && !has_clause(sql, " HAVING ") && !has_clause(sql, " ORDER BY ") &&
+		   (asking->index == NULL || !(has_clause(sql, "MIN(") || has_clause(sql, "MAX(")));
+}
+
+/* The aggregates of no rows, with NULL for the keys. */
+static const char *
+without_rows(const KlusterKeyTemplate *template)
+{
+	char **conditions = palloc(sizeof(char *) * template->count);
+	const char *sql;
+
+	for (int i = 0; i < template->count; i++)
+		conditions[i] = "FALSE";
+	sql = kluster_with_key_conditions(template, conditions);
+	for (int i = 0; i < template->count; i++)
+		sql = with_fields(sql, "NULL");
+	return sql;
+}
+
+/* The shard reads the table once, also without an index. */
+static void
+as_groups(KlusterRequest *request, const KlusterKeyTemplate *template, const KlusterAsking *asking)
+{
+	const char *sql = with_list(request, template, asking);
+	const char *columns = key_columns(template);
+	const char *groups;
+
+	/* The keys of groups must fit into the sort buffer. */
+	for (int i = 0; i < template->count; i++)
+		if (template->keys[i].kind != KLUSTER_INTEGER_LITERAL && !has_clause(sql, "SET_VAR(sort_buffer_size"))
+			sql = with_hint(sql, " SET_VAR(sort_buffer_size = 32M)");
+	groups = kluster_find_outside(sql, " GROUP BY ");
+	if (*groups != '\0')
+	{
+		request->sql =
+			adapted(inserted(sql, groups + strlen(" GROUP BY "), psprintf("%s, ", columns)), asking);
+		return;
+	}
+	request->key_map->has_row_for_others = true;
+	sql = adapted(psprintf("%s GROUP BY %s", sql, columns), asking);
+	request->sql = psprintf("(%s) UNION ALL (%s)", sql, without_rows(template));
 }
 
 /* Does the text begin with this column of its only table? */
@@ -232,8 +325,11 @@ kluster_make_request(const List *statements, const KlusterAsking *asking)
 	const KlusterKeyTemplate *template = asking->is_by_statement ? NULL : kluster_key_template(statements);
 
 	if (template != NULL && asking->bound == 0 && !asking->has_aggregates &&
-		!has_clause(template->sql, " LIMIT ") && !has_clause(template->sql, " GROUP BY "))
-		as_list(&request, template, asking);
+		!has_clause(template->sql, " LIMIT ") && !has_clause(template->sql, " GROUP BY ") &&
+		!has_clause(template->sql, " HAVING "))
+		request.sql = adapted(with_list(&request, template, asking), asking);
+	else if (template != NULL && suits_groups(template, asking))
+		as_groups(&request, template, asking);
 	else if (template != NULL && suits_lateral_join(template, asking))
 		as_lateral_join(&request, template, asking);
 	else
@@ -249,9 +345,11 @@ kluster_statement_of(const KlusterRequest *request, char **values, const unsigne
 
 	if (map == NULL)
 		return atoi(values[request->fields]);
+	if (map->has_row_for_others && values[request->fields] == NULL)
+		return KLUSTER_OTHER_STATEMENTS;
 	resetStringInfo(&map->key);
 	kluster_append_key_literals(&map->key, map->template, values + request->fields,
 								lengths + request->fields);
 	entry = text_map_lookup(map->statements, map->key.data);
-	return entry == NULL ? -1 : entry->number;
+	return entry == NULL ? KLUSTER_NO_STATEMENT : entry->number;
 }

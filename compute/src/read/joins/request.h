@@ -37,7 +37,13 @@ typedef struct KlusterRequest
 /* `statements`: different texts. The request is in the current memory context. */
 extern KlusterRequest kluster_make_request(const List *statements, const KlusterAsking *asking);
 
-/* The number of the statement that a row answers. -1 if the shard has taken another value for equal to a key. */
+/* The shard has taken another value for equal to a key. */
+#define KLUSTER_NO_STATEMENT (-1)
+
+/* The row is the answer to all statements that get no other one. */
+#define KLUSTER_OTHER_STATEMENTS (-2)
+
+/* The number of the statement that a row answers, or one of the two above. */
 extern int kluster_statement_of(const KlusterRequest *request, char **values, const unsigned long *lengths);
 
 #endif

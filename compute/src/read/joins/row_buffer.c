@@ -12,6 +12,7 @@
 
 #include "base/assertion.h"
 #include "base/settings.h"
+#include "read/joins/effects.h"
 #include "read/joins/row_buffer.h"
 #include "read/scan.h"
 
@@ -58,7 +59,7 @@ struct KlusterRowBuffer
 
 	/* What the node does in place of its projection and its filter while it is read ahead. */
 	ProjectionInfo *no_projection;
-	ExprState *no_filter;
+	ExprState *early_filter;
 	TupleTableSlot *own_inputs[INPUTS]; /* as the node has left them */
 
 	TupleTableSlot *given[INPUTS]; /* NULL: the node has no such input */
@@ -213,20 +214,41 @@ read_rows(KlusterRowBuffer *buffer)
 	}
 }
 
+static bool
+has_join_filter(const PlanState *node)
+{
+	return (IsA(node, NestLoopState) || IsA(node, HashJoinState) || IsA(node, MergeJoinState)) &&
+		   ((Join *) node->plan)->jointype == JOIN_INNER && node->plan->qual == NIL &&
+		   ((Join *) node->plan)->joinqual != NIL;
+}
+
+List *
+kluster_filter_of(const PlanState *node)
+{
+	return has_join_filter(node) ? ((Join *) node->plan)->joinqual : node->plan->qual;
+}
+
+static ExprState **
+place_of_filter(PlanState *node)
+{
+	return has_join_filter(node) ? &((JoinState *) node)->joinqual : &node->qual;
+}
+
 static void
 read_inputs(KlusterRowBuffer *buffer)
 {
 	PlanState *node = buffer->node;
 	ProjectionInfo *projection = node->ps_ProjInfo;
-	ExprState *filter = node->qual;
+	ExprState **place = place_of_filter(node);
+	ExprState *filter = *place;
 
 	for (Input input = 0; input < INPUTS; input++)
 		*input_of(node->ps_ExprContext, input) = buffer->own_inputs[input];
 	node->ps_ProjInfo = projection == NULL ? NULL : buffer->no_projection;
-	node->qual = buffer->kind == KLUSTER_BEFORE_FILTER ? buffer->no_filter : filter;
+	*place = buffer->kind == KLUSTER_BEFORE_FILTER ? buffer->early_filter : filter;
 	read_rows(buffer);
 	node->ps_ProjInfo = projection;
-	node->qual = filter;
+	*place = filter;
 	for (Input input = 0; input < INPUTS; input++)
 		buffer->own_inputs[input] = *input_of(node->ps_ExprContext, input);
 }
@@ -302,14 +324,32 @@ next_projected_row(PlanState *node)
 	while (give_row(buffer, context))
 	{
 		ResetExprContext(context);
-		if (buffer->kind == KLUSTER_BEFORE_PROJECTION || ExecQual(node->qual, context))
+		if (buffer->kind == KLUSTER_BEFORE_PROJECTION || ExecQual(*place_of_filter(node), context))
 			return node->ps_ProjInfo == NULL ? context->ecxt_scantuple : ExecProject(node->ps_ProjInfo);
-		if (innerPlanState(node) == NULL)
+		if (innerPlanState(node) == NULL || has_join_filter(node))
 			InstrCountFiltered1(node, 1);
 		else
 			InstrCountFiltered2(node, 1);
 	}
 	return NULL;
+}
+
+/* The first conditions, as far as nobody can tell when they are checked. Rows that fail them need no lookups. */
+static List *
+early_conditions(const PlanState *node)
+{
+	List *early = list_make1(makeBoolConst(true, false));
+	ListCell *cell;
+
+	foreach(cell, kluster_filter_of(node))
+	{
+		KlusterEffects effects = kluster_expression_effects(lfirst(cell));
+
+		if (effects.is_volatile || effects.may_fail || effects.runs_code)
+			break;
+		early = lappend(early, lfirst(cell));
+	}
+	return early;
 }
 
 static void
@@ -319,7 +359,12 @@ prepare_inputs(KlusterRowBuffer *buffer)
 	TupleTableSlot *empty = ExecInitExtraTupleSlot(node->state, CreateTemplateTupleDesc(0), &TTSOpsVirtual);
 
 	buffer->no_projection = ExecBuildProjectionInfo(NIL, node->ps_ExprContext, empty, NULL, NULL);
-	buffer->no_filter = ExecInitQual(list_make1(makeBoolConst(true, false)), NULL);
+	if (buffer->kind != KLUSTER_BEFORE_FILTER)
+		return;
+	buffer->early_filter = ExecInitQual(early_conditions(node), NULL);
+	/* The first partner of a row may not be the one that passes the filter. */
+	if (has_join_filter(node))
+		((JoinState *) node)->single_match = false;
 }
 
 KlusterRowBuffer *

@@ -30,6 +30,9 @@ typedef struct KlusterRowBuffer KlusterRowBuffer;
 /* The buffer of this kind for a node. Of two in the same node, the one with the result rows must be made last. */
 extern KlusterRowBuffer *kluster_buffer_rows(PlanState *node, KlusterBufferKind kind, KlusterDemand demand);
 
+/* The conditions that KLUSTER_BEFORE_FILTER puts off. Of an inner join these are its join filter. */
+extern List *kluster_filter_of(const PlanState *node);
+
 /* The most rows that a buffer has, and the most keys of a request. */
 extern int kluster_lookup_batch_size(void);
 

@@ -47,6 +47,12 @@ struct KlusterResult
 	unsigned long *lengths;
 };
 
+/* In kB, like work_mem. */
+#define LEAST_STORE 64
+
+/* Results that have a local store. Each further one gets half as much memory, because a query can have one for each partition. */
+static int stores = 0;
+
 /* Called when the memory of a result is released: its rows will not be read. */
 static void
 forget_result(void *argument)
@@ -56,7 +62,10 @@ forget_result(void *argument)
 	if (result->connection->stream == result)
 		result->connection->stream = NULL;
 	if (result->slot != NULL)
+	{
 		ExecDropSingleTupleTableSlot(result->slot);
+		stores--;
+	}
 	result->slot = NULL;
 }
 
@@ -340,15 +349,17 @@ make_store(KlusterResult *result)
 {
 	TupleDesc columns = CreateTemplateTupleDesc(result->columns);
 	ResourceOwner caller = CurrentResourceOwner;
+	int kilobytes = Max(work_mem >> Min(stores + 1, 30), LEAST_STORE);
 	Tuplestorestate *store;
 
 	for (int i = 0; i < result->columns; i++)
 		TupleDescInitEntry(columns, (AttrNumber) (i + 1), NULL, BYTEAOID, -1, 0);
 	result->slot = MakeSingleTupleTableSlot(columns, &TTSOpsMinimalTuple);
+	stores++;
 	result->values = palloc0(sizeof(char *) * (result->columns + 1));
 	result->lengths = palloc0(sizeof(unsigned long) * (result->columns + 1));
 	CurrentResourceOwner = result->owner;
-	store = tuplestore_begin_heap(false, false, work_mem);
+	store = tuplestore_begin_heap(false, false, kilobytes);
 	CurrentResourceOwner = caller;
 	return store;
 }
