@@ -38,6 +38,7 @@
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
 #include "hooks.h"
+#include "read/expressions/term.h"
 #include "read/calls.h"
 #include "read/cursor.h"
 #include "read/indexes/table_index.h"
@@ -424,9 +425,21 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 		kluster_follow_transaction_locks(false);
 }
 
+static GucStringAssignHook set_time_zone;
+
+/* A cached plan is used without any hook, so it must be dropped when the zone changes. */
+static void
+change_time_zone(const char *name, void *zone)
+{
+	set_time_zone(name, zone);
+	kluster_note_time_zone();
+}
+
 void
 kluster_install_hooks(void)
 {
+	set_time_zone = kluster_string_parameter("TimeZone")->assign_hook;
+	kluster_string_parameter("TimeZone")->assign_hook = change_time_zone;
 	next_planner = planner_hook != NULL ? planner_hook : standard_planner;
 	next_start = ExecutorStart_hook != NULL ? ExecutorStart_hook : standard_ExecutorStart;
 	next_finish = ExecutorFinish_hook != NULL ? ExecutorFinish_hook : standard_ExecutorFinish;

@@ -37,6 +37,7 @@
 #include "storage/procarray.h"
 #include "storage/sinvaladt.h"
 #include "utils/acl.h"
+#include "utils/guc_tables.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -580,6 +581,20 @@ kluster_set_table_size(Relation table, BlockNumber pages, double rows)
 	vac_update_relstats(table, pages, rows, 0, 0, true, InvalidTransactionId, 0, NULL, NULL, true);
 #else
 	vac_update_relstats(table, pages, rows, 0, true, InvalidTransactionId, 0, NULL, NULL, true);
+#endif
+}
+
+/* One of PostgreSQL's own parameters with a text value. */
+static inline struct config_string *
+kluster_string_parameter(const char *name)
+{
+#if PG_VERSION_NUM >= 160000
+	return (struct config_string *) find_option(name, false, false, ERROR);
+#else
+	for (int i = 0; i < GetNumConfigOptions(); i++)
+		if (strcmp(get_guc_variables()[i]->name, name) == 0)
+			return (struct config_string *) get_guc_variables()[i];
+	elog(ERROR, "PostgreSQL has no parameter %s", name);
 #endif
 }
 

@@ -403,8 +403,6 @@ kluster_raise_violation(Oid relid, TupleTableSlot *row, unsigned int code, const
 					get_rel_name(relid)),
 			 errdetail(
 				 "It has a letter that came to Unicode after version 9, which the shard cannot convert.")));
-	if (code == ER_DATA_OUT_OF_RANGE && strncmp(message, "BIGINT ", 7) == 0)
-		ereport(ERROR, (errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE), errmsg("bigint out of range")));
 	if (code != ER_DUP_ENTRY && code != ER_BAD_NULL_ERROR && code != ER_DATA_TOO_LONG &&
 		code != ER_WARN_DATA_OUT_OF_RANGE && code != CHECK_IS_VIOLATED)
 		return;

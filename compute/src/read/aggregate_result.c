@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
+#include "types/decimal.h"
 
 /* The binary form of a numeric begins with four numbers: digits, weight, sign and scale. */
 #define HEADER_FIELDS 4
@@ -47,13 +48,6 @@ kluster_result_kind(const Expr *expression)
 }
 
 static Datum
-numeric_of(const char *text)
-{
-	return DirectFunctionCall3(numeric_in, CStringGetDatum(text), ObjectIdGetDatum(InvalidOid),
-							   Int32GetDatum(-1));
-}
-
-static Datum
 integers_state(const char *sum, const char *count)
 {
 	Datum state[] = {Int64GetDatum(pg_strtoint64(count)), Int64GetDatum(pg_strtoint64(sum))};
@@ -66,7 +60,7 @@ integers_state(const char *sum, const char *count)
 static void
 append_sum(StringInfo state, const char *sum)
 {
-	bytea *binary = DatumGetByteaP(DirectFunctionCall1(numeric_send, numeric_of(sum)));
+	bytea *binary = DatumGetByteaP(DirectFunctionCall1(numeric_send, kluster_read_decimal(sum, -1)));
 	StringInfoData in = {.data = VARDATA(binary), .len = VARSIZE(binary) - VARHDRSZ};
 
 	for (int i = 0; i < HEADER_FIELDS; i++)
@@ -99,13 +93,28 @@ serialized_state(KlusterResultKind kind, const char *sum, const char *count)
 	return PointerGetDatum(pq_endtypsend(&state));
 }
 
-Datum
-kluster_aggregate_result(KlusterResultKind kind, const char *sum, const char *count)
+static const char *
+field_of(char **fields, int number)
 {
+	const char *field = fields[number];
+
+	return field != NULL && field[0] == KLUSTER_SAME_FIELD ? fields[atoi(field + 1)] : field;
+}
+
+Datum
+kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, bool *is_null)
+{
+	const char *sum = field_of(fields, first);
+	const char *count = field_of(fields, first + 1);
+
+	*is_null = sum == NULL;
+	if (*is_null)
+		return (Datum) 0;
 	switch (kind)
 	{
 		case KLUSTER_AVERAGE:
-			return DirectFunctionCall2(numeric_div, numeric_of(sum), numeric_of(count));
+			return DirectFunctionCall2(numeric_div, kluster_read_decimal(sum, -1),
+									   kluster_read_decimal(count, -1));
 		case KLUSTER_INTEGERS_STATE:
 			return integers_state(sum, count);
 		case KLUSTER_BIGINTS_STATE:

@@ -24,7 +24,10 @@ typedef enum KlusterResultKind
 /* For an expression that ships. */
 extern KlusterResultKind kluster_result_kind(const Expr *expression);
 
-/* The value for a kind with two fields, from their texts. The sum is not NULL. */
-extern Datum kluster_aggregate_result(KlusterResultKind kind, const char *sum, const char *count);
+/* MySQL would compute equal aggregates twice. So a sum or a count may be this sign and the position of another field instead. */
+#define KLUSTER_SAME_FIELD '='
+
+/* The value for a kind with two fields, which begin at `first`. */
+extern Datum kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, bool *is_null);
 
 #endif

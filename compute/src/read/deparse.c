@@ -209,9 +209,8 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 	StringInfo sql = &deparse->out->sql;
 
 	deparse->groups = select->groups;
-	deparse_list(deparse, select_keyword(select), select->targets, kluster_deparse_expression);
-	if (select->targets == NIL)
-		appendStringInfo(sql, "%s1", select_keyword(select));
+	appendStringInfoString(sql, select_keyword(select));
+	kluster_deparse_targets(deparse, select->targets);
 	if (select->last_field != NULL)
 		appendStringInfo(sql, ", %s", select->last_field);
 	else

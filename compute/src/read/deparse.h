@@ -26,6 +26,12 @@ extern void kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression
 extern void kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribute);
 extern void kluster_deparse_operation(KlusterDeparse *deparse, OpExpr *operation);
 
+/* Appends a pattern of expressions/term.h. */
+extern void kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *operands);
+
+/* expressions/targets.c: appends a select list, with the fields that aggregate_result.h describes. */
+extern void kluster_deparse_targets(KlusterDeparse *deparse, const List *targets);
+
 /* Appends `prefix` and the conditions, joined by AND; nothing if there are no conditions. */
 extern void kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *conditions);
 

@@ -12,9 +12,9 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "read/aggregate_result.h"
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/expressions/term.h"
 #include "read/shippable.h"
 
 static StringInfo
@@ -219,25 +219,55 @@ deparse_call(KlusterDeparse *deparse, const char *name, List *arguments)
 	appendStringInfoChar(sql_of(deparse), ')');
 }
 
+/* The scale of a decimal, or NULL if its value is. */
 static void
-deparse_aggregate(KlusterDeparse *deparse, Aggref *aggregate)
+deparse_scale(KlusterDeparse *deparse, Expr *expression)
 {
-	StringInfo sql = sql_of(deparse);
-	const char *distinct = aggregate->aggdistinct != NIL ? "DISTINCT " : "";
+	KlusterScope scope = {.own = deparse->own};
+	KlusterTerm term;
 
-	if (aggregate->aggstar)
+	(void) kluster_term(&scope, expression, &term);
+	if (term.has_scales)
+		kluster_deparse_term(deparse, term.scale_pattern, term.operands);
+	else if (IsA(expression, Const))
+		appendStringInfoString(sql_of(deparse), term.is_null ? "NULL" : psprintf("%d", term.scale));
+	else
+		kluster_deparse_term(deparse, psprintf("IF($1 IS NULL, NULL, %d)", term.scale),
+							 list_make1(expression));
+}
+
+void
+kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *operands)
+{
+	while (*pattern != '\0')
 	{
-		appendStringInfoString(sql, "COUNT(*)");
-		return;
+		char sign = *pattern++;
+		char *end;
+		Expr *operand;
+
+		if (sign != '$' && sign != '#')
+		{
+			appendStringInfoChar(sql_of(deparse), sign);
+			continue;
+		}
+		operand = list_nth(operands, (int) strtol(pattern, &end, 10) - 1);
+		(sign == '$' ? kluster_deparse_expression : deparse_scale)(deparse, operand);
+		pattern = end;
 	}
-	appendStringInfo(sql, "%s(%s", kluster_aggregate_name(aggregate), distinct);
-	kluster_deparse_expression(deparse, linitial_node(TargetEntry, aggregate->args)->expr);
-	appendStringInfoChar(sql, ')');
-	if (kluster_result_kind((Expr *) aggregate) == KLUSTER_ONE_FIELD)
-		return;
-	appendStringInfo(sql, ", COUNT(%s", distinct);
-	kluster_deparse_expression(deparse, linitial_node(TargetEntry, aggregate->args)->expr);
-	appendStringInfoChar(sql, ')');
+}
+
+/* False, and appends nothing, if the expression has no pattern. */
+static bool
+deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
+{
+	KlusterScope scope = {.own = deparse->own};
+	KlusterTerm term;
+
+	if (OidIsValid(deparse->table) || IsA(expression, BoolExpr) || kluster_is_plain(expression) ||
+		!kluster_term(&scope, expression, &term) || term.pattern == NULL)
+		return false;
+	kluster_deparse_term(deparse, term.pattern, term.operands);
+	return true;
 }
 
 void
@@ -250,7 +280,9 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 		kluster_text_hole(deparse->out, KLUSTER_HOLE_COMPARAND, expression, exprType(node), exprTypmod(node));
 		return;
 	}
-	if (kluster_deparse_long(deparse, expression))
+	if (IsA(expression, Aggref) && kluster_deparse_long(deparse, expression))
+		return;
+	if (deparse_by_pattern(deparse, expression) || kluster_deparse_long(deparse, expression))
 		return;
 	switch (nodeTag(expression))
 	{
@@ -296,9 +328,6 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 			deparse_test(deparse, ((BooleanTest *) expression)->arg,
 						 boolean_test(((BooleanTest *) expression)->booltesttype));
 			break;
-		case T_Aggref:
-			deparse_aggregate(deparse, (Aggref *) expression);
-			break;
 		default:
 			elog(ERROR, "an expression of type %d is not for a shard", (int) nodeTag(expression));
 	}
@@ -307,16 +336,27 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 void
 kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *conditions)
 {
+	List *safe = NIL;
+	List *failing = NIL;
 	ListCell *cell;
 
+	/* MySQL checks them in this order, and the others may be there to keep rows from those that can fail. */
 	foreach(cell, conditions)
 	{
 		Expr *condition = lfirst(cell);
 
 		if (IsA(condition, RestrictInfo))
 			condition = ((RestrictInfo *) condition)->clause;
+		if (!OidIsValid(deparse->table) && kluster_may_fail(deparse->own, condition))
+			failing = lappend(failing, condition);
+		else
+			safe = lappend(safe, condition);
+	}
+	safe = list_concat(safe, failing);
+	foreach(cell, safe)
+	{
 		appendStringInfoString(sql_of(deparse), foreach_current_index(cell) == 0 ? prefix : " AND ");
-		kluster_deparse_expression(deparse, condition);
+		kluster_deparse_expression(deparse, lfirst(cell));
 	}
 }
 
@@ -325,10 +365,11 @@ kluster_deparse_definition(Oid relid, List *conditions)
 {
 	KlusterText text;
 	KlusterDeparse deparse = {.own = bms_make_singleton(1), .out = &text, .table = relid};
+	KlusterForm form;
 	ListCell *cell;
 
 	foreach(cell, conditions)
-		if (!kluster_ships_condition(deparse.own, lfirst(cell)))
+		if (!kluster_ships_in_definition(deparse.own, lfirst(cell), &form) || form != KLUSTER_BOOLEAN)
 			return NULL;
 	kluster_text_init(&text);
 	kluster_deparse_conditions(&deparse, "", conditions);

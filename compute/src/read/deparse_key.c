@@ -90,7 +90,7 @@ append_text(KlusterDeparse *deparse, Expr *expression)
 	if (IsA(expression, FuncExpr) && ((FuncExpr *) expression)->funcid == F_LOWER_TEXT)
 		return lowers_like_shard(((FuncExpr *) expression)->inputcollid) &&
 			   append_lower(deparse, linitial(((FuncExpr *) expression)->args));
-	if (!kluster_ships(deparse->own, expression, &form) || form != KLUSTER_TEXT)
+	if (!kluster_ships_in_definition(deparse->own, expression, &form) || form != KLUSTER_TEXT)
 		return false;
 	kluster_deparse_expression(deparse, expression);
 	return true;
@@ -156,7 +156,8 @@ append_number(KlusterDeparse *deparse, Expr *expression)
 		appendStringInfoChar(&deparse->out->sql, ')');
 		return true;
 	}
-	if (!kluster_ships(deparse->own, expression, &form) || (form != KLUSTER_INTEGER && form != KLUSTER_FLOAT))
+	if (!kluster_ships_in_definition(deparse->own, expression, &form) ||
+		(form != KLUSTER_INTEGER && form != KLUSTER_FLOAT))
 		return false;
 	kluster_deparse_expression(deparse, expression);
 	return true;
@@ -168,6 +169,17 @@ is_only_column(const Expr *expression)
 	while (IsA(expression, RelabelType))
 		expression = ((const RelabelType *) expression)->arg;
 	return IsA(expression, Var);
+}
+
+static bool
+has_exact_equality(const KlusterDeparse *deparse, Expr *expression)
+{
+	Oid collation = exprCollation((Node *) expression);
+	KlusterType type = {0};
+
+	return !IsA(expression, Const) && kluster_ships_in_definition(deparse->own, expression, &type.form) &&
+		   type.form != KLUSTER_FLOAT && kluster_has_equality(&type) &&
+		   (!OidIsValid(collation) || get_collation_isdeterministic(collation));
 }
 
 static bool
@@ -187,7 +199,7 @@ append_key(KlusterDeparse *deparse, Expr *expression)
 	if (!IsA(expression, Const) && (is_integer(expression) || is_absolute_value(expression)) &&
 		!kluster_is_parameter(deparse->own, expression))
 		return append_number(deparse, expression);
-	if (!kluster_ships_grouping(deparse->own, expression) || kluster_is_parameter(deparse->own, expression))
+	if (!has_exact_equality(deparse, expression) || kluster_is_parameter(deparse->own, expression))
 		return false;
 	kluster_deparse_expression(deparse, expression);
 	return true;

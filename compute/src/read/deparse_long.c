@@ -308,7 +308,8 @@ compared_operand(Expr *expression)
 		return ((NullTest *) expression)->arg;
 	if (IsA(expression, ScalarArrayOpExpr))
 		return linitial(((ScalarArrayOpExpr *) expression)->args);
-	if (IsA(expression, Aggref) && ((Aggref *) expression)->aggfnoid == F_COUNT_ANY)
+	if (IsA(expression, Aggref) && ((Aggref *) expression)->aggfnoid == F_COUNT_ANY &&
+		((Aggref *) expression)->aggfilter == NULL)
 		return linitial_node(TargetEntry, ((Aggref *) expression)->args)->expr;
 	return NULL;
 }

@@ -62,11 +62,18 @@ kluster_sort_expression(RelOptInfo *rel, PathKey *pathkey)
 bool
 kluster_ships_pathkeys(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 {
+	const KlusterRel *info = kluster_rel(rel);
 	ListCell *cell;
 
 	foreach(cell, pathkeys)
-		if (kluster_sort_expression(rel, lfirst_node(PathKey, cell)) == NULL)
+	{
+		Expr *key = kluster_sort_expression(rel, lfirst_node(PathKey, cell));
+
+		/* PostgreSQL computes a key only for the rows that all conditions and joins have kept. */
+		if (key == NULL || ((info->local != NIL || bms_membership(root->all_baserels) == BMS_MULTIPLE) &&
+							kluster_may_fail(info->own, key)))
 			return false;
+	}
 	return pathkeys != NIL;
 }
 

@@ -148,10 +148,28 @@ comes_too_early(RelOptInfo *rel, const RestrictInfo *condition)
 	return false;
 }
 
+/* Could it fail for rows that another condition keeps from it? MySQL checks some conditions in an index, before all others. */
+static bool
+needs_guard(RelOptInfo *rel, const RestrictInfo *condition)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_may_fail(rel->relids, condition->clause) ? rel->baserestrictinfo : NIL)
+	{
+		const RestrictInfo *other = lfirst_node(RestrictInfo, cell);
+
+		if (!other->pseudoconstant && (other->security_level < condition->security_level ||
+									   !kluster_ships_condition(rel->relids, other->clause)))
+			return true;
+	}
+	return false;
+}
+
 bool
 kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition)
 {
-	return kluster_ships_condition(rel->relids, condition->clause) && !comes_too_early(rel, condition);
+	return kluster_ships_condition(rel->relids, condition->clause) && !comes_too_early(rel, condition) &&
+		   !needs_guard(rel, condition);
 }
 
 static void

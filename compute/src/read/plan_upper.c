@@ -35,15 +35,10 @@ add_target(KlusterRel *info, Expr *expression)
 	return true;
 }
 
-/* Decimals only as plain columns, because the scale of other expressions in MySQL is unknown. */
 static bool
 groups_by(KlusterRel *info, Expr *expression)
 {
-	KlusterForm form;
-
-	if (!kluster_ships_grouping(info->own, expression) || !kluster_ships(info->own, expression, &form) ||
-		kluster_is_parameter(info->own, expression) ||
-		(!IsA(expression, Var) && (form == KLUSTER_DECIMAL || form == KLUSTER_PADDED)))
+	if (!kluster_ships_grouping(info->own, expression) || kluster_is_parameter(info->own, expression))
 		return false;
 	info->groups = lappend(info->groups, expression);
 	return add_target(info, expression);

@@ -230,13 +230,13 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 
 		if (scan->codecs[i] == NULL)
 			kluster_set_row_number(&row, strtoull(values[at], NULL, 10));
+		else if (scan->kinds[i] != KLUSTER_ONE_FIELD)
+			slot->tts_values[column] =
+				kluster_aggregate_result(scan->kinds[i], values, at, &slot->tts_isnull[column]);
 		else if (values[at] != NULL)
 		{
 			slot->tts_isnull[column] = false;
-			slot->tts_values[column] =
-				scan->kinds[i] == KLUSTER_ONE_FIELD
-					? kluster_read_value(scan->codecs[i], values[at], lengths[at])
-					: kluster_aggregate_result(scan->kinds[i], values[at], values[at + 1]);
+			slot->tts_values[column] = kluster_read_value(scan->codecs[i], values[at], lengths[at]);
 		}
 		at += scan->kinds[i] == KLUSTER_ONE_FIELD ? 1 : 2;
 	}

@@ -1,13 +1,11 @@
 /*
  * shippable.c: which expressions a shard can compute with the same result as PostgreSQL.
  *
- * This is a list of operations with proven equal results. These are excluded on purpose:
- * - arithmetic of smallint and int: PostgreSQL reports values that are out of range, MySQL uses 64 bits;
- * - division and modulo by non-constants: MySQL returns NULL for zero;
- * - arithmetic of numeric, real and double: scales and rounding differ;
- * - functions that depend on a locale (lower, upper, ILIKE, regular expressions), on the time zone, or on
- *   session settings;
- * - casts between families of types;
+ * Only operations with proven equal results are sent: comparisons and logic here, all others in expressions/. These are excluded on
+ * purpose:
+ * - division of numeric, and arithmetic of real and double: scales, rounding and errors differ;
+ * - functions that depend on a locale (lower, upper, ILIKE, regular expressions) or on session settings;
+ * - casts from and to text;
  * - comparisons between families of types, because MySQL would convert one side in its own way.
  */
 #include "postgres.h"
@@ -25,23 +23,32 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "read/aggregate_result.h"
+#include "read/expressions/term.h"
 #include "read/shippable.h"
 #include "types/value.h"
 
 /* Longer lists of constants are evaluated by PostgreSQL. */
 #define MAX_LIST_ITEMS 10000
 
+/* So are larger computations: patterns repeat their operands, and MySQL's stack limits the depth. */
+#define MAX_TERM_SIZE 500
+
+/* The characters of a pattern that count as one operation. */
+#define OPERATION_LENGTH 16
+
 typedef enum Need
 {
 	NEED_EQUALITY, /* both sides of one family that has equality */
 	NEED_ORDER,	   /* and order, in the collation of the operator */
 	NEED_BYTES,	   /* text, which the operator compares by bytes in every collation */
-	NEED_BIGINT,   /* at least one side is bigint, so that overflow is an error in both */
-	NEED_DIVISOR,  /* integers; the right side is a constant other than 0 and -1 */
-	NEED_PATTERN   /* text and a constant pattern that does not end in an escape */
+	NEED_NUMBERS,  /* or moments; see expressions/ */
+	NEED_TEXTS,
+	NEED_PATTERN /* text and a constant pattern that does not end in an escape */
 } Need;
 
 typedef struct Operator
@@ -63,15 +70,12 @@ static const Operator operators[] = {
 	{"~<=~", "<=", NEED_BYTES},
 	{"~>~", ">", NEED_BYTES},
 	{"~>=~", ">=", NEED_BYTES},
-	/* Both raise an error for values out of range. */
-	{"+", "+", NEED_BIGINT},
-	{"-", "-", NEED_BIGINT},
-	{"*", "*", NEED_BIGINT},
-	/*
-	 * In both, DIV truncates towards zero, and % has the sign of the dividend. Division by -1 could overflow.
-	 */
-	{"/", "DIV", NEED_DIVISOR},
-	{"%", "%", NEED_DIVISOR},
+	{"+", "+", NEED_NUMBERS},
+	{"-", "-", NEED_NUMBERS},
+	{"*", "*", NEED_NUMBERS},
+	{"/", "DIV", NEED_NUMBERS},
+	{"%", "%", NEED_NUMBERS},
+	{"||", "||", NEED_TEXTS},
 	/* In both, LIKE is case-sensitive and works on characters, with the backslash as escape character. */
 	{"~~", "LIKE", NEED_PATTERN},
 	{"!~~", "NOT LIKE", NEED_PATTERN},
@@ -186,43 +190,6 @@ has_order(KlusterForm form, Oid collation)
 	return kluster_has_order(&type, collation);
 }
 
-/* The form of a value that is only compared with stored values. */
-static bool
-comparand_form(Oid type, int32 typmod, KlusterForm *form)
-{
-	KlusterType mapped;
-
-	if (!kluster_type_of(type, typmod, &mapped))
-		return false;
-	*form = mapped.type == NUMERICOID  ? KLUSTER_DECIMAL
-			: mapped.type == BPCHAROID ? KLUSTER_PADDED
-									   : mapped.form;
-	return *form != KLUSTER_ARRAY && *form != KLUSTER_OPAQUE;
-}
-
-static bool
-ships_constant(Const *constant, KlusterForm *form)
-{
-	if (!comparand_form(constant->consttype, constant->consttypmod, form))
-		return false;
-	return constant->constisnull ||
-		   kluster_is_comparand(kluster_comparand_codec(constant->consttype, constant->consttypmod),
-								constant->constvalue);
-}
-
-static bool
-ships_column(Relids own, Var *column, KlusterForm *form)
-{
-	KlusterType mapped;
-
-	if (column->varlevelsup > 0 || column->varattno <= 0 || !bms_is_member(column->varno, own))
-		return false;
-	if (!kluster_type_of(column->vartype, column->vartypmod, &mapped))
-		return false;
-	*form = mapped.form;
-	return true;
-}
-
 /*
  * UPDATE ... SET (a, b) = (SELECT ...) assigns expressions that look like parameters, but have a different
  * value for each row.
@@ -257,8 +224,8 @@ kluster_is_parameter(Relids own, Expr *expression)
 		return false;
 	element = get_element_type(getBaseType(exprType((Node *) expression)));
 	/* Infinite floats have no literal, but this is known only at execution. */
-	return comparand_form(OidIsValid(element) ? element : exprType((Node *) expression),
-						  OidIsValid(element) ? -1 : exprTypmod((Node *) expression), &form) &&
+	return kluster_comparand_form(OidIsValid(element) ? element : exprType((Node *) expression),
+								  OidIsValid(element) ? -1 : exprTypmod((Node *) expression), &form) &&
 		   form != KLUSTER_FLOAT;
 }
 
@@ -277,189 +244,240 @@ is_constant_pattern(Expr *expression)
 	return escapes % 2 == 0;
 }
 
+/* Does the substitute of an infinite number compare with all values of the other side like infinity? */
 static bool
-is_safe_divisor(Expr *expression)
+is_beyond(const KlusterTerm *one, const KlusterTerm *other)
 {
-	Const *divisor = (Const *) expression;
-	int64 value;
+	return !one->may_be_infinite || other->most <= KLUSTER_FINITE_NUMBERS;
+}
 
-	if (!IsA(expression, Const) || divisor->constisnull)
+/* `symbol`: of MySQL. */
+static bool
+are_comparable(const KlusterScope *scope, const char *symbol, const KlusterTerm *left,
+			   const KlusterTerm *right, KlusterTerm *term)
+{
+	if (kluster_is_moment(left->form) && kluster_is_moment(right->form))
+		return kluster_compare_moments(scope, symbol, left, right, term);
+	return same_family(left->form, right->form) && is_beyond(left, right) && is_beyond(right, left);
+}
+
+static bool
+matches_pattern(const KlusterScope *scope, const Operator *found, const OpExpr *operation, KlusterForm form,
+				KlusterTerm *term)
+{
+	const Const *like = lsecond(operation->args);
+
+	if (!is_deterministic(operation->inputcollid) || !is_constant_pattern((Expr *) like))
 		return false;
-	value = divisor->consttype == INT2OID	? DatumGetInt16(divisor->constvalue)
-			: divisor->consttype == INT4OID ? DatumGetInt32(divisor->constvalue)
-											: DatumGetInt64(divisor->constvalue);
-	return value != 0 && value != -1;
+	return form == KLUSTER_TEXT ||
+		   (form == KLUSTER_PADDED && !scope->is_definition &&
+			kluster_match_padded(found->remote, TextDatumGetCString(like->constvalue), term));
 }
 
 static bool
-operands_match(const Operator *found, OpExpr *operation, KlusterForm left, KlusterForm right)
+comparison_term(const KlusterScope *scope, const Operator *found, const OpExpr *operation, KlusterTerm *term)
 {
-	Oid collation = operation->inputcollid;
-	Expr *second = lsecond(operation->args);
+	const char *symbol = IsA(operation, DistinctExpr) ? "<=>" : found->remote;
+	KlusterTerm left;
+	KlusterTerm right;
 
-	switch (found->need)
-	{
-		case NEED_EQUALITY:
-			return same_family(left, right) && has_equality(left, collation);
-		case NEED_ORDER:
-			return same_family(left, right) && has_order(left, collation);
-		case NEED_BYTES:
-			return left == right && (left == KLUSTER_TEXT || left == KLUSTER_PADDED);
-		case NEED_BIGINT:
-			return left == KLUSTER_INTEGER && right == KLUSTER_INTEGER && operation->opresulttype == INT8OID;
-		case NEED_DIVISOR:
-			return left == KLUSTER_INTEGER && right == KLUSTER_INTEGER && is_safe_divisor(second);
-		case NEED_PATTERN:
-			return left == KLUSTER_TEXT && is_deterministic(collation) && is_constant_pattern(second);
-	}
-	return false;
+	if (list_length(operation->args) != 2 ||
+		!kluster_add_operand(scope, term, linitial(operation->args), &left) ||
+		!kluster_add_operand(scope, term, lsecond(operation->args), &right))
+		return false;
+	term->form = KLUSTER_BOOLEAN;
+	if (found->need == NEED_PATTERN)
+		return matches_pattern(scope, found, operation, left.form, term);
+	if (found->need == NEED_BYTES)
+		return left.form == right.form && (left.form == KLUSTER_TEXT || left.form == KLUSTER_PADDED);
+	if (!(found->need == NEED_ORDER ? has_order : has_equality)(left.form, operation->inputcollid) ||
+		!are_comparable(scope, symbol, &left, &right, term))
+		return false;
+	if (IsA(operation, DistinctExpr) && term->pattern != NULL)
+		term->pattern = psprintf("(NOT %s)", term->pattern);
+	return true;
 }
 
 static bool
-ships_operation(Relids own, OpExpr *operation, KlusterForm *form)
+is_moment_type(Oid type)
+{
+	KlusterForm form;
+
+	return kluster_comparand_form(type, -1, &form) && kluster_is_moment(form);
+}
+
+static bool
+arithmetic_term(const KlusterScope *scope, const OpExpr *operation, char sign, KlusterTerm *term)
+{
+	bool has_two = list_length(operation->args) == 2;
+	KlusterTerm left;
+	KlusterTerm right;
+
+	if (has_two &&
+		(is_moment_type(operation->opresulttype) || is_moment_type(exprType(linitial(operation->args)))))
+		return !scope->is_definition && kluster_moment_arithmetic_term(scope, operation, sign, term);
+	return kluster_add_operand(scope, term, linitial(operation->args), &left) &&
+		   (!has_two || kluster_add_operand(scope, term, lsecond(operation->args), &right)) &&
+		   kluster_arithmetic_term(scope, operation, sign, &left, has_two ? &right : NULL, term);
+}
+
+static bool
+operation_term(const KlusterScope *scope, const OpExpr *operation, KlusterTerm *term)
 {
 	const Operator *found = find_operator(operation->opno);
-	KlusterForm left;
-	KlusterForm right;
 
-	if (found == NULL || list_length(operation->args) != 2 ||
-		!kluster_ships(own, linitial(operation->args), &left) ||
-		!kluster_ships(own, lsecond(operation->args), &right))
+	if (found == NULL || (IsA(operation, DistinctExpr) && found->need != NEED_EQUALITY))
 		return false;
-	*form = operation->opresulttype == BOOLOID ? KLUSTER_BOOLEAN : KLUSTER_INTEGER;
-	return operands_match(found, operation, left, right);
+	if (found->need == NEED_NUMBERS)
+		return arithmetic_term(scope, operation, found->name[0], term);
+	if (found->need == NEED_TEXTS)
+		return !scope->is_definition &&
+			   kluster_string_function_term(scope, get_opcode(operation->opno), operation->args, term);
+	return comparison_term(scope, found, operation, term);
 }
 
+/* Gives `items` the form of the list. If `needs_most`, also its largest magnitude. */
 static bool
-ships_distinct(Relids own, OpExpr *operation, KlusterForm *form)
-{
-	return ships_operation(own, operation, form) && find_operator(operation->opno)->need == NEED_EQUALITY;
-}
-
-static bool
-ships_constant_list(Const *list, KlusterForm *form)
+constant_list_term(const Const *list, bool needs_most, KlusterTerm *items)
 {
 	ArrayType *array;
 	Oid element = get_element_type(list->consttype);
-	ArrayIterator items;
+	ArrayIterator iterator;
 	Datum value;
 	bool is_null;
 	KlusterCodec *codec;
 
-	if (!OidIsValid(element) || list->constisnull || !comparand_form(element, -1, form))
+	if (!OidIsValid(element) || list->constisnull || !kluster_comparand_form(element, -1, &items->form))
 		return false;
 	array = DatumGetArrayTypeP(list->constvalue);
 	if (ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)) > MAX_LIST_ITEMS)
 		return false;
 	codec = kluster_comparand_codec(element, -1);
-	items = array_create_iterator(array, 0, NULL);
-	while (array_iterate(items, &value, &is_null))
+	iterator = array_create_iterator(array, 0, NULL);
+	items->most = 0;
+	while (array_iterate(iterator, &value, &is_null))
+	{
+		KlusterTerm item = {0};
+
 		if (!is_null && !kluster_is_comparand(codec, value))
 			return false;
+		if (needs_most && kluster_constant_term(makeConst(element, -1, InvalidOid, get_typlen(element), value,
+														  is_null, get_typbyval(element)),
+												&item))
+			items->most = Max(items->most, item.most);
+	}
 	return true;
 }
 
 /* = ANY becomes IN, and <> ALL becomes NOT IN; both treat NULLs in the same way. */
 static bool
-ships_list(Relids own, ScalarArrayOpExpr *operation)
+list_term(const KlusterScope *scope, const ScalarArrayOpExpr *operation, KlusterTerm *term)
 {
 	const Operator *found = find_operator(operation->opno);
 	Expr *list = lsecond(operation->args);
-	KlusterForm left;
-	KlusterForm right;
+	KlusterTerm left;
+	KlusterTerm items = {.most = HUGE_VAL};
+	bool is_substitute;
 
 	if (found == NULL || strcmp(found->remote, operation->useOr ? "=" : "<>") != 0 ||
-		!kluster_ships(own, linitial(operation->args), &left))
+		!kluster_add_operand(scope, term, linitial(operation->args), &left) || left.is_counted)
 		return false;
+	is_substitute = left.may_be_infinite && !kluster_is_moment(left.form);
 	if (IsA(list, Const))
 	{
-		if (!ships_constant_list((Const *) list, &right))
+		if (!constant_list_term((Const *) list, is_substitute, &items))
 			return false;
 	}
-	else if (!kluster_is_parameter(own, list) ||
-			 !comparand_form(get_element_type(getBaseType(exprType((Node *) list))), -1, &right))
+	else if (!kluster_is_parameter(scope->own, list) ||
+			 !kluster_comparand_form(get_element_type(getBaseType(exprType((Node *) list))), -1, &items.form))
 		return false;
-	return same_family(left, right) && has_equality(left, operation->inputcollid);
+	term->form = KLUSTER_BOOLEAN;
+	return same_family(left.form, items.form) && has_equality(left.form, operation->inputcollid) &&
+		   (!is_substitute || is_beyond(&left, &items));
+}
+
+/* The other functions, by the type of the argument that they work on. */
+static bool
+computed_function_term(const KlusterScope *scope, const FuncExpr *call, KlusterTerm *term)
+{
+	KlusterForm form;
+
+	if (scope->is_definition || call->funcid >= FirstGenbkiObjectId || call->args == NIL ||
+		!kluster_comparand_form(exprType(linitial(call->args)), -1, &form))
+		return false;
+	if (kluster_is_moment(form) ||
+		(list_length(call->args) > 1 && is_moment_type(exprType(lsecond(call->args)))))
+		return kluster_moment_function_term(scope, call, term);
+	if (form == KLUSTER_TEXT || form == KLUSTER_PADDED)
+		return kluster_string_function_term(scope, call->funcid, call->args, term);
+	return kluster_number_function_term(scope, call, term);
 }
 
 static bool
-ships_function(Relids own, FuncExpr *call, KlusterForm *form)
+function_term(const KlusterScope *scope, const FuncExpr *call, KlusterTerm *term)
 {
 	const Function *found = find_function(call->funcid);
-	KlusterForm argument;
+	KlusterTerm argument;
 
-	if (found == NULL || !kluster_ships(own, linitial(call->args), &argument))
+	if (found == NULL)
+		return computed_function_term(scope, call, term);
+	if (!kluster_add_operand(scope, term, linitial(call->args), &argument))
 		return false;
-	*form = found->result;
-	return argument == found->argument;
+	term->form = found->result;
+	term->scale = argument.scale;
+	term->most = found->spelling.text[0] == '\0' ? argument.most : MaxAllocSize;
+	return argument.form == found->argument;
 }
 
+/* Values are computed before the statement is sent, so they must not count on the conditions before them. */
 static bool
-ships_all(Relids own, List *conditions)
+logic_term(const KlusterScope *scope, List *conditions, KlusterTerm *term)
 {
 	ListCell *cell;
 
+	term->form = KLUSTER_BOOLEAN;
 	foreach(cell, conditions)
-		if (!kluster_ships_condition(own, lfirst(cell)))
-			return false;
-	return true;
-}
-
-/*
- * All alternatives must have the same form. Decimals are excluded, because their scales may differ and MySQL
- * prints all with the largest.
- */
-static bool
-ships_alternative(Relids own, Expr *alternative, KlusterForm *form, bool *first)
-{
-	KlusterForm found;
-
-	if (!kluster_ships(own, alternative, &found) || (!*first && found != *form))
-		return false;
-	*form = found;
-	*first = false;
-	return found != KLUSTER_DECIMAL && found != KLUSTER_ARRAY && found != KLUSTER_OPAQUE &&
-		   found != KLUSTER_PADDED;
-}
-
-static bool
-ships_case(Relids own, CaseExpr *choice, KlusterForm *form)
-{
-	bool first = true;
-	ListCell *cell;
-
-	if (choice->arg != NULL || choice->defresult == NULL)
-		return false;
-	foreach(cell, choice->args)
 	{
-		CaseWhen *when = lfirst_node(CaseWhen, cell);
+		KlusterTerm condition;
 
-		if (!kluster_ships_condition(own, when->expr) || !ships_alternative(own, when->result, form, &first))
+		if (!kluster_add_operand(scope, term, lfirst(cell), &condition) ||
+			condition.form != KLUSTER_BOOLEAN ||
+			(condition.has_risky_value && foreach_current_index(cell) > 0 && !scope->is_definition))
 			return false;
 	}
-	return ships_alternative(own, choice->defresult, form, &first);
-}
-
-static bool
-ships_coalesce(Relids own, CoalesceExpr *choice, KlusterForm *form)
-{
-	bool first = true;
-	ListCell *cell;
-
-	foreach(cell, choice->args)
-		if (!ships_alternative(own, lfirst(cell), form, &first))
-			return false;
 	return true;
 }
 
 static bool
-ships_relabel(Relids own, RelabelType *relabel, KlusterForm *form)
+null_test_term(const KlusterScope *scope, const NullTest *test, KlusterTerm *term)
 {
-	KlusterForm inner;
+	KlusterTerm tested;
 
-	/* varchar used as text, or a domain used as its base type. */
-	return kluster_ships(own, relabel->arg, &inner) &&
-		   comparand_form(relabel->resulttype, relabel->resulttypmod, form) && *form == inner;
+	term->form = KLUSTER_BOOLEAN;
+	return !test->argisrow && kluster_add_operand(scope, term, test->arg, &tested);
+}
+
+static bool
+is_oid(Oid type)
+{
+	return getBaseType(type) == OIDOID;
+}
+
+/* varchar used as text, or a domain used as its base type. Between oid and integer, the sign would change. */
+static bool
+relabel_term(const KlusterScope *scope, const RelabelType *relabel, KlusterTerm *term)
+{
+	KlusterTerm inner;
+	KlusterForm form;
+
+	if (!kluster_add_operand(scope, term, relabel->arg, &inner) ||
+		!kluster_comparand_form(relabel->resulttype, relabel->resulttypmod, &form))
+		return false;
+	kluster_take_values(term, &inner);
+	term->is_null = inner.is_null;
+	term->scale_pattern = "#1";
+	return form == inner.form && (form != KLUSTER_INTEGER || scope->is_definition ||
+								  is_oid(relabel->resulttype) == is_oid(exprType((Node *) relabel->arg)));
 }
 
 /* A NULL constant, which no shard can compute, if the family lacks the operator. */
@@ -495,50 +513,94 @@ kluster_expand_rows(const RowCompareExpr *comparison)
 	return rest;
 }
 
-bool
-kluster_ships(Relids own, Expr *expression, KlusterForm *form)
+static bool
+node_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 {
-	KlusterForm inner;
-
-	check_stack_depth();
-	if (kluster_is_parameter(own, expression))
-		return comparand_form(exprType((Node *) expression), exprTypmod((Node *) expression), form);
 	switch (nodeTag(expression))
 	{
 		case T_Var:
-			return ships_column(own, (Var *) expression, form);
+			return kluster_column_term(scope, (Var *) expression, term);
 		case T_Const:
-			return ships_constant((Const *) expression, form);
+			return kluster_constant_term((Const *) expression, term);
 		case T_RelabelType:
-			return ships_relabel(own, (RelabelType *) expression, form);
+			return relabel_term(scope, (RelabelType *) expression, term);
 		case T_OpExpr:
-			return ships_operation(own, (OpExpr *) expression, form);
 		case T_DistinctExpr:
-			return ships_distinct(own, (OpExpr *) expression, form);
+			return operation_term(scope, (OpExpr *) expression, term);
 		case T_FuncExpr:
-			return ships_function(own, (FuncExpr *) expression, form);
+			return function_term(scope, (FuncExpr *) expression, term);
 		case T_CaseExpr:
-			return ships_case(own, (CaseExpr *) expression, form);
 		case T_CoalesceExpr:
-			return ships_coalesce(own, (CoalesceExpr *) expression, form);
+		case T_NullIfExpr:
+		case T_MinMaxExpr:
+			return kluster_choice_term(scope, expression, term);
 		case T_ScalarArrayOpExpr:
-			*form = KLUSTER_BOOLEAN;
-			return ships_list(own, (ScalarArrayOpExpr *) expression);
+			return list_term(scope, (ScalarArrayOpExpr *) expression, term);
 		case T_RowCompareExpr:
-			return kluster_ships(own, kluster_expand_rows((RowCompareExpr *) expression), form);
+			return logic_term(scope, list_make1(kluster_expand_rows((RowCompareExpr *) expression)), term);
 		case T_BoolExpr:
-			*form = KLUSTER_BOOLEAN;
-			return ships_all(own, ((BoolExpr *) expression)->args);
+			return logic_term(scope, ((BoolExpr *) expression)->args, term);
 		case T_NullTest:
-			*form = KLUSTER_BOOLEAN;
-			return !((NullTest *) expression)->argisrow &&
-				   kluster_ships(own, ((NullTest *) expression)->arg, &inner);
+			return null_test_term(scope, (NullTest *) expression, term);
 		case T_BooleanTest:
-			*form = KLUSTER_BOOLEAN;
-			return kluster_ships_condition(own, ((BooleanTest *) expression)->arg);
+			return logic_term(scope, list_make1(((BooleanTest *) expression)->arg), term);
+		case T_Aggref:
+			return kluster_result_kind(expression) == KLUSTER_ONE_FIELD &&
+				   kluster_aggregate_term(scope, (Aggref *) expression, term);
 		default:
 			return false;
 	}
+}
+
+bool
+kluster_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
+{
+	int uses = 0;
+
+	check_stack_depth();
+	*term = (KlusterTerm){.size = 1};
+	if (kluster_is_parameter(scope->own, expression))
+		return kluster_parameter_term(expression, term);
+	if (!node_term(scope, expression, term))
+		return false;
+	if (term->pattern == NULL)
+		return true;
+	for (const char *at = strchr(term->pattern, '$'); at != NULL; at = strchr(at + 1, '$'))
+		uses++;
+	term->size = term->size * uses / Max(list_length(term->operands), 1) +
+				 (int) strlen(term->pattern) / OPERATION_LENGTH;
+	return term->size <= MAX_TERM_SIZE;
+}
+
+static bool
+term_in_query(Relids own, Expr *expression, KlusterTerm *term)
+{
+	KlusterScope scope = {.own = own};
+
+	return kluster_term(&scope, expression, term);
+}
+
+bool
+kluster_ships(Relids own, Expr *expression, KlusterForm *form)
+{
+	KlusterTerm term;
+
+	if (!term_in_query(own, expression, &term))
+		return false;
+	*form = term.form;
+	return !term.is_counted && (!term.may_be_infinite || kluster_is_moment(term.form));
+}
+
+bool
+kluster_ships_in_definition(Relids own, Expr *expression, KlusterForm *form)
+{
+	KlusterScope scope = {.own = own, .is_definition = true};
+	KlusterTerm term;
+
+	if (!kluster_term(&scope, expression, &term))
+		return false;
+	*form = term.form;
+	return true;
 }
 
 bool
@@ -549,22 +611,86 @@ kluster_ships_condition(Relids own, Expr *condition)
 	return kluster_ships(own, condition, &form) && form == KLUSTER_BOOLEAN;
 }
 
+static const Expr *
+without_relabel(const Expr *expression)
+{
+	return IsA(expression, RelabelType) ? ((const RelabelType *) expression)->arg : expression;
+}
+
+static bool
+is_leaf(const Expr *expression)
+{
+	expression = without_relabel(expression);
+	return IsA(expression, Var) || IsA(expression, Const) || IsA(expression, Param);
+}
+
+bool
+kluster_is_plain(const Expr *expression)
+{
+	const OpExpr *operation = (const OpExpr *) expression;
+
+	if (!IsA(expression, OpExpr))
+		return is_leaf(expression);
+	return operation->opresulttype == BOOLOID && list_length(operation->args) == 2 &&
+		   is_leaf(linitial(operation->args)) && is_leaf(lsecond(operation->args)) &&
+		   operation->opfuncid != F_BPCHARLIKE && operation->opfuncid != F_BPCHARNLIKE &&
+		   OidIsValid(operation->opfuncid);
+}
+
+bool
+kluster_may_fail(Relids own, Expr *expression)
+{
+	KlusterTerm term;
+
+	return !kluster_is_plain(expression) && term_in_query(own, expression, &term) && term.may_fail;
+}
+
+bool
+kluster_ships_restriction(Relids own, const RestrictInfo *condition)
+{
+	KlusterTerm term;
+
+	return term_in_query(own, condition->clause, &term) && term.form == KLUSTER_BOOLEAN &&
+		   (!term.may_fail || condition->security_level == 0);
+}
+
+/* MySQL may sort or group the rows of the first table before it knows which of them the join keeps. */
+static bool
+key_term(Relids own, Expr *expression, KlusterTerm *term)
+{
+	return term_in_query(own, expression, term) && (!term->may_fail || bms_membership(own) != BMS_MULTIPLE ||
+													contain_agg_clause((Node *) expression));
+}
+
 /*
- * Doubles are excluded: 0 and -0 are equal, but the systems may choose different ones to represent the group.
+ * Of equal values that look different, the systems may choose different ones to represent the group: 0 and -0, or 1.0 and 1.00.
+ * Only a column of char(n) has a length to which its values are padded again.
  */
 bool
 kluster_ships_grouping(Relids own, Expr *expression)
 {
-	KlusterForm form;
+	KlusterTerm term;
 
-	return !IsA(expression, Const) && kluster_ships(own, expression, &form) && form != KLUSTER_FLOAT &&
-		   has_equality(form, exprCollation((Node *) expression));
+	return !IsA(expression, Const) && key_term(own, expression, &term) && !term.has_scales &&
+		   !term.is_only_compared && (term.form != KLUSTER_FLOAT || term.scale == 0) &&
+		   (term.form != KLUSTER_PADDED || IsA(expression, Var)) &&
+		   has_equality(term.form, exprCollation((Node *) expression));
 }
 
 bool
 kluster_ships_ordering(Relids own, Expr *expression, Oid collation)
 {
-	KlusterForm form;
+	KlusterTerm term;
 
-	return kluster_ships(own, expression, &form) && has_order(form, collation);
+	return key_term(own, expression, &term) && has_order(term.form, collation);
+}
+
+bool
+kluster_ships_assignment(Relids own, Expr *expression)
+{
+	KlusterTerm term;
+
+	return term_in_query(own, expression, &term) && !term.is_counted && !term.is_only_compared &&
+		   (term.form == KLUSTER_INTEGER || (term.form == KLUSTER_DECIMAL && !term.may_be_infinite) ||
+			term.form == KLUSTER_BOOLEAN);
 }

@@ -7,10 +7,12 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
+#include "read/expressions/term.h"
 #include "read/shippable.h"
 
 typedef enum Operand
@@ -66,8 +68,8 @@ static const Aggregate aggregates[] = {
 	{F_BOOL_OR, "MAX", OPERAND_BOOLEAN},
 };
 
-/* With this precision, the sum of 10^20 numbers still fits into MySQL's decimal. */
-#define MAX_SUMMED_PRECISION 40
+/* A statement sums fewer than 10^15 rows. */
+#define ROW_DIGITS 15
 
 static const Aggregate *
 find_aggregate(Oid function)
@@ -78,61 +80,82 @@ find_aggregate(Oid function)
 	return NULL;
 }
 
-const char *
-kluster_aggregate_name(const Aggref *aggregate)
+/* The rows that FILTER leaves out count as NULL, which all these aggregates ignore. */
+static Expr *
+argument_of(const Aggref *aggregate)
 {
-	return find_aggregate(aggregate->aggfnoid)->remote;
+	Expr *argument = aggregate->args == NIL ? (Expr *) makeBoolConst(true, false)
+											: linitial_node(TargetEntry, aggregate->args)->expr;
+
+	return aggregate->aggfilter == NULL ? argument : kluster_make_case(aggregate->aggfilter, argument, NULL);
 }
 
-/* Decimals only as plain columns: in both systems the sum has the scale of the column. */
+/* Which of equal values is taken would show in the result of all but count(). */
 static bool
-is_summable(Expr *argument, KlusterForm form)
+is_distinguished(const Aggref *aggregate, Operand kind, const KlusterTerm *argument)
 {
-	int32 typmod = exprTypmod((Node *) argument);
+	KlusterType type = {.form = argument->form};
+	Oid collation = exprCollation((Node *) linitial_node(TargetEntry, aggregate->args)->expr);
 
-	if (form == KLUSTER_INTEGER)
-		return true;
-	return form == KLUSTER_DECIMAL && IsA(argument, Var) && typmod >= VARHDRSZ &&
-		   ((typmod - VARHDRSZ) >> 16) <= MAX_SUMMED_PRECISION;
+	return kluster_has_equality(&type) &&
+		   (!OidIsValid(collation) || get_collation_isdeterministic(collation)) &&
+		   !argument->is_only_compared && (argument->form != KLUSTER_FLOAT || argument->scale == 0) &&
+		   (kind == OPERAND_ANY || !argument->has_scales);
 }
 
 static bool
-operand_matches(const Aggregate *found, Relids own, Expr *argument, Aggref *aggregate)
+result_of(const Aggref *aggregate, Operand kind, const KlusterTerm *argument, KlusterTerm *term)
 {
-	KlusterForm form;
+	KlusterType type = {.form = argument->form};
 
-	if (!kluster_ships(own, argument, &form))
-		return false;
-	if (aggregate->aggdistinct != NIL && !kluster_ships_grouping(own, argument))
-		return false;
-	switch (found->operand)
+	switch (kind)
 	{
 		case OPERAND_NONE:
-			return false;
 		case OPERAND_ANY:
+			term->form = KLUSTER_INTEGER;
+			term->most = pow(10, ROW_DIGITS);
 			return true;
 		case OPERAND_NUMBER:
-			return is_summable(argument, form);
+			/* In both, the sum has the largest scale of its values. */
+			kluster_take_values(term, argument);
+			term->form = aggregate->aggtype == INT8OID ? KLUSTER_INTEGER : KLUSTER_DECIMAL;
+			term->most = Min(argument->most * pow(10, ROW_DIGITS), kluster_most_of(aggregate->aggtype));
+			term->scale_pattern = "MAX(#1)";
+			return (argument->form == KLUSTER_INTEGER || argument->form == KLUSTER_DECIMAL) &&
+				   !argument->may_be_infinite && kluster_fits_decimal(argument, ROW_DIGITS);
 		case OPERAND_ORDERED:
-			/* The scale of other decimal expressions is unknown. */
-			return kluster_ships_ordering(own, argument, aggregate->inputcollid) &&
-				   (form != KLUSTER_DECIMAL || IsA(argument, Var));
+			kluster_take_values(term, argument);
+			return kluster_has_order(&type, aggregate->inputcollid) && !argument->has_scales &&
+				   !argument->is_only_compared;
 		case OPERAND_BOOLEAN:
-			return form == KLUSTER_BOOLEAN;
+			term->form = KLUSTER_BOOLEAN;
+			return argument->form == KLUSTER_BOOLEAN;
 	}
 	return false;
 }
 
 bool
-kluster_ships_aggregate(Relids own, Aggref *aggregate)
+kluster_aggregate_term(const KlusterScope *scope, const Aggref *aggregate, KlusterTerm *term)
 {
 	const Aggregate *found = find_aggregate(aggregate->aggfnoid);
+	bool is_distinct = aggregate->aggdistinct != NIL;
+	KlusterTerm argument;
 
-	if (found == NULL || DO_AGGSPLIT_COMBINE(aggregate->aggsplit) || aggregate->aggfilter != NULL ||
-		aggregate->aggorder != NIL || aggregate->agglevelsup > 0)
+	if (found == NULL || DO_AGGSPLIT_COMBINE(aggregate->aggsplit) || aggregate->aggorder != NIL ||
+		aggregate->agglevelsup > 0 || !kluster_add_operand(scope, term, argument_of(aggregate), &argument))
 		return false;
-	if (aggregate->args == NIL)
-		return found->operand == OPERAND_NONE;
-	return list_length(aggregate->args) == 1 &&
-		   operand_matches(found, own, linitial_node(TargetEntry, aggregate->args)->expr, aggregate);
+	term->pattern = aggregate->args == NIL && aggregate->aggfilter == NULL
+						? "COUNT(*)"
+						: psprintf("%s(%s$1)", found->remote, is_distinct ? "DISTINCT " : "");
+	return (!is_distinct || is_distinguished(aggregate, found->operand, &argument)) &&
+		   result_of(aggregate, found->operand, &argument, term);
+}
+
+bool
+kluster_ships_aggregate(Relids own, Aggref *aggregate)
+{
+	KlusterScope scope = {.own = own};
+	KlusterTerm term = {0};
+
+	return kluster_aggregate_term(&scope, aggregate, &term);
 }

@@ -18,10 +18,6 @@
 #include "base/compat.h"
 #include "types/type_map.h"
 
-/* Limits of MySQL's decimal. */
-#define DECIMAL_MAX_PRECISION 65
-#define DECIMAL_MAX_SCALE 30
-
 /*
  * Longer varchar columns become longtext, because all varchar columns of a MySQL row share 65,535 bytes, with
  * four bytes per character. PostgreSQL has already checked the length of the value.
@@ -142,15 +138,15 @@ is_stored_as_text(Oid type)
 	}
 }
 
-static int
-precision_of(int32 typmod)
+int
+kluster_precision_of(int32 typmod)
 {
 	return ((typmod - VARHDRSZ) >> 16) & 0xffff;
 }
 
 /* The scale has 11 bits including a sign. */
-static int
-scale_of(int32 typmod)
+int
+kluster_scale_of(int32 typmod)
 {
 	return (((typmod - VARHDRSZ) & 0x7ff) ^ 1024) - 1024;
 }
@@ -160,8 +156,9 @@ numeric_form(int32 typmod)
 {
 	if (typmod < VARHDRSZ)
 		return KLUSTER_OPAQUE;
-	if (precision_of(typmod) > DECIMAL_MAX_PRECISION || scale_of(typmod) < 0 ||
-		scale_of(typmod) > DECIMAL_MAX_SCALE || scale_of(typmod) > precision_of(typmod))
+	if (kluster_precision_of(typmod) > KLUSTER_DECIMAL_PRECISION || kluster_scale_of(typmod) < 0 ||
+		kluster_scale_of(typmod) > KLUSTER_DECIMAL_SCALE ||
+		kluster_scale_of(typmod) > kluster_precision_of(typmod))
 		return KLUSTER_OPAQUE;
 	return KLUSTER_DECIMAL;
 }
@@ -300,7 +297,7 @@ refuse_in_index(Oid type, const char *column)
 			 errmsg("column \"%s\" of type %s cannot be part of an index", column, format_type_be(type)),
 			 type == NUMERICOID
 				 ? errhint("Give the type a precision of at most %d digits, such as numeric(20,2).",
-						   DECIMAL_MAX_PRECISION)
+						   KLUSTER_DECIMAL_PRECISION)
 				 : 0));
 }
 
@@ -324,7 +321,8 @@ kluster_append_column_type(StringInfo out, Oid type, int32 typmod, const char *c
 			appendStringInfoString(out, "double");
 			break;
 		case KLUSTER_DECIMAL:
-			appendStringInfo(out, "decimal(%d,%d)", precision_of(mapped.typmod), scale_of(mapped.typmod));
+			appendStringInfo(out, "decimal(%d,%d)", kluster_precision_of(mapped.typmod),
+							 kluster_scale_of(mapped.typmod));
 			break;
 		case KLUSTER_TEXT:
 			append_text_type(out, mapped.type == NAMEOID ? NAMEDATALEN : (int) mapped.typmod - VARHDRSZ,

@@ -40,6 +40,14 @@ typedef struct KlusterType
 	KlusterForm form;
 } KlusterType;
 
+/* Limits of MySQL's decimal. */
+#define KLUSTER_DECIMAL_PRECISION 65
+#define KLUSTER_DECIMAL_SCALE 30
+
+/* Of numeric(p,s). */
+extern int kluster_precision_of(int32 typmod);
+extern int kluster_scale_of(int32 typmod);
+
 /* The type of the elements if the type is stored as an array; otherwise InvalidOid. */
 extern Oid kluster_array_element(Oid type);
 

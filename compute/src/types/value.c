@@ -21,6 +21,7 @@
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "types/decimal.h"
 #include "types/enum_label.h"
 #include "base/quote.h"
 #include "types/stand_in.h"
@@ -175,12 +176,7 @@ refuse_value(KlusterCodec *codec, Datum value)
 			 "MySQL stores only finite numbers, and times from 0001-01-01 until before 9999-12-31 23:59:59.999998.")));
 }
 
-/*
- * How infinity and -infinity are stored: as the last and the first moment of MySQL, where the year 0 exists. Other values
- * that cannot be stored are compared as a moment between these and all stored values.
- */
-#define INFINITE_FUTURE "9999-12-31 23:59:59.999999"
-#define INFINITE_PAST "0000-01-01 00:00:00.000000"
+/* Values that cannot be stored are compared as a moment between the infinite ones and all others. */
 #define ABOVE_ALL_MOMENTS "9999-12-31 23:59:59.999998"
 #define BELOW_ALL_MOMENTS "0000-12-31 00:00:00.000000"
 #define LAST_FRACTION 999998
@@ -265,7 +261,16 @@ infinite_moment(KlusterForm form, Datum value)
 {
 	if (form == KLUSTER_DATE || !TIMESTAMP_NOT_FINITE(DatumGetTimestamp(value)))
 		return NULL;
-	return TIMESTAMP_IS_NOEND(DatumGetTimestamp(value)) ? INFINITE_FUTURE : INFINITE_PAST;
+	return TIMESTAMP_IS_NOEND(DatumGetTimestamp(value)) ? KLUSTER_INFINITE_FUTURE : KLUSTER_INFINITE_PAST;
+}
+
+bool
+kluster_is_stored_moment(KlusterForm form, Datum value)
+{
+	struct pg_tm fields;
+	fsec_t fraction;
+
+	return infinite_moment(form, value) != NULL || break_down(form, value, &fields, &fraction);
 }
 
 static void
@@ -533,6 +538,13 @@ fraction_of(const char *at)
 	return fraction;
 }
 
+/* A computed date or timestamp can come as PostgreSQL's own number (read/expressions/term.h). */
+static bool
+is_counted(const char *text, unsigned long length)
+{
+	return length < strlen("0001-01-01") || text[strlen("0001")] != '-';
+}
+
 static Datum
 read_date(const char *text)
 {
@@ -560,9 +572,9 @@ read_moment(const char *text)
 	int year;
 	int month;
 
-	if (text[0] == '9' && strcmp(text, INFINITE_FUTURE) == 0)
+	if (text[0] == '9' && strcmp(text, KLUSTER_INFINITE_FUTURE) == 0)
 		return TimestampGetDatum(DT_NOEND);
-	if (text[0] == '0' && strcmp(text, INFINITE_PAST) == 0)
+	if (text[0] == '0' && strcmp(text, KLUSTER_INFINITE_PAST) == 0)
 		return TimestampGetDatum(DT_NOBEGIN);
 	year = digits_of(&text);
 	month = digits_of(&text);
@@ -618,12 +630,12 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 		case KLUSTER_UUID:
 			return read_uuid(text, length);
 		case KLUSTER_DATE:
-			return read_date(text);
+			return is_counted(text, length) ? DateADTGetDatum(pg_strtoint32(text)) : read_date(text);
 		case KLUSTER_TIME:
 			return TimeADTGetDatum(read_clock(&at));
 		case KLUSTER_TIMESTAMP:
 		case KLUSTER_TIMESTAMPTZ:
-			return read_moment(text);
+			return is_counted(text, length) ? TimestampGetDatum(pg_strtoint64(text)) : read_moment(text);
 		case KLUSTER_ARRAY:
 			return kluster_read_array(codec, text, length);
 		case KLUSTER_OPAQUE:
@@ -633,8 +645,9 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 			if (OidIsValid(kluster_value_stored_as(codec->mapped.type, text)))
 				return ObjectIdGetDatum(kluster_value_stored_as(codec->mapped.type, text));
 			break;
-		case KLUSTER_FLOAT:
 		case KLUSTER_DECIMAL:
+			return kluster_read_decimal(text, codec->mapped.typmod);
+		case KLUSTER_FLOAT:
 		case KLUSTER_PADDED:
 			break;
 	}

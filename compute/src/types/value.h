@@ -11,6 +11,10 @@
 
 #include "types/type_map.h"
 
+/* How infinity and -infinity are stored: as the last and the first moment of MySQL, where the year 0 exists. */
+#define KLUSTER_INFINITE_FUTURE "9999-12-31 23:59:59.999999"
+#define KLUSTER_INFINITE_PAST "0000-01-01 00:00:00.000000"
+
 /* Everything needed to read and write values of one type. */
 typedef struct KlusterCodec
 {
@@ -52,6 +56,9 @@ extern KlusterCodec *kluster_comparand_codec(Oid type, int32 typmod);
  * that is greater or less than all stored values.
  */
 extern void kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value);
+
+/* Does that function write the date or timestamp as it would be stored? */
+extern bool kluster_is_stored_moment(KlusterForm form, Datum value);
 
 /* The number of an integer, an oid or an amount of money. */
 extern int64 kluster_integer(Oid type, Datum value);

@@ -61,7 +61,7 @@ export interface Scan {
 }
 
 const found = (condition: string, index: string, more: Partial<Scan> = {}): Scan => ({
-  query: `SELECT id FROM item WHERE ${condition} ORDER BY abs(id)`,
+  query: `SELECT id FROM item WHERE ${condition} ORDER BY id::float8`,
   index,
   ...more,
 });

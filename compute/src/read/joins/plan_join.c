@@ -75,7 +75,7 @@ take_conditions(KlusterRel *info, List *restrictions, Relids relids)
 		bool decides_match =
 			info->type == JOIN_SEMI || (info->type != JOIN_INNER && !RINFO_IS_PUSHED_DOWN(condition, relids));
 		Relids visible = decides_match ? bms_union(info->own, kluster_rel(info->inner)->own) : info->own;
-		bool ships = kluster_ships_condition(visible, condition->clause);
+		bool ships = kluster_ships_restriction(visible, condition);
 
 		if (condition->pseudoconstant ||
 			bms_overlap(condition->clause_relids, bms_difference(relids, visible)))

@@ -9,6 +9,7 @@
 #include "mb/pg_wchar.h"
 
 #include "base/quote.h"
+#include "remote/connections/computed_error.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/wire.h"
@@ -236,6 +237,8 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("%s: a table is just moving to another shard", connection->label),
 						errdetail_internal("%s", text), errhint("Repeat the transaction.")));
+	if (code == ER_DATA_OUT_OF_RANGE)
+		kluster_raise_computed_error(text);
 	if (code == ER_LOCK_DEADLOCK)
 		kluster_blame_read_locks(connection);
 	if (conflict_message(code) != NULL)

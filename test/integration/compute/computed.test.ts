@@ -1,0 +1,145 @@
+import { beforeAll, expect, test } from 'vitest';
+import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
+import {
+  ComputedGenerator,
+  simpleOperations,
+  type ComputedStatement,
+} from '../../support/sql/computed-generator.ts';
+import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
+
+/** What shards compute must have PostgreSQL's values, scales and errors. */
+
+const seed = Number(process.env['KLUSTER_TEST_SEED'] ?? 20_260_101);
+const statements = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 800);
+
+let pair: ServerPair;
+
+beforeAll(async () => {
+  pair = await startServerPair(15_912);
+  for (const sql of [`SET TimeZone = 'UTC'`, ...new ComputedGenerator(seed).tables()]) await pair.run(sql);
+}, 180_000);
+
+async function planOf(query: string): Promise<string> {
+  const { rows } = await pair.compute.query<[string]>({
+    text: `EXPLAIN (COSTS OFF) ${query}`,
+    rowMode: 'array',
+  });
+  return rows.join('\n');
+}
+
+/** The compute node does nothing but receive the rows. */
+const isSent = (plan: string): boolean => plan.startsWith('Foreign Scan') && !/Filter:|SubPlan/u.test(plan);
+
+async function notSent(queries: readonly string[]): Promise<readonly string[]> {
+  const kept: string[] = [];
+  for (const query of queries) if (!isSent(await planOf(query))) kept.push(query);
+  return kept;
+}
+
+async function differences(queries: readonly string[]): Promise<string> {
+  const found: (string | undefined)[] = [];
+  for (const text of queries) found.push(await pair.compare({ text }));
+  return found.filter((text) => text !== undefined).join('\n');
+}
+
+test('every operation of the generated statements is sent', async () => {
+  const queries = simpleOperations().map((text) => `SELECT id FROM computed WHERE (${text}) IS NULL`);
+  expect(await notSent(queries)).toEqual([]);
+});
+
+const isAboutValue = ({ error = '', message = '' }: Outcome): boolean =>
+  error.startsWith('22') || /cannot convert (?:infinity|NaN)/u.test(message);
+
+async function compareComputed(statement: ComputedStatement): Promise<string | undefined> {
+  const { text, values = [], isSingle } = statement;
+  const literals = values.map((value) => `'${String(value).replaceAll("'", "''")}'`).join(', ');
+  const run = {
+    text:
+      values.length === 0
+        ? text
+        : `DEALLOCATE ALL; PREPARE computed AS ${text}; EXECUTE computed (${literals})`,
+  };
+  const changes = !text.startsWith('SELECT');
+  if (changes) await pair.run('BEGIN');
+  const [there, here] = await Promise.all([outcomeOf(pair.compute, run), outcomeOf(pair.plain, run)]);
+  if (changes) await pair.run('ROLLBACK');
+  // Of several errors either can come first, and MySQL skips operands that cannot change a result.
+  if (!isSingle && isAboutValue(here) && (there.error === undefined || isAboutValue(there))) return undefined;
+  return difference(run, there, here);
+}
+
+test('generated computations give the same values and errors', { timeout: 3_600_000 }, async () => {
+  const generator = new ComputedGenerator(seed + 1);
+  const found: string[] = [];
+  await pair.run('SET plan_cache_mode = force_generic_plan');
+  for (let count = 0; count < statements && found.length < 40; count += 1) {
+    if (count === Math.floor(statements * 0.85)) await pair.run(`SET TimeZone = 'Europe/Berlin'`);
+    const different = await compareComputed(generator.statement());
+    if (different !== undefined) found.push(different);
+  }
+  await pair.run(`SET TimeZone = 'UTC'; RESET plan_cache_mode`);
+  expect(found.join('\n')).toBe('');
+});
+
+test('groups, aggregates and orders of computed values are sent', async () => {
+  const queries = [
+    'SELECT c, sum(n * (1 - m)), avg(n * (1 - m) * (1 + m)), sum(n), avg(n), count(*) FROM computed GROUP BY c',
+    'SELECT sum(CASE WHEN id < 0 THEN n * (1 - m) ELSE 0 END), sum(coalesce(m, 0)), avg(greatest(n, 0)) FROM computed',
+    'SELECT sum(CASE WHEN id < 9 THEN n * (1 - m) ELSE 0 END) / sum(n) FROM computed',
+    'SELECT count(*) FILTER (WHERE b), min(d + 1) FILTER (WHERE i > 0), max(n * 2), max(ts::date) FROM computed',
+    'SELECT extract(year FROM d), extract(year FROM ts), extract(epoch FROM ts), count(*) FROM computed GROUP BY 1, 2, 3',
+    `SELECT date_trunc('month', tz), date_part('year', ts), substring(c FROM 1 FOR 2), count(*) FROM computed GROUP BY 1, 2, 3`,
+    'SELECT id FROM computed ORDER BY n * m DESC, id LIMIT 3',
+    `SELECT count(*) FROM computed WHERE d <= date '2024-05-29' - interval '90 day'`,
+  ];
+  expect(await notSent(queries)).toEqual([]);
+  expect(await differences(queries)).toBe('');
+  expect(await planOf('SELECT sum(n * m), avg(n * m) FROM computed_parts')).not.toContain('Partial');
+});
+
+test('the limits of each type fail as in PostgreSQL, and the values before them do not', async () => {
+  await pair.run(`CREATE TABLE limits (s smallint, i int, g bigint, z int, n numeric(25,1), d date, ts timestamp, o oid);
+    INSERT INTO limits VALUES (-32768, -2147483648, -9223372036854775808, 0, 99.5, '0001-01-01', 'infinity', 4294967295)`);
+  const values =
+    `s - 1::smallint|s + 0::smallint|-s|-(s + 1::smallint)|s / -1::smallint|i - 1|i + z|abs(i)|abs(i + 1)|i / -1|i % -1
+    i::smallint|g * 1|g / 1|g / (z + 1)|g / (z - 1)|g % (z - 1)|-g|-1 - g|g::int|i * 4294967296|i / z|i % z|i % 0|nullif(z, 0) / z
+    9223372036854775756 + (z + 100)|n::numeric(2,0)|n::numeric(3,1)|(n * 1e17)::bigint|(n * 1e17)::int|(n - 0.1 + g - 99)::bigint
+    d - 1721426|d - 1721427|d - i|d + (2145762067 + z)|d + (2145762068 + z)|extract(year FROM ts)::int|date_part('year', ts)::int
+    o::int|coalesce(nullif(d, d), 'infinity')|CASE WHEN z = 0 THEN 0 ELSE i / z END`.split(/\s*[|\n]\s*/u);
+  const queries = values.flatMap((value) => [
+    `SELECT max(${value}) FROM limits`,
+    `UPDATE limits SET z = 0 WHERE (${value}) IS NOT NULL`,
+  ]);
+  expect(await differences(queries)).toBe('');
+});
+
+test('a condition that can fail does not see the rows that other conditions leave out', async () => {
+  await pair.run(`CREATE TABLE guarded (id int PRIMARY KEY, kind text, divisor int);
+    INSERT INTO guarded VALUES (1, 'none', 0), (2, 'some', 5);
+    CREATE VIEW visible WITH (security_barrier) AS SELECT * FROM guarded WHERE kind = 'some';
+    PREPARE guarded (int) AS SELECT id FROM guarded WHERE CASE WHEN $1 = 0 THEN true ELSE divisor + 1 > 10 / $1 END;
+    SET plan_cache_mode = force_generic_plan`);
+  const found = await differences([
+    'SELECT id FROM guarded WHERE 10 / divisor = 2 AND divisor <> 0',
+    'SELECT count(*) FROM guarded WHERE 10 / divisor = 2 AND divisor <> 0',
+    `SELECT id FROM guarded WHERE kind ~ 'so' AND 10 / divisor = 2`,
+    'SELECT id FROM guarded WHERE divisor = 0 OR 10 / divisor = 2',
+    `SELECT id FROM guarded WHERE kind ~ 'so' ORDER BY 10 / divisor`,
+    'SELECT id FROM visible WHERE 10 / divisor = 2',
+    'SELECT sum(10 / divisor) FILTER (WHERE divisor <> 0) FROM guarded',
+    'EXECUTE guarded (0)',
+  ]);
+  await pair.run('RESET plan_cache_mode');
+  expect(found).toBe('');
+});
+
+test('a cached plan follows the time zone', async () => {
+  await pair.run(
+    `PREPARE days AS SELECT date_trunc('day', tz), count(*) FROM computed WHERE id < 30 GROUP BY 1`,
+  );
+  expect(isSent(await planOf('EXECUTE days'))).toBe(true);
+  await pair.run(`BEGIN; SET LOCAL TimeZone = 'Asia/Tokyo'`);
+  const found = await differences(['EXECUTE days']);
+  await pair.run('COMMIT');
+  expect(found).toBe('');
+});
