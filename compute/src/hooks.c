@@ -15,6 +15,7 @@
 #include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/auth.h"
+#include "optimizer/paths.h"
 #include "optimizer/plancat.h"
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
@@ -46,6 +47,8 @@
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
 #include "read/own_changes.h"
+#include "read/partitions/combine.h"
+#include "read/partitions/merge.h"
 #include "read/row_lock.h"
 #include "read/row_security.h"
 #include "read/scan.h"
@@ -75,6 +78,8 @@ static ClientAuthentication_hook_type other_authentication;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
 static get_relation_info_hook_type other_relation_info;
+static set_join_pathlist_hook_type other_join_paths;
+static create_upper_paths_hook_type other_upper_paths;
 
 /* Between the abort of a subtransaction and the release of its locks. */
 static bool is_rolling_back = false;
@@ -112,6 +117,7 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	kluster_plans_cursor = (options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) != 0;
 	planned = next_planner(query, text, options, parameters);
 	kluster_plans_cursor = outer_plans_cursor;
+	kluster_finish_combining(planned);
 
 	kluster_end_dump_plan(dump_level);
 	planned->dependsOnRole = planned->dependsOnRole || depends_on_role;
@@ -138,6 +144,24 @@ describe_table(PlannerInfo *root, Oid relid, bool has_children, RelOptInfo *rel)
 		other_relation_info(root, relid, has_children, rel);
 	if (!has_children)
 		kluster_describe_unique_indexes(root, relid, rel);
+}
+
+static void
+add_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner, JoinType type,
+			   JoinPathExtraData *extra)
+{
+	if (other_join_paths != NULL)
+		other_join_paths(root, join, outer, inner, type, extra);
+	kluster_get_spread_join_paths(root, join, outer, inner, type, extra);
+}
+
+static void
+add_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, RelOptInfo *output,
+				void *extra)
+{
+	if (other_upper_paths != NULL)
+		other_upper_paths(root, stage, input, output, extra);
+	kluster_get_spread_upper_paths(root, stage, input, output, extra);
 }
 
 /* The planner asks this before it inlines a function. */
@@ -178,6 +202,7 @@ start_executor(QueryDesc *query, int flags)
 	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
 		kluster_await_parameters(query->estate);
 	kluster_start_meters(query);
+	kluster_find_merges(query->planstate);
 
 	/* A volatile function could tell that rows were read before their turn. */
 	if (calls.volatiles == 0)
@@ -448,11 +473,15 @@ kluster_install_hooks(void)
 	other_access = object_access_hook;
 	other_needs_hook = needs_fmgr_hook;
 	other_relation_info = get_relation_info_hook;
+	other_join_paths = set_join_pathlist_hook;
+	other_upper_paths = create_upper_paths_hook;
 
 	ClientAuthentication_hook = authenticated;
 	planner_hook = plan;
 	needs_fmgr_hook = needs_hook;
 	get_relation_info_hook = describe_table;
+	set_join_pathlist_hook = add_join_paths;
+	create_upper_paths_hook = add_upper_paths;
 	ExecutorStart_hook = start_executor;
 	ExecutorFinish_hook = finish_executor;
 	ProcessUtility_hook = process_utility;

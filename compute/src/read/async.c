@@ -28,27 +28,59 @@ scan_of(AsyncRequest *request)
 	return ((ForeignScanState *) request->requestee)->fdw_state;
 }
 
-/* Is the connection used by another request of the same Append? */
+/* The scans of an Append on one shard. */
+typedef struct KlusterTurn
+{
+	uint32 shard;
+	const KlusterScan *reader; /* the last one that has started; NULL: none has */
+} KlusterTurn;
+
+static KlusterTurn *
+turn_on(List **turns, uint32 shard)
+{
+	ListCell *cell;
+
+	foreach(cell, *turns)
+		if (((KlusterTurn *) lfirst(cell))->shard == shard)
+			return lfirst(cell);
+	*turns = lappend(*turns, palloc0(sizeof(KlusterTurn)));
+	((KlusterTurn *) llast(*turns))->shard = shard;
+	return llast(*turns);
+}
+
+static void
+make_turns(AsyncRequest *request)
+{
+	AppendState *append = (AppendState *) request->requestor;
+	MemoryContext caller = MemoryContextSwitchTo(append->ps.state->es_query_cxt);
+	List *turns = NIL;
+
+	for (int i = 0; i < append->as_nplans; i++)
+	{
+		KlusterScan *scan = kluster_scan_in(append->appendplans[i]);
+
+		if (scan != NULL)
+			scan->turn = turn_on(&turns, kluster_reading_shard(scan->shard));
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/* Is the connection used by another request of the same Append? Otherwise it is this request's turn. */
 static bool
 has_to_wait(AsyncRequest *request)
 {
-	AppendState *append = (AppendState *) request->requestor;
 	KlusterScan *own = scan_of(request);
+	const KlusterScan *reader;
 
 	if (own->result != NULL || own->done)
 		return false;
-	for (int i = 0; i < append->as_nplans; i++)
-	{
-		AsyncRequest *other = append->as_asyncrequests[i];
-		KlusterScan *scan;
-
-		if (other == NULL || other == request || !IsA(other->requestee, ForeignScanState))
-			continue;
-		scan = scan_of(other);
-		if (scan != NULL && kluster_reading_shard(scan->shard) == kluster_reading_shard(own->shard) &&
-			scan->result != NULL && !scan->done && kluster_result_socket(scan->result) != PGINVALID_SOCKET)
-			return true;
-	}
+	if (own->turn == NULL)
+		make_turns(request);
+	reader = own->turn->reader;
+	if (reader != NULL && reader->result != NULL && !reader->done &&
+		kluster_result_socket(reader->result) != PGINVALID_SOCKET)
+		return true;
+	own->turn->reader = own;
 	return false;
 }
 

@@ -15,6 +15,7 @@
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/long_order.h"
+#include "read/partitions/spread.h"
 
 void
 kluster_append_table(StringInfo out, const KlusterTable *table)
@@ -28,6 +29,17 @@ void
 kluster_append_alias(StringInfo out, Index table)
 {
 	appendStringInfo(out, "r%u", table);
+}
+
+KlusterStoredColumn
+kluster_stored_column(const KlusterDeparse *deparse, Index table, AttrNumber attribute)
+{
+	const KlusterPartition *partition = kluster_partition_in(deparse->unit, table);
+
+	if (partition == NULL)
+		return (KlusterStoredColumn){planner_rt_fetch(table, deparse->root)->relid, attribute};
+	return (KlusterStoredColumn){planner_rt_fetch(partition->rel->relid, deparse->root)->relid,
+								 kluster_partition_column(deparse->root, partition, attribute)};
 }
 
 static void deparse_from(KlusterDeparse *deparse, RelOptInfo *from);
@@ -69,7 +81,8 @@ deparse_from(KlusterDeparse *deparse, RelOptInfo *from)
 
 	if (rel->table != NULL)
 	{
-		kluster_append_table(sql, rel->table);
+		KLUSTER_ASSERT(rel->spread == NULL || deparse->unit != NULL);
+		kluster_append_table(sql, kluster_rel(kluster_stored_rel(from, deparse->unit))->table);
 		appendStringInfoString(sql, " AS ");
 		kluster_append_alias(sql, from->relid);
 		return;
@@ -223,6 +236,7 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 	if (select->add_conditions != NULL)
 		select->add_conditions(deparse, select->where == NIL ? " WHERE " : " AND ", select->argument);
 	deparse_list(deparse, " GROUP BY ", select->groups, kluster_deparse_stored);
+	kluster_deparse_conditions(deparse, " HAVING ", select->having);
 	deparse_order(deparse, select);
 	if (select->limit != NULL)
 		deparse_limit(deparse, select->limit);

@@ -19,7 +19,19 @@ typedef struct KlusterDeparse
 	KlusterText *out;
 	Oid table; /* for a definition of this table: its columns are written without an alias; otherwise not set */
 	const List *groups; /* while the results of groups are written: their expressions */
+	const struct KlusterUnit
+		*unit; /* the partitions that it reads for partitioned tables; NULL: it has none */
 } KlusterDeparse;
+
+typedef struct KlusterStoredColumn
+{
+	Oid table;
+	AttrNumber number;
+} KlusterStoredColumn;
+
+/* deparse.c: the column that the statement reads for one of the query, which may name a partitioned table. */
+extern KlusterStoredColumn
+kluster_stored_column(const KlusterDeparse *deparse, Index table, AttrNumber attribute);
 
 /* deparse_expression.c: only for expressions that shards can compute (shippable.h). */
 extern void kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression);
@@ -60,6 +72,7 @@ typedef struct KlusterSelect
 	List *targets;	  /* expressions */
 	List *where;
 	List *groups;
+	List *having;
 	List *pathkeys; /* the order, found in `ordered` */
 	RelOptInfo *ordered;
 	KlusterLimit *limit;

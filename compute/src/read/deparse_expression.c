@@ -7,7 +7,6 @@
 #include "access/sysattr.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
-#include "parser/parsetree.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -26,21 +25,21 @@ sql_of(KlusterDeparse *deparse)
 void
 kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribute)
 {
-	Oid relation;
+	KlusterStoredColumn column;
 
 	if (OidIsValid(deparse->table))
 	{
 		kluster_append_identifier(sql_of(deparse), kluster_column_name(deparse->table, attribute));
 		return;
 	}
-	relation = planner_rt_fetch(table, deparse->root)->relid;
+	column = kluster_stored_column(deparse, table, attribute);
 
 	kluster_append_alias(sql_of(deparse), table);
 	appendStringInfoChar(sql_of(deparse), '.');
 	if (attribute == SelfItemPointerAttributeNumber)
-		kluster_append_identifier(sql_of(deparse), kluster_table(relation)->row_column);
+		kluster_append_identifier(sql_of(deparse), kluster_table(column.table)->row_column);
 	else
-		kluster_append_identifier(sql_of(deparse), kluster_column_name(relation, attribute));
+		kluster_append_identifier(sql_of(deparse), kluster_column_name(column.table, column.number));
 }
 
 static KlusterCodec *

@@ -12,7 +12,6 @@
 #include "mb/pg_wchar.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "parser/parsetree.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -38,20 +37,22 @@ column_of(const KlusterDeparse *deparse, Expr *expression)
 																								  : NULL;
 }
 
-static Oid
-table_of(const KlusterDeparse *deparse, const Var *column)
+static KlusterStoredColumn
+stored_as(const KlusterDeparse *deparse, const Var *column)
 {
-	return planner_rt_fetch(column->varno, deparse->root)->relid;
+	return kluster_stored_column(deparse, column->varno, column->varattno);
 }
 
 int
 kluster_longest_of(const KlusterDeparse *deparse, Expr *expression)
 {
 	const Var *column = OidIsValid(deparse->table) ? NULL : column_of(deparse, expression);
+	KlusterStoredColumn stored;
 
 	if (column == NULL || get_typlen(column->vartype) != -1)
 		return 0;
-	return kluster_longest_value(table_of(deparse, column), column->varattno);
+	stored = stored_as(deparse, column);
+	return kluster_longest_value(stored.table, stored.number);
 }
 
 /* `longest`: of the columns in the expression. */
@@ -261,8 +262,8 @@ leads_index(Oid relid, AttrNumber number)
 static void
 deparse_whole_of_group(KlusterDeparse *deparse, Var *column)
 {
-	Oid relid = table_of(deparse, column);
-	const char *name = kluster_identifier(kluster_column_name(relid, column->varattno));
+	KlusterStoredColumn whole = stored_as(deparse, column);
+	const char *name = kluster_identifier(kluster_column_name(whole.table, whole.number));
 	StringInfoData stored;
 	StringInfoData search;
 
@@ -271,9 +272,9 @@ deparse_whole_of_group(KlusterDeparse *deparse, Var *column)
 	appendStringInfo(&stored, ".%s", name);
 	initStringInfo(&search);
 	appendStringInfoString(&search, "SELECT ");
-	kluster_append_whole_column(&search, relid, column->varattno, "whole");
+	kluster_append_whole_column(&search, whole.table, whole.number, "whole");
 	appendStringInfoString(&search, " FROM ");
-	kluster_append_table(&search, kluster_table(relid));
+	kluster_append_table(&search, kluster_table(whole.table));
 	appendStringInfo(&search, " AS whole WHERE whole.%s = %s LIMIT 1", name, stored.data);
 	appendStringInfo(&deparse->out->sql,
 					 "IF(LOCATE('" KLUSTER_STAND_IN_MARK "', %s) > 0, COALESCE((%s), (%s FOR SHARE)), %s)",
@@ -283,21 +284,21 @@ deparse_whole_of_group(KlusterDeparse *deparse, Var *column)
 static void
 deparse_whole(KlusterDeparse *deparse, Var *column)
 {
-	Oid relid = table_of(deparse, column);
+	KlusterStoredColumn whole = stored_as(deparse, column);
 	bool is_group = false;
 	StringInfoData alias;
 	const ListCell *cell;
 
 	foreach(cell, deparse->groups)
 		is_group = is_group || equal(column_of(deparse, lfirst(cell)), column);
-	if (is_group && leads_index(relid, column->varattno))
+	if (is_group && leads_index(whole.table, whole.number))
 	{
 		deparse_whole_of_group(deparse, column);
 		return;
 	}
 	initStringInfo(&alias);
 	kluster_append_alias(&alias, column->varno);
-	kluster_append_whole_column(&deparse->out->sql, relid, column->varattno, alias.data);
+	kluster_append_whole_column(&deparse->out->sql, whole.table, whole.number, alias.data);
 }
 
 /* The operand of an expression that only asks whether it is NULL, or equal to values; otherwise NULL. */

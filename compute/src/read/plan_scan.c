@@ -60,10 +60,9 @@ needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all, const 
 
 /* The columns of a join that are needed above it or by local conditions. */
 static List *
-join_targets(RelOptInfo *rel, List *local)
+join_targets(const PathTarget *target, List *local)
 {
-	List *targets =
-		add_to_flat_tlist(NIL, pull_var_clause((Node *) rel->reltarget->exprs, PVC_RECURSE_PLACEHOLDERS));
+	List *targets = add_to_flat_tlist(NIL, pull_var_clause((Node *) target->exprs, PVC_RECURSE_PLACEHOLDERS));
 
 	return add_to_flat_tlist(targets, pull_var_clause((Node *) local, PVC_RECURSE_PLACEHOLDERS));
 }
@@ -192,27 +191,30 @@ kinds_of(List *expressions)
 
 /* Those that the planner expects the shard to use. `route`: NULL for groups and joins. */
 static List *
-indexes_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *route)
+indexes_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *route, const KlusterUnit *unit)
 {
 	if (select->limit != NULL && select->limit->leader != NULL)
-		return select->limit->leader->indexes;
+		return kluster_leader_indexes(root, select->limit->leader, unit);
 	if (route != NULL && !kluster_rel(select->from)->is_one_row)
 		return kluster_route_indexes(route);
-	return kluster_native_indexes(root, select->from, NULL);
+	return kluster_native_indexes(root, select->from, NULL, unit);
 }
 
 ForeignScan *
-kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *path, List *targets,
+kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath *path, List *targets,
 				 List *clauses, Plan *outer)
 {
+	const KlusterUnit *unit = kluster_rel(owner)->unit;
+	RelOptInfo *rel = unit != NULL ? kluster_rel(owner)->whole : owner;
 	KlusterRel *info = kluster_rel(rel);
 	bool of_table = info->table != NULL;
 	KlusterText text;
-	KlusterDeparse deparse = {.root = root, .own = info->own, .out = &text};
+	KlusterDeparse deparse = {.root = root, .own = info->own, .out = &text, .unit = unit};
 	KlusterSelect select = {
 		.from = info->below != NULL ? info->below : rel,
 		.groups = info->groups,
-		.pathkeys = path->path.pathkeys,
+		.having = info->having,
+		.pathkeys = info->order != NIL ? info->order : path->path.pathkeys,
 		.ordered = info->below != NULL && !info->is_grouped ? info->below : rel,
 		.limit = path->fdw_private == NIL ? NULL : linitial(path->fdw_private),
 	};
@@ -259,11 +261,11 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 	{
 		select.where = extract_actual_clauses(info->remote, false);
 		local = extract_actual_clauses(info->local, false);
-		scan_targets = join_targets(rel, local);
+		scan_targets = join_targets(unit != NULL ? path->path.pathtarget : rel->reltarget, local);
 	}
 	if (select.limit != NULL && select.limit->leader != NULL)
 	{
-		select.hint = kluster_leader_hint(select.limit->leader);
+		select.hint = kluster_leader_hint(root, select.limit->leader, unit);
 		select.ordered = select.limit->leader->table;
 	}
 	if (!of_table)
@@ -273,14 +275,15 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *
 		kluster_deparse_route(&deparse, &select, route);
 	else
 		kluster_deparse_select(&deparse, &select);
-	private = list_make5(kluster_text_node(&text), attributes_of(select.targets, of_table),
-						 kinds_of(select.targets), makeInteger((int) info->shard),
-						 makeInteger(select.locking != NULL));
+	private =
+		list_make5(kluster_text_node(&text), attributes_of(select.targets, of_table),
+				   kinds_of(select.targets), makeInteger((int) (unit != NULL ? unit->shard : info->shard)),
+				   makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
 	private = lappend(private, makeInteger(is_lookup));
 	private = lappend(private, snapshot_candidates);
 	private = lappend(private, portions);
-	private = lappend(private, indexes_of(root, &select, route));
+	private = lappend(private, indexes_of(root, &select, route, unit));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,

@@ -172,8 +172,8 @@ kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition)
 		   !needs_guard(rel, condition);
 }
 
-static void
-classify(RelOptInfo *rel, KlusterRel *info)
+void
+kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info)
 {
 	ListCell *cell;
 
@@ -208,7 +208,7 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 	info->table = kluster_table(relation);
 	info->shard = info->table->shard;
 	info->own = rel->relids;
-	classify(rel, info);
+	kluster_classify_conditions(rel, info);
 	if (is_one_row(rel, relation, info->remote))
 	{
 		/* The size of the table is not needed. */

@@ -13,9 +13,8 @@
 #include "utils/selfuncs.h"
 
 #include "base/compat.h"
-#include "read/joins/lookup_cost.h"
 #include "read/joins/sent_join.h"
-#include "read/relation.h"
+#include "read/partitions/combine.h"
 #include "read/shippable.h"
 
 /*
@@ -44,88 +43,144 @@ groups_by(KlusterRel *info, Expr *expression)
 	return add_target(info, expression);
 }
 
-/* Collects the parts of an expression over groups: aggregates and grouping expressions. */
+/*
+ * Collects the parts of an expression over groups. Returns true if the shard cannot deliver one. PostgreSQL allows columns beside
+ * the grouping expressions if a grouped primary key determines them, so any row of a group has their values.
+ */
 static bool
-takes_parts(KlusterRel *info, Node *expression)
+lacks_part(Node *node, void *context)
 {
-	ListCell *cell;
+	KlusterRel *info = context;
 
-	if (tlist_member((Expr *) expression, info->targets) != NULL)
-		return true;
-	foreach(cell, pull_var_clause(expression, PVC_INCLUDE_AGGREGATES | PVC_RECURSE_PLACEHOLDERS))
-	{
-		Expr *part = lfirst(cell);
-
-		if (IsA(part, Aggref))
-		{
-			if (!kluster_ships_aggregate(info->own, (Aggref *) part))
-				return false;
-			add_target(info, part);
-		}
-		else if (tlist_member(part, info->targets) == NULL)
-			return false;
-	}
-	return true;
+	if (node == NULL || tlist_member((Expr *) node, info->targets) != NULL)
+		return false;
+	if (IsA(node, Aggref))
+		return !kluster_ships_aggregate(info->own, (Aggref *) node) || !add_target(info, (Expr *) node);
+	if (IsA(node, Var))
+		return ((Var *) node)->varattno <= 0 || !bms_is_member(((Var *) node)->varno, info->own) ||
+			   !add_target(info, (Expr *) node);
+	return IsA(node, GroupingFunc) || expression_tree_walker(node, lacks_part, context);
 }
 
-/* What the query asks of groups. For a partition, all expressions have the columns of this partition. */
-typedef struct Grouping
+/* The shard's statement for the groups of `input`. NULL if it cannot compute them. */
+static KlusterRel *
+grouped(PlannerInfo *root, RelOptInfo *input, const KlusterGrouping *grouping)
 {
-	List *keys;
-	PathTarget *target;
-	List *having;
-} Grouping;
-
-static bool
-takes_groups(KlusterRel *info, const Grouping *grouping)
-{
-	ListCell *cell;
-
-	foreach(cell, grouping->keys)
-		if (!groups_by(info, lfirst(cell)))
-			return false;
-	foreach(cell, grouping->target->exprs)
-		if (!takes_parts(info, lfirst(cell)))
-			return false;
-	foreach(cell, grouping->having)
-		if (!takes_parts(info, lfirst(cell)))
-			return false;
-	info->local = grouping->having;
-	return true;
-}
-
-static void
-add_group_path(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, const Grouping *grouping)
-{
-	KlusterRel *below = input->fdw_private;
+	KlusterRel *below = kluster_sent_rel(input);
 	KlusterRel *info;
-	ForeignPath *path;
-	double groups = 1;
+	ListCell *cell;
 
 	if (below == NULL || below->local != NIL || root->parse->groupingSets != NIL ||
-		root->parse->hasTargetSRFs || kluster_is_locked(root, below->own) || below->is_grouped ||
-		output->fdw_private != NULL)
-		return;
+		root->parse->hasTargetSRFs || kluster_is_locked(root, below->own) || below->is_grouped)
+		return NULL;
 	info = palloc0(sizeof(KlusterRel));
 	info->shard = below->shard;
+	info->spread = below->spread;
 	info->own = below->own;
 	info->below = input;
 	info->is_grouped = true;
 	info->scanned = below->scanned;
-	if (!takes_groups(info, grouping) || info->targets == NIL)
+	foreach(cell, grouping->keys)
+		if (!groups_by(info, lfirst(cell)))
+			return NULL;
+	return lacks_part((Node *) grouping->target->exprs, info) ||
+				   lacks_part((Node *) grouping->having, info) || info->targets == NIL
+			   ? NULL
+			   : info;
+}
+
+static bool
+is_worth_grouping(PlannerInfo *root, const KlusterRel *info, double delivered)
+{
+	return root->parse->hasAggs || delivered * ROWS_OF_GROUP <= info->below->rows;
+}
+
+/*
+ * MySQL looks for the columns of HAVING among the results, which may have another form. So only aggregates may have columns. Another
+ * condition may be there to keep groups from one that can fail.
+ */
+static bool
+checks_groups_by(const KlusterRel *info, Expr *condition, bool is_alone)
+{
+	ListCell *cell;
+
+	foreach(cell, pull_var_clause((Node *) condition, PVC_INCLUDE_AGGREGATES | PVC_RECURSE_PLACEHOLDERS))
+		if (!IsA(lfirst(cell), Aggref))
+			return false;
+	return kluster_ships_condition(info->own, condition) &&
+		   (is_alone || !kluster_may_fail(info->own, condition));
+}
+
+static void
+add_complete_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, const KlusterGrouping *grouping,
+					double groups)
+{
+	ForeignPath *path;
+	ListCell *cell;
+
+	if (!is_worth_grouping(root, info, groups))
 		return;
-	if (info->groups != NIL)
-		groups = estimate_num_groups(root, info->groups, input->rows, NULL, NULL);
-	if (!root->parse->hasAggs && groups * ROWS_OF_GROUP > input->rows)
-		return;
+	foreach(cell, grouping->having)
+		if (info->groups != NIL && checks_groups_by(info, lfirst(cell), list_length(grouping->having) == 1))
+			info->having = lappend(info->having, lfirst(cell));
+		else
+			info->local = lappend(info->local, lfirst(cell));
+	groups = clamp_row_est(groups * clauselist_selectivity(root, info->having, 0, JOIN_INNER, NULL));
 	output->fdw_private = info;
 	path = kluster_upper_path(root, output, grouping->target, groups, NIL, NIL);
 	kluster_cost(&path->path, info->scanned, groups);
-	kluster_share_round_trip(root, &path->path, below->remote);
-	add_path(output, (Path *) path);
+	add_path(output, kluster_sent_path(root, output, path));
 }
 
-/* PostgreSQL cannot leave out partitions during the execution if each has its own groups. So this plan must lose. */
+/* No order or limit may follow these groups on the shards, so `output` does not get them. */
+static void
+add_partial_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, const KlusterGrouping *grouping,
+				   double groups)
+{
+	double delivered = Min(groups * kluster_units_of(info), Max(info->below->rows, groups));
+	RelOptInfo *parts = makeNode(RelOptInfo);
+	ForeignPath *path;
+
+	if (!is_worth_grouping(root, info, delivered) || !kluster_split_aggregates(root, info))
+		return;
+	*parts = *output;
+	parts->fdw_private = info;
+	path =
+		kluster_upper_path(root, output, kluster_partial_target(root, info, grouping), delivered, NIL, NIL);
+	kluster_cost(&path->path, info->scanned, delivered);
+	kluster_combine_groups(root, output, kluster_sent_path(root, parts, path), grouping, groups);
+}
+
+/* Without GROUP BY each unit returns a row, even if it has none of its own. */
+static void
+add_group_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, const KlusterGrouping *grouping)
+{
+	KlusterRel *info = output->fdw_private == NULL ? grouped(root, input, grouping) : NULL;
+	double groups = 1;
+
+	if (info == NULL)
+		return;
+	if (info->groups != NIL)
+		groups = estimate_num_groups(root, info->groups, input->rows, NULL, NULL);
+	if (kluster_units_of(info) == 1 ||
+		(info->groups != NIL && kluster_keeps_together(root, kluster_rel(input), info->groups)))
+		add_complete_groups(root, info, output, grouping, groups);
+	else
+		add_partial_groups(root, info, output, grouping, groups);
+}
+
+/* Is it a partition of a table whose groups are planned for all partitions at once? */
+static bool
+belongs_to_spread(PlannerInfo *root, const RelOptInfo *rel)
+{
+	return rel->reloptkind == RELOPT_OTHER_MEMBER_REL &&
+		   kluster_sent_rel(find_base_rel(root, bms_singleton_member(rel->top_parent_relids))) != NULL;
+}
+
+/*
+ * If each partition has its own groups, PostgreSQL can neither leave some out during the execution, nor read several at once. So this
+ * plan must lose.
+ */
 static void
 avoid_paths(RelOptInfo *output)
 {
@@ -145,28 +200,31 @@ static void
 add_aggregate_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, GroupPathExtraData *extra,
 					bool is_partial)
 {
-	Grouping grouping = {
+	KlusterGrouping grouping = {
+		.clauses = root->parse->groupClause,
 		.keys = get_sortgrouplist_exprs(root->parse->groupClause, extra->targetList),
 		.target = output->reltarget,
 		.having = is_partial ? NIL : (List *) extra->havingQual,
 	};
 
-	if (kluster_is_pruned_later(root, input))
+	if (belongs_to_spread(root, input) || kluster_is_pruned_later(root, input))
 		avoid_paths(output);
 	else if (!is_partial || extra->patype == PARTITIONWISE_AGGREGATE_PARTIAL)
-		add_group_path(root, input, output, &grouping);
+		add_group_paths(root, input, output, &grouping);
 }
 
 static void
 add_distinct_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output)
 {
-	Grouping grouping = {
+	KlusterGrouping grouping = {
+		.is_distinct = true,
+		.clauses = root->parse->distinctClause,
 		.keys = get_sortgrouplist_exprs(root->parse->distinctClause, root->processed_tlist),
 		.target = root->upper_targets[UPPERREL_DISTINCT],
 	};
 
 	if (!root->parse->hasDistinctOn)
-		add_group_path(root, input, output, &grouping);
+		add_group_paths(root, input, output, &grouping);
 }
 
 /* Adds no path yet, but records the order for a limit above. */
@@ -229,9 +287,8 @@ static double
 limited_work(RelOptInfo *input, List *pathkeys, const FinalPathExtraData *extra, KlusterLimit *limit)
 {
 	const KlusterRel *info = kluster_rel(input);
-	double share = extra->count_est > 0
-					   ? Min(1, ((double) extra->count_est + extra->offset_est) / Max(input->rows, 1))
-					   : 1;
+	double needed = ((double) extra->count_est + extra->offset_est) * kluster_units_of(info);
+	double share = extra->count_est > 0 ? Min(1, needed / Max(input->rows, 1)) : 1;
 
 	if (pathkeys == NIL)
 		return info->is_grouped ? limited_rows(input, extra) : info->scanned * share;
@@ -239,6 +296,28 @@ limited_work(RelOptInfo *input, List *pathkeys, const FinalPathExtraData *extra,
 		return info->scanned;
 	limit->leader = info->leader;
 	return Min(info->leader->work * share, info->scanned);
+}
+
+/* Each unit returns as many rows as the query could need of it. */
+static void
+add_limits_of_units(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, List *pathkeys,
+					const FinalPathExtraData *extra)
+{
+	KlusterRel *info = kluster_rel(output);
+	KlusterLimit *limit = palloc0(sizeof(KlusterLimit));
+	PathTarget *target = set_pathtarget_cost_width(root, make_pathtarget_from_tlist(info->targets));
+	double rows = Min(((Path *) linitial(input->pathlist))->rows,
+					  ((double) extra->count_est + extra->offset_est) * kluster_units_of(info));
+	ForeignPath *path;
+
+	limit->count = kluster_unit_limit(root->parse);
+	if (limit->count == NULL)
+		return;
+	info->order = pathkeys;
+	path = kluster_upper_path(root, output, target, rows, NIL, list_make1(limit));
+	kluster_cost(&path->path, limited_work(input, pathkeys, extra, limit), rows);
+	add_path(output,
+			 kluster_combine_limits(root, output, kluster_sent_path(root, output, path), pathkeys, extra));
 }
 
 static void
@@ -259,12 +338,20 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 		input = kluster_rel(input)->unordered;
 		pathkeys = root->sort_pathkeys;
 	}
-	if (kluster_rel(input)->local != NIL || (info = limited(root, input, output)) == NULL)
+	/* The partitions of a single table have limits of their own, and can use all indexes for them. */
+	if (kluster_rel(input)->local != NIL ||
+		(kluster_rel(input)->table != NULL && kluster_rel(input)->spread != NULL) ||
+		(info = limited(root, input, output)) == NULL)
 		return;
+	output->fdw_private = info;
+	if (kluster_units_of(info) > 1)
+	{
+		add_limits_of_units(root, input, output, pathkeys, extra);
+		return;
+	}
 	limit = palloc0(sizeof(KlusterLimit));
 	limit->count = parse->limitCount;
 	limit->offset = parse->limitOffset;
-	output->fdw_private = info;
 	path = kluster_upper_path(root, output, root->upper_targets[UPPERREL_FINAL], limited_rows(input, extra),
 							  pathkeys, list_make1(limit));
 	kluster_cost(&path->path, limited_work(input, pathkeys, extra, limit), limited_rows(input, extra));
@@ -273,8 +360,7 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 	path->path.total_cost -= cpu_tuple_cost;
 	if (kluster_rel(input)->table != NULL && !kluster_route_limit(input, path, extra))
 		return;
-	kluster_share_round_trip(root, &path->path, kluster_rel(info->below)->remote);
-	add_path(output, (Path *) path);
+	add_path(output, kluster_sent_path(root, output, path));
 }
 
 void
@@ -289,4 +375,13 @@ kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *
 		note_order(root, input, output);
 	else if (stage == UPPERREL_FINAL)
 		add_final_paths(root, input, output, extra);
+}
+
+void
+kluster_get_spread_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+							   RelOptInfo *output, void *extra)
+{
+	if (input != NULL && input->fdwroutine == NULL && !IS_OTHER_REL(input) &&
+		stage != UPPERREL_PARTIAL_GROUP_AGG)
+		kluster_get_upper_paths(root, stage, input, output, extra);
 }

@@ -12,6 +12,9 @@
 
 #include "table/options.h"
 
+/* In place of a shard, for a relation that is spread. */
+#define KLUSTER_SEVERAL_SHARDS PG_UINT32_MAX
+
 typedef struct KlusterRel
 {
 	uint32 shard; /* KLUSTER_ALL_SHARDS: any */
@@ -19,7 +22,9 @@ typedef struct KlusterRel
 	List *remote; /* conditions that the shard checks */
 	List *local;  /* conditions that are checked here: RestrictInfos, expressions for groups */
 
-	/* A table. */
+	const struct KlusterSpread *spread; /* partitions/spread.h; NULL: it has no partitioned table */
+
+	/* A table. A partitioned one has only an empty `table`, and `scanned`. */
 	KlusterTable *table;
 	double scanned;	 /* rows that the shard looks at if it uses only its native indexes */
 	bool is_one_row; /* the conditions have the whole primary key, so no index needs to be chosen */
@@ -32,18 +37,27 @@ typedef struct KlusterRel
 	RelOptInfo *outer;
 	RelOptInfo *inner;
 	JoinType type;
-	List *on;					  /* conditions of another join than an inner one */
-	List *join_indexes;			  /* OIDs, for EXPLAIN */
+	List *on;				/* conditions of another join than an inner one */
+	RelOptInfo *best_outer; /* the sides with which the shard has the least work */
+	RelOptInfo *best_inner;
 	struct KlusterLeader *leader; /* joins/sent_join.h; NULL: it has none */
 
 	/* Groups of `below`. */
 	RelOptInfo *below;
 	List *targets; /* target entries: grouping expressions and aggregates */
 	List *groups;  /* grouping expressions */
+	List *having;  /* conditions that the shard checks for them */
 	bool is_grouped;
+
+	/* The pathkeys by which each unit chooses its first rows. The path does not promise them. */
+	List *order;
 
 	/* The same relation without the sort order, before a limit. */
 	RelOptInfo *unordered;
+
+	/* One unit of a spread relation. It has nothing else. */
+	RelOptInfo *whole;
+	const struct KlusterUnit *unit;
 } KlusterRel;
 
 static inline KlusterRel *
@@ -65,6 +79,9 @@ extern void kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation);
  */
 extern bool kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition);
 
+/* Divides the conditions of a table into `remote` and `local`. */
+extern void kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info);
+
 /*
  * Is the table read only by comparing columns with values, among them all columns of the primary key? `conditions`:
  * RestrictInfos.
@@ -80,6 +97,16 @@ extern bool kluster_route_limit(RelOptInfo *rel, ForeignPath *path, const FinalP
 /* joins/plan_join.c */
 extern void kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 								   JoinType type, JoinPathExtraData *extra);
+
+/* For every join. PostgreSQL calls the function above only for those of foreign tables, which partitioned tables are not. */
+extern void kluster_get_spread_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer,
+										  RelOptInfo *inner, JoinType type, JoinPathExtraData *extra);
+
+/*
+ * joins/sent_path.c: the path that the planner gets for `whole`, whose costs are those of a single statement for all rows. `rel` has the
+ * KlusterRel, and the result belongs to the parent of `whole`.
+ */
+extern Path *kluster_sent_path(PlannerInfo *root, RelOptInfo *rel, ForeignPath *whole);
 
 /* plan_order.c */
 /* Can the shard sort by these pathkeys? */
@@ -98,6 +125,10 @@ extern bool kluster_is_pruned_later(PlannerInfo *root, RelOptInfo *rel);
 /* plan_upper.c */
 extern void kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
 									RelOptInfo *output, void *extra);
+
+/* For every stage of a query, for the same reason as for joins. */
+extern void kluster_get_spread_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+										   RelOptInfo *output, void *extra);
 
 /* plan_scan.c */
 extern ForeignScan *kluster_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid relation, ForeignPath *path,

@@ -6,6 +6,7 @@
 #include "access/sysattr.h"
 #include "access/tupdesc.h"
 #include "access/xact.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "foreign/fdwapi.h"
@@ -24,6 +25,7 @@
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
+#include "read/partitions/merge.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
@@ -172,7 +174,8 @@ tables_of(const ForeignScan *plan, EState *estate)
 	List *relids = NIL;
 
 	for (int table = -1; (table = bms_next_member(plan->fs_relids, table)) >= 0;)
-		if (exec_rt_fetch(table, estate)->rtekind == RTE_RELATION)
+		if (exec_rt_fetch(table, estate)->rtekind == RTE_RELATION &&
+			exec_rt_fetch(table, estate)->relkind != RELKIND_PARTITIONED_TABLE)
 			relids = lappend_oid(relids, exec_rt_fetch(table, estate)->relid);
 	return relids;
 }
@@ -280,7 +283,7 @@ send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql
 	scan->result = kluster_query_start(connection, isolated, scan->level);
 	if (scan->order != NULL)
 		wider = kluster_widen_long_order(scan->order, scan->result, sql);
-	else if (!scan->is_async)
+	else if (!scan->is_async && !scan->is_ahead)
 		(void) kluster_columns(scan->result);
 	CurrentResourceOwner = owner;
 	return wider;
@@ -337,6 +340,25 @@ can_start(KlusterScan *scan)
 	return scan->result == NULL && !scan->done && !scan->depends &&
 		   (scan->portions == NULL || !kluster_portions_have_started(scan->portions)) &&
 		   scan->node->ss.ps.state->es_epq_active == NULL;
+}
+
+/* Rows are locked in the order in which PostgreSQL asks for them. */
+static bool
+can_start_ahead(KlusterScan *scan)
+{
+	return can_start(scan) && scan->access == KLUSTER_READ && scan->candidates == NULL;
+}
+
+void
+kluster_start_ahead(KlusterScan *scan)
+{
+	if (can_start_ahead(scan))
+		kluster_await_keys(scan);
+	if (!can_start_ahead(scan))
+		return;
+	scan->is_ahead = true;
+	start(scan->node);
+	scan->is_ahead = false;
 }
 
 void
@@ -586,6 +608,8 @@ kluster_iterate_scan(ForeignScanState *node)
 	char **values;
 	unsigned long *lengths;
 
+	if (scan->merge != NULL && can_start_ahead(scan))
+		kluster_start_merge(scan->merge);
 	if (!scan->done && scan->result == NULL && scan->lookups != NULL && !scan->lookups->has_portions)
 	{
 		fetched = kluster_fetch_answer(scan, &values, &lengths);

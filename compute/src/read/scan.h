@@ -41,9 +41,12 @@ typedef struct KlusterScan
 	struct KlusterLookups *lookups;	  /* NULL: it sends a statement whenever it runs (joins/lookups.h) */
 	struct KlusterMeter *meter;		  /* NULL: EXPLAIN ANALYZE does not run it */
 	struct KlusterPortions *portions; /* NULL: it sends one statement (indexes/portions.h) */
-	bool reads_snapshot; /* of its transaction, with which these rows must agree (snapshot_scan.h) */
-	bool is_async;		 /* does not wait for rows ... */
-	bool later;			 /* ... but says that they come later */
+	bool reads_snapshot;	  /* of its transaction, with which these rows must agree (snapshot_scan.h) */
+	bool is_async;			  /* does not wait for rows ... */
+	bool later;				  /* ... but says that they come later */
+	struct KlusterTurn *turn; /* on its connection, among the scans of an Append (async.c) */
+	MergeAppendState *merge;  /* with whose other scans it starts (partitions/merge.h); NULL: none */
+	bool is_ahead;			  /* it is being started without waiting for the shard */
 
 	/* Entry in the list of this backend's scans. */
 	dlist_node link;
@@ -74,6 +77,9 @@ extern bool kluster_start_scans(EState *estate, Oid relid, CmdType operation);
  * kluster_start_scans() would otherwise run the subquery that has called it.
  */
 extern void kluster_await_parameters(EState *estate);
+
+/* Sends the statement of a scan whose rows will be needed soon, if it can be sent now. */
+extern void kluster_start_ahead(KlusterScan *scan);
 
 /* Starts the scans of a statement that have not started, and that need no value of another part of the statement. */
 extern void kluster_start_plain_scans(EState *estate);

@@ -16,6 +16,7 @@
 
 #include "read/joins/effects.h"
 #include "read/joins/key_column.h"
+#include "read/partitions/spread.h"
 
 typedef enum ColumnItem
 {
@@ -30,7 +31,10 @@ static List *
 plan_column(const KlusterDeparse *deparse, Var *column, int attribute)
 {
 	const RangeTblEntry *entry = planner_rt_fetch(column->varno, deparse->root);
-	const RelOptInfo *table = find_base_rel(deparse->root, column->varno);
+	const KlusterPartition *partition = kluster_partition_in(deparse->unit, column->varno);
+	const RelOptInfo *table =
+		partition != NULL ? partition->rel : find_base_rel(deparse->root, column->varno);
+	KlusterStoredColumn stored = kluster_stored_column(deparse, column->varno, column->varattno);
 	KlusterDeparse alone = *deparse;
 	KlusterText text;
 
@@ -40,7 +44,7 @@ plan_column(const KlusterDeparse *deparse, Var *column, int attribute)
 	alone.out = &text;
 	kluster_deparse_stored(&alone, (Expr *) column);
 	return list_make5(makeInteger(attribute), makeString(pstrdup(text.sql.data)),
-					  makeInteger((int) entry->relid), makeInteger(column->varattno),
+					  makeInteger((int) stored.table), makeInteger(stored.number),
 					  makeInteger((int) Min(table->tuples, PG_INT32_MAX)));
 }
 

@@ -1,5 +1,5 @@
 /*
- * plan_join.c: joins of tables on the same shard.
+ * plan_join.c: joins of tables on the same shard, and of partitioned tables whose partitions are (partitions/spread.h).
  *
  * Shards compute inner and left joins, and semi and anti joins for which an index finds the partners. MySQL has no full join.
  * Statements that lock or change rows are joined by PostgreSQL, because it needs the rows of each table.
@@ -15,17 +15,22 @@
 #include "optimizer/restrictinfo.h"
 
 #include "base/compat.h"
-#include "read/joins/lookup_cost.h"
 #include "read/joins/sent_join.h"
-#include "read/relation.h"
+#include "read/partitions/spread.h"
 #include "read/shippable.h"
 
 static bool
 is_deliverable(RelOptInfo *rel)
 {
-	KlusterRel *info = rel->fdw_private;
+	KlusterRel *info = kluster_sent_rel(rel);
 
 	return info != NULL && info->local == NIL;
+}
+
+static bool
+has_spread_side(const KlusterRel *join)
+{
+	return kluster_rel(join->outer)->spread != NULL || kluster_rel(join->inner)->spread != NULL;
 }
 
 static bool
@@ -116,38 +121,53 @@ joined(PlannerInfo *root, RelOptInfo *join, KlusterRel sides, List *restrictions
 		info->remote = list_concat(info->remote, kluster_rel(info->inner)->remote);
 	else
 		info->on = list_copy(kluster_rel(info->inner)->remote);
-	return delivers_columns(root, join) &&
-				   !bms_overlap(pull_varnos(root, (Node *) join->reltarget->exprs), hidden) &&
-				   take_conditions(info, restrictions, join->relids)
-			   ? info
-			   : NULL;
+	if (!delivers_columns(root, join) ||
+		bms_overlap(pull_varnos(root, (Node *) join->reltarget->exprs), hidden) ||
+		!take_conditions(info, restrictions, join->relids))
+		return NULL;
+	if (!has_spread_side(info))
+		return info;
+	info->shard = KLUSTER_SEVERAL_SHARDS;
+	info->spread = kluster_spread_join(root, info);
+	return info->spread == NULL ? NULL : info;
+}
+
+/* How often the shards read a side: a mirrored table once for each partition that it is joined with. */
+static double
+repetitions(RelOptInfo *join, RelOptInfo *side)
+{
+	return (double) kluster_units_of(kluster_rel(join)) / kluster_units_of(kluster_rel(side));
 }
 
 /* `probing`: see kluster_probing_work(). Otherwise the shard reads both sides, and hashes one. */
 static double
 work_of(RelOptInfo *join, const KlusterRel *sides, double probing)
 {
+	double outers = repetitions(join, sides->outer);
 	double hashing =
-		kluster_rel(sides->inner)->scanned + sides->outer->rows + sides->inner->rows + join->rows;
+		(kluster_rel(sides->inner)->scanned + sides->inner->rows) * repetitions(join, sides->inner) +
+		sides->outer->rows * outers + join->rows;
 
-	return kluster_rel(sides->outer)->scanned + (probing < 0			? hashing
-												 : is_test(sides->type) ? probing
-																		: Min(probing, hashing));
+	return kluster_rel(sides->outer)->scanned * outers + (probing < 0 ? hashing
+														  : is_test(sides->type)
+															  ? probing * outers
+															  : Min(probing * outers, hashing));
 }
 
 static void
-note_leader(PlannerInfo *root, KlusterRel *info, const KlusterRel *sides, double probing)
+note_leader(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides, double probing)
 {
+	KlusterRel *info = kluster_rel(join);
 	const KlusterLeader *leader =
 		root->limit_tuples > 0 && probing >= 0 ? kluster_leader_of(root, sides->outer) : NULL;
+	double work = leader == NULL ? 0 : (leader->work + probing) * repetitions(join, sides->outer);
 
-	if (leader == NULL || (info->leader != NULL && info->leader->work <= leader->work + probing))
+	if (leader == NULL || (info->leader != NULL && info->leader->work <= work))
 		return;
 	info->leader = palloc(sizeof(KlusterLeader));
-	*info->leader = *leader;
-	info->leader->work += probing;
-	info->leader->indexes =
-		list_union_oid(leader->indexes, kluster_native_indexes(root, sides->inner, sides->outer));
+	*info->leader =
+		(KlusterLeader){leader->table, work,
+						lappend(list_copy(leader->lookups), list_make2(sides->inner, sides->outer))};
 }
 
 static void
@@ -166,37 +186,60 @@ add_join_path(PlannerInfo *root, RelOptInfo *join, List *pathkeys)
 		kluster_cost(&path->path, info->scanned + join->rows, join->rows);
 		path->path.startup_cost = sorting.total_cost;
 	}
-	kluster_share_round_trip(root, &path->path, info->remote);
-	add_path(join, (Path *) path);
+	add_path(join, kluster_sent_path(root, join, path));
 }
 
-/* The shard chooses the order of the tables itself. So the first pair of sides gives the text, and the best one the costs. */
+static bool
+may_send(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides)
+{
+	return (sides->type == JOIN_INNER || sides->type == JOIN_LEFT || is_test(sides->type)) &&
+		   bms_is_empty(join->lateral_relids) && root->parse->commandType == CMD_SELECT &&
+		   root->rowMarks == NIL && is_deliverable(sides->outer) && is_deliverable(sides->inner);
+}
+
+/* The first pair of sides gives the text, and the best one the costs. */
+static void
+add_join_paths(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides, List *restrictions)
+{
+	double probing = kluster_probing_work(root, sides->outer, sides->inner, sides->type);
+	KlusterRel *info;
+	double work;
+
+	if (is_test(sides->type) && probing < 0)
+		return;
+	if (join->fdw_private == NULL)
+		join->fdw_private = joined(root, join, *sides, restrictions);
+	if ((info = kluster_rel(join)) == NULL)
+		return;
+	note_leader(root, join, sides, probing);
+	work = work_of(join, sides, probing);
+	if (info->best_outer != NULL && work > info->scanned)
+		return;
+	info->scanned = work;
+	info->best_outer = sides->outer;
+	info->best_inner = sides->inner;
+	add_join_path(root, join, NIL);
+	if (kluster_units_of(info) == 1 && kluster_ships_pathkeys(root, join, root->query_pathkeys))
+		add_join_path(root, join, root->query_pathkeys);
+}
+
 void
 kluster_get_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 					   JoinType type, JoinPathExtraData *extra)
 {
 	KlusterRel sides = {.outer = outer, .inner = inner, .type = type};
-	double probing;
 
-	if ((type != JOIN_INNER && type != JOIN_LEFT && !is_test(type)) || !bms_is_empty(join->lateral_relids) ||
-		root->parse->commandType != CMD_SELECT || root->rowMarks != NIL || !is_deliverable(outer) ||
-		!is_deliverable(inner) || !same_shard(kluster_rel(outer), kluster_rel(inner), &sides.shard))
-		return;
-	probing = kluster_probing_work(root, outer, inner, type);
-	if (is_test(type) && probing < 0)
-		return;
-	sides.scanned = work_of(join, &sides, probing);
-	if (join->fdw_private == NULL)
-		join->fdw_private = joined(root, join, sides, extra->restrictlist);
-	if (join->fdw_private == NULL)
-		return;
-	note_leader(root, kluster_rel(join), &sides, probing);
-	if (sides.scanned > kluster_rel(join)->scanned)
-		return;
-	kluster_rel(join)->scanned = sides.scanned;
-	kluster_rel(join)->join_indexes =
-		list_union_oid(kluster_native_indexes(root, outer, NULL), kluster_native_indexes(root, inner, outer));
-	add_join_path(root, join, NIL);
-	if (kluster_ships_pathkeys(root, join, root->query_pathkeys))
-		add_join_path(root, join, root->query_pathkeys);
+	if (may_send(root, join, &sides) && same_shard(kluster_rel(outer), kluster_rel(inner), &sides.shard))
+		add_join_paths(root, join, &sides, extra->restrictlist);
+}
+
+void
+kluster_get_spread_join_paths(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
+							  JoinType type, JoinPathExtraData *extra)
+{
+	KlusterRel sides = {.outer = outer, .inner = inner, .type = type};
+
+	if (join->fdwroutine == NULL && !IS_OTHER_REL(join) && may_send(root, join, &sides) &&
+		has_spread_side(&sides))
+		add_join_paths(root, join, &sides, extra->restrictlist);
 }

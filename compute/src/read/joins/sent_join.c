@@ -23,13 +23,16 @@ sources_in(const RelOptInfo *outer)
 }
 
 List *
-kluster_native_indexes(PlannerInfo *root, RelOptInfo *rel, const RelOptInfo *outer)
+kluster_native_indexes(PlannerInfo *root, RelOptInfo *rel, const RelOptInfo *outer, const KlusterUnit *unit)
 {
+	const KlusterRel *info = kluster_rel(rel);
 	Relation table;
 	Oid primary;
 
-	if (kluster_rel(rel)->table == NULL)
-		return kluster_rel(rel)->join_indexes;
+	if (info->table == NULL)
+		return list_union_oid(kluster_native_indexes(root, info->best_outer, NULL, unit),
+							  kluster_native_indexes(root, info->best_inner, info->best_outer, unit));
+	rel = kluster_stored_rel(rel, unit);
 	if (!kluster_rel(rel)->is_one_row)
 		return kluster_route_indexes(kluster_native_route(rel, sources_in(outer)));
 	table = table_open(planner_rt_fetch(rel->relid, root)->relid, NoLock);
@@ -46,8 +49,9 @@ kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, Jo
 
 	if (info->table == NULL)
 		return -1;
+	inner = kluster_stored_rel(inner, NULL);
 	rows = kluster_native_rows(root, inner, sources_in(outer));
-	if (rows > 1 && rows >= info->scanned)
+	if (rows > 1 && rows >= kluster_rel(inner)->scanned)
 		return -1;
 	if ((type == JOIN_SEMI || type == JOIN_ANTI) && info->remote == NIL)
 		rows = 1;
@@ -61,41 +65,69 @@ gives_whole_order(const PlannerInfo *root, const KlusterRoute *route)
 		   list_length(route->order->pathkeys) == list_length(root->query_pathkeys);
 }
 
-KlusterLeader *
-kluster_leader_of(PlannerInfo *root, RelOptInfo *rel)
+static double
+share_of_work(const KlusterRoute *route)
 {
-	KlusterLeader *best = NULL;
+	return kluster_route_share(route) * (route->order->index->is_primary ? 1 : KLUSTER_INDEX_FACTOR);
+}
+
+/* The best way to read a table in the order of the query; NULL if it has none. */
+static const KlusterRoute *
+leading_route(PlannerInfo *root, RelOptInfo *table)
+{
+	const KlusterRoute *best = NULL;
 	ListCell *cell;
 
-	if (kluster_rel(rel)->table == NULL)
-		return kluster_rel(rel)->leader;
-	foreach(cell, kluster_has_native_order(rel) ? kluster_ordered_routes(root, rel) : NIL)
-	{
-		const KlusterRoute *route = lfirst(cell);
-		const KlusterIndex *index = route->order->index;
-		double work =
-			rel->tuples * kluster_route_share(route) * (index->is_primary ? 1 : KLUSTER_INDEX_FACTOR);
-
-		if (!gives_whole_order(root, route) || (best != NULL && best->work <= work))
-			continue;
-		best = palloc(sizeof(KlusterLeader));
-		*best =
-			(KlusterLeader){rel, route->is_forced ? index->name : NULL, work, kluster_route_indexes(route)};
-	}
+	foreach(cell, kluster_has_native_order(table) ? kluster_ordered_routes(root, table) : NIL)
+		if (gives_whole_order(root, lfirst(cell)) &&
+			(best == NULL || share_of_work(lfirst(cell)) < share_of_work(best)))
+			best = lfirst(cell);
 	return best;
 }
 
-char *
-kluster_leader_hint(const KlusterLeader *leader)
+KlusterLeader *
+kluster_leader_of(PlannerInfo *root, RelOptInfo *rel)
 {
+	const KlusterRel *info = kluster_rel(rel);
+	const KlusterRoute *route;
+	KlusterLeader *leader;
+	RelOptInfo *stored;
+
+	if (info->table == NULL)
+		return info->leader;
+	stored = kluster_stored_rel(rel, NULL);
+	route = leading_route(root, stored);
+	if (route == NULL)
+		return NULL;
+	leader = palloc(sizeof(KlusterLeader));
+	*leader = (KlusterLeader){rel, stored->tuples * share_of_work(route) * kluster_units_of(info), NIL};
+	return leader;
+}
+
+/* A partition can lack the index that the typical one has. */
+char *
+kluster_leader_hint(PlannerInfo *root, const KlusterLeader *leader, const KlusterUnit *unit)
+{
+	const KlusterRoute *route = leading_route(root, kluster_stored_rel(leader->table, unit));
+	const char *name = route != NULL && route->is_forced ? route->order->index->name : NULL;
 	StringInfoData alias;
-	StringInfoData index;
 
 	initStringInfo(&alias);
 	kluster_append_alias(&alias, leader->table->relid);
-	if (leader->index == NULL || strstr(leader->index, "*/") != NULL)
+	if (name == NULL || strstr(name, "*/") != NULL)
 		return psprintf("JOIN_PREFIX(%s)", alias.data);
-	initStringInfo(&index);
-	kluster_append_identifier(&index, leader->index);
-	return psprintf("JOIN_PREFIX(%s) INDEX(%s %s)", alias.data, alias.data, index.data);
+	return psprintf("JOIN_PREFIX(%s) INDEX(%s %s)", alias.data, alias.data, kluster_identifier(name));
+}
+
+List *
+kluster_leader_indexes(PlannerInfo *root, const KlusterLeader *leader, const KlusterUnit *unit)
+{
+	const KlusterRoute *route = leading_route(root, kluster_stored_rel(leader->table, unit));
+	List *indexes = route == NULL ? NIL : kluster_route_indexes(route);
+	ListCell *cell;
+
+	foreach(cell, leader->lookups)
+		indexes = list_union_oid(indexes, kluster_native_indexes(root, linitial(lfirst(cell)),
+																 lsecond(lfirst(cell)), unit));
+	return indexes;
 }
