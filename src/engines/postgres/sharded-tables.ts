@@ -1,7 +1,8 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
-import { numberOf, textOf, type SqlAddress, type SqlRow } from '../sql.ts';
+import { numberOf, textOf, type SqlAddress, type SqlRow, type SqlSession } from '../sql.ts';
 import { withPostgres } from './connection.ts';
+import { readGroupedPartitions } from './partition-groups.ts';
 
 /** A table with rows in MySQL, as a compute node describes it. */
 export interface ShardedTable {
@@ -20,6 +21,8 @@ export interface ShardedTable {
   readonly linked: readonly number[];
   /** The partitioned tables above it, as `schema.name`. */
   readonly partitionOf: readonly string[];
+  /** Its group of partitions within its database; absent if it has none. */
+  readonly group?: { readonly id: number; readonly isByHash: boolean };
 }
 
 /** For a row `key` of pg_constraint. Keys that the compute nodes enforce depend on the server (compute_key.h). */
@@ -67,12 +70,23 @@ export async function readShardedTables(
   );
   const tables: ShardedTable[] = [];
   for (const homeDatabase of databases.map((row) => textOf(row, 'datname'))) {
-    const rows = await withPostgres({ ...address, database: homeDatabase }, signal, (session) =>
-      session.rows(selectTables),
+    tables.push(
+      ...(await withPostgres({ ...address, database: homeDatabase }, signal, (session) =>
+        readDatabase(session, homeDatabase),
+      )),
     );
-    tables.push(...rows.map((row) => parseTable(homeDatabase, row)));
   }
   return tables;
+}
+
+async function readDatabase(session: SqlSession, homeDatabase: string): Promise<readonly ShardedTable[]> {
+  const tables = (await session.rows(selectTables)).map((row) => parseTable(homeDatabase, row));
+  if (tables.every(({ partitionOf }) => partitionOf.length === 0)) return tables;
+  const grouped = new Map((await readGroupedPartitions(session)).map((one) => [one.relation, one]));
+  return tables.map((table) => {
+    const found = grouped.get(table.relation);
+    return found === undefined ? table : { ...table, group: { id: found.group, isByHash: found.isByHash } };
+  });
 }
 
 function parseTable(homeDatabase: string, row: SqlRow): ShardedTable {

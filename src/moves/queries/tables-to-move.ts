@@ -1,8 +1,9 @@
 import { nameParts } from '../../core/parameters/sql-name.ts';
 import type { TableUse } from '../engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../engines/postgres/sharded-tables.ts';
+import { unitsOf } from './moving-units.ts';
 
-/** Tables that can only be moved together. */
+/** Tables that move together. */
 export interface Candidate {
   readonly tables: readonly ShardedTable[];
   /** As written by consoles: `db.db_$$_schema.table`, separated by commas. */
@@ -77,6 +78,12 @@ const together = (one: TableUse, other: TableUse): TableUse => ({
   changedAt: Math.max(one.changedAt, other.changedAt),
 });
 
+/** Finds the size and use of a table among those of its shard. */
+export function useFinder(uses: readonly TableUse[]): (table: ShardedTable) => TableUse | undefined {
+  const byName = new Map(uses.map((use) => [JSON.stringify([use.database, use.table]), use]));
+  return ({ database, table }) => byName.get(JSON.stringify([database, table]));
+}
+
 /** Why another job prevents the move of the table; null if none does. */
 export type Taken = (table: ShardedTable) => string | null;
 
@@ -94,24 +101,25 @@ export function candidatesOf(
 ): Candidates {
   // Names with commas are excluded, because consoles split the list at commas.
   const here = tables.filter((table) => table.shard === shard && !tableText(table).includes(','));
-  const useOf = (table: ShardedTable): TableUse | undefined =>
-    uses.find((one) => one.database === table.database && one.table === table.table);
+  const useOf = useFinder(uses);
   const ownReason = (table: ShardedTable): string | null => {
     const reason = immovable(table) ?? taken(table);
     return reason ?? (useOf(table) === undefined ? 'it has no file of its own' : null);
   };
-  const reasonOf = (table: ShardedTable): string | null => {
-    const own = ownReason(table);
-    if (own !== null) return own;
-    const other = groupOf(table, here).find((one) => ownReason(one) !== null);
-    return other === undefined ? null : `foreign keys link it to ${tableText(other)}`;
-  };
-  const found = here.flatMap((table): Candidate[] => {
-    const group = groupOf(table, here);
-    const isFirst = group.every((other) => here.indexOf(other) >= here.indexOf(table));
-    const [first, ...others] = group.flatMap((one) => useOf(one) ?? []);
-    if (!isFirst || first === undefined || reasonOf(table) !== null) return [];
-    return [{ tables: group, text: group.map(tableText).join(','), use: others.reduce(together, first) }];
+  const reasons = new Map<ShardedTable, string>();
+  const found = unitsOf(here).flatMap((unit): Candidate[] => {
+    const held = unit.find((one) => ownReason(one) !== null);
+    if (held === undefined) {
+      const [first, ...others] = unit.flatMap((one) => useOf(one) ?? []);
+      if (first === undefined) return [];
+      return [{ tables: unit, text: unit.map(tableText).join(','), use: others.reduce(together, first) }];
+    }
+    const linked = groupOf(held, unit);
+    for (const table of unit) {
+      const tie = linked.includes(table) ? 'foreign keys link it to' : 'a group of partitions links it to';
+      reasons.set(table, ownReason(table) ?? `${tie} ${tableText(held)}`);
+    }
+    return [];
   });
   const isCounted = found.some(({ use }) => use.accesses > 0);
   const hits = isCounted ? ('accesses' as const) : ('last change' as const);
@@ -122,8 +130,8 @@ export function candidatesOf(
     measure,
     candidates: found.toSorted((left, right) => right.use[key] - left.use[key]),
     leftOut: here.flatMap((table) => {
-      const reason = reasonOf(table);
-      return reason === null ? [] : [{ text: tableText(table), reason }];
+      const reason = reasons.get(table);
+      return reason === undefined ? [] : [{ text: tableText(table), reason }];
     }),
   };
 }

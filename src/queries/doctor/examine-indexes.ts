@@ -10,9 +10,11 @@ import {
   type FlawedIndex,
   type IndexedTable,
 } from '../../engines/postgres/indexes.ts';
+import { readGroupedPartitions } from '../../engines/postgres/partition-groups.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { Services } from '../../jobs/services.ts';
+import { groupsApart } from '../../moves/queries/doctor/groups-apart.ts';
 import { clusterScope } from '../../trust/catalog/credentials.ts';
 import { NodeAccess } from '../../catalog/node-access.ts';
 import type { Facts } from './facts.ts';
@@ -33,7 +35,7 @@ const spareMs = 3000;
 const namesShown = 5;
 
 /**
- * The indexes of clusters that work, and that no job changes.
+ * The indexes and the groups of partitions of clusters that work, and that no job changes.
  * @param readMs how long tables may be read
  */
 export async function examineIndexes(
@@ -104,7 +106,10 @@ class Examination implements IndexReport {
     for (const table of tables)
       for (const index of table.flawed)
         if (isFirst || index.state === 'outdated') this.#report(table, index, comp);
-    if (isFirst) for (const table of tables) if (table.hasColumns) await this.#compare(session, table);
+    if (!isFirst) return;
+    const partitions = await readGroupedPartitions(session);
+    this.notices.push(...groupsApart(partitions, `${this.where} database ${database}`));
+    for (const table of tables) if (table.hasColumns) await this.#compare(session, table);
   }
 
   end(): void {

@@ -73,6 +73,8 @@ const remedies = {
     'The reason is in cluster_scheduler_jobs. move_back is not possible any more; expand_cluster can move the tables to their old shard.',
   old_tables_kept:
     'The tables were moved to another shard, and these copies do not change any more. Drop them when you do not need them.',
+  partitions_apart:
+    'Answers are right, but joins and transactions of these partitions need several shards. Run kluster rebalance. Partitions that foreign keys tie to an ordinary table need expand_cluster.',
   index_unusable:
     'Queries read the table instead. Drop the index, or replace it by a kind that docs/sql-indexes.md lists.',
   index_earlier:

@@ -180,6 +180,15 @@ test('an empty table that is attached joins its group; one with rows, a named sh
   await expect(one.query("INSERT INTO a VALUES (1, '', 1.00)")).rejects.toMatchObject({ code: '23505' });
 });
 
+test('a table that is attached while a statement fills it keeps its shard and its rows', async () => {
+  await one.query(`CREATE TABLE a (id int) PARTITION BY HASH (id); CREATE TABLE a1 (LIKE a);
+    CREATE FUNCTION attach() RETURNS int LANGUAGE plpgsql
+      AS 'BEGIN ALTER TABLE a ATTACH PARTITION a1 ${hashBound(2, 1)}; RETURN 3; END'`);
+  await one.query('INSERT INTO a1 SELECT attach()');
+  expect(await places()).toBe('a1:1');
+  expect(await values('TABLE a', two)).toEqual([3]);
+});
+
 async function client(program: 'pg_dump' | 'psql', args: readonly string[], input = ''): Promise<string> {
   const { hostaddr: PGHOST, port, user: PGUSER, password: PGPASSWORD } = node.address;
   const command = (await postgresWithExtension()).command(program, [...args, 'postgres']);

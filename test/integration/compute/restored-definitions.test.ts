@@ -95,6 +95,13 @@ async function define(one: Client): Promise<void> {
     `CREATE SCHEMA several CREATE TABLE parent (id int PRIMARY KEY) CREATE TABLE child (p int REFERENCES several.parent)
        CREATE TABLE elsewhere (id int PRIMARY KEY) WITH (shard = 2)`,
     'INSERT INTO several.parent VALUES (1); INSERT INTO several.child VALUES (1); INSERT INTO several.elsewhere VALUES (1)',
+    `CREATE SCHEMA parts CREATE TABLE hashed (id int) PARTITION BY HASH (id)
+       CREATE TABLE h0 PARTITION OF hashed FOR VALUES WITH (MODULUS 4, REMAINDER 0)
+       CREATE TABLE h1 PARTITION OF hashed FOR VALUES WITH (MODULUS 4, REMAINDER 1)
+       CREATE TABLE h2 (id int) CREATE TABLE h3 (id int)`,
+    'ALTER TABLE parts.hashed ATTACH PARTITION parts.h2 FOR VALUES WITH (MODULUS 4, REMAINDER 2)',
+    'ALTER TABLE parts.hashed ATTACH PARTITION parts.h3 FOR VALUES WITH (MODULUS 4, REMAINDER 3)',
+    'INSERT INTO parts.hashed SELECT generate_series(1, 20)',
     'CREATE DATABASE second',
     'ALTER DATABASE second SET kluster.default_shard = 2',
   ])
@@ -106,7 +113,7 @@ async function define(one: Client): Promise<void> {
 /** All data that a compute node can read. */
 async function everything(open: (database: string) => Promise<Client>): Promise<readonly unknown[]> {
   const session = await open('postgres');
-  await session.query('SET search_path = app, several');
+  await session.query('SET search_path = app, several, parts');
   const rows: unknown[] = [];
   for (const name of [
     'here',
@@ -123,6 +130,7 @@ async function everything(open: (database: string) => Promise<Client>): Promise<
     'swapped',
     'child',
     'elsewhere',
+    'hashed',
   ])
     rows.push([name, (await session.query(`SELECT * FROM ${name} ORDER BY 1`)).rows]);
   rows.push((await (await open('second')).query('SELECT * FROM t')).rows);

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { TableUse } from '../../../src/moves/engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
+import { groupsOf, loadsOf } from '../../../src/moves/missions/rebalance/plan-moves.ts';
+import { separationNotes } from '../../../src/moves/queries/moving-units.ts';
 import { candidatesOf } from '../../../src/moves/queries/tables-to-move.ts';
 
 const database = 'shop_$$_public';
@@ -79,5 +81,66 @@ describe('tables that are proposed for a move', () => {
       [3, 60],
       [1, 50],
     ]);
+  });
+});
+
+describe('partitions of a group', () => {
+  const partition = (name: string, relation: number, id: number, more: Partial<ShardedTable> = {}) =>
+    table(name, {
+      relation,
+      group: { id, isByHash: true },
+      partitionOf: [`public.${name.slice(0, 1)}`],
+      ...more,
+    });
+  const tables = [
+    partition('a0', 1, 1),
+    partition('a1', 2, 2),
+    partition('b0', 3, 1, { linked: [5] }),
+    partition('b1', 4, 2),
+    table('kind', { relation: 5, linked: [3] }),
+    partition('c1', 6, 2, { shard: 2 }),
+    partition('a1', 2, 2, { homeDatabase: 'other', database: 'other_$$_public' }),
+  ];
+  const uses = [use('a0', 1, 0), use('a1', 20, 0), use('b0', 300, 0), use('b1', 4000, 0), use('kind', 5, 0)];
+
+  it('are proposed together, with the tables that foreign keys connect, and with the sum of their sizes', () => {
+    const { candidates } = candidatesOf(tables, uses, wish);
+    expect(candidates.map((one) => [one.tables.map(({ name }) => name).join(), one.use.bytes])).toEqual([
+      ['a1,b1', 4020],
+      ['a0,b0,kind', 306],
+    ]);
+  });
+
+  it('stay if a job holds one of them', () => {
+    const taken = ({ name }: ShardedTable) => (name === 'b1' ? 'job 7 moves it' : null);
+    expect(candidatesOf(tables, uses, { ...wish, taken }).leftOut).toContainEqual({
+      text: `shop.${database}.a1`,
+      reason: `a group of partitions links it to shop.${database}.b1`,
+    });
+  });
+
+  it('are one load, which attracts the rest of its group unless foreign keys tie it to another one', () => {
+    const groups = (known: readonly ShardedTable[]) =>
+      loadsOf(groupsOf(known, 1), { shard: 1, uses, by: 'size' }).map(({ weight, group }) => [weight, group]);
+    expect(groups(tables)).toEqual([
+      [306, '1 shop'],
+      [4020, '2 shop'],
+      [0, '2 other'],
+    ]);
+    const tied = [
+      partition('a0', 1, 1, { linked: [5] }),
+      partition('a1', 2, 2, { linked: [5] }),
+      table('kind', { relation: 5, linked: [1, 2] }),
+    ];
+    expect(groups(tied)).toEqual([[26, undefined]]);
+  });
+
+  it('are named in a warning if a move leaves them behind', () => {
+    const named = (...names: string[]) =>
+      tables.filter(({ name, homeDatabase }) => homeDatabase === 'shop' && names.includes(name));
+    expect(separationNotes(named('a1'), tables)).toEqual([
+      expect.stringContaining('move shop.public.b1 too'),
+    ]);
+    expect(separationNotes(named('a1', 'b1'), tables)).toEqual([]);
   });
 });

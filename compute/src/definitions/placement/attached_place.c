@@ -3,12 +3,14 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
@@ -52,13 +54,24 @@ is_empty(const KlusterTableShape *place)
 									 kluster_table_text(place->database, place->table)));
 }
 
+/* By a cursor, or by a statement that has called this one. They would go on using the former shard. */
+static bool
+is_open(Oid relid)
+{
+	Relation table = table_open(relid, NoLock);
+	bool is = table->rd_refcnt > 1;
+
+	table_close(table, NoLock);
+	return is;
+}
+
 static bool
 may_leave(Oid relid)
 {
 	const KlusterTableShape *place = kluster_read_place(relid);
 
 	/* The other compute nodes change the option as this role. */
-	if (kluster_chosen_shard(relid) != place->shard || has_shard_keys(relid) ||
+	if (kluster_chosen_shard(relid) != place->shard || is_open(relid) || has_shard_keys(relid) ||
 		!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		return false;
 	/* A snapshot can have rows that are deleted by now. */

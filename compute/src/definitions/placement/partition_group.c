@@ -324,6 +324,37 @@ kluster_grouped_partitions(Oid like)
 	return found;
 }
 
+void
+kluster_warn_if_apart(Oid relid)
+{
+	List *moved = find_all_inheritors(relid, NoLock, NULL);
+	List *partitions = kluster_grouped_partitions(InvalidOid);
+	ListCell *cell;
+
+	foreach(cell, partitions)
+	{
+		const KlusterPartition *own = lfirst(cell);
+		ListCell *inner;
+
+		foreach(inner, list_member_oid(moved, own->relid) ? partitions : NIL)
+		{
+			const KlusterPartition *other = lfirst(inner);
+			const char *name = other->shard == own->shard ? NULL : get_rel_name(other->relid);
+
+			if (name == NULL || kluster_compare_partitions(own, other) != 0)
+				continue;
+			ereport(
+				WARNING,
+				(errmsg("partition \"%s\" has the same bounds as a moved one, but is on shard %u", name,
+						other->shard),
+				 errdetail("Their joins and transactions need several shards."),
+				 errhint(
+					 "Move it too. The view kluster.partition_groups shows which partitions belong together.")));
+			return;
+		}
+	}
+}
+
 static uint32
 hash_of_limit(const BoundValue *limit)
 {

@@ -35,6 +35,9 @@ extern List *kluster_grouped_partitions(Oid like);
 /* An order in which the partitions of a group are equal. */
 extern int kluster_compare_partitions(const KlusterPartition *one, const KlusterPartition *other);
 
+/* Warns if a partition that has just moved, or one of this partitioned table, is not on the shard of its whole group. */
+extern void kluster_warn_if_apart(Oid relid);
+
 /* A number that is the same on all compute nodes, and for equal bounds that are stored in the same way. */
 extern uint64 kluster_hash_of_bounds(const KlusterPartition *partition, uint64 seed);
 

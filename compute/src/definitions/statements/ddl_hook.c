@@ -23,6 +23,7 @@
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/placement/partition_group.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/roles/role_rights.h"
@@ -259,6 +260,8 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_move_table(castNode(AlterTableStmt, planned->utilityStmt),
 						   context == PROCESS_UTILITY_TOPLEVEL))
 	{
+		kluster_warn_if_apart(
+			kluster_named_relation(castNode(AlterTableStmt, planned->utilityStmt)->relation));
 		kluster_complete_call(&call, CMDTAG_ALTER_TABLE, 0);
 		return;
 	}

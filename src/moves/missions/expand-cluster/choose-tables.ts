@@ -6,6 +6,7 @@ import { readTableUse, type TableUse } from '../../engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { answeringCompute } from '../../../queries/answering-compute.ts';
+import { separationNotes } from '../../queries/moving-units.ts';
 import { candidatesOf, type Taken } from '../../queries/tables-to-move.ts';
 import { takenTables } from '../../queries/taken-tables.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
@@ -30,7 +31,7 @@ export async function chooseTables(
   services: Services,
   paras: ExpandParas,
   signal: AbortSignal,
-): Promise<Omit<ExpandPrepared, 'token'>> {
+): Promise<Omit<ExpandPrepared, 'token'> & { readonly notes: readonly string[] }> {
   const { source, target } = await requireShards(services, paras, signal);
   const compute = await answeringCompute(services, source.cluster.id, signal);
   const [known, uses, taken] = await Promise.all([
@@ -39,11 +40,8 @@ export async function chooseTables(
     takenTables(services, source, signal),
   ]);
   await requireSameFormat({ source, target }, signal);
-  const tables = await movingTables(
-    source,
-    { chosen: chosenTables(paras, known, { uses, taken }), uses },
-    signal,
-  );
+  const chosen = chosenTables(paras, known, { uses, taken });
+  const tables = await movingTables(source, { chosen, uses }, signal);
   await requireNoOtherMove(services, { clusterId: source.cluster.id, tables });
   await requireMovable({ source, target }, tables, signal);
   await requireRoom(services, { target, tables }, signal);
@@ -60,6 +58,7 @@ export async function chooseTables(
     backOf: null,
     backup: await backupFor(services, source.cluster.id, target.shard.name),
     bytesPerSecond: paras.pv_limit === undefined ? null : paras.pv_limit * mebibyte,
+    notes: separationNotes(chosen, known),
   };
 }
 

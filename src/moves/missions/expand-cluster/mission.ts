@@ -35,8 +35,10 @@ export const expandCluster = defineMission<Services>()({
     return { admitted: true, locks: [`cluster:${String(paras.cluster_id)}`, backupLock(paras.cluster_id)] };
   },
 
-  async prepare({ services, signal }, paras) {
-    const chosen = await chooseTables(services, paras, signal);
+  async prepare(context, paras) {
+    const { services, signal } = context;
+    const { notes, ...chosen } = await chooseTables(services, paras, signal);
+    for (const note of notes) await context.note(note);
     return { ...chosen, token: await services.catalog.database.read(newMoveToken, signal) };
   },
 

@@ -7,7 +7,8 @@ import { readTableUse, type TableUse } from '../../engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { answeringCompute } from '../../../queries/answering-compute.ts';
-import { groupOf, immovable, tableText } from '../../queries/tables-to-move.ts';
+import { groupKey, unitsOf } from '../../queries/moving-units.ts';
+import { immovable, tableText, useFinder } from '../../queries/tables-to-move.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
 import type { RebalanceParas } from './parameters.ts';
@@ -33,19 +34,17 @@ export const rebalancePrepared = Type.Object({
   shards: Type.Array(Weight),
 });
 
-/** Tables that can only move together, by the name of the first one. */
+/** The tables of a shard that move together, by the name of the first one. */
 type Groups = Map<string, readonly ShardedTable[]>;
 
 export function groupsOf(tables: readonly ShardedTable[], shard: number): Groups {
-  const here = tables.filter((table) => table.shard === shard);
-  const groups: Groups = new Map();
-  for (const table of here) {
-    const group = groupOf(table, here);
-    if (group.every((other) => here.indexOf(other) >= here.indexOf(table)))
-      groups.set(tableText(table), group);
-  }
-  return groups;
+  const units = unitsOf(tables.filter((table) => table.shard === shard));
+  return new Map(units.map((unit) => [unit.slice(0, 1).map(tableText).join(), unit]));
 }
+
+/** The tables above a partition, if a hash distributes their rows. */
+const distributedAbove = ({ homeDatabase, partitionOf, group }: ShardedTable): readonly string[] =>
+  group?.isByHash === true ? partitionOf.map((parent) => `${homeDatabase}.${parent}`) : [];
 
 export function loadsOf(
   groups: Groups,
@@ -55,14 +54,22 @@ export function loadsOf(
     by,
   }: { readonly shard: number; readonly uses: readonly TableUse[]; readonly by: 'size' | 'accesses' },
 ): readonly Load[] {
-  return [...groups].map(([name, group]) => ({
-    name,
-    shard,
-    weight: uses
-      .filter((use) => group.some((one) => one.database === use.database && one.table === use.table))
-      .reduce((sum, use) => sum + (by === 'size' ? use.bytes : use.accesses), 0),
-    isMovable: group.every((table) => immovable(table) === null),
-  }));
+  const useOf = useFinder(uses);
+  return [...groups].map(([name, tables]) => {
+    // If foreign keys tie several groups to one shard, the other tables of these groups must not follow them there.
+    const [group, ...others] = new Set(tables.flatMap((table) => groupKey(table) ?? []));
+    return {
+      name,
+      shard,
+      weight: tables
+        .flatMap((table) => useOf(table) ?? [])
+        .reduce((sum, use) => sum + (by === 'size' ? use.bytes : use.accesses), 0),
+      isMovable: tables.every((table) => immovable(table) === null),
+      ...(group !== undefined && others.length === 0 && { group }),
+      // Equal numbers of partitions would keep a busy one from getting a shard for itself.
+      spread: by === 'size' ? tables.flatMap(distributedAbove) : [],
+    };
+  });
 }
 
 /** @throws KlusterError invalid_parameters */

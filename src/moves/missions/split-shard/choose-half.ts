@@ -4,6 +4,7 @@ import { readTableUse, type TableUse } from '../../engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { answeringCompute } from '../../../queries/answering-compute.ts';
+import { separationNotes } from '../../queries/moving-units.ts';
 import { mebibyte, requireHealthy, roomFactor } from '../expand-cluster/choose-tables.ts';
 import { movingTables, namedTables, namesOf, violation } from '../expand-cluster/named-tables.ts';
 import { tableCode } from '../expand-cluster/parameters.ts';
@@ -20,6 +21,7 @@ interface Half {
   readonly tables: MovingTable[];
   /** Disk space for a copy of the whole shard, in MiB. */
   readonly dataMb: number;
+  readonly notes: readonly string[];
 }
 
 /**
@@ -40,13 +42,15 @@ export async function chooseHalf(services: Services, paras: SplitParas, signal: 
     source.access.mysql(source.primary, signal, readTableUse),
   ]);
   const bytes = uses.reduce((sum, use) => sum + use.bytes, 0);
-  const tables = await movingTables(source, { chosen: chosenTables(paras, known, uses), uses }, signal);
+  const chosen = chosenTables(paras, known, uses);
+  const tables = await movingTables(source, { chosen, uses }, signal);
   await requireNoOtherMove(services, { clusterId: source.cluster.id, tables });
   await requireMovable({ source }, tables, signal);
   return {
     source,
     tables,
     dataMb: Math.ceil((bytes * roomFactor) / mebibyte),
+    notes: separationNotes(chosen, known),
   };
 }
 

@@ -46,7 +46,8 @@ export const splitShard = defineMission<Services>()({
   async prepare(context, paras) {
     const { services, signal } = context;
     const half = await chooseHalf(services, paras, signal);
-    const { source, tables } = half;
+    const { source, tables, notes } = half;
+    for (const note of notes) await context.note(note);
     const added = await prepareAddShards(context, newShard(paras, half));
     const shardName = added.shards[0]?.name ?? '';
     return {
