@@ -189,6 +189,15 @@ test('a table that is attached while a statement fills it keeps its shard and it
   expect(await values('TABLE a', two)).toEqual([3]);
 });
 
+test('an owner who is no superuser attaches a table whose name needs quotes, and goes on to change it', async () => {
+  await one.query(`CREATE ROLE maker; GRANT ALL ON SCHEMA app TO maker; SET LOCAL ROLE maker;
+    CREATE TABLE "A" (id int PRIMARY KEY) PARTITION BY HASH (id); CREATE TABLE "A 1" (LIKE "A" INCLUDING ALL);
+    ALTER TABLE "A" ATTACH PARTITION "A 1" ${hashBound(2, 1)}; ALTER TABLE "A 1" RENAME TO a1;
+    INSERT INTO a1 VALUES (3); ALTER TABLE "A" ADD note text`);
+  expect(await places()).toBe('a1:2');
+  expect(await values('TABLE "A"', two)).toEqual([3]);
+});
+
 async function client(program: 'pg_dump' | 'psql', args: readonly string[], input = ''): Promise<string> {
   const { hostaddr: PGHOST, port, user: PGUSER, password: PGPASSWORD } = node.address;
   const command = (await postgresWithExtension()).command(program, [...args, 'postgres']);

@@ -251,8 +251,7 @@ kluster_check_rows(const List *known)
 static bool
 belongs(Oid partition)
 {
-	char *condition =
-		pg_get_partconstrdef_string(partition, pstrdup(quote_identifier(get_rel_name(partition))));
+	char *condition = pg_get_partconstrdef_string(partition, get_rel_name(partition));
 
 	/* If the default partition is the only one, it accepts everything. */
 	return condition == NULL || condition[0] == '\0' || !kluster_violates(partition, condition);
