@@ -19,6 +19,8 @@ import { withWorkspace } from './support/workspace.ts';
 const counts = [1, 2, 4];
 /** Four shards leave enough of two cores to the compute node and the clients. */
 const cores = 0.1;
+/** All rows fit into one shard's cache. */
+const cacheMegabytes = 256;
 const partitions = 4;
 const clients = 16;
 /** These transactions of each client open its connections to the shards, and prepare its statements. */
@@ -43,7 +45,7 @@ interface Cluster {
 }
 
 async function prepare(installation: BenchInstallation, shards: number, quick: boolean): Promise<Cluster> {
-  const subject = await createCluster(installation, nameOf(shards), shards);
+  const subject = await createCluster(installation, nameOf(shards), shards, cacheMegabytes);
   const { clusters } = await installation.client.status();
   const own = clusters.find((cluster) => cluster.shards.length === shards)?.shards ?? [];
   return {
@@ -99,7 +101,7 @@ async function withTerminals<T>(
 }
 
 export function benchShards({ rounds = 3, quick }: BenchOptions): Promise<Result> {
-  const seconds = quick ? { lookups: 1, orders: 2 } : { lookups: 4, orders: 8 };
+  const seconds = quick ? { lookups: 1, orders: 2 } : { lookups: 3, orders: 10 };
   return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     const clusters: Cluster[] = [];

@@ -26,18 +26,19 @@ export interface Servers {
   readonly all: readonly Subject[];
 }
 
-/** Shards without replicas, and one compute node. */
+/** Shards without replicas, and one compute node. `megabytes`: the cache of each shard. */
 export async function createCluster(
   installation: BenchInstallation,
   name: string,
   shards: number,
+  megabytes: number,
 ): Promise<Subject> {
   const { job } = await installation.run('create_cluster', {
     ha_mode: 'no_rep',
     shards: String(shards),
     nodes: '1',
     comps: '1',
-    innodb_size: String(cacheMegabytes),
+    innodb_size: String(megabytes),
   });
   const url = await installation.urlOf('--cluster', String(Number(job.attachment?.['cluster_id'])));
   const { host, ...account } = loginAt(url);
@@ -52,7 +53,7 @@ export async function withServers<T>(
   const peer = peerLogin && (await Subject.at(names.peer, peerLogin));
   const measure = async (directory: string): Promise<T> => {
     const installation = await BenchInstallation.start(directory, addresses);
-    const kluster = await createCluster(installation, names.kluster, shardCount);
+    const kluster = await createCluster(installation, names.kluster, shardCount, cacheMegabytes);
     const [home, { uid, gid }] = [join(directory, 'plain'), await engineUser()];
     await mkdir(home);
     await chown(home, uid, gid);

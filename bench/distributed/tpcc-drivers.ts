@@ -11,9 +11,10 @@ export interface Tally {
   readonly errors: readonly string[];
 }
 
-/** Each terminal begins transactions for that long. Those that end later do not count for tpmC. */
+/** Each terminal begins transactions for that long. The run lasts until the last has ended, or slow servers would lose the most. */
 export async function runTerminals(terminals: readonly Terminal[], seconds: number): Promise<Tally> {
-  const end = performance.now() + 1000 * seconds;
+  const begun = performance.now();
+  const end = begun + 1000 * seconds;
   const errors: string[] = [];
   let [orders, transactions] = [0, 0];
   const work = async (terminal: Terminal): Promise<void> => {
@@ -21,11 +22,11 @@ export async function runTerminals(terminals: readonly Terminal[], seconds: numb
       const { kind, error } = await terminal.next();
       transactions += 1;
       if (error !== undefined) errors.push(error.message);
-      else if (kind === 'newOrder' && performance.now() < end) orders += 1;
+      else if (kind === 'newOrder') orders += 1;
     }
   };
   await Promise.all(terminals.map(work));
-  return { tpmC: (60 * orders) / seconds, transactions, errors };
+  return { tpmC: (60_000 * orders) / (performance.now() - begun), transactions, errors };
 }
 
 export interface TpccRun {
