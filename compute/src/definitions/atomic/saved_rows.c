@@ -138,12 +138,12 @@ step_back(const KlusterBranchChanges *changes)
 	return images;
 }
 
-/* Deletes the rows with the keys that another table has. Without checks, foreign keys run no actions. */
+/* Deletes the rows with the keys that another table has, whose alias must not be the name of the table. Without checks, foreign keys run no actions. */
 static char *
 deletion_text(const KlusterChangedTable *table, const char *keys)
 {
-	return psprintf("DELETE" KLUSTER_WITHOUT_CHECKS " %s FROM %s AS k STRAIGHT_JOIN %s ON %s", table->text,
-					keys, table->text, kluster_same_key(table, table->text, "k"));
+	return psprintf("DELETE" KLUSTER_WITHOUT_CHECKS " %s FROM %s AS kluster$keys STRAIGHT_JOIN %s ON %s",
+					table->text, keys, table->text, kluster_same_key(table, table->text, "kluster$keys"));
 }
 
 static char *
