@@ -15,6 +15,7 @@ int kluster_ddl_follow_timeout = 10000;
 int kluster_ddl_poll_interval = 50;
 int kluster_admission_timeout = 30;
 int kluster_sequence_block = 100;
+int kluster_partitions = 16;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
 bool kluster_online_rewrites = true;
@@ -42,6 +43,10 @@ kluster_define_ddl_settings(void)
 		"kluster.default_shard",
 		"Shard of new tables without WITH (shard) or REFERENCES; 0: the one with the other tables.", NULL,
 		&kluster_default_shard, 0, 0, PG_INT32_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("kluster.partitions",
+							"Partitions of a table with distribute_by that names no number.", NULL,
+							&kluster_partitions, 16, 1, KLUSTER_MOST_PARTITIONS, PGC_USERSET, 0, NULL, NULL,
+							NULL);
 	DefineCustomIntVariable("kluster.ddl_lock_timeout",
 							"Time that DDL waits for the DDL of other sessions, and for locks on the shards.",
 							NULL, &kluster_ddl_lock_timeout, 30, 1, 86400, PGC_USERSET, GUC_UNIT_S, NULL,

@@ -21,6 +21,10 @@ extern bool kluster_autocommit_before_ddl;
 /* Default shard for new tables; 0: the one with the other tables. Partitions are distributed. */
 extern int kluster_default_shard;
 
+/* Default for distribute_by. It does not follow the number of shards, so that earlier and later tables are partitioned alike. */
+extern int kluster_partitions;
+#define KLUSTER_MOST_PARTITIONS 1024
+
 /* In seconds; how long a schema change waits for other schema changes and for locks on the shards. */
 extern int kluster_ddl_lock_timeout;
 

@@ -28,6 +28,9 @@ const migrations: readonly string[] = [
    INSERT INTO migrating.fresh TABLE ${table}; DROP TABLE ${table}; ALTER TABLE migrating.fresh RENAME TO counter; COMMIT`,
 ];
 
+/** Comes last, because a partitioned table refuses some of the others. */
+const distribution = `ALTER TABLE ${table} SET (distribute_by = id, partitions = 4)`;
+
 /** Errors after which an application tries again. A lost connection has no SQLSTATE. */
 const isPassing = (error: unknown): boolean =>
   !(error instanceof DatabaseError) || /^(08|40|57P)/.test(error.code ?? '');
@@ -98,8 +101,8 @@ export async function migrateBesideWrites(life: Life): Promise<void> {
     INSERT INTO ${table} SELECT i, 0, i % 7 FROM generate_series(1, ${String(rows)}) i`);
   const ended = new AbortController();
   const migrate = async (): Promise<void> => {
-    const struck = random.between(0, 4);
-    for (const [index, migration] of random.shuffled(migrations).slice(0, 6).entries()) {
+    const struck = random.between(0, 6);
+    for (const [index, migration] of [...random.shuffled(migrations).slice(0, 6), distribution].entries()) {
       const [victim, freezes, delayMs] = [random.between(0, 1), random.next() < 0.5, random.between(0, 150)];
       const fault = `${freezes ? 'freezes' : 'kills'} the ${victim === definer ? 'migrator' : 'writer'}`;
       plan.log(`  ${migration.replaceAll(/\s+/g, ' ')}${index === struck ? `; ${fault}` : ''}`);

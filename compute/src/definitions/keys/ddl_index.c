@@ -378,7 +378,11 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 				 errdetail(
 					 "%s constraint on table \"%s\" lacks column \"%s\" which is part of the partition key.",
 					 kind, RelationGetRelationName(relation),
-					 get_attname(RelationGetRelid(relation), key->partattrs[i], false))));
+					 get_attname(RelationGetRelid(relation), key->partattrs[i], false)),
+				 key->strategy == PARTITION_STRATEGY_HASH
+					 ? errhint(
+						   "Each partition checks only its own rows. Add the column to the constraint, or distribute the table by a column of the constraint.")
+					 : 0));
 	}
 }
 

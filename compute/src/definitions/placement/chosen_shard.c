@@ -24,6 +24,7 @@
 #include "utils/syscache.h"
 
 #include "definitions/placement/chosen_shard.h"
+#include "table/options.h"
 #include "table/table_shape.h"
 
 void
@@ -78,7 +79,7 @@ kluster_set_shard_option(Oid relid, uint32 shard)
 	{
 		DefElem *option = lfirst_node(DefElem, cell);
 		char *text = strcmp(option->defname, "shard") == 0
-						 ? psprintf("shard=%u", shard)
+						 ? (shard == KLUSTER_ALL_SHARDS ? "shard=all" : psprintf("shard=%u", shard))
 						 : psprintf("%s=%s", option->defname, defGetString(option));
 
 		options = accumArrayResult(options, CStringGetTextDatum(text), false, TEXTOID, CurrentMemoryContext);

@@ -15,7 +15,7 @@ extern void kluster_mark_chosen_shard(Oid relid);
 /* The shard that was chosen for the table; 0: none. */
 extern uint32 kluster_chosen_shard(Oid relid);
 
-/* Changes the option `shard` of a table, and nothing on the shards. */
+/* Changes the option `shard` of a table, and nothing on the shards. `shard` can be KLUSTER_ALL_SHARDS. */
 extern void kluster_set_shard_option(Oid relid, uint32 shard);
 
 #endif

@@ -16,6 +16,7 @@
 #include "definitions/rewrite/rewrite_copy.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_pace.h"
+#include "definitions/rewrite/rewrite_spread.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/tables/ddl_autocommit.h"
@@ -116,7 +117,7 @@ fill_copy(const KlusterRewrite *rewrite, KlusterPace *pace)
 		if (error != NULL)
 			ReThrowError(error);
 		kluster_progress_add(batch.written.rows);
-		kluster_keep_pace(pace, rewrite->shards);
+		kluster_keep_pace(pace, kluster_written_shards(rewrite));
 		after = batch.rows.up_to;
 		if (former != NULL)
 			MemoryContextDelete(former);
@@ -176,6 +177,11 @@ put_in_place(const KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
+	if (rewrite->copies != NIL)
+	{
+		kluster_put_copies_in_place(rewrite);
+		return;
+	}
 	foreach(cell, rewrite->shards)
 	{
 		kluster_finish_copy(rewrite, (uint32) lfirst_int(cell));
@@ -287,6 +293,27 @@ kluster_rewrite_tables(const List *known)
 		kluster_decide_rewritten(((const KlusterRewrite *) lfirst(cell))->after->relid);
 		kluster_remove_layers(((const KlusterRewrite *) lfirst(cell))->before);
 	}
+}
+
+void
+kluster_spread_table(KlusterTableShape *before, const List *tables)
+{
+	MemoryContext caller = MemoryContextSwitchTo(kluster_track_context());
+	List *shapes = NIL;
+	List *rewrites;
+	const ListCell *cell;
+
+	kluster_review_overflows();
+	kluster_untrack(before->relid);
+	foreach(cell, tables)
+	{
+		shapes = lappend(shapes, kluster_read_shape(lfirst_oid(cell)));
+		kluster_untrack(lfirst_oid(cell));
+	}
+	rewrites = choose_rewrites(list_make1(kluster_plan_spreading(before, shapes)));
+	MemoryContextSwitchTo(caller);
+	kluster_settle_dropped_keys();
+	replace_tables(rewrites);
 }
 
 static bool

@@ -18,6 +18,8 @@
 
 #include "nodes/pg_list.h"
 
+#include "table/table_shape.h"
+
 /*
  * Rewrites the tables of an ALTER TABLE that need it. Call it when the catalogs are changed, and the shards not yet. `known`:
  * their KlusterKnown, which gets what the rewrite has checked.
@@ -26,5 +28,11 @@ extern void kluster_rewrite_tables(const List *known);
 
 /* The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE INDEX. */
 extern void kluster_rewrite_outgrown_tables(void);
+
+/*
+ * Takes the rows of a table into other MySQL tables (rewrite_spread.h). `tables`: the OIDs of its new hash partitions by remainder,
+ * or its own if it is mirrored now. They are only in the catalogs so far, and no shard enforces their foreign keys.
+ */
+extern void kluster_spread_table(KlusterTableShape *before, const List *tables);
 
 #endif

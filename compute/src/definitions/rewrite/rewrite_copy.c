@@ -9,6 +9,8 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite_copy.h"
 #include "definitions/rewrite/rewrite_row.h"
+#include "definitions/rewrite/rewrite_spread.h"
+#include "definitions/tables/ddl_shards.h"
 #include "remote/connection.h"
 #include "remote/statements/result.h"
 #include "table/keys/overflow.h"
@@ -63,6 +65,13 @@ lasting_name(int key)
 	return psprintf("kluster_deferrable_%d", key);
 }
 
+/* Rows that are only spread satisfy their keys already. */
+static bool
+is_doubled(const KlusterRewrite *rewrite, int key)
+{
+	return rewrite->after->keys[key].deferrable && !rewrite->is_spread;
+}
+
 /*
  * The copy has no foreign keys until it takes the place of the table, but their indexes. A deferrable key is there twice: as the
  * unique key that checks the rows, and as the ordinary index that stays.
@@ -81,7 +90,7 @@ shape_of_copy(const KlusterRewrite *rewrite)
 	shape->foreign_key_count = 0;
 	for (int i = 0; i < after->key_count; i++)
 	{
-		if (!after->keys[i].deferrable)
+		if (!is_doubled(rewrite, i))
 			continue;
 		shape->keys[shape->key_count] = after->keys[i];
 		shape->keys[shape->key_count++].name = lasting_name(i);
@@ -109,6 +118,11 @@ kluster_create_copy(KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
+	if (rewrite->copies != NIL)
+	{
+		kluster_create_copies(rewrite);
+		return;
+	}
 	rewrite->copy = kluster_passing_table("kluster_copy");
 	kluster_name_foreign_keys(NULL, rewrite->after, 0, kluster_work_mark);
 	foreach(cell, rewrite->shards)
@@ -124,6 +138,8 @@ kluster_create_copy(KlusterRewrite *rewrite)
 							  .table = rewrite->copy.table,
 							  .mark = rewrite->copy.mark};
 
+		if (rewrite->is_spread)
+			create.sql = psprintf("%s%s", kluster_ensure_database(create.shard, create.database), create.sql);
 		kluster_work_do(&create);
 	}
 }
@@ -140,8 +156,11 @@ execute_on_shards(const KlusterRewrite *rewrite, const char *sql)
 void
 kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	execute_on_shards(rewrite, psprintf("DELETE FROM %s WHERE %s", kluster_aliased(rewrite, true),
-										kluster_rows_condition(rewrite, rows, true)));
+	if (rewrite->copies != NIL)
+		kluster_delete_from_copies(rewrite, rows);
+	else
+		execute_on_shards(rewrite, psprintf("DELETE FROM %s WHERE %s", kluster_aliased(rewrite, true),
+											kluster_rows_condition(rewrite, rows, true)));
 }
 
 char *
@@ -164,19 +183,26 @@ kluster_fields_text(const KlusterRewrite *rewrite)
 	return sql.data;
 }
 
-static char *
-select_text(const KlusterRewrite *rewrite, const KlusterRows *rows)
+KlusterResult *
+kluster_read_rows(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	return psprintf("SELECT %s FROM %s FORCE INDEX (PRIMARY) WHERE %s", kluster_fields_text(rewrite),
-					kluster_aliased(rewrite, false), kluster_rows_condition(rewrite, rows, false));
+	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rewrite->shards));
+	KlusterResult *result =
+		kluster_query(connection, psprintf("SELECT %s FROM %s FORCE INDEX (PRIMARY) WHERE %s",
+										   kluster_fields_text(rewrite), kluster_aliased(rewrite, false),
+										   kluster_rows_condition(rewrite, rows, false)));
+
+	/* The shard must not wait for slow expressions. */
+	kluster_keep_rows(connection);
+	return result;
 }
 
 /*
  * If the table has the same unique keys, a row of the copy that is in the way has changed since it was copied. It can be replaced,
  * because it will be copied again.
  */
-static void
-begin_insert(StringInfo sql, const KlusterRewrite *rewrite)
+void
+kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 {
 	char separator = '(';
 	ListCell *cell;
@@ -219,21 +245,17 @@ send_rows(const KlusterRewrite *rewrite, StringInfo sql, int start, KlusterWritt
 	sql->data[start] = '\0';
 }
 
-void
-kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
+static void
+insert_rows(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
 {
-	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rewrite->shards));
-	KlusterResult *result = kluster_query(connection, select_text(rewrite, rows));
-	KlusterComputation *computation;
+	KlusterResult *result = kluster_read_rows(rewrite, rows);
+	KlusterComputation *computation = kluster_begin_computation(rewrite);
 	StringInfoData sql;
 	int start;
 	char **values;
 	unsigned long *lengths;
 
-	/* The shard must not wait for slow expressions. */
-	kluster_keep_rows(connection);
-	computation = kluster_begin_computation(rewrite);
-	begin_insert(&sql, rewrite);
+	kluster_begin_copy_insert(&sql, rewrite);
 	start = sql.len;
 	while (kluster_fetch(result, &values, &lengths))
 	{
@@ -252,11 +274,22 @@ kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows,
 }
 
 void
+kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
+{
+	if (rewrite->copies != NIL)
+		kluster_insert_into_copies(rewrite, rows, written);
+	else
+		insert_rows(rewrite, rows, written);
+}
+
+void
 kluster_analyze_copy(const KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
-	foreach(cell, rewrite->shards)
+	foreach(cell, rewrite->copies)
+		kluster_analyze_copy(lfirst(cell));
+	foreach(cell, rewrite->copies == NIL ? rewrite->shards : NIL)
 		(void) kluster_has_row(kluster_ddl_connection((uint32) lfirst_int(cell)),
 							   psprintf("ANALYZE LOCAL TABLE %s",
 										kluster_table_text(rewrite->after->database, rewrite->copy.table)));
@@ -286,7 +319,7 @@ kluster_finish_copy(const KlusterRewrite *rewrite, uint32 shard)
 	initStringInfo(&columns);
 	for (int i = 0; i < rewrite->after->key_count; i++)
 	{
-		if (!rewrite->after->keys[i].deferrable)
+		if (!is_doubled(rewrite, i))
 			continue;
 		appendStringInfoString(&keys, ", DROP INDEX ");
 		kluster_append_identifier(&keys, rewrite->after->keys[i].name);

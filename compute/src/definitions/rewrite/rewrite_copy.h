@@ -11,6 +11,7 @@
 
 #include "definitions/rewrite/rewrite_key.h"
 #include "definitions/rewrite/rewrite_plan.h"
+#include "remote/connection.h"
 
 typedef struct KlusterWritten
 {
@@ -26,6 +27,12 @@ extern void kluster_delete_from_copy(const KlusterRewrite *rewrite, const Kluste
 
 /* The fields as a list for SELECT. */
 extern char *kluster_fields_text(const KlusterRewrite *rewrite);
+
+/* The fields of the rows, as the table has them now. */
+extern KlusterResult *kluster_read_rows(const KlusterRewrite *rewrite, const KlusterRows *rows);
+
+/* Begins a text with the INSERT for the copy, up to its first row. */
+extern void kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite);
 
 /* Computes the rows of the copy from those that the table has now. */
 extern void

@@ -19,6 +19,7 @@
 #include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/violation.h"
+#include "definitions/distribution/request.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/rewrite/rewrite_attempt.h"
@@ -110,7 +111,7 @@ may_rewrite(const Node *statement)
 		return ((const IndexStmt *) statement)->concurrent;
 	if (IsA(statement, ReindexStmt))
 		return kluster_reindexes_concurrently(statement);
-	if (IsA(statement, DropStmt))
+	if (IsA(statement, DropStmt) || kluster_asks_for_distribution((const AlterTableStmt *) statement))
 		return true;
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 	{

@@ -12,6 +12,7 @@
 #include "definitions/rewrite/rewrite_copy.h"
 #include "definitions/rewrite/rewrite_orders.h"
 #include "definitions/rewrite/rewrite_pace.h"
+#include "definitions/rewrite/rewrite_spread.h"
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 
@@ -335,7 +336,7 @@ unmatched_text(const KlusterRewrite *rewrite, const KlusterRows *rows, bool in_c
 }
 
 static List *
-differing_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
+unmatched_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
 	KlusterResult *result = kluster_query(kluster_ddl_connection((uint32) linitial_int(rewrite->shards)),
 										  psprintf("%s UNION %s", unmatched_text(rewrite, rows, false),
@@ -348,6 +349,12 @@ differing_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
 		keys = lappend(keys, kluster_key_row(kluster_stored_key(rewrite, values, lengths)));
 	kluster_close(result);
 	return keys;
+}
+
+static List *
+differing_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
+{
+	return rewrite->copies != NIL ? kluster_compare_copies(rewrite, rows) : unmatched_keys(rewrite, rows);
 }
 
 static void
@@ -446,7 +453,7 @@ kluster_obey(KlusterOrders *orders, const List *order)
 	if (strcmp(linitial(order), "copy") == 0)
 	{
 		kluster_progress_add(task.written.rows);
-		kluster_keep_pace(orders->pace, task.part->rewrite->shards);
+		kluster_keep_pace(orders->pace, kluster_written_shards(task.part->rewrite));
 	}
 	else if (orders->compares && strcmp(linitial(order), "next") == 0 && task.answer != NIL)
 		kluster_progress_add(number_at(&task, 2));

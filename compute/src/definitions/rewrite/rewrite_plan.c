@@ -18,9 +18,11 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "definitions/keys/ddl_overflow.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_plan.h"
@@ -281,17 +283,25 @@ plan_new_column(KlusterTarget *target, Relation relation, List **counters)
 }
 
 static KlusterTarget *
-plan_target(KlusterRewrite *rewrite, Relation relation, const KlusterColumnShape *column, List **counters)
+make_target(Oid relid, const KlusterColumnShape *column)
 {
-	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), column->number);
 	KlusterTarget *target = palloc0(sizeof(KlusterTarget));
-	ListCell *cell;
 
 	target->column = column;
-	target->label = get_attname(RelationGetRelid(relation), column->number, false);
+	target->label = get_attname(relid, column->number, false);
 	target->codec = kluster_codec(column->base_type, column->modifier);
 	target->codec->longest = column->longest;
 	target->field = -1;
+	return target;
+}
+
+static KlusterTarget *
+plan_target(KlusterRewrite *rewrite, Relation relation, const KlusterColumnShape *column, List **counters)
+{
+	const KlusterRetyping *retyping = kluster_retyping_of(RelationGetRelid(relation), column->number);
+	KlusterTarget *target = make_target(RelationGetRelid(relation), column);
+	ListCell *cell;
+
 	if (kluster_shape_column(rewrite->before, column->number) == NULL)
 		plan_new_column(target, relation, counters);
 	else if (retyping == NULL)
@@ -340,7 +350,7 @@ plan_check(KlusterRewrite *rewrite, Oid constraint)
 }
 
 static void
-plan_index_columns(KlusterRewrite *rewrite)
+note_index_sources(KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 	ListCell *other;
@@ -356,6 +366,19 @@ plan_index_columns(KlusterRewrite *rewrite)
 			target->is_source =
 				target->is_source || bms_is_member(target->column->number, column->definition->sources);
 		}
+	}
+}
+
+static void
+plan_index_columns(KlusterRewrite *rewrite)
+{
+	ListCell *cell;
+
+	note_index_sources(rewrite);
+	foreach(cell, rewrite->after->index_columns)
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+
 		if (column->kind == KLUSTER_DIGEST &&
 			kluster_named_index_column(rewrite->before->index_columns, column->name) == NULL)
 			rewrite->keeps_unique = false;
@@ -420,6 +443,91 @@ kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
 	return rewrite;
 }
 
+/* A partition has the columns in the same order, but without the numbers of dropped ones. */
+static bool
+has_same_key(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	const KlusterKeyShape *from = primary_of(before);
+	const KlusterKeyShape *to = primary_of(after);
+
+	if (from == NULL || to == NULL || from->column_count != to->column_count)
+		return from == to;
+	for (int i = 0; i < from->column_count; i++)
+	{
+		const KlusterColumnShape *one = kluster_shape_column(before, from->columns[i]);
+		const KlusterColumnShape *other = kluster_shape_column(after, to->columns[i]);
+
+		if (one - before->columns != other - after->columns || strcmp(one->name, other->name) != 0 ||
+			one->longest != other->longest)
+			return false;
+	}
+	return true;
+}
+
+static KlusterRewrite *
+plan_copy(KlusterRewrite *rewrite, KlusterTableShape *after)
+{
+	Relation relation = relation_open(after->relid, NoLock);
+	KlusterRewrite *copy = memcpy(palloc(sizeof(KlusterRewrite)), rewrite, sizeof(KlusterRewrite));
+
+	KLUSTER_ASSERT(after->column_count == rewrite->before->column_count && after->foreign_key_count == 0);
+	copy->after = after;
+	copy->copies = NIL;
+	copy->is_spread = true;
+	copy->shards = kluster_shards_of(after);
+	copy->new_row = CreateTupleDescCopy(RelationGetDescr(relation));
+	copy->keeps_key = has_same_key(rewrite->before, after);
+	/* Under a lock all rows are of one moment, and no comparison would notice that one has replaced another. */
+	copy->keeps_unique = kluster_is_online();
+	for (int i = 0; i < after->column_count; i++)
+	{
+		KlusterTarget *target = make_target(after->relid, &after->columns[i]);
+
+		after->columns[i].has_layer = false;
+		target->field = field_for(rewrite, rewrite->before->columns[i].number, false);
+		copy->targets = lappend(copy->targets, target);
+	}
+	note_index_sources(copy);
+	relation_close(relation, NoLock);
+	return copy;
+}
+
+static KlusterRouting *
+plan_routing(KlusterRewrite *rewrite, PartitionKey key)
+{
+	KlusterRouting *routing = palloc0(sizeof(KlusterRouting));
+
+	routing->count = key->partnatts;
+	for (int i = 0; i < key->partnatts; i++)
+	{
+		routing->fields[i] = field_for(rewrite, key->partattrs[i], false);
+		routing->collations[i] = key->partcollation[i];
+		fmgr_info(key->partsupfunc[i].fn_oid, &routing->hashes[i]);
+	}
+	return routing;
+}
+
+KlusterRewrite *
+kluster_plan_spreading(KlusterTableShape *before, const List *shapes)
+{
+	Relation relation = relation_open(before->relid, NoLock);
+	KlusterRewrite *rewrite = kluster_plan_reading(before, NULL);
+	const ListCell *cell;
+
+	rewrite->need = KLUSTER_ALWAYS;
+	rewrite->schema = get_namespace_name(RelationGetNamespace(relation));
+	rewrite->after = memcpy(palloc(sizeof(KlusterTableShape)), before, sizeof(KlusterTableShape));
+	rewrite->after->foreign_key_count = 0;
+	for (int i = 0; i < before->column_count; i++)
+		(void) field_for(rewrite, before->columns[i].number, false);
+	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+		rewrite->routing = plan_routing(rewrite, RelationGetPartitionKey(relation));
+	foreach(cell, shapes)
+		rewrite->copies = lappend(rewrite->copies, plan_copy(rewrite, lfirst(cell)));
+	relation_close(relation, NoLock);
+	return rewrite;
+}
+
 /* The lock of the table does not keep others from adding a constraint to a domain that it does not have yet. */
 static void
 append_domain(StringInfo text, Oid type)
@@ -459,6 +567,8 @@ kluster_plan_text(const KlusterRewrite *rewrite)
 	}
 	foreach(cell, rewrite->checks)
 		appendStringInfo(&text, " %s", ((const KlusterCheck *) lfirst(cell))->name);
+	foreach(cell, rewrite->copies)
+		appendStringInfo(&text, " %s", kluster_plan_text(lfirst(cell)));
 	return text.data;
 }
 

@@ -71,6 +71,15 @@ typedef struct KlusterCheck
 	Expr *condition;
 } KlusterCheck;
 
+/* How a row finds its hash partition. */
+typedef struct KlusterRouting
+{
+	int count;
+	int fields[PARTITION_MAX_KEYS]; /* positions */
+	FmgrInfo hashes[PARTITION_MAX_KEYS];
+	Oid collations[PARTITION_MAX_KEYS];
+} KlusterRouting;
+
 typedef struct KlusterRewrite
 {
 	KlusterNeed need;
@@ -86,6 +95,11 @@ typedef struct KlusterRewrite
 	List *targets;
 	List *checks;
 
+	/* See rewrite_spread.h. */
+	List *copies; /* of KlusterRewrite, by remainder; NIL: it has one copy on the shards of the table */
+	KlusterRouting *routing; /* NULL: the table is mirrored */
+	bool is_spread;			 /* it is one of the `copies` */
+
 	/* Set while the table is copied. */
 	List *shards; /* rows are read from the first */
 	char *source; /* the present name of the table */
@@ -99,6 +113,9 @@ extern KlusterRewrite *kluster_plan_rewrite(KlusterTableShape *before, KlusterTa
 
 /* A plan without a copy, which only reads the key and these columns. */
 extern KlusterRewrite *kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources);
+
+/* A plan that takes the rows as they are into the tables with these shapes: its hash partitions by remainder, or itself. */
+extern KlusterRewrite *kluster_plan_spreading(KlusterTableShape *before, const List *shapes);
 
 /* A text that is equal for plans that give the same copy. */
 extern char *kluster_plan_text(const KlusterRewrite *rewrite);

@@ -33,7 +33,7 @@ prepare_checks(KlusterComputation *computation)
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(computation->rewrite->after->relid);
+	kluster_become_owner(computation->rewrite->before->relid);
 	foreach(cell, computation->rewrite->checks)
 		computation->checks =
 			lappend(computation->checks,
@@ -131,7 +131,7 @@ kluster_read_old_row(const KlusterRewrite *rewrite, TupleTableSlot *row, char **
 {
 	ListCell *cell;
 
-	clear_row(row, rewrite->after->relid);
+	clear_row(row, rewrite->before->relid);
 	foreach(cell, rewrite->fields)
 	{
 		const KlusterField *field = lfirst(cell);
@@ -149,7 +149,7 @@ read_row(const KlusterComputation *computation, char **values, unsigned long *le
 	ListCell *cell;
 
 	kluster_read_old_row(computation->rewrite, computation->old_row, values, lengths);
-	clear_row(computation->new_row, computation->rewrite->after->relid);
+	clear_row(computation->new_row, computation->rewrite->before->relid);
 	foreach(cell, computation->rewrite->targets)
 	{
 		const KlusterTarget *target = lfirst(cell);
@@ -203,7 +203,7 @@ check_row(const KlusterComputation *computation)
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(rewrite->after->relid);
+	kluster_become_owner(rewrite->before->relid);
 	forboth(cell, rewrite->checks, state, computation->checks)
 	{
 		const KlusterCheck *check = lfirst(cell);
@@ -274,7 +274,7 @@ append_index_entries(StringInfo out, const KlusterComputation *computation)
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(computation->rewrite->after->relid);
+	kluster_become_owner(computation->rewrite->before->relid);
 	foreach(cell, computation->writers)
 	{
 		appendStringInfoChar(out, ',');

@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "cluster/locks/table_locks.h"
+#include "definitions/distribution/request.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
@@ -131,7 +132,8 @@ claim_creation(Claim *claim, const CreateStmt *statement)
 static LOCKMODE
 alter_mode(const AlterTableStmt *statement)
 {
-	return AlterTableGetLockLevel(statement->cmds);
+	return kluster_asks_for_distribution(statement) ? AccessExclusiveLock
+													: AlterTableGetLockLevel(statement->cmds);
 }
 
 static void

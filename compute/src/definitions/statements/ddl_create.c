@@ -22,13 +22,17 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "definitions/distribution/hash_key.h"
+#include "definitions/distribution/request.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_create.h"
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/placement/chosen_shard.h"
 #include "definitions/placement/partition_place.h"
+#include "definitions/statements/ddl_distribute.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_place.h"
 #include "definitions/tables/ddl_rows.h"
@@ -221,6 +225,7 @@ typedef struct Creation
 	bool is_chosen;	   /* the statement names no shard */
 	bool awaits_place; /* a partition, whose shard depends on its bounds */
 	uint32 referenced; /* the shard that could enforce the foreign keys of such a partition; 0: none */
+	const KlusterDistribution *distribution; /* NULL: none */
 	KlusterExecute execute;
 } Creation;
 
@@ -251,6 +256,8 @@ create_relation(Creation *creation, CreateStmt *statement)
 	List *hidden = OidIsValid(creation->parent) ? kluster_hide_indexes(creation->parent) : NIL;
 	List *hidden_keys = OidIsValid(creation->parent) ? kluster_hide_foreign_keys(creation->parent) : NIL;
 
+	if (creation->distribution != NULL)
+		kluster_check_new_key_columns(statement, creation->distribution->columns);
 	creation->name = statement->relation;
 	statement->tableElts = settled_elements(statement);
 	statement->constraints = NIL;
@@ -263,6 +270,9 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_show_foreign_keys(hidden_keys);
 	CommandCounterIncrement();
 	creation->relid = RangeVarGetRelid(statement->relation, NoLock, false);
+	/* Earlier versions accepted every key. */
+	if (statement->partspec != NULL && !kluster_replaying())
+		kluster_check_stable_hash(creation->relid);
 	/* Only now, because PostgreSQL has computed the bounds. */
 	if (creation->awaits_place)
 		creation->shard = psprintf("%u", kluster_place_new_partition(creation->relid, creation->referenced,
@@ -353,6 +363,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 	if (statement->partbound != NULL)
 		creation.parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations),
 										   ShareUpdateExclusiveLock, false);
+	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
 	if (named != NULL && !kluster_replaying())
 		kluster_check_shard(named);
@@ -373,5 +384,10 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 	}
 	if (OidIsValid(creation.parent) && OidIsValid(creation.relid))
 		kluster_check_default_partition(creation.parent, creation.relid);
+	if (creation.distribution != NULL && OidIsValid(creation.relid))
+	{
+		(void) kluster_create_partitions(creation.relid, creation.distribution->partitions);
+		return kluster_defining.created_at;
+	}
 	return creation.shard == NULL ? 0 : (uint32) strtoul(creation.shard, NULL, 10);
 }

@@ -13,7 +13,7 @@ typedef void (*KlusterExecute)(Node *statement);
 
 /*
  * Executes CREATE TABLE. Returns the shard of the new table; 0 if it is on every shard, is partitioned, or
- * existed already.
+ * existed already. For a table that gets its partitions at once, it is the shard for the log entry.
  *
  * `beside`: shard of an earlier table of the same statement, or 0. CREATE SCHEMA may create several tables,
  * but its log entry has only one shard. Partitions can have others, as decisions of the statement.

@@ -8,6 +8,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "executor/tstoreReceiver.h"
 #include "lib/stringinfo.h"
@@ -19,6 +20,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "base/compat.h"
@@ -93,7 +95,12 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 		kluster_append_column(&out, TupleDescAttr(descriptor, i));
 	}
 	table_close(relation, NoLock);
-	appendStringInfo(&out, ") WITH (shard = %s)", mirrored ? "all" : psprintf("%u", shard));
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+		appendStringInfo(&out, ") PARTITION BY HASH (%s) WITH (partitions = %d)",
+						 pg_get_partkeydef_columns(relid, false),
+						 list_length(find_inheritance_children(relid, NoLock)));
+	else
+		appendStringInfo(&out, ") WITH (shard = %s)", mirrored ? "all" : psprintf("%u", shard));
 	return out.data;
 }
 

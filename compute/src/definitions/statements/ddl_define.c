@@ -19,6 +19,7 @@
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "definitions/distribution/request.h"
 #include "definitions/indexes/index_change.h"
 #include "definitions/indexes/index_enum.h"
 #include "definitions/indexes/reindex.h"
@@ -35,6 +36,7 @@
 #include "definitions/statements/ddl_database.h"
 #include "definitions/statements/ddl_define.h"
 #include "definitions/statements/ddl_dependencies.h"
+#include "definitions/statements/ddl_distribute.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_drop.h"
 #include "definitions/statements/ddl_event.h"
@@ -208,6 +210,7 @@ static void
 claim_late(Oid relid, AlterTableStmt *statement)
 {
 	kluster_forget_decisions();
+	kluster_defining.created_at = 0;
 	kluster_begin_dependencies((Node *) statement);
 	if (kluster_is_rehearsal())
 		return;
@@ -225,8 +228,11 @@ alter_sharded_table(Oid relid, Node *statement)
 {
 	if (kluster_defining.claims_late && kluster_defining.depth == 1)
 		claim_late(relid, castNode(AlterTableStmt, statement));
-	kluster_alter_table(relid, castNode(AlterTableStmt, statement), kluster_defining.current->source,
-						kluster_execute_part);
+	if (kluster_asks_for_distribution(castNode(AlterTableStmt, statement)))
+		kluster_distribute_table(relid, castNode(AlterTableStmt, statement));
+	else
+		kluster_alter_table(relid, castNode(AlterTableStmt, statement), kluster_defining.current->source,
+							kluster_execute_part);
 }
 
 static void

@@ -16,6 +16,7 @@
 
 #include "cluster/locks/table_locks.h"
 #include "constraints/deferred_key.h"
+#include "definitions/distribution/request.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -257,6 +258,7 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 						environment, destination, completion, next};
 
 	if (IsA(planned->utilityStmt, AlterTableStmt) && kluster_is_in_cluster() && !kluster_replaying() &&
+		!kluster_asks_for_distribution(castNode(AlterTableStmt, planned->utilityStmt)) &&
 		kluster_move_table(castNode(AlterTableStmt, planned->utilityStmt),
 						   context == PROCESS_UTILITY_TOPLEVEL))
 	{
@@ -280,6 +282,7 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		return;
 	if (!concerns_cluster(planned->utilityStmt))
 	{
+		kluster_refuse_local_distribution(planned->utilityStmt);
 		if (kluster_is_publication(planned->utilityStmt) && kluster_is_in_cluster())
 			kluster_define_publication(planned->utilityStmt, pass_on_call, &call);
 		else if (IsA(planned->utilityStmt, AlterEnumStmt))

@@ -103,11 +103,13 @@ shards_to_leave(Oid relid, const DefElem *parameter, char **to)
 
 	*to = parameter->arg == NULL ? NULL : defGetString((DefElem *) parameter);
 	if (*to == NULL || strcmp(*to, "all") == 0 || list_member_int(shards, KLUSTER_ALL_SHARDS))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot change the shard of table \"%s\"", name),
-				 errdetail("A table can only move from one shard to another one. Only CREATE TABLE decides "
-						   "whether it is on all shards.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("cannot change the shard of table \"%s\"", name),
+			 errdetail(
+				 "A table can only move from one shard to another one. SET (shard = all) must be the only "
+				 "change of its statement, and mirrors no partitions of a partitioned table."),
+			 errhint("Create another table, and let the job repartition_tables fill it.")));
 	kluster_check_shard(*to);
 	shards = list_delete_int(shards, (int) strtoul(*to, NULL, 10));
 	if (shards == NIL)

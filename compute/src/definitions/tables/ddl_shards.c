@@ -103,12 +103,9 @@ kluster_let_writers_in(void)
 	kluster_each_connection(unlock_tables, NULL);
 }
 
-/*
- * The statement that creates the MySQL database, followed by "; "; empty if the database exists. Even with IF
- * NOT EXISTS, MySQL would wait for every transaction that has written to one of its tables.
- */
-static const char *
-ensure_database(uint32 shard, const char *database)
+/* Even with IF NOT EXISTS, MySQL would wait for every transaction that has written to one of its tables. */
+const char *
+kluster_ensure_database(uint32 shard, const char *database)
 {
 	StringInfoData sql;
 
@@ -134,8 +131,8 @@ create_at_shard(const KlusterTableShape *shape, uint32 shard)
 																   : KLUSTER_CREATES_UNLINKED};
 
 	kluster_name_foreign_keys(NULL, shape, shard, kluster_work_mark);
-	create.sql =
-		psprintf("%s%s", ensure_database(shard, shape->database), kluster_create_table_text(shape, mark));
+	create.sql = psprintf("%s%s", kluster_ensure_database(shard, shape->database),
+						  kluster_create_table_text(shape, mark));
 	if (kluster_work_drops(shard, shape->database, shape->table))
 	{
 		kluster_free_for_ddl(shard, shape, shape);
@@ -328,7 +325,7 @@ rename_at_shard(const KlusterTableShape *before, const KlusterTableShape *after,
 	char *from = kluster_table_text(before->database, before->table);
 	char *to = kluster_table_text(after->database, after->table);
 	const char *database =
-		strcmp(before->database, after->database) == 0 ? "" : ensure_database(shard, after->database);
+		strcmp(before->database, after->database) == 0 ? "" : kluster_ensure_database(shard, after->database);
 	KlusterWork rename = {.shard = shard,
 						  .sql = psprintf("%sALTER TABLE %s RENAME TO %s, COMMENT '%s'", database, from, to,
 										  mark),

@@ -9,6 +9,9 @@
 #include "definitions/log/ddl_work.h"
 #include "table/table_shape.h"
 
+/* The statement that creates the MySQL database, followed by "; "; empty if the database exists. */
+extern const char *kluster_ensure_database(uint32 shard, const char *database);
+
 extern void kluster_create_at_shards(const KlusterTableShape *shape);
 extern void kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *after);
 

@@ -297,10 +297,13 @@ kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, const Kluster
 {
 	char *from = kluster_table_text(shape->database, fresh->table);
 	char *to = kluster_table_text(shape->database, shape->table);
+	/* With the mark, so that another table of this name is an error, and not taken for the result of an earlier attempt. */
+	char *is_done = psprintf(
+		"SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND TABLE_COMMENT = %s",
+		kluster_literal(shape->database), kluster_literal(shape->table), kluster_literal(fresh->mark));
 	KlusterWork rename = {.shard = shard,
-						  .sql = kluster_unless_exists(shape->database, shape->table,
-													   psprintf("RENAME TABLE %s TO %s /* %s */", from, to,
-																fresh->mark)),
+						  .sql =
+							  psprintf("%s; RENAME TABLE %s TO %s /* %s */", is_done, from, to, fresh->mark),
 						  .undo = psprintf("RENAME TABLE %s TO %s", to, from),
 						  .database = shape->database,
 						  .table = shape->table,

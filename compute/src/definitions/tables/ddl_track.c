@@ -242,6 +242,12 @@ kluster_track_replacement(KlusterTableShape *shape)
 }
 
 void
+kluster_untrack(Oid relid)
+{
+	tracked = list_delete_ptr(tracked, entry_of(relid));
+}
+
+void
 kluster_settle_dropped_keys(void)
 {
 	ListCell *cell;

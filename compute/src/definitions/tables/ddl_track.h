@@ -41,6 +41,9 @@ extern KlusterTableShape *kluster_shape_at_shards(Oid relid);
 /* Records that the caller replaces a changed table on its shards by one with this shape. */
 extern void kluster_track_replacement(KlusterTableShape *shape);
 
+/* Records that the caller does all that the shards need for this table. */
+extern void kluster_untrack(Oid relid);
+
 /* The first part of kluster_track_settle(): drops foreign keys on the shards. */
 extern void kluster_settle_dropped_keys(void);
 

@@ -1,0 +1,213 @@
+/*
+ * conversion.c: turns a sharded table into a partitioned one, only in the catalogs.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/heap.h"
+#include "catalog/indexing.h"
+#include "catalog/pg_am.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_foreign_data_wrapper.h"
+#include "catalog/pg_foreign_server.h"
+#include "catalog/pg_foreign_table.h"
+#include "catalog/pg_statistic.h"
+#include "commands/cluster.h"
+#include "commands/defrem.h"
+#include "utils/fmgroids.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "definitions/distribution/conversion.h"
+#include "index/index_column.h"
+#include "table/foreign_key.h"
+
+static HeapTuple
+copy_of(int cache, Oid oid)
+{
+	HeapTuple row = SearchSysCacheCopy1(cache, ObjectIdGetDatum(oid));
+
+	if (!HeapTupleIsValid(row))
+		elog(ERROR, "cache lookup failed for object %u", oid);
+	return row;
+}
+
+static void
+store(Oid catalog_oid, HeapTuple row)
+{
+	Relation catalog = table_open(catalog_oid, RowExclusiveLock);
+
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+}
+
+/* They say how the shard stores the columns. */
+static void
+remove_column_options(Relation table)
+{
+	Relation catalog = table_open(AttributeRelationId, RowExclusiveLock);
+	int column = Anum_pg_attribute_attfdwoptions;
+	Datum none = (Datum) 0;
+	bool is_null = true;
+
+	for (int number = 1; number <= RelationGetNumberOfAttributes(table); number++)
+	{
+		HeapTuple row = SearchSysCacheCopyAttNum(RelationGetRelid(table), (AttrNumber) number);
+
+		if (row == NULL || heap_attisnull(row, column, RelationGetDescr(catalog)))
+			continue;
+		row = heap_modify_tuple_by_cols(row, RelationGetDescr(catalog), 1, &column, &none, &is_null);
+		CatalogTupleUpdate(catalog, &row->t_self, row);
+	}
+	table_close(catalog, RowExclusiveLock);
+}
+
+/* A dump with CLUSTER ON for a partitioned table could not be restored. */
+static void
+convert_indexes(Relation table)
+{
+	ListCell *cell;
+
+	mark_index_clustered(table, InvalidOid, true);
+	CommandCounterIncrement();
+	foreach(cell, RelationGetIndexList(table))
+		kluster_set_index_option(lfirst_oid(cell), kluster_index_option(NIL));
+}
+
+static void
+let_foreign_keys_be_inherited(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_own_foreign_keys(relid))
+	{
+		HeapTuple row = copy_of(CONSTROID, ((const KlusterForeignKey *) lfirst(cell))->constraint);
+
+		((Form_pg_constraint) GETSTRUCT(row))->connoinherit = false;
+		store(ConstraintRelationId, row);
+	}
+}
+
+/* They describe the same rows, which are now those of the partitions. Extended statistics come with the next sample. */
+static void
+convert_statistics(Relation table)
+{
+	Relation catalog = table_open(StatisticRelationId, RowExclusiveLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+	List *own = NIL;
+	ListCell *cell;
+
+	ScanKeyInit(&key, Anum_pg_statistic_starelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationGetRelid(table)));
+	scan = systable_beginscan(catalog, StatisticRelidAttnumInhIndexId, true, NULL, 1, &key);
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		/* Of tables that have inherited from it in the past. */
+		if (((Form_pg_statistic) GETSTRUCT(row))->stainherit)
+			CatalogTupleDelete(catalog, &row->t_self);
+		else
+			own = lappend(own, heap_copytuple(row));
+	}
+	systable_endscan(scan);
+	foreach(cell, own)
+	{
+		row = lfirst(cell);
+		((Form_pg_statistic) GETSTRUCT(row))->stainherit = true;
+		CatalogTupleUpdate(catalog, &row->t_self, row);
+	}
+	table_close(catalog, RowExclusiveLock);
+	foreach(cell, RelationGetStatExtList(table))
+		RemoveStatisticsDataById(lfirst_oid(cell), false);
+}
+
+static void
+change_kind(Oid relid)
+{
+	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
+	HeapTuple row = copy_of(RELOID, relid);
+	Form_pg_class form = (Form_pg_class) GETSTRUCT(row);
+
+	CatalogTupleDelete(catalog, &copy_of(FOREIGNTABLEREL, relid)->t_self);
+	table_close(catalog, RowExclusiveLock);
+	(void) deleteDependencyRecordsForClass(RelationRelationId, relid, ForeignServerRelationId,
+										   DEPENDENCY_NORMAL);
+	(void) deleteDependencyRecordsForClass(RelationRelationId, relid, ForeignDataWrapperRelationId,
+										   DEPENDENCY_NORMAL);
+	form->relkind = RELKIND_PARTITIONED_TABLE;
+	/* So it gets a new sample after its partitions. */
+	form->reltuples = -1;
+	form->relpages = 0;
+	store(RelationRelationId, row);
+}
+
+static void
+store_key(Relation table, const List *columns)
+{
+	AttrNumber numbers[PARTITION_MAX_KEYS];
+	Oid classes[PARTITION_MAX_KEYS];
+	Oid collations[PARTITION_MAX_KEYS];
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		int part = foreach_current_index(cell);
+		Oid type;
+		int32 modifier;
+
+		numbers[part] = get_attnum(RelationGetRelid(table), strVal(lfirst(cell)));
+		get_atttypetypmodcoll(RelationGetRelid(table), numbers[part], &type, &modifier, &collations[part]);
+		classes[part] = GetDefaultOpClass(type, HASH_AM_OID);
+	}
+	StorePartitionKey(table, PARTITION_STRATEGY_HASH, (int16) list_length(columns), numbers, NIL, classes,
+					  collations);
+}
+
+void
+kluster_make_partitioned(Oid relid, const List *columns)
+{
+	Relation table = table_open(relid, NoLock);
+
+	remove_column_options(table);
+	convert_indexes(table);
+	let_foreign_keys_be_inherited(relid);
+	convert_statistics(table);
+	table_close(table, NoLock);
+	change_kind(relid);
+	CommandCounterIncrement();
+	/* As in CREATE TABLE, the table is without its key for a moment. PostgreSQL reads the key only when it needs it. */
+	table = table_open(relid, NoLock);
+	store_key(table, columns);
+	table_close(table, NoLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_inherit_not_valid(Oid parent, Oid partition)
+{
+	Relation table = table_open(parent, NoLock);
+	const TupleConstr *rules = RelationGetDescr(table)->constr;
+	List *names = NIL;
+	ListCell *cell;
+
+	for (int i = 0; rules != NULL && i < rules->num_check; i++)
+		if (!rules->check[i].ccvalid)
+			names = lappend(names, pstrdup(rules->check[i].ccname));
+	table_close(table, NoLock);
+	foreach(cell, names)
+	{
+		HeapTuple row = copy_of(CONSTROID, get_relation_constraint_oid(partition, lfirst(cell), false));
+
+		((Form_pg_constraint) GETSTRUCT(row))->convalidated = false;
+		store(ConstraintRelationId, row);
+		CacheInvalidateRelcacheByRelid(partition);
+	}
+	CommandCounterIncrement();
+}

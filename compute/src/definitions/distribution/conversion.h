@@ -1,0 +1,21 @@
+/*
+ * conversion.h: turns a sharded table into a partitioned one, only in the catalogs.
+ *
+ * The table keeps its OID. So all that belongs to it or depends on it stays as it is: views, grants, sequences, triggers, policies
+ * and its row type. Its indexes and foreign keys are already entries without storage, as those of a partitioned table. Stored
+ * queries need no change, because PostgreSQL reads the kind of their tables again whenever it uses them.
+ */
+#ifndef KLUSTER_CONVERSION_H
+#define KLUSTER_CONVERSION_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+/* Partitions it by a hash of the columns (String). It has no partitions yet. No shard may enforce one of its foreign keys. */
+extern void kluster_make_partitioned(Oid relid, const List *columns);
+
+/* PostgreSQL takes a new partition for empty, and so calls its constraints valid. This corrects them. */
+extern void kluster_inherit_not_valid(Oid parent, Oid partition);
+
+#endif

@@ -1,0 +1,14 @@
+/*
+ * obstacles.h: what keeps an existing table from being distributed or mirrored.
+ */
+#ifndef KLUSTER_OBSTACLES_H
+#define KLUSTER_OBSTACLES_H
+
+#include "postgres.h"
+
+#include "definitions/distribution/request.h"
+
+/* Raises an error if the locked table has something that it could not keep. Its indexes are checked later (hash_key.h). */
+extern void kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution);
+
+#endif

@@ -1,0 +1,120 @@
+import { DatabaseError, type Client } from 'pg';
+import { beforeAll, expect, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { besideEarlierNode } from '../../support/earlier-node.ts';
+import {
+  openIntents,
+  rowsAt,
+  startSecondComputeNode,
+  tablesAtShards,
+  type SecondComputeNode,
+} from '../../support/second-compute-node.ts';
+import { refusedDistributions, richTable, usesOfRichTable } from '../../support/sql/distribution-cases.ts';
+
+/** `distribute_by` without a manager. `long/distribution` has the cases with writers and faults. */
+
+let node: ComputeNode;
+let other: SecondComputeNode;
+let one: Client;
+
+beforeAll(async () => {
+  node = await startComputeNode(15_941, ['autovacuum=off']);
+  one = await node.session();
+  other = await startSecondComputeNode(node, 2, 15_942, ['autovacuum=off', 'kluster.partitions=5']);
+  await one.query('CREATE ROLE reader; SET kluster.partitions = 2');
+  const reported = `SELECT 1 FROM kluster_all_ddl_progress WHERE comp_id = 2 AND op_id > 0`;
+  while ((await rowsAt(node, 'metadata', reported)).length === 0) await one.query('SELECT pg_sleep(0.05)');
+});
+
+/** The rows of the last statement, or the SQLSTATE. */
+async function outcome(session: Client, text: string): Promise<unknown> {
+  try {
+    return [await session.query<unknown[]>({ text, rowMode: 'array' })].flat().at(-1)?.rows;
+  } catch (error) {
+    if (error instanceof DatabaseError) return error.code;
+    throw error;
+  }
+}
+
+const partitionsOf = (table: string): string =>
+  `SELECT string_agg(relname || ' ' || ftoptions[1], ', ' ORDER BY relname) FROM pg_partition_tree('${table}')
+     JOIN pg_foreign_table ON ftrelid = relid JOIN pg_class ON oid = relid`;
+
+test('a new table gets all its partitions, with the same names and shards on each compute node', async () => {
+  const long = 'ä'.repeat(31);
+  await one.query(`CREATE TABLE fired (tag text); CREATE TYPE sale_p1 AS ENUM ();
+    CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO fired VALUES (tg_tag); END';
+    CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note()`);
+  await one.query(`CREATE TABLE sale (id serial, "Shop" text, PRIMARY KEY (id, "Shop"))
+    WITH (distribute_by = 'id, "Shop"', partitions = 3)`);
+  expect(await outcome(one, 'DROP EVENT TRIGGER note; TABLE fired')).toEqual([['CREATE TABLE']]);
+  await one.query(`CREATE TABLE IF NOT EXISTS sale (id int) WITH (distribute_by = id);
+    CREATE TABLE ${long} (LIKE sale INCLUDING ALL) PARTITION BY HASH (id) WITH (partitions = 1);
+    CREATE TABLE times WITH (distribute_by = time) AS SELECT i AS time FROM generate_series(1, 50) i`);
+  const two = await other.session();
+  for (const session of [one, two]) {
+    expect(await outcome(session, partitionsOf('sale'))).toEqual([
+      ['sale_1_p0 shard=1, sale_1_p1 shard=2, sale_1_p2 shard=1'],
+    ]);
+    expect(await outcome(session, partitionsOf('times'))).toEqual([['times_p0 shard=1, times_p1 shard=2']]);
+    expect(await outcome(session, `SELECT count(*)::int FROM ${'ä'.repeat(30)}_p0`)).toEqual([[0]]);
+  }
+  expect(await outcome(two, 'SELECT time FROM times WHERE time IN (1, 2, 3) ORDER BY 1')).toEqual([
+    [1],
+    [2],
+    [3],
+  ]);
+});
+
+test('a filled table keeps all that belongs to it, or depends on it', async () => {
+  const [plain, two] = [await node.session(), await other.session()];
+  const schema = (name: string): string =>
+    `CREATE SCHEMA ${name}; GRANT USAGE ON SCHEMA ${name} TO reader; SET search_path = ${name}; ${richTable}`;
+  const prepare = 'PREPARE lookup AS SELECT code FROM item WHERE id = $1; EXECUTE lookup (1)';
+  await plain.query(`SET kluster.local_ddl = on; ${schema('plain')}; ${prepare}`);
+  const first = await node.session();
+  await first.query(schema('rich'));
+  await first.query('ALTER DEFAULT PRIVILEGES IN SCHEMA rich GRANT SELECT ON TABLES TO reader');
+  await two.query(`SET search_path = rich; SET plan_cache_mode = force_generic_plan; ${prepare}`);
+  const tables = await tablesAtShards(node);
+  await first.query('BEGIN; ALTER TABLE item SET (distribute_by = id, partitions = 2); ROLLBACK');
+  expect(await tablesAtShards(node)).toEqual(tables);
+  await first.query('ALTER TABLE item SET (distribute_by = id, partitions = 3)');
+  await first.query('ALTER TABLE kind SET (shard = all)');
+  await first.query('ALTER TABLE line SET (distribute_by = item, partitions = 3)');
+  expect(await outcome(two, partitionsOf('line'))).toEqual([
+    ['line_p0 shard=1, line_p1 shard=2, line_p2 shard=1'],
+  ]);
+  const misplaced = `SELECT count(*)::int FROM item WHERE NOT satisfies_hash_partition('item'::regclass, 3,
+    right(tableoid::regclass::text, 1)::int, id)`;
+  expect(await outcome(two, misplaced)).toEqual([[0]]);
+  expect(await rowsAt(node, 2, 'SELECT id FROM `postgres_$$_rich`.kind')).toHaveLength(2);
+  expect(await outcome(two, 'SET LOCAL ROLE reader; TABLE item_p0')).toBe('42501');
+  await two.query("SELECT setval('item_id_seq', 2100), setval('item_number_seq', 2100)");
+  for (const use of usesOfRichTable)
+    expect.soft(await outcome(two, use), use).toEqual(await outcome(plain, use));
+  expect((await tablesAtShards(node)).filter((table) => /kluster_|\.(item|line)$/u.test(table))).toEqual([]);
+  expect(await openIntents(node)).toBe(0);
+});
+
+test('it can be rolled back to a savepoint, between changes of rows', async () => {
+  await one.query('CREATE TABLE k (a int, b text); INSERT INTO k VALUES (1, 1)');
+  await one.query(`BEGIN; INSERT INTO k VALUES (2, 2); SAVEPOINT s; ALTER TABLE k SET (distribute_by = 'a, b');
+    INSERT INTO k VALUES (3, NULL); ROLLBACK TO s; ALTER TABLE k SET (distribute_by = b); INSERT INTO k VALUES (4, NULL)`);
+  expect(await outcome(one, 'SELECT a FROM k ORDER BY a')).toEqual([[1], [2], [4]]);
+  expect(await outcome(one, 'ROLLBACK; SELECT a FROM k')).toEqual([[1]]);
+});
+
+test('what cannot be distributed is refused, with the reason', async () => {
+  for (const [statements, reason] of refusedDistributions) {
+    const error = await one.query(statements).catch((caught: unknown) => caught);
+    const text = error instanceof DatabaseError ? [error.message, error.detail, error.hint].join(' ') : '';
+    expect.soft(text, statements).toContain(reason);
+  }
+  await besideEarlierNode(node, () =>
+    expect(one.query('CREATE TABLE t (a int) WITH (distribute_by = a)')).rejects.toMatchObject({
+      code: '55000',
+    }),
+  );
+  expect((await tablesAtShards(node)).filter((table) => /\.t(_p\d)?$/u.test(table))).toEqual([]);
+});
