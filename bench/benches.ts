@@ -24,6 +24,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   migrations: async (options) => (await import('./migrations.ts')).benchMigrations(options),
   move: async (options) => (await import('./move.ts')).benchMove(options),
   oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
+  replicas: async (options) => (await import('./replicas.ts')).benchReplicas(options),
   sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
   shards: async (options) => (await import('./shards.ts')).benchShards(options),

@@ -23,6 +23,7 @@
 #include "utils/resowner.h"
 
 #include "base/caught.h"
+#include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/replaced_calls.h"
@@ -55,6 +56,8 @@
 #include "read/snapshot_scan.h"
 #include "read/statistics/tally.h"
 #include "read/system_column.h"
+#include "remote/replicas/permission.h"
+#include "remote/replicas/route.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "remote/statements/progress.h"
@@ -62,6 +65,7 @@
 #include "remote/transactions/two_phase.h"
 #include "table/dump.h"
 #include "table/shown_kind.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -89,6 +93,7 @@ authenticated(Port *port, int status)
 {
 	if (other_authentication != NULL)
 		other_authentication(port, status);
+	kluster_note_client(port->raddr.addr.ss_family == AF_UNIX);
 	kluster_admit(port->user_name, status);
 }
 
@@ -184,6 +189,9 @@ start_executor(QueryDesc *query, int flags)
 	}
 	kluster_check_advisory_locks();
 
+	/* Before any read. */
+	kluster_permit_query(query);
+
 	/* First, because it can run other queries, whose functions must not count for this one. */
 	kluster_send_before_query(query);
 
@@ -233,6 +241,7 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 	Node *statement = planned->utilityStmt;
 	KlusterSessionChange change = kluster_session_change(statement);
 
+	kluster_permit_utility(statement);
 	if (kluster_execute_notify(statement))
 		return;
 	kluster_isolate_utility(statement);
@@ -258,6 +267,23 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 		kluster_count_call(object);
 		kluster_refuse_currtid(object);
 	}
+}
+
+/* After work on the shards, and before other sessions see its definitions or get its locks. A move switches with local DDL. */
+static void
+keep_from_earlier_replicas(void)
+{
+	if (kluster_may_change_tables() || kluster_local_ddl)
+		kluster_note_definitions();
+}
+
+static void
+end_definitions(bool committed)
+{
+	bool is_clean = kluster_work_end(committed);
+
+	keep_from_earlier_replicas();
+	kluster_end_locks(is_clean);
 }
 
 /* An error here still aborts the transaction. */
@@ -286,6 +312,7 @@ before_commit(void)
 
 	/* This decides the transaction. Nothing that can fail may follow. */
 	kluster_commit_shards(ddl);
+	keep_from_earlier_replicas();
 	kluster_send_notifications(ddl != NULL);
 }
 
@@ -299,8 +326,9 @@ after_commit(void)
 	kluster_commit_tallies();
 
 	/* Drops tables, which is possible now that the remote transactions have released them. */
-	kluster_end_locks(kluster_work_end(true));
+	end_definitions(true);
 	kluster_progress_end(1, true);
+	kluster_end_replica_reads();
 }
 
 /* No step may raise an error. */
@@ -314,8 +342,9 @@ at_abort(void)
 	/* The remote transactions end first, because their locks would block the statements that undo the DDL. */
 	kluster_end_snapshots();
 	kluster_roll_back_shards();
-	kluster_end_locks(kluster_work_end(false));
+	end_definitions(false);
 	kluster_progress_end(1, false);
+	kluster_end_replica_reads();
 }
 
 /*
@@ -358,6 +387,7 @@ after_prepare(void)
 {
 	kluster_end_topology_change(false);
 	kluster_forget_deferred();
+	kluster_end_replica_reads();
 }
 
 static void
@@ -421,6 +451,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		}
 		kluster_abort_remote_level(level);
 		kluster_work_undo_cancelled();
+		keep_from_earlier_replicas();
 		kluster_progress_end(level, false);
 		is_rolling_back = true;
 	}

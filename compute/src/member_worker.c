@@ -30,6 +30,7 @@
 #include "definitions/log/ddl_store.h"
 #include "member_worker.h"
 #include "remote/connections/fence.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 
 /* All in ms. */
@@ -199,12 +200,14 @@ static long
 run_round(void)
 {
 	static TimestampTz last_news = 0;
+	int64 begun = kluster_clock();
 	const KlusterMember *self;
 	List *members;
 
 	if (!kluster_has_members())
 	{
 		kluster_assume_alone();
+		kluster_note_membership(begun);
 		kluster_note_caught_up(kluster_arrears());
 		return ALONE_PAUSE;
 	}
@@ -214,6 +217,8 @@ run_round(void)
 		return RETRY_PAUSE;
 	if (self->excluded && kluster_is_in_step())
 		kluster_fall_behind();
+	if (!self->excluded)
+		kluster_note_membership(begun);
 	follow_company(self, members);
 	if (!kluster_is_in_step())
 		catch_up(self, members);

@@ -34,6 +34,7 @@
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
 #include "remote/connections/prepared.h"
+#include "remote/replicas/permission.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/silence.h"
@@ -41,6 +42,7 @@
 #include "remote/transactions/isolation.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
 
@@ -58,9 +60,11 @@ _PG_init(void)
 	kluster_define_ddl_settings();
 	kluster_prepared_init();
 	kluster_define_key_filters();
+	kluster_define_replica_settings();
 	/* Before the first background worker is registered, because it makes room for them. */
 	kluster_holders_init();
 	kluster_topology_init();
+	kluster_freshness_init();
 	kluster_fence_init();
 	kluster_members_init();
 	kluster_notes_init();

@@ -36,9 +36,10 @@ const definitionTables = {
   kluster_table_counts: 'SELECT, INSERT, UPDATE, DELETE',
   // After the counts, for the same reason.
   kluster_statistics: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_ro_weights: 'SELECT',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_statistics';
+const newestTable = 'kluster_ro_weights';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;
@@ -138,6 +139,8 @@ export class ComputeAccess {
   }
 
   private async grantTables(session: SqlSession, account: string): Promise<void> {
+    // First, because the newest table shows that an account has everything.
+    await session.query(`GRANT EXECUTE ON PROCEDURE ${this.on('kluster_set_ro_weights')} TO ${account}`);
     for (const [table, privileges] of Object.entries(definitionTables))
       await session.query(`GRANT ${privileges} ON ${this.on(table)} TO ${account}`);
   }

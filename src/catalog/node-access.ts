@@ -57,6 +57,11 @@ export class NodeAccess {
     return ['kluster_agent', ...purposes.flatMap((purpose) => this.#accounts.get(purpose)?.user ?? [])];
   }
 
+  /** The user of compute nodes on the storage nodes. The metadata cluster has none. */
+  get computeUser(): string | undefined {
+    return this.#accounts.get('compute')?.user;
+  }
+
   /** @throws KlusterError metadata when the cluster has no account for this purpose */
   account(purpose: string): Credential {
     const account = this.#accounts.get(purpose);

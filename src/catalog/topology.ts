@@ -193,7 +193,7 @@ function established<Member extends { readonly status: NodeStatus }>(
 async function shardsOf(sql: Sql, cluster: ClusterId): Promise<readonly TopologyShard[]> {
   const rows = await sql.rows(
     `SELECT shard.id, shard.name, node.id AS node_id, node.hostaddr, node.port, node.member_state, node.status,
-            mirrors_only.shard_id IS NOT NULL AS mirrors_only
+            node.ro_weight, mirrors_only.shard_id IS NOT NULL AS mirrors_only
        FROM shards AS shard JOIN shard_nodes AS node ON node.shard_id = shard.id
        LEFT JOIN kluster_mirrors_only AS mirrors_only ON mirrors_only.shard_id = shard.id
       WHERE shard.db_cluster_id = ? ORDER BY shard.id, node.id`,
@@ -208,6 +208,7 @@ async function shardsOf(sql: Sql, cluster: ClusterId): Promise<readonly Topology
         host: textOf(row, 'hostaddr'),
         port: numberOf(row, 'port'),
         primary: textOf(row, 'member_state') === 'source',
+        ro_weight: numberOf(row, 'ro_weight'),
       } satisfies TopologyNode,
     }),
   );

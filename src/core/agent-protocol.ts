@@ -98,6 +98,9 @@ export interface InstanceHealth {
   readonly hearsSource: boolean | null;
 }
 
+/** In ms; after this time on one transaction, the manager looks for reads of compute nodes that block a replica. */
+export const slowApplyMs = 5000;
+
 /**
  * Replication state of a storage node, which its agent reads once a second. Changes are reported at once. The
  * manager uses it only to decide when to check a shard; before an action it reads the state itself.
@@ -108,6 +111,8 @@ export interface InstanceStanding {
   readonly source: string | null;
   readonly receives: boolean;
   readonly applies: boolean;
+  /** Whether it has been applying one transaction for `slowApplyMs`. Agents of earlier versions do not say. */
+  readonly appliesSlowly?: boolean;
   /** Whether it acknowledges received transactions. */
   readonly acknowledges: boolean;
   /** Number of acknowledgements that its commits wait for. */

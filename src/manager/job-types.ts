@@ -50,6 +50,7 @@ import { rotateSecrets } from '../trust/missions/rotate-secrets/mission.ts';
 import { setClusterVariable } from '../missions/set-cluster-variable/mission.ts';
 import { setMachine } from '../missions/set-machine.ts';
 import { setPoolers } from '../missions/set-poolers.ts';
+import { setRoWeight } from '../missions/set-ro-weight.ts';
 import { setVariable } from '../missions/set-variable.ts';
 import { logicalBackup } from '../backups/missions/logical/logical-backup.ts';
 import { logicalRestore } from '../backups/missions/logical/logical-restore.ts';
@@ -110,6 +111,7 @@ export const immediateJobs: readonly ImmediateJob<Services>[] = [
   ...queries,
   renameCluster,
   setVariable,
+  setRoWeight,
   updateShardDegradeConf,
   setNoswitch,
   delNoswitch,

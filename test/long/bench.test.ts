@@ -123,6 +123,10 @@ describe('npm run bench', () => {
     });
   });
 
+  it('replicas: compares three nodes with the primary alone', { timeout: 240_000 }, async () => {
+    expect(await benchFigures('replicas')).toMatchObject({ figures: { 'any: ÷ primary': positive } });
+  });
+
   it('migrations: changes a table beside writers, and loses no write', { timeout: 240_000 }, async () => {
     expect(await benchFigures('migrations')).toMatchObject({
       figures: {

@@ -53,7 +53,7 @@ export async function computeNodeSettings(
 /** As on compute nodes that an agent has configured. The servers of tests keep the file that initdb has written. */
 export const simpleTextSearch = ['default_text_search_config=pg_catalog.simple'] as const;
 
-async function addAccount(server: MetadataServer): Promise<void> {
+export async function addAccount(server: MetadataServer): Promise<void> {
   const { port, user, password } = server.options('mysql');
   await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), async (session) => {
     await session.query(`CREATE USER '${account.user}'@'%' IDENTIFIED BY '${account.password}'`);
@@ -61,7 +61,7 @@ async function addAccount(server: MetadataServer): Promise<void> {
   });
 }
 
-async function nameShard(shard: MetadataServer, index: number): Promise<void> {
+export async function nameShard(shard: MetadataServer, index: number): Promise<void> {
   const { port, user, password } = shard.options('mysql');
   await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), (session) =>
     recordIdentity(session, { clusterName, shardName: `shard_${String(index + 1)}` }),
@@ -134,7 +134,7 @@ type Cleanup = () => Promise<void>;
 
 async function start(
   directory: string,
-  compute: { readonly port: number; readonly parameters: readonly string[] },
+  compute: { readonly port: number; readonly parameters: readonly string[]; readonly hasLogs: boolean },
   cleanups: Cleanup[],
 ): Promise<Servers> {
   const owned = async <T extends { stop(): Promise<void> }>(starting: Promise<T>): Promise<T> => {
@@ -143,7 +143,10 @@ async function start(
     return started;
   };
   const metadata = await owned(startMetadataServer());
-  const shards = [await owned(startMetadataServer()), await owned(startMetadataServer())];
+  const shards = [
+    await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
+    await owned(startMetadataServer()),
+  ];
   const [owner, settings] = await Promise.all([engineUser(), computeNodeSettings(compute.parameters)]);
   const home = join(directory, 'compute');
   await mkdir(home);
@@ -154,12 +157,13 @@ async function start(
 
 /**
  * The directory must be accessible for engines; PostgreSQL uses `port` on 127.0.0.1. The caller must stop
- * everything.
+ * everything. `hasLogs`: the first shard writes a binary log.
  */
 export async function startComputeEngines(
   directory: string,
   port: number,
   parameters: readonly string[] = [],
+  { hasLogs = false } = {},
 ): Promise<ComputeEngines> {
   const cleanups: Cleanup[] = [];
   const stop = async (): Promise<void> => {
@@ -169,7 +173,7 @@ export async function startComputeEngines(
     if (failures.length > 0) throw failures[0];
   };
   try {
-    const servers = await start(directory, { port, parameters }, cleanups);
+    const servers = await start(directory, { port, parameters, hasLogs }, cleanups);
     await Promise.all([servers.metadata, ...servers.shards].map(addAccount));
     await Promise.all(servers.shards.map(nameShard));
     const topology = topologyOf(servers, await makeLogs(servers.metadata));

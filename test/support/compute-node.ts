@@ -26,8 +26,9 @@ afterAll(async () => {
 export async function startComputeNode(
   port: number,
   parameters: readonly string[] = [],
+  { hasLogs = false } = {},
 ): Promise<ComputeNode> {
-  const engines = await startComputeEngines(await scratchDirectory(), port, parameters);
+  const engines = await startComputeEngines(await scratchDirectory(), port, parameters, { hasLogs });
   ofThisFile.push(() => engines.stop());
   const { hostaddr: host, ...superuser } = engines.address;
   const session: ComputeNode['session'] = async (database = 'postgres', { user, password } = superuser) => {

@@ -11,7 +11,7 @@
 
 #include "base/shared_memory.h"
 
-#define MOST_PLACES 24
+#define MOST_PLACES 32
 
 typedef struct Place
 {

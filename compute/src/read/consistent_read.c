@@ -10,10 +10,13 @@
 #include "access/xact.h"
 
 #include "base/settings.h"
+#include "cluster/advisory/advisory.h"
 #include "read/consistent_read.h"
 #include "read/indexes/portions.h"
 #include "read/own_changes.h"
 #include "remote/connections/state.h"
+#include "remote/replicas/permission.h"
+#include "remote/replicas/route.h"
 #include "remote/statements/meter.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
@@ -37,6 +40,8 @@ become_owner(EState *estate)
 	forget->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
 	owner = estate;
+	/* A later query must not see an older state. */
+	kluster_keep_to_primaries();
 }
 
 static void
@@ -108,11 +113,24 @@ shares_snapshots(const EState *estate)
 	return owner != NULL && owner->es_snapshot == estate->es_snapshot;
 }
 
+/* NULL: the primary serves the read. The holder of an advisory lock expects the commits of the one before. */
+static KlusterConnection *
+replica_for(uint32 shard)
+{
+	if (!kluster_may_use_replicas())
+		return NULL;
+	if (!kluster_has_advisory_locks())
+		return kluster_replica_connection(shard);
+	kluster_keep_to_primaries();
+	return NULL;
+}
+
 static KlusterConnection *
 connection_of(KlusterScan *scan, KlusterAccess access)
 {
 	EState *estate = scan->node->ss.ps.state;
 	uint32 shard = kluster_reading_shard(scan->shard);
+	KlusterConnection *replica;
 
 	/* Scans that lock need the newest rows, and their statements skip those that they have changed. */
 	if (access == KLUSTER_READ && scan->candidates == NULL &&
@@ -123,7 +141,8 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 		begin_query(estate);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);
-	return kluster_connection(shard, access);
+	replica = access == KLUSTER_READ ? replica_for(shard) : NULL;
+	return replica != NULL ? replica : kluster_connection(shard, access);
 }
 
 KlusterConnection *

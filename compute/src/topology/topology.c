@@ -233,6 +233,15 @@ kluster_find_shard(const KlusterTopology *topology, uint32 id)
 	return low < topology->shard_count && topology->shards[low].id == id ? &topology->shards[low] : NULL;
 }
 
+const KlusterNode *
+kluster_find_node(const KlusterShard *shard, uint32 id)
+{
+	for (int i = 0; i < shard->node_count; i++)
+		if (shard->nodes[i].id == id)
+			return &shard->nodes[i];
+	return NULL;
+}
+
 bool
 kluster_is_own_machine(const KlusterTopology *topology, const char *host)
 {

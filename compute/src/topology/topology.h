@@ -15,6 +15,7 @@ typedef struct KlusterNode
 	char *host;
 	uint16 port;
 	bool primary;
+	int16 weight; /* ro_weight */
 } KlusterNode;
 
 typedef struct KlusterShard
@@ -22,6 +23,7 @@ typedef struct KlusterShard
 	uint32 id;
 	char *name;
 	bool mirrors_only; /* being added or removed: only mirrored tables (mirrors.h) */
+	bool has_weights;  /* one of its nodes has a positive one */
 	int node_count;
 	KlusterNode *nodes;
 	KlusterNode *primary; /* NULL: none at the moment */
@@ -81,6 +83,9 @@ extern const KlusterTopology *kluster_topology_if_set(void);
 
 /* The shard of that id, or NULL. */
 extern const KlusterShard *kluster_find_shard(const KlusterTopology *topology, uint32 id);
+
+/* The node of that id, or NULL. */
+extern const KlusterNode *kluster_find_node(const KlusterShard *shard, uint32 id);
 
 /* Is this the address of the machine on which this compute node runs? */
 extern bool kluster_is_own_machine(const KlusterTopology *topology, const char *host);

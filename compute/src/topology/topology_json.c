@@ -95,6 +95,19 @@ object_list(JsonbContainer *object, const char *key, const char *path, int *coun
 	return items;
 }
 
+/* Managers of earlier versions send none. */
+static int16
+weight_member(JsonbContainer *node, const char *path)
+{
+	JsonbValue *value = member(node, "ro_weight");
+
+	if (value == NULL)
+		return 0;
+	if (value->type != jbvNumeric)
+		refuse(path, "must be a number");
+	return DatumGetInt16(DirectFunctionCall1(numeric_int2, NumericGetDatum(value->val.numeric)));
+}
+
 static KlusterNode
 read_node(JsonbContainer *object, const char *path)
 {
@@ -104,6 +117,7 @@ read_node(JsonbContainer *object, const char *path)
 	node.host = text_member(object, "host", psprintf("%s.host", path));
 	node.port = (uint16) number_member(object, "port", psprintf("%s.port", path), PG_UINT16_MAX);
 	node.primary = flag_member(object, "primary", psprintf("%s.primary", path));
+	node.weight = weight_member(object, psprintf("%s.ro_weight", path));
 	return node;
 }
 
@@ -120,9 +134,11 @@ read_shard(JsonbContainer *object, const char *path)
 	nodes = object_list(object, "nodes", psprintf("%s.nodes", path), &shard.node_count);
 	shard.nodes = palloc(sizeof(KlusterNode) * (shard.node_count + 1));
 	shard.primary = NULL;
+	shard.has_weights = false;
 	for (int i = 0; i < shard.node_count; i++)
 	{
 		shard.nodes[i] = read_node(nodes[i], psprintf("%s.nodes[%d]", path, i));
+		shard.has_weights = shard.has_weights || shard.nodes[i].weight > 0;
 		if (!shard.nodes[i].primary)
 			continue;
 		if (shard.primary != NULL)

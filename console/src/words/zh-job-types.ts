@@ -53,6 +53,7 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   list_alarm_targets: '列出告警的发送目标及其状态',
   rename_cluster: '为集群更换别名',
   set_variable: '设置节点的变量',
+  set_ro_weight: '设置存储节点承担的读请求比例',
   update_shard_degrade_conf: '设置分片何时可以不再等待确认',
   set_cutover: '设置正在移动的表何时切换到另一个分片',
   pause_move: '暂停正在进行的表移动',

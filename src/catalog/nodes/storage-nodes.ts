@@ -204,6 +204,12 @@ export class StorageNodes {
     await sql.execute('UPDATE shard_nodes SET cpu_cores = ? WHERE id = ?', [Math.ceil(cores), id]);
   }
 
+  /** Sets the share of reads that compute nodes send to a node. */
+  async setRoWeight(sql: Sql, node: StorageNode, weight: number): Promise<void> {
+    await sql.execute('UPDATE shard_nodes SET ro_weight = ? WHERE id = ?', [weight, node.id]);
+    await topologyChanged(sql, node.clusterId);
+  }
+
   /**
    * Marks this node as the only `source` of its shard and updates node_map_master. `uuid`: server_uuid of the
    * new primary.

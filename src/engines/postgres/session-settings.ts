@@ -33,6 +33,8 @@ const rows = Object.entries({
   ...settings,
   // Since PostgreSQL 17.
   transaction_timeout: '0',
+  // Since extension 1.5. Jobs copy and compare rows, so they must see the newest.
+  'kluster.read_from': 'primary',
 }).map(([name, value]) => `(${quoteText(name)}, ${quoteText(value)})`);
 
 /** The first statement of every session that may be one of a superuser. Sessions of applications keep their defaults. */

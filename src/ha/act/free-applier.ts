@@ -1,5 +1,6 @@
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import { linkedSignal } from '../../core/abort.ts';
+import { slowApplyMs } from '../../core/agent-protocol.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
@@ -20,6 +21,8 @@ export interface Applying {
   readonly told: (text: string) => void;
   /** Time in ms before clients are disconnected; most locks end sooner by themselves. */
   readonly patienceMs?: number;
+  /** Disconnects only compute nodes. */
+  readonly onlyReaders?: boolean;
 }
 
 const defaultPatienceMs = 200;
@@ -55,14 +58,16 @@ export async function freeingApplier<T>(
 }
 
 async function free(
-  { access, node, told, patienceMs = defaultPatienceMs }: Applying,
+  { access, node, told, patienceMs = defaultPatienceMs, onlyReaders = false }: Applying,
   signal: AbortSignal,
 ): Promise<void> {
   await sleep(patienceMs, signal);
   await access.mysql(node, signal, async (session) => {
     let before: ReadonlySet<number> = new Set();
     while (!signal.aborted) {
-      const found = await applierBlockers(session);
+      const found = (await applierBlockers(session)).filter(
+        ({ user }) => !onlyReaders || user === access.computeUser,
+      );
       const staying = found.filter(({ connection }) => before.has(connection));
       await disconnectHolders(session, staying);
       for (const { text } of staying) {
@@ -82,18 +87,22 @@ const laggingMs = 600_000;
 /** In ms; short, because a failover of the shard waits for it. The next check of the shard continues. */
 const lagCheckMs = 1000;
 
-/** Frees the appliers of replicas that have been blocked by a client's lock for a long time. */
+/**
+ * Frees the appliers of replicas that have been blocked by a client's lock for a long time. Reads of compute nodes are
+ * disconnected sooner, because they go on at the primary.
+ */
 export async function freeLagging(
   { access, logger, shard }: Pick<RepairContext, 'access' | 'logger' | 'shard'>,
   checks: readonly NodeCheck[],
   signal: AbortSignal,
 ): Promise<void> {
   const told = (text: string): void => logger.warn({ shard: shard.name, cluster: shard.clusterId }, text);
-  const lagging = checks.filter(({ answer }) => (answer?.channel?.applyingMs ?? 0) >= laggingMs);
   await Promise.all(
-    lagging.map(async ({ node }) => {
+    checks.map(async ({ node, answer }) => {
+      const channelMs = answer?.channel?.applyingMs ?? 0;
+      if (Math.max(channelMs, answer?.groupApplyingMs ?? 0) < slowApplyMs) return;
       const look = (): Promise<unknown> => sleep(lagCheckMs, signal);
-      await freeingApplier({ access, node, told }, look, signal);
+      await freeingApplier({ access, node, told, onlyReaders: channelMs < laggingMs }, look, signal);
     }),
   );
 }

@@ -2,7 +2,7 @@ import type { NodeAccess } from '../../catalog/node-access.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { HaMode, StorageNode } from '../../core/model.ts';
-import { readGroup } from '../../engines/mysql/replication/group.ts';
+import { groupApplyingMs, readGroup } from '../../engines/mysql/replication/group.ts';
 import { readNodeState } from '../../engines/mysql/replication/node-state.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -55,5 +55,6 @@ async function ask(session: SqlSession, haMode: HaMode): Promise<NodeAnswer> {
     gtids: GtidSet.parse(executed).union(GtidSet.parse(received)).toString(),
     groupState: own,
     group: members,
+    ...(own === 'ONLINE' && state.superReadOnly && { groupApplyingMs: await groupApplyingMs(session) }),
   };
 }

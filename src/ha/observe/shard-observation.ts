@@ -21,6 +21,8 @@ export interface NodeAnswer extends Omit<NodeState, 'executed' | 'received'> {
   readonly groupState: GroupMemberState;
   /** The members of the group, as this node sees them (mgr). */
   readonly group: readonly GroupMember[];
+  /** In ms; how long it has been applying its current transaction of the group. Only for mgr. */
+  readonly groupApplyingMs?: number;
 }
 
 export interface NodeObservation {

@@ -56,6 +56,7 @@ const laterTables = [
   'kluster_table_changes',
   'kluster_table_counts',
   'kluster_statistics',
+  'kluster_ro_weights',
 ];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);
@@ -84,6 +85,7 @@ beforeAll(async () => {
     for (const statement of earlierTables) await session.query(statement);
     const columns = laterColumns.map((name) => `${name} int`).join(', ');
     for (const table of laterTables) await session.query(`CREATE TABLE ${table} (${columns})`);
+    await session.query('CREATE PROCEDURE kluster_set_ro_weights() DO 1');
   });
   const made: MadeCluster[] = [];
   for (const name of ['own', 'neighbour'])
@@ -109,8 +111,14 @@ beforeAll(async () => {
   });
   await database.define(async (session) => {
     await session.query(`DROP TABLE ${laterTables.join(', ')}`);
+    await session.query('DROP PROCEDURE kluster_set_ro_weights');
   });
   await migrate(database);
+  await database.define(async (session) => {
+    // MySQL keeps the grants of the dropped tables, which an earlier version would not have given.
+    for (const { id } of made)
+      await session.query(`REVOKE SELECT ON kluster_ro_weights FROM 'kluster_compute_${String(id)}'@'%'`);
+  });
   await giveMissingAccess(catalog, signal());
 });
 afterAll(() => server?.stop());
@@ -182,6 +190,24 @@ it('a compute node sees the rows of its own cluster, and changes no others', asy
   });
   expect(await rowsOf(own)).toEqual([[], [], []]);
   expect(await rowsOf(neighbour)).toEqual(before);
+});
+
+it('a compute node sets the weights of its own nodes only, and so changes the topology', async () => {
+  const stateOf = (cluster: number) =>
+    database.read((sql) =>
+      sql.rows(
+        `SELECT DISTINCT ro_weight, generation FROM shard_nodes JOIN kluster_topology ON cluster_id = db_cluster_id
+          WHERE cluster_id = ?`,
+        [cluster],
+        (row) => ({ weight: Number(row['ro_weight']), generation: Number(row['generation']) }),
+      ),
+    );
+  const nodes = await database.read((sql) => catalog.storageNodes.list(sql));
+  const weights = JSON.stringify(Object.fromEntries(nodes.map(({ id }) => [id, -1])));
+  const [[mine], theirs] = [await stateOf(own), await stateOf(neighbour)];
+  await as(own, (session) => session.query(`CALL kluster_set_ro_weights('${weights}')`));
+  expect(await stateOf(own)).toEqual([{ weight: -1, generation: (mine?.generation ?? 0) + 1 }]);
+  expect(await stateOf(neighbour)).toEqual(theirs);
 });
 
 it('the operations of compute nodes of all versions work', async () => {

@@ -51,6 +51,12 @@ prepare_session(void)
 	held = hash_create("kluster advisory locks", 16, &control, HASH_ELEM | HASH_BLOBS);
 }
 
+bool
+kluster_has_advisory_locks(void)
+{
+	return held != NULL && hash_get_num_entries(held) > 0;
+}
+
 void
 kluster_check_advisory_locks(void)
 {

@@ -38,6 +38,8 @@ extern void kluster_follow_transaction_locks(bool is_over);
 /* The same after it has released all locks of the session. */
 extern void kluster_follow_session_locks(void);
 
+extern bool kluster_has_advisory_locks(void);
+
 /* Ends the session if it has advisory locks that another one may get. Costs no round trip. */
 extern void kluster_check_advisory_locks(void);
 

@@ -70,6 +70,12 @@ kluster_begin_defining(void)
 }
 
 bool
+kluster_may_change_tables(void)
+{
+	return own.locker.defines || own.locks != NIL;
+}
+
+bool
 kluster_is_locker(void)
 {
 	return own.has_row;

@@ -41,6 +41,9 @@ extern int kluster_count_name_locks(void);
 /* Records that the transaction runs DDL. Returns its token, which identifies it in the whole cluster. */
 extern uint64 kluster_begin_defining(void);
 
+/* Does the transaction run DDL, or has it any lock of the cluster? */
+extern bool kluster_may_change_tables(void);
+
 /* Has the transaction a row in kluster_lockers? Not if the metadata database lacks this table. */
 extern bool kluster_is_locker(void);
 

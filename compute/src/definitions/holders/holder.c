@@ -32,6 +32,7 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "remote/connections/fence.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 
 /* In ms; the member worker alerts this process when there is news, so this is only for repeating what has failed. */
@@ -181,6 +182,8 @@ release_unwanted(List *wanted)
 
 		if (kluster_find_lock(wanted, lock) != NULL)
 			continue;
+		/* Also DDL that was rolled back, and is in no log, passes through the replicas. */
+		kluster_note_definitions();
 		if (kluster_has_tag(lock))
 			(void) LockRelease(&lock->tag, lock->mode, true);
 		held = foreach_delete_current(held, cell);

@@ -25,6 +25,7 @@
 #include "definitions/log/ddl_session.h"
 #include "base/elevation.h"
 #include "cluster/locks/lock.h"
+#include "topology/freshness.h"
 
 /*
  * Fields of the advisory lock for transactions that append or apply entries. Users cannot take a lock with
@@ -240,6 +241,7 @@ kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 		}
 		PG_END_TRY();
 		kluster_store_applied(entry->id);
+		kluster_note_definitions();
 	}
 	if (is_continued)
 		keep_locks();

@@ -49,6 +49,8 @@ kluster_explain_work(KlusterMeter *meter, ExplainState *explain)
 	if (meter == NULL || !explain->analyze)
 		return;
 	kluster_complete_meter(meter);
+	if (meter->replica != 0)
+		ExplainPropertyUInteger("Replica Node", NULL, meter->replica, explain);
 	ExplainPropertyUInteger("Round Trips", NULL, meter->round_trips, explain);
 	if (!meter->lacks_rows)
 		ExplainPropertyUInteger("Shard Rows Read", NULL, meter->rows_read, explain);

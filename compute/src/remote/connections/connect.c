@@ -21,6 +21,7 @@
 #include "remote/connections/tls.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 
 /*
@@ -46,6 +47,12 @@
 
 /* The prepared statements of one connection. A quarter of those that the server allows is left to other programs. */
 #define STATEMENT_ROOM "SELECT @@max_prepared_stmt_count * 3 DIV (4 * @@max_connections)"
+
+/* On a replica, a read would otherwise wait behind DDL that the applier cannot begin. The primary serves it instead. */
+#define REPLICA_SETTINGS "; SET SESSION lock_wait_timeout = 1"
+
+/* In seconds; the most for connecting to a replica. */
+#define REPLICA_SECONDS 2
 
 /* In ms, between attempts to connect; a new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
@@ -82,6 +89,7 @@ static void
 lead_to_shard(KlusterConnection *connection, const KlusterTopology *topology)
 {
 	const KlusterShard *shard = kluster_find_shard(topology, connection->key.shard);
+	const KlusterNode *node;
 
 	if (shard == NULL)
 		ereport(ERROR, (errcode(ERRCODE_FDW_UNABLE_TO_CREATE_EXECUTION),
@@ -89,8 +97,14 @@ lead_to_shard(KlusterConnection *connection, const KlusterTopology *topology)
 	if (shard->primary == NULL)
 		ereport(ERROR, (errcode(ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION),
 						errmsg("shard %s (id %u) has no primary now", shard->name, shard->id)));
-	lead_to(connection, psprintf("shard %s (id %u)", shard->name, shard->id), shard->primary->host,
-			shard->primary->port, topology->user, topology->password);
+	node = connection->replica == 0 ? NULL : kluster_find_node(shard, connection->replica);
+	if (node == NULL)
+	{
+		connection->replica = 0;
+		node = shard->primary;
+	}
+	lead_to(connection, psprintf("shard %s (id %u)", shard->name, shard->id), node->host, node->port,
+			topology->user, topology->password);
 }
 
 static void
@@ -120,6 +134,30 @@ follow_topology(KlusterConnection *connection)
 	else
 		lead_to_shard(connection, topology);
 	connection->version = version;
+}
+
+void
+kluster_lead_to_replica(KlusterConnection *connection, uint32 replica)
+{
+	if (connection->replica == replica)
+		return;
+	kluster_drop(connection);
+	connection->replica = replica;
+	/* No topology has this version, so the server is looked up again. */
+	connection->version = 0;
+}
+
+void
+kluster_leave_replica(KlusterConnection *connection, const char *reason)
+{
+	if (reason == NULL)
+		reason = connection->mysql == NULL ? "it does not answer" : mysql_error(connection->mysql);
+	ereport(LOG, (errmsg("the primary of shard %u serves a read instead of node %u: %s",
+						 connection->key.shard, connection->replica, reason),
+				  errhidestmt(true)));
+	connection->failed_replica = connection->replica;
+	connection->failed_at = kluster_clock();
+	kluster_lead_to_replica(connection, 0);
 }
 
 bool
@@ -202,7 +240,9 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 static void
 connect_now(KlusterConnection *connection)
 {
-	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_connect_timeout * 1000L);
+	int seconds =
+		connection->replica != 0 ? Min(kluster_connect_timeout, REPLICA_SECONDS) : kluster_connect_timeout;
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), seconds * 1000L);
 
 	connection->given_up = false;
 	if (!kluster_connect(connection, until))
@@ -240,9 +280,11 @@ read_number(KlusterConnection *connection, KlusterWireStep step, uint64 *number)
 static void
 greet(KlusterConnection *connection)
 {
-	char *sql = connection->key.purpose == KLUSTER_ANY ? SESSION_SETTINGS
-													   : psprintf(SESSION_SETTINGS "; " STATEMENT_ROOM "; %s",
-																  kluster_greeting_text(connection));
+	char *sql =
+		connection->key.purpose == KLUSTER_ANY
+			? SESSION_SETTINGS
+			: psprintf(SESSION_SETTINGS "%s; " STATEMENT_ROOM "; %s",
+					   connection->replica != 0 ? REPLICA_SETTINGS : "", kluster_greeting_text(connection));
 	uint64 room = 0;
 	bool greeted;
 
@@ -302,7 +344,9 @@ try_reopen(KlusterConnection *connection)
 	{
 		MemoryContextSwitchTo(caller);
 		failure = CopyErrorData();
-		if (ERRCODE_TO_CATEGORY(failure->sqlerrcode) != ERRCODE_CONNECTION_EXCEPTION)
+		if (connection->replica != 0
+				? failure->sqlerrcode == ERRCODE_QUERY_CANCELED
+				: ERRCODE_TO_CATEGORY(failure->sqlerrcode) != ERRCODE_CONNECTION_EXCEPTION)
 			PG_RE_THROW();
 		kluster_dismiss_error(held);
 	}
@@ -331,6 +375,12 @@ make_open(KlusterConnection *connection)
 
 		if (failure == NULL)
 			return;
+		if (connection->replica != 0)
+		{
+			kluster_leave_replica(connection, failure->message);
+			FreeErrorData(failure);
+			continue;
+		}
 		if (GetCurrentTimestamp() >= until || connection->patience > 0)
 			ReThrowError(failure);
 		FreeErrorData(failure);

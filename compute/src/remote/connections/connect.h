@@ -24,6 +24,12 @@ extern bool kluster_connect(KlusterConnection *connection, TimestampTz until);
 /* Closes the connection and opens it again to the server in the current topology; one attempt. */
 extern void kluster_reopen(KlusterConnection *connection);
 
+/* Sets the node that a connection for replicas leads to; 0: the primary. It must have no open result. */
+extern void kluster_lead_to_replica(KlusterConnection *connection, uint32 replica);
+
+/* Closes the connection to a replica that has failed. It leads to the primary afterwards. `reason`: NULL for its last error. */
+extern void kluster_leave_replica(KlusterConnection *connection, const char *reason);
+
 /* Has the server closed an idle connection, or sent an unexpected message, e.g. that it will close it? */
 extern bool kluster_is_gone(KlusterConnection *connection);
 

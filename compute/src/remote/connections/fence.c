@@ -14,6 +14,7 @@
 #include "base/settings.h"
 #include "base/shared_memory.h"
 #include "remote/connections/fence.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 
 #define FENCES "kunlun_sysdb.kluster_fences"
@@ -78,7 +79,8 @@ kluster_fence_text(uint32 comp_id, uint64 fence)
 static bool
 leads_to_shard(const KlusterConnection *connection)
 {
-	return connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_DDL;
+	return connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_DDL ||
+		   connection->key.purpose == KLUSTER_REPLICA;
 }
 
 char *
@@ -199,6 +201,9 @@ kluster_arrears(void)
 void
 kluster_note_caught_up(KlusterArrears arrears)
 {
+	/* It may have missed locks, under which DDL was done and undone. */
+	if (!kluster_is_in_step())
+		kluster_note_definitions();
 	raise_to(&shared->cleared, arrears.fence);
 	raise_to(&shared->served, arrears.requests);
 }

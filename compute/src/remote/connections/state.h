@@ -15,6 +15,7 @@ typedef enum KlusterPurpose
 {
 	KLUSTER_DATA,	  /* a shard, under the transaction of this backend */
 	KLUSTER_DDL,	  /* a shard, each statement on its own */
+	KLUSTER_REPLICA,  /* a shard, for reads that a replica may serve (replicas/route.h) */
 	KLUSTER_METADATA, /* the metadata server */
 	KLUSTER_ANY		  /* some server that is not in the topology (yet) */
 } KlusterPurpose;
@@ -83,6 +84,12 @@ struct KlusterConnection
 	KlusterResult *stream; /* the result that reads them; NULL: none */
 	char *later;		   /* the statement whose answer nobody has waited for yet; NULL: none */
 	KlusterBlame blame;	   /* of the statement; without `raise`: it changes no table */
+
+	/* For reads from replicas. Times are those of kluster_clock(). */
+	uint32 replica;		   /* the node that it leads to; 0: the primary */
+	uint32 failed_replica; /* the last one that has failed ... */
+	int64 failed_at;	   /* ... and when */
+	int64 written_at;	   /* the end of its last branch that has written */
 
 	/* For EXPLAIN ANALYZE (meter.h). */
 	struct KlusterMeter *meter;		 /* of the last statement; NULL: none */

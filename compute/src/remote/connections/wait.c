@@ -9,6 +9,7 @@
 
 #include "remote/connections/deadlock.h"
 #include "remote/connections/wait.h"
+#include "topology/freshness.h"
 #include "topology/topology.h"
 
 /* In ms; maximum time for one step of a cleanup after an error. */
@@ -44,6 +45,19 @@ prepare_wait_set(KlusterConnection *connection, int events)
 	connection->wait_events = events;
 }
 
+/* A long statement also keeps the watcher at work, which alone can tell it from a frozen replica. */
+static bool
+has_lost_replica(const KlusterConnection *connection)
+{
+	uint64 version = kluster_topology_version();
+	const KlusterShard *shard = kluster_find_shard(kluster_topology(), connection->key.shard);
+
+	if (shard == NULL || kluster_find_node(shard, connection->replica) == NULL)
+		return true;
+	(void) kluster_want_freshness(shard, kluster_clock());
+	return kluster_freshness(connection->replica, version).state == KLUSTER_SILENT;
+}
+
 bool
 kluster_has_moved(KlusterConnection *connection)
 {
@@ -52,6 +66,8 @@ kluster_has_moved(KlusterConnection *connection)
 	const char *host;
 	uint16 port;
 
+	if (connection->replica != 0)
+		return has_lost_replica(connection);
 	if (connection->key.purpose == KLUSTER_ANY || connection->version == kluster_topology_version())
 		return false;
 	topology = kluster_topology_if_set();

@@ -15,7 +15,7 @@ extern int kluster_wait(KlusterConnection *connection, int wishes, TimestampTz u
 
 /*
  * Has the topology changed to another server? The old one may hang for ever, because it was replaced for not
- * answering.
+ * answering. For a replica: has it stopped answering?
  */
 extern bool kluster_has_moved(KlusterConnection *connection);
 

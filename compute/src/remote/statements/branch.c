@@ -28,6 +28,7 @@
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "remote/replicas/permission.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/journal.h"
 
@@ -202,6 +203,8 @@ kluster_ending_if_writable(const char *name, const char *verb)
 void
 kluster_forget_transaction(KlusterConnection *connection)
 {
+	if (connection->written)
+		kluster_note_own_write(connection);
 	connection->active = false;
 	connection->begun = false;
 	connection->written = false;

@@ -100,6 +100,8 @@ change_meter(KlusterConnection *connection, KlusterMeter *meter)
 		last->rows_read += sum - connection->metered_rows;
 	else if (last != NULL)
 		last->lacks_rows = true;
+	if (last != NULL && connection->replica != 0)
+		last->replica = connection->replica;
 	connection->meter = meter;
 	connection->metered_rows = sum;
 	connection->metered_session = is_known ? connection->number : 0;

@@ -17,6 +17,7 @@ typedef struct KlusterMeter
 	Oid relation; /* whose changes it counts; InvalidOid: it counts what is charged to it */
 	uint64 round_trips;
 	uint64 rows_read; /* also entries of indexes, and rows of MySQL's temporary tables */
+	uint32 replica;	  /* the last one that has served it; 0: none */
 	bool lacks_rows;  /* a session has ended before it could tell them */
 
 	dlist_node link;

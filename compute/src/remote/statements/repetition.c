@@ -115,7 +115,15 @@ prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since
 	TimestampTz now = GetCurrentTimestamp();
 	uint64 version = connection->version;
 
-	if (connection->key.purpose != KLUSTER_DATA || (connection->gives_way && !gives_way(connection, first)))
+	/* Whatever a replica has answered, the primary's answer counts. */
+	if (connection->replica != 0)
+	{
+		kluster_leave_replica(connection, NULL);
+		kluster_make_ready(connection);
+		return true;
+	}
+	if ((connection->key.purpose != KLUSTER_DATA && connection->key.purpose != KLUSTER_REPLICA) ||
+		(connection->gives_way && !gives_way(connection, first)))
 		return false;
 	if (kluster_repeat_inserts(connection, since))
 		return true;

@@ -18,6 +18,7 @@
 #include "remote/connections/footprint.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "remote/replicas/resumption.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/repetition.h"
 #include "remote/statements/result.h"
@@ -39,6 +40,8 @@ struct KlusterResult
 	bool is_series; /* the rows of all its statements count, not only those of the first */
 	bool busy;		/* its rows are being read: an error meanwhile means that the others are lost */
 	int level;		/* nesting level of the subtransaction that reads them */
+
+	KlusterResumption resumption; /* only on a connection for replicas */
 
 	/* Rows that are stored locally. */
 	Tuplestorestate *store;
@@ -79,6 +82,7 @@ send_query(KlusterResult *result)
 	result->text = kluster_with_preamble(connection, result->sql, result->level);
 	kluster_note_statement(connection, result->sql);
 	MemoryContextSwitchTo(caller);
+	result->resumption.read = (KlusterRowSum){0, 0};
 	connection->stream = result;
 	result->busy = true;
 	kluster_send(connection, result->text, 0);
@@ -101,7 +105,8 @@ kluster_start_result(KlusterConnection *connection, const char *sql, int level)
 	result->forget.func = forget_result;
 	result->forget.arg = result;
 	MemoryContextRegisterResetCallback(context, &result->forget);
-	result->first = connection->key.purpose == KLUSTER_DATA && !connection->begun;
+	result->first = (connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_REPLICA) &&
+					!connection->begun;
 	result->sql = MemoryContextStrdup(context, sql);
 	result->level = level;
 	send_query(result);
@@ -225,8 +230,26 @@ repeats_before_rows(KlusterResult *result)
 	return kluster_repeat_inserts(connection, &result->since);
 }
 
+/* After a failure of a replica, the statement can be sent again even if it has delivered rows. */
+static bool
+leaves_replica(KlusterResult *result)
+{
+	return result->connection->replica != 0 &&
+		   kluster_prepare_repetition(result->connection, true, &result->since);
+}
+
+static KlusterFetch read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengths);
+
 static KlusterFetch
-fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
+read_again(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
+{
+	result->started = false;
+	send_query(result);
+	return read_row(result, wait, values, lengths);
+}
+
+static KlusterFetch
+read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 {
 	KlusterConnection *connection = result->connection;
 	KlusterOutcome outcome = {0, NULL};
@@ -236,7 +259,11 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 	if (result->ended)
 		return KLUSTER_END;
 	if ((result->started || connection->mysql != NULL) && connection->stream != result)
-		kluster_lost(connection);
+	{
+		if (connection->mysql != NULL || !leaves_replica(result))
+			kluster_lost(connection);
+		return read_again(result, wait, values, lengths);
+	}
 	if (!start_reading(result, wait))
 		return KLUSTER_LATER;
 	if (result->ended)
@@ -246,22 +273,22 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 	if (!(wait ? kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0)
 			   : kluster_poll_step(connection, KLUSTER_STEP_FETCH, &outcome)))
 	{
-		if (connection->mysql == NULL)
+		if (connection->mysql != NULL)
+			return KLUSTER_LATER;
+		if (!leaves_replica(result))
 			kluster_lost(connection);
-		return KLUSTER_LATER;
+		return read_again(result, wait, values, lengths);
 	}
 	if (outcome.row == NULL)
 	{
 		if (mysql_errno(connection->mysql) != 0)
 		{
-			if (!repeats_before_rows(result))
+			if (!leaves_replica(result) && !repeats_before_rows(result))
 				kluster_fail(connection, result->sql);
-			result->started = false;
-			send_query(result);
-			return fetch(result, wait, values, lengths);
+			return read_again(result, wait, values, lengths);
 		}
 		if (begin_next_rows(result))
-			return fetch(result, wait, values, lengths);
+			return read_row(result, wait, values, lengths);
 		end_rows(result);
 		return KLUSTER_END;
 	}
@@ -269,6 +296,21 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 	*values = outcome.row;
 	*lengths = mysql_fetch_lengths(connection->rows);
 	return KLUSTER_ROW;
+}
+
+static KlusterFetch
+fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
+{
+	KlusterFetch fetched;
+
+	if (likely(result->connection->key.purpose != KLUSTER_REPLICA) || result->store != NULL)
+		return read_row(result, wait, values, lengths);
+	while ((fetched = read_row(result, wait, values, lengths)) == KLUSTER_ROW &&
+		   !kluster_is_new_row(&result->resumption, result->columns, *values, *lengths))
+		CHECK_FOR_INTERRUPTS();
+	if (fetched == KLUSTER_END)
+		kluster_end_resumption(&result->resumption);
+	return fetched;
 }
 
 void

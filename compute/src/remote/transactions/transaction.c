@@ -12,6 +12,7 @@
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
+#include "remote/replicas/permission.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/journal.h"
 #include "remote/statements/result.h"
@@ -49,6 +50,7 @@ connection_for(uint32 shard, KlusterAccess access)
 		kluster_activate(connection);
 	if (access != KLUSTER_READ)
 	{
+		kluster_keep_to_primaries();
 		connection->written = true;
 		connection->in_new_tables = false;
 	}

@@ -50,6 +50,16 @@ export async function readGroup(
   return { own, members: rows.map(parseMember) };
 }
 
+/** In ms; how long this member has been applying its current transaction. */
+export async function groupApplyingMs(session: Pick<SqlSession, 'query'>): Promise<number> {
+  const [row] = await session.query(
+    `SELECT COALESCE(MAX(TIMESTAMPDIFF(MICROSECOND, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP, NOW(6))) DIV 1000, 0) AS ms
+       FROM performance_schema.replication_applier_status_by_worker
+      WHERE CHANNEL_NAME = '${groupChannel}' AND APPLYING_TRANSACTION <> ''`,
+  );
+  return row === undefined ? 0 : numberOf(row, 'ms');
+}
+
 /** The group from the view of this server. Empty, or one OFFLINE member, if the server is in no group. */
 export async function groupMembers(session: SqlSession): Promise<readonly GroupMember[]> {
   return (await session.rows(selectMembers)).map(parseMember);

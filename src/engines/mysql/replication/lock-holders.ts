@@ -4,6 +4,7 @@ import { disconnect } from '../session/clients.ts';
 /** A client that holds locks which others wait for. */
 export interface LockHolder {
   readonly connection: number;
+  readonly user: string;
   /** Client and locks, for messages. */
   readonly text: string;
 }
@@ -101,7 +102,8 @@ function holders(rows: readonly SqlRow[]): readonly LockHolder[] {
   const found = new Map<number, LockHolder>();
   for (const row of rows) {
     const connection = numberOf(row, 'connection');
-    if (!found.has(connection)) found.set(connection, { connection, text: describe(row, connection) });
+    if (!found.has(connection))
+      found.set(connection, { connection, user: textOf(row, 'user'), text: describe(row, connection) });
   }
   return [...found.values()];
 }
