@@ -20,6 +20,7 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
+#include "utils/memutils.h"
 #include "utils/resowner.h"
 
 #include "base/caught.h"
@@ -50,6 +51,7 @@
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
 #include "read/partitions/merge.h"
+#include "read/routing/placeholder.h"
 #include "read/row_lock.h"
 #include "read/row_security.h"
 #include "read/scan.h"
@@ -97,12 +99,25 @@ authenticated(Port *port, int status)
 	kluster_admit(port->user_name, status);
 }
 
+/* For a query after all steps. If parameters select its partitions, this runs only when the executor starts. */
+static PlannedStmt *
+plan_rewritten(Query *query, const char *text, int options, ParamListInfo parameters)
+{
+	bool outer_plans_cursor = kluster_plans_cursor;
+	PlannedStmt *planned;
+
+	kluster_plans_cursor = (options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) != 0;
+	planned = next_planner(query, text, options, parameters);
+	kluster_plans_cursor = outer_plans_cursor;
+	kluster_finish_combining(planned);
+	return planned;
+}
+
 /* Rewrites the query in steps, and plans it. */
 static PlannedStmt *
 plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 {
 	bool depends_on_role;
-	bool outer_plans_cursor = kluster_plans_cursor;
 	int dump_level;
 	PlannedStmt *planned;
 
@@ -119,10 +134,8 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	query = kluster_replace_identities(query);
 	kluster_prepare_read_sequences(query, text);
 
-	kluster_plans_cursor = (options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_SCROLL | CURSOR_OPT_NO_SCROLL)) != 0;
-	planned = next_planner(query, text, options, parameters);
-	kluster_plans_cursor = outer_plans_cursor;
-	kluster_finish_combining(planned);
+	/* Last, because the other steps must see the tables that the statement names. */
+	planned = kluster_plan_routed(query, text, options, parameters, plan_rewritten);
 
 	kluster_end_dump_plan(dump_level);
 	planned->dependsOnRole = planned->dependsOnRole || depends_on_role;
@@ -177,7 +190,7 @@ needs_hook(Oid function)
 }
 
 static void
-start_executor(QueryDesc *query, int flags)
+start_plan(QueryDesc *query, int flags)
 {
 	KlusterCalls calls;
 
@@ -220,6 +233,17 @@ start_executor(QueryDesc *query, int flags)
 	kluster_start_key_filters(query, flags);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
+}
+
+static void
+start_executor(QueryDesc *query, int flags)
+{
+	/* First, because all other steps read the plan. */
+	MemoryContext of_plan = kluster_exchange_placeholder(query, plan_rewritten);
+
+	start_plan(query, flags);
+	if (of_plan != NULL)
+		MemoryContextSetParent(of_plan, query->estate->es_query_cxt);
 }
 
 static void

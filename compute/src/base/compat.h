@@ -244,6 +244,24 @@ kluster_take_tables(Query *query, ParseState *state)
 #endif
 }
 
+/* Lets an entry of the query name another table with the same columns, on which no privilege is needed. */
+static inline void
+kluster_name_unchecked(Query *query, RangeTblEntry *entry, Oid relid)
+{
+#if PG_VERSION_NUM >= 160000
+	RTEPermissionInfo *permission = copyObject(getRTEPermissionInfo(query->rteperminfos, entry));
+
+	permission->relid = relid;
+	permission->inh = false;
+	permission->requiredPerms = 0;
+	query->rteperminfos = lappend(query->rteperminfos, permission);
+	entry->perminfoindex = list_length(query->rteperminfos);
+#else
+	entry->requiredPerms = 0;
+#endif
+	entry->relid = relid;
+}
+
 static inline void
 kluster_run_to_end(QueryDesc *query)
 {
