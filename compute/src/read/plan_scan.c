@@ -20,6 +20,7 @@
 #include "base/compat.h"
 #include "read/aggregate_result.h"
 #include "read/deparse.h"
+#include "read/indexes/moving_rows.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
 #include "read/joins/key_column.h"
@@ -286,6 +287,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	private = lappend(private, indexes_of(root, &select, route, unit));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
+	private = lappend(private, of_table ? kluster_plan_safeguard(root, &select, clauses, route) : NULL);
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,
 							of_table ? select.where : NIL, outer);

@@ -77,9 +77,8 @@ kluster_is_locked(PlannerInfo *root, Relids own)
 	return false;
 }
 
-/* The column of the table that the condition compares with another value by equality; 0 if there is none. */
-static AttrNumber
-bound_column(Relids own, Expr *condition)
+AttrNumber
+kluster_bound_column(Relids own, Expr *condition)
 {
 	OpExpr *operation = (OpExpr *) condition;
 
@@ -111,7 +110,7 @@ is_one_row(RelOptInfo *rel, Oid relation, List *conditions)
 		return false;
 	foreach(cell, conditions)
 	{
-		AttrNumber column = bound_column(rel->relids, lfirst_node(RestrictInfo, cell)->clause);
+		AttrNumber column = kluster_bound_column(rel->relids, lfirst_node(RestrictInfo, cell)->clause);
 
 		if (column > 0)
 			keys = bms_del_member(keys, column);
@@ -125,7 +124,7 @@ kluster_is_lookup(RelOptInfo *rel, Oid relation, List *conditions)
 	ListCell *cell;
 
 	foreach(cell, conditions)
-		if (bound_column(rel->relids, lfirst_node(RestrictInfo, cell)->clause) == 0)
+		if (kluster_bound_column(rel->relids, lfirst_node(RestrictInfo, cell)->clause) == 0)
 			return false;
 	return is_one_row(rel, relation, conditions);
 }

@@ -88,6 +88,9 @@ extern void kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info);
  */
 extern bool kluster_is_lookup(RelOptInfo *rel, Oid relation, List *conditions);
 
+/* The column of the table that the condition compares with another value by equality; 0 if there is none. */
+extern AttrNumber kluster_bound_column(Relids own, Expr *condition);
+
 /* Does the query run for each row of an outer one? */
 extern bool kluster_is_correlated(const PlannerInfo *root);
 
@@ -166,7 +169,8 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_PORTIONS, /* indexes/portions.h; NIL: the text is one plain SELECT, which is sent as it is */
 	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
 	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
-	KLUSTER_SCAN_KEY_COLUMNS /* joins/key_column.h */
+	KLUSTER_SCAN_KEY_COLUMNS, /* joins/key_column.h */
+	KLUSTER_SCAN_SAFEGUARD	  /* indexes/moving_rows.h */
 } KlusterScanItem;
 
 #endif

@@ -48,7 +48,8 @@ typedef enum DirectItem
 	DIRECT_COUNTS,	 /* integer: 1 when the rows count for the command tag */
 	DIRECT_ASSIGNED, /* attribute numbers ... */
 	DIRECT_HOLES,	 /* ... and for each the hole that has its value; -1: it depends on the row */
-	DIRECT_INDEXES	 /* OIDs, for EXPLAIN */
+	DIRECT_INDEXES,	 /* OIDs, for EXPLAIN */
+	DIRECT_SAFEGUARD /* read/indexes/moving_rows.h */
 } DirectItem;
 
 typedef struct Direct
@@ -327,9 +328,10 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		scan->operation = plan->operation;
 		scan->resultRelation = table;
 		scan->fdw_exprs = text.expressions;
-		scan->fdw_private = lappend(list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
-											   makeInteger(plan->canSetTag), attributes, holes),
-									list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES));
+		scan->fdw_private = list_concat(list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
+												   makeInteger(plan->canSetTag), attributes, holes),
+										list_make2(list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES),
+												   list_nth(scan->fdw_private, KLUSTER_SCAN_SAFEGUARD)));
 		/* Changes must run in sequence. */
 		scan->scan.plan.async_capable = false;
 		scan->scan.plan.lefttree = NULL;
@@ -409,6 +411,10 @@ kluster_iterate_direct(ForeignScanState *node)
 	if (kluster_is_changed_since(change.relation, change.estate->es_output_cid + 1))
 		kluster_refuse_own_changes(change.relation);
 	kluster_send_collected(node->ss.ps.state);
+	change.hint =
+		kluster_guard_change(node,
+							 list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_SAFEGUARD),
+							 sql);
 	if (defers)
 	{
 		kluster_defer(node->ss.ps.state, &change);

@@ -200,6 +200,44 @@ describe('with statistics', () => {
     expect((await changed).rowCount).toBe(3);
   });
 
+  test('nor is it missed in an index without an index column', async () => {
+    await sharded.query(`CREATE TABLE player (id int PRIMARY KEY, team int, score int, seen boolean) WITH (shard = 1);
+      CREATE INDEX ON player (team, score)`);
+    const other = await node.session();
+    onTestFinished(async () => {
+      await other.query('ROLLBACK; DROP TABLE player');
+    });
+    await sharded.query('INSERT INTO player SELECT g, g % 500, g FROM generate_series(1, 2000) AS g');
+    await sharded.query('ANALYZE player');
+    for (const [statement, count] of [
+      ['UPDATE player SET seen = true WHERE team = 7', 4],
+      ['UPDATE player SET seen = true WHERE team = 7 RETURNING id', 4],
+      ['UPDATE player SET seen = true FROM (VALUES (7), (-1)) AS v (n) WHERE team = n', 4],
+      ['DELETE FROM player WHERE team IN (6, 7)', 8],
+      ['SELECT seen FROM player WHERE team = 7 ORDER BY score FOR UPDATE', 4],
+      ['SELECT seen FROM player WHERE team BETWEEN 7 AND 7 FOR SHARE', 4],
+      ['SELECT id FROM player FOR UPDATE', 2000],
+    ] as const) {
+      await other.query('BEGIN; UPDATE player SET score = 508 WHERE id = 507');
+      await sharded.query('BEGIN');
+      const changed = sharded.query(statement);
+      const waits = 'SELECT 1 FROM performance_schema.data_lock_waits';
+      await expect.poll(() => rowsAt(node, 1, waits), { timeout: 20_000 }).toHaveLength(1);
+      await other.query('UPDATE player SET score = 9 WHERE id = 1007; COMMIT');
+      expect.soft([statement, (await changed).rowCount]).toEqual([statement, count]);
+      await sharded.query('ROLLBACK');
+      await other.query('UPDATE player SET score = id WHERE id IN (507, 1007)');
+    }
+    await sharded.query('BEGIN; DELETE FROM player WHERE id = 0');
+    for (const condition of ['id IN (7, 507) AND team = 7', 'id < 4', 'team = 7 AND score = 7']) {
+      const work = await shardWork(sharded, () =>
+        sharded.query(`UPDATE player SET seen = true WHERE ${condition}`),
+      );
+      expect.soft([condition, work.statements, work.rowsRead < 10]).toEqual([condition, 1, true]);
+    }
+    await sharded.query('ROLLBACK');
+  });
+
   test.each([
     ['int', 'CASCADE', 'deleted', 0],
     ['int', 'SET NULL', 'deleted', 0],

@@ -13,8 +13,14 @@
 
 #include "read/scan.h"
 
-/* Returns a statement of the scan in that form, or unchanged if it is no such search. */
+/* Returns a statement of the scan in that form, with a hint instead (moving_rows.h), or unchanged. */
 extern const char *kluster_locking_search(const KlusterScan *scan, const char *sql);
+
+/*
+ * Call it before a direct change sends `sql`. MySQL would read the index with locks also in a subquery of a change, so the rows are
+ * locked by a statement of their own, and cannot move any more. Returns a hint for the change instead, or NULL.
+ */
+extern const char *kluster_guard_change(const ForeignScanState *node, const Node *safeguard, const char *sql);
 
 /*
  * Call it before a scan or a direct change sends `sql`. If this checks a foreign key or runs its action, it must follow the newest
