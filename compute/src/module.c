@@ -37,6 +37,7 @@
 #include "remote/replicas/permission.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
+#include "remote/transactions/decision_queue.h"
 #include "remote/transactions/silence.h"
 #include "table/dump.h"
 #include "remote/transactions/isolation.h"
@@ -71,6 +72,7 @@ _PG_init(void)
 	kluster_global_transaction_init();
 	kluster_deadlock_init();
 	kluster_gate_init();
+	kluster_decision_queue_init();
 	kluster_silence_init();
 	kluster_messenger_init();
 	kluster_ddl_shared_init();

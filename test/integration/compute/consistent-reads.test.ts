@@ -49,6 +49,62 @@ describe('with kluster.consistent_reads', () => {
     await session.query('COMMIT');
   });
 
+  it('commits on several shards share the writes of their decisions, and an abort by the manager concerns only its own transaction', async () => {
+    const sessions = await Promise.all(Array.from({ length: 8 }, () => node.session()));
+    await other.query('TRUNCATE early, late');
+    const log = `\`commit_log_${node.topology.cluster_name}\``;
+    const inserts = async (): Promise<number> =>
+      Number((await rowsAt(node, 'metadata', "SHOW GLOBAL STATUS LIKE 'Com_insert'"))[0]?.['Value']);
+    const abort = async (by: Client): Promise<void> => {
+      const { rows } = await by.query<{ name: string }>(
+        'SELECT fields[1] AS name FROM kluster.query_on_shard(1, $1) AS fields',
+        [
+          'SELECT XID_GTRID FROM performance_schema.events_transactions_current WHERE THREAD_ID = PS_CURRENT_THREAD_ID()',
+        ],
+      );
+      const [, seconds = 0n, local = 0n] = rows[0]?.name.split('-').map(BigInt) ?? [];
+      const values = `(1, ${String((seconds << 32n) + local)}, 'abort', '[]')`;
+      await rowsAt(
+        node,
+        'metadata',
+        `INSERT INTO ${log} (comp_node_id, txn_id, next_txn_cmd, written_shards) VALUES ${values}`,
+      );
+    };
+    const write = (round: number) =>
+      Promise.all(
+        sessions.map((by, index) => {
+          const id = String(round * 10 + index);
+          return by.query(`BEGIN; INSERT INTO early VALUES (${id}); INSERT INTO late VALUES (${id})`);
+        }),
+      );
+    const commit = () => Promise.allSettled(sessions.map((by) => by.query('COMMIT')));
+    for (const [round, by] of sessions.entries()) {
+      await write(round);
+      await abort(by);
+      const outcomes = await commit();
+      expect(outcomes.map(({ status }) => status)).toEqual(
+        sessions.map((other) => (other === by ? 'rejected' : 'fulfilled')),
+      );
+      expect(outcomes[round]).toMatchObject({ reason: { code: '40001' } });
+    }
+    expect(await found('SELECT id FROM early ORDER BY 1')).toHaveLength(56);
+    expect(await found('SELECT id FROM late ORDER BY 1')).toEqual(
+      await found('SELECT id FROM early ORDER BY 1'),
+    );
+    let round = 10;
+    const insertsOfRound = async (): Promise<number> => {
+      await write((round += 1));
+      const before = await inserts();
+      await commit();
+      return (await inserts()) - before;
+    };
+    await expect.poll(insertsOfRound, { timeout: 20_000 }).toBeLessThan(sessions.length);
+    expect(await found('SELECT id FROM early ORDER BY 1')).toHaveLength(56 + (round - 10) * sessions.length);
+    expect(await found('SELECT id FROM late ORDER BY 1')).toEqual(
+      await found('SELECT id FROM early ORDER BY 1'),
+    );
+  });
+
   it('a cursor keeps its rows while its transaction writes, and the transaction sees its own changes', async () => {
     await session.query(`BEGIN; DECLARE c CURSOR FOR ${both}`);
     await other.query('INSERT INTO late VALUES (3)');

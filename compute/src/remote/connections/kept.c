@@ -22,6 +22,8 @@
 
 struct KlusterKeptSet
 {
+	MYSQL *mysql;
+	int room;
 	uint64 statements;
 	KlusterKept places[MOST_STATEMENTS];
 	uint32 hashes[COUNTERS];
@@ -52,15 +54,24 @@ forget(MYSQL *mysql, KlusterKept *kept)
 	memset(kept, 0, sizeof(*kept));
 }
 
-void
-kluster_forget_kept(KlusterConnection *connection)
+KlusterKeptSet *
+kluster_begin_kept(MYSQL *mysql, int room)
 {
-	if (connection->kept == NULL)
+	KlusterKeptSet *set = MemoryContextAllocZero(TopMemoryContext, sizeof(KlusterKeptSet));
+
+	set->mysql = mysql;
+	set->room = Min(room, MOST_STATEMENTS);
+	return set;
+}
+
+void
+kluster_forget_kept(KlusterKeptSet *set)
+{
+	if (set == NULL)
 		return;
-	for (int i = 0; i < MOST_STATEMENTS; i++)
-		forget(NULL, &connection->kept->places[i]);
-	pfree(connection->kept);
-	connection->kept = NULL;
+	for (int i = 0; i < set->room; i++)
+		forget(NULL, &set->places[i]);
+	pfree(set);
 }
 
 static int
@@ -76,19 +87,13 @@ count_use(KlusterKeptSet *set, uint32 hash)
 }
 
 KlusterKept *
-kluster_find_kept(KlusterConnection *connection, const char *sql, int length, int threshold)
+kluster_find_kept(KlusterKeptSet *set, const char *sql, int length, int threshold)
 {
 	uint32 hash = hash_bytes((const unsigned char *) sql, length);
-	int places = Min(connection->statement_room, MOST_STATEMENTS);
-	KlusterKeptSet *set;
-	KlusterKept *oldest;
+	KlusterKept *oldest = set->places;
 
-	if (connection->kept == NULL)
-		connection->kept = MemoryContextAllocZero(TopMemoryContext, sizeof(KlusterKeptSet));
-	set = connection->kept;
 	set->statements++;
-	oldest = set->places;
-	for (KlusterKept *kept = set->places; kept < set->places + places; kept++)
+	for (KlusterKept *kept = set->places; kept < set->places + set->room; kept++)
 	{
 		if (kept->hash == hash && kept->sql != NULL && strcmp(kept->sql, sql) == 0)
 		{
@@ -99,10 +104,10 @@ kluster_find_kept(KlusterConnection *connection, const char *sql, int length, in
 			oldest = kept;
 	}
 	/* A threshold of 1 asks for all statements. */
-	if (places == 0 || count_use(set, hash) < threshold ||
+	if (set->room == 0 || count_use(set, hash) < threshold ||
 		(oldest->sql != NULL && threshold > 1 && set->statements - oldest->used_at < IDLE_STATEMENTS))
 		return NULL;
-	forget(connection->mysql, oldest);
+	forget(set->mysql, oldest);
 	oldest->sql = MemoryContextStrdup(TopMemoryContext, sql);
 	oldest->hash = hash;
 	oldest->used_at = set->statements;

@@ -4,7 +4,7 @@
 #ifndef KLUSTER_KEPT_H
 #define KLUSTER_KEPT_H
 
-#include "remote/connections/state.h"
+#include "remote/connection.h"
 
 typedef struct KlusterKept
 {
@@ -16,14 +16,19 @@ typedef struct KlusterKept
 	bool is_prepared;
 } KlusterKept;
 
-/* Counts a use of the statement. Returns its place from the use number `threshold` on, if the connection has one for it. */
-extern KlusterKept *
-kluster_find_kept(KlusterConnection *connection, const char *sql, int length, int threshold);
+/* The statements of one connection. */
+typedef struct KlusterKeptSet KlusterKeptSet;
+
+/* `room`: how many statements the server allows it. */
+extern KlusterKeptSet *kluster_begin_kept(MYSQL *mysql, int room);
+
+/* Counts a use of the statement. Returns its place from the use number `threshold` on, if there is one for it. */
+extern KlusterKept *kluster_find_kept(KlusterKeptSet *set, const char *sql, int length, int threshold);
 
 /* Lets the server release the statement. `mysql`: NULL if the connection is closed. */
 extern void kluster_close_kept(MYSQL *mysql, KlusterKept *kept);
 
-/* Releases the statements of a connection that was closed. */
-extern void kluster_forget_kept(KlusterConnection *connection);
+/* Releases the statements of a connection that was closed. `set` may be NULL. */
+extern void kluster_forget_kept(KlusterKeptSet *set);
 
 #endif

@@ -205,7 +205,9 @@ kluster_start_prepared(KlusterConnection *connection, const char *text, int *fai
 
 	if (prepare_threshold == 0 || connection->statement_room == 0 || !kluster_make_template(&template, text))
 		return false;
-	kept = kluster_find_kept(connection, template.sql, template.length, prepare_threshold);
+	if (connection->kept == NULL)
+		connection->kept = kluster_begin_kept(connection->mysql, connection->statement_room);
+	kept = kluster_find_kept(connection->kept, template.sql, template.length, prepare_threshold);
 	if (kept != NULL && kept->refused)
 		kluster_close_kept(connection->mysql, kept);
 	if (kept == NULL || kept->refused)

@@ -113,7 +113,8 @@ kluster_drop(KlusterConnection *connection)
 		mysql_close(connection->mysql);
 	}
 	connection->mysql = NULL;
-	kluster_forget_kept(connection);
+	kluster_forget_kept(connection->kept);
+	connection->kept = NULL;
 	connection->statement_room = 0;
 	connection->in_reply = false;
 	connection->waits = 0;

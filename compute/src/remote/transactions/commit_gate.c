@@ -6,6 +6,7 @@
  *
  * An insert that got its number earlier can still pass. Its transaction was prepared before, so the caller finds it on
  * the shards and asks for its decision. That read is a locking one too: it waits for the insert, or keeps it out.
+ * If the gate has stopped an insert of several decisions halfway, this is a deadlock, and the one that MySQL ends begins again.
  */
 #include "postgres.h"
 

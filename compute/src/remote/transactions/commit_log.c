@@ -25,6 +25,7 @@
 #include "remote/connections/wire.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_log.h"
+#include "remote/transactions/decision_queue.h"
 #include "topology/topology.h"
 
 /* In µs, between attempts to reach the metadata server. */
@@ -56,23 +57,27 @@ kluster_append_commit_log(StringInfo out)
 	kluster_append_identifier(out, psprintf("commit_log_%s", topology->cluster_name));
 }
 
-/* Inserts a decision. Returns MySQL's error code; 0 on success; CR_* if the outcome is unknown. */
+/* Inserts all decisions or none. Returns MySQL's error code; 0 on success; CR_* if the outcome is unknown. */
 static unsigned int
-insert_decision(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
-				const char *command, const char *shards, TimestampTz until)
+insert_decisions(KlusterConnection *connection, const List *rows, const char *command, TimestampTz until)
 {
 	StringInfoData sql;
 	unsigned int code = 0;
+	const ListCell *cell;
 
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, "INSERT INTO ");
 	kluster_append_commit_log(&sql);
-	appendStringInfo(&sql,
-					 " (comp_node_id, txn_id, next_txn_cmd, written_shards) VALUES (%u, " UINT64_FORMAT
-					 ", '%s', ",
-					 transaction->comp_id, kluster_transaction_number(transaction), command);
-	kluster_append_literal(&sql, shards, strlen(shards));
-	appendStringInfoChar(&sql, ')');
+	appendStringInfoString(&sql, " (comp_node_id, txn_id, next_txn_cmd, written_shards) VALUES ");
+	foreach(cell, rows)
+	{
+		const KlusterLogRow *row = lfirst(cell);
+
+		appendStringInfo(&sql, "%s(%u, " UINT64_FORMAT ", '%s', ", cell == list_head(rows) ? "" : ", ",
+						 row->transaction.comp_id, kluster_transaction_number(&row->transaction), command);
+		kluster_append_literal(&sql, row->shards, strlen(row->shards));
+		appendStringInfoChar(&sql, ')');
+	}
 	kluster_settle(connection, until);
 	if (connection->mysql == NULL || !kluster_try_execute(connection, sql.data, until))
 		code = kluster_error_code(connection);
@@ -114,9 +119,9 @@ try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards,
 	PG_TRY();
 	{
 		KlusterConnection *connection = kluster_metadata_connection();
+		KlusterLogRow row = {*transaction, again ? shards : "[]"};
 
-		switch (insert_decision(connection, transaction, again ? "commit" : "abort", again ? shards : "[]",
-								until))
+		switch (insert_decisions(connection, list_make1(&row), again ? "commit" : "abort", until))
 		{
 			case 0:
 				decision = again ? KLUSTER_DECIDED_COMMIT : KLUSTER_DECIDED_ABORT;
@@ -137,22 +142,37 @@ try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards,
 	return decision;
 }
 
-/*
- * Inserts the decision, and repeats it after a deadlock or a lock timeout, which leave nothing behind. With
- * schema changes, the insert is a part of their transaction and is not repeated.
- */
-static unsigned int
-insist_on_commit(KlusterConnection *connection, const KlusterGlobalTransaction *transaction,
-				 const char *shards, bool with_ddl, TimestampTz until)
+typedef struct Writing
 {
-	for (;;)
-	{
-		unsigned int code = insert_decision(connection, transaction, "commit", shards, until);
+	KlusterConnection *connection;
+	TimestampTz until;
+} Writing;
 
-		if ((code != ER_LOCK_DEADLOCK && code != ER_LOCK_WAIT_TIMEOUT) || with_ddl ||
-			GetCurrentTimestamp() >= until)
-			return code;
-	}
+/* Inserts the decisions, and repeats that after a deadlock or a lock timeout, which leave nothing behind. */
+static bool
+insist_on_commits(const List *rows, void *argument)
+{
+	const Writing *writing = argument;
+	unsigned int code;
+
+	do
+		code = insert_decisions(writing->connection, rows, "commit", writing->until);
+	while ((code == ER_LOCK_DEADLOCK || code == ER_LOCK_WAIT_TIMEOUT) &&
+		   GetCurrentTimestamp() < writing->until);
+	if (code != 0 && code != ER_DUP_ENTRY)
+		kluster_drop(writing->connection);
+	return code == 0;
+}
+
+/* The insert is a part of the MySQL transaction with the schema changes, so it is not repeated. */
+static bool
+commit_with_definitions(KlusterLogRow *row, const KlusterLogTransaction *ddl, const Writing *writing)
+{
+	if (insert_decisions(writing->connection, list_make1(row), "commit", writing->until) == 0 &&
+		ddl->commit(writing->until))
+		return true;
+	kluster_drop(writing->connection);
+	return false;
 }
 
 KlusterDecision
@@ -161,16 +181,13 @@ kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *s
 {
 	long milliseconds = Max(kluster_failover_timeout * 1000L, SHORTEST_MILLISECONDS);
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
-	KlusterConnection *connection = kluster_metadata_connection();
+	Writing writing = {kluster_metadata_connection(), until};
+	KlusterLogRow row = {*transaction, shards};
 	KlusterDecision decision = KLUSTER_UNDECIDED;
 
-	unsigned int code = insist_on_commit(connection, transaction, shards, ddl != NULL, until);
-
-	/* With schema changes, the decision is committed by their MySQL transaction. */
-	if (code == 0 && (ddl == NULL || ddl->commit(until)))
+	if (ddl != NULL ? commit_with_definitions(&row, ddl, &writing)
+					: kluster_write_in_group(&row, insist_on_commits, &writing))
 		return KLUSTER_DECIDED_COMMIT;
-	if (code != ER_DUP_ENTRY || ddl != NULL)
-		kluster_drop(connection);
 	for (;;)
 	{
 		decision = try_to_find_out(transaction, shards, ddl == NULL, until);

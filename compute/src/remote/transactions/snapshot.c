@@ -326,6 +326,9 @@ goes_on_after(Taking *taking, int code)
 	if (ERRCODE_TO_CATEGORY(code) == ERRCODE_OPERATOR_INTERVENTION ||
 		code == ERRCODE_T_R_SERIALIZATION_FAILURE)
 		return false;
+	/* The gate has closed between the rows of one insert (commit_gate.c). */
+	if (code == ERRCODE_T_R_DEADLOCK_DETECTED && taking->asked == KLUSTER_METADATA_SERVER)
+		return true;
 	if (list_member_oid(taking->needed, taking->asked))
 		return ERRCODE_TO_CATEGORY(code) == ERRCODE_CONNECTION_EXCEPTION;
 	/* Asking a server that refuses at once costs nothing, and finds it as soon as it is back. */
