@@ -265,6 +265,7 @@ deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
 	if (OidIsValid(deparse->table) || IsA(expression, BoolExpr) || kluster_is_plain(expression) ||
 		!kluster_term(&scope, expression, &term) || term.pattern == NULL)
 		return false;
+	deparse->out->may_fail |= term.may_fail;
 	kluster_deparse_term(deparse, term.pattern, term.operands);
 	return true;
 }

@@ -288,6 +288,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
 	private = lappend(private, of_table ? kluster_plan_safeguard(root, &select, clauses, route) : NULL);
+	private = lappend(private, makeInteger(text.may_fail));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,
 							of_table ? select.where : NIL, outer);

@@ -39,6 +39,7 @@ typedef struct KlusterText
 	List *searches;	   /* one for each such hole */
 	List *lengths;	   /* integers: `longest` at each hole */
 	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
+	bool may_fail; /* it computes something that fails for some rows, as by an overflow */
 } KlusterText;
 
 extern void kluster_text_init(KlusterText *text);

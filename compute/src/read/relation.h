@@ -170,7 +170,8 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
 	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
 	KLUSTER_SCAN_KEY_COLUMNS, /* joins/key_column.h */
-	KLUSTER_SCAN_SAFEGUARD	  /* indexes/moving_rows.h */
+	KLUSTER_SCAN_SAFEGUARD,	  /* indexes/moving_rows.h */
+	KLUSTER_SCAN_MAY_FAIL	  /* integer: 1 when the shard computes something that fails for some rows */
 } KlusterScanItem;
 
 #endif

@@ -167,6 +167,25 @@ test('a cursor goes back, and misses later changes', async () => {
     expect(await rowsOf(sharded, step)).toEqual(await rowsOf(local, step));
 });
 
+test('a nested loop keeps inner rows that do not depend on the outer ones', async () => {
+  await begin('SET LOCAL enable_material = off; SET LOCAL kluster.consistent_reads = off');
+  const text = 'SELECT k, f.id FROM generate_series(1, 200) AS k LEFT JOIN few f ON f.id < k';
+  expect(await check(text)).toContain('Round Trips: 2\n');
+});
+
+test.each(['READ COMMITTED', 'SERIALIZABLE'])(
+  'only a key that is needed makes a subquery fail in %s',
+  async (level) => {
+    const quotients = (skipped: number): string =>
+      `SELECT k, CASE WHEN k <> ${String(skipped)} THEN (SELECT sum(99 / n) FROM spread WHERE id = k) END
+       FROM generate_series(1995, 2005) AS k`;
+    await begin('UPDATE few SET tiny = 9 WHERE id = 7', level);
+    expect(await check(quotients(2000))).toContain('DIV');
+    await check('SELECT sum(tiny) FROM few');
+    await expect(sharded.query(quotients(2001))).rejects.toMatchObject({ code: '22012' });
+  },
+);
+
 describe.each([
   ['large', 1],
   ['spread', 4],

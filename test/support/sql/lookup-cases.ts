@@ -38,6 +38,12 @@ export const lookupKinds: readonly (readonly [string, string, number, number])[]
     2,
     400,
   ],
+  [
+    'EXISTS with another condition',
+    'SELECT id FROM person p WHERE id < 150 AND EXISTS (SELECT FROM @ WHERE person = p.id AND at > 4000 OFFSET 0) ORDER BY 1',
+    2,
+    500,
+  ],
   ['IN', 'SELECT id FROM @ WHERE person IN (SELECT id FROM person WHERE boss = 7) ORDER BY 1', 2, 100],
   [
     'EXISTS under OR',

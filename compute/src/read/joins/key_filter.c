@@ -129,15 +129,32 @@ next_collected_row(PlanState *node)
 	return row;
 }
 
+static int
+count_shards(const KlusterKeyFilter *filter)
+{
+	List *shards = NIL;
+	ListCell *cell;
+
+	foreach(cell, filter->scans)
+	{
+		const ForeignScan *plan = (ForeignScan *) ((const KlusterFiltered *) lfirst(cell))->node->ss.ps.plan;
+
+		shards = list_append_unique_int(shards, intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_SHARD)));
+	}
+	return list_length(shards);
+}
+
 static Collected *
 make_collected(const KlusterKeyFilter *filter, int filters)
 {
 	Collected *collected = palloc(sizeof(Collected));
 	Size room = work_mem * (Size) 1024 / 2 / filters;
-	Size text = IsolationUsesXactSnapshot() ? Min(room, MOST_KEPT_TEXT / filters) : room;
+	/* One statement runs on each shard at a time, and there are several copies of its text. */
+	Size text = Min(room / 2 / count_shards(filter), MOST_TEXT);
 
-	/* Each scan keeps its statement until the query ends. */
-	text = Max(LEAST_TEXT, Min(text / list_length(filter->scans), MOST_TEXT));
+	if (IsolationUsesXactSnapshot())
+		text = Min(text, MOST_KEPT_TEXT / filters / list_length(filter->scans));
+	text = Max(text, LEAST_TEXT);
 	*collected = (Collected){
 		.filter = filter,
 		.key = ExecInitExpr(filter->key, NULL),

@@ -75,16 +75,27 @@ can_share_portions(const KlusterScan *scan, const KlusterConsumer *use)
 		   !IsolationUsesXactSnapshot();
 }
 
+/* After an error for a key that may not be needed, the scan sends its statements itself. But a recorded read would fail again. */
+static bool
+may_fail_for_good(const KlusterScan *scan)
+{
+	return IsolationUsesXactSnapshot() &&
+		   intVal(list_nth(((ForeignScan *) scan->node->ss.ps.plan)->fdw_private, KLUSTER_SCAN_MAY_FAIL));
+}
+
 /* Locks are taken ahead only if all of them would be taken anyway. With a snapshot, a SELECT locks row by row. */
 static bool
 may_ask_ahead(const KlusterScan *scan, const KlusterLoop *loop, const KlusterConsumer *use)
 {
+	bool needs_all =
+		loop == use->loop && use->is_certain && !loop->demand.is_partial && !use->demand.is_partial;
+
 	if (!is_plain(scan, use) && !can_share_portions(scan, use))
 		return false;
-	return kluster_access_of(scan) == KLUSTER_READ ||
-		   (loop == use->loop && use->is_certain && !loop->demand.is_partial && !use->demand.is_partial &&
-			!(IsolationUsesXactSnapshot() &&
-			  scan->node->ss.ps.state->es_plannedstmt->commandType == CMD_SELECT));
+	if (kluster_access_of(scan) == KLUSTER_READ)
+		return needs_all || !may_fail_for_good(scan);
+	return needs_all && !(IsolationUsesXactSnapshot() &&
+						  scan->node->ss.ps.state->es_plannedstmt->commandType == CMD_SELECT);
 }
 
 /* The expressions of a scan whose values differ from row to row. */
@@ -126,13 +137,44 @@ prunings_by(const KlusterConsumer *use, const Bitmapset *parameters)
 	return found;
 }
 
+static void
+give_lookups(KlusterScan *scan, const KlusterConsumer *use)
+{
+	bool has_filter = scan->node->ss.ps.plan->qual != NIL;
+	KlusterLookups *lookups = kluster_make_lookups();
+
+	lookups->has_portions = !is_plain(scan, use);
+	lookups->uses_first_row = use->uses_first_row && !has_filter;
+	lookups->limit = has_filter ? NULL : use->bound;
+	lookups->partitions = use->partitions != NULL ? use->partitions : palloc0(sizeof(KlusterPartitions));
+	lookups->partitions->scans = lappend(lookups->partitions->scans, scan);
+	use->findings->scans = lappend(use->findings->scans, scan);
+	scan->lookups = lookups;
+}
+
+/*
+ * The planner keeps the inner rows of a nested loop only if it expects several outer ones. If it errs, the scan keeps them itself, from
+ * its second run on.
+ */
+static void
+keep_constant_rows(KlusterScan *scan, const KlusterConsumer *use)
+{
+	const Plan *plan = scan->node->ss.ps.plan;
+
+	if (scan->lookups != NULL || !scan->repeats || scan->depends || kluster_access_of(scan) != KLUSTER_READ ||
+		!is_plain(scan, use) || may_fail_for_good(scan) ||
+		plan->plan_rows * plan->plan_width > work_mem * 1024.0)
+		return;
+	give_lookups(scan, use);
+	scan->lookups->pause = 1;
+}
+
 /* `values`: the expressions of the source's parameters. Returns false if the statements cannot be computed ahead. */
 static bool
 add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const KlusterConsumer *use)
 {
 	ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
 	Bitmapset *parameters = NULL;
-	KlusterLookups *lookups = scan->lookups;
 	KlusterEffects effects;
 	List *computed;
 	bool catches_errors;
@@ -149,20 +191,14 @@ add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const Klus
 	if (catches_errors && !kluster_expression_effects((Node *) plan->scan.plan.qual).runs_code)
 		source->prunings = prunings_by(use, parameters);
 	source->values = ExecInitExprList(values, NULL);
-	if (lookups == NULL)
+	if (scan->lookups == NULL)
 	{
-		scan->lookups = lookups = kluster_make_lookups();
-		lookups->catches_errors = catches_errors;
-		lookups->has_portions = !is_plain(scan, use);
-		lookups->uses_first_row = use->uses_first_row && plan->scan.plan.qual == NIL;
-		lookups->limit = plan->scan.plan.qual == NIL ? use->bound : NULL;
-		use->findings->scans = lappend(use->findings->scans, scan);
-		lookups->partitions = use->partitions != NULL ? use->partitions : palloc0(sizeof(KlusterPartitions));
-		lookups->partitions->scans = lappend(lookups->partitions->scans, scan);
-		lookups->may_ask_early = catches_errors && !lookups->has_portions && !use->demand.is_partial &&
-								 kluster_access_of(scan) == KLUSTER_READ;
+		give_lookups(scan, use);
+		scan->lookups->catches_errors = catches_errors;
+		scan->lookups->may_ask_early = catches_errors && !scan->lookups->has_portions &&
+									   !use->demand.is_partial && kluster_access_of(scan) == KLUSTER_READ;
 	}
-	lookups->sources = lappend(lookups->sources, source);
+	scan->lookups->sources = lappend(scan->lookups->sources, source);
 	return true;
 }
 
@@ -223,6 +259,8 @@ kluster_choose_lookups(KlusterScan *scan, const KlusterConsumer *use)
 		if (values != NIL)
 			break;
 	}
+	if (loop == NULL && use->loop != NULL)
+		keep_constant_rows(scan, use);
 	if (loop != NULL && kluster_access_of(scan) == KLUSTER_READ)
 		loop = loop_with_keys(loop, &values, use->findings);
 	if (loop == NULL || !may_ask_ahead(scan, loop, use) || !may_read_ahead(loop, use->findings) ||

@@ -278,12 +278,12 @@ make_buffers(const KlusterFindings *findings, bool of_result_rows)
 }
 
 static bool
-has_dependent_scan(EState *estate)
+has_repeated_scan(EState *estate)
 {
 	ListCell *cell;
 
 	foreach(cell, kluster_scans_of(estate))
-		if (((KlusterScan *) lfirst(cell))->depends)
+		if (((KlusterScan *) lfirst(cell))->repeats)
 			return true;
 	return false;
 }
@@ -311,7 +311,7 @@ kluster_start_lookups(QueryDesc *query, int flags)
 	MemoryContext caller;
 	ListCell *cell;
 
-	if (query->plannedstmt->paramExecTypes == NIL || !has_dependent_scan(estate) ||
+	if (list_length(query->plannedstmt->rtable) < 2 || !has_repeated_scan(estate) ||
 		kluster_lookup_batch_size() == 1)
 		return;
 	caller = MemoryContextSwitchTo(estate->es_query_cxt);

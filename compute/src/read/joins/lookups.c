@@ -12,6 +12,7 @@
 #include "utils/memutils.h"
 
 #include "base/assertion.h"
+#include "base/caught.h"
 #include "read/consistent_read.h"
 #include "read/indexes/locking_search.h"
 #include "read/indexes/ranges.h"
@@ -20,6 +21,7 @@
 #include "read/joins/text_map.h"
 #include "read/relation.h"
 #include "read/snapshot_scan.h"
+#include "remote/connections/settle.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
 
@@ -38,6 +40,9 @@
 /* Each time that the rows of two keys are too large, the pause doubles, so many times at most. */
 #define MOST_DOUBLINGS 20
 
+/* So many rows for a key take less time than a statement of its own with a limit. */
+#define FEW_ROWS 8
+
 /* In bytes; the answers of each partition may take so much, however many there are. */
 #define LEAST_ANSWERS (128 * 1024)
 
@@ -52,6 +57,7 @@ typedef struct Batch
 	MemoryContext memory;
 	bool has_repeats; /* several rows need one of its statements */
 	KlusterRequest request;
+	MemoryContext reply;
 	KlusterResult *result; /* NULL: it is not sent */
 } Batch;
 
@@ -161,6 +167,8 @@ asking_of(Batch *batch)
 		.has_aggregates = contain_agg_clause(targets),
 		/* A key has one row at most. */
 		.bound = scan->is_one_row || scan->lookups->has_portions ? 0 : bound_of(scan->lookups),
+		.has_few_rows = scan->node->ss.ps.plan->plan_rows <= FEW_ROWS && !scan->lookups->has_many_rows &&
+						scan->lookups->uses_first_row,
 		.index = index_of(scan),
 		.is_by_statement =
 			scan->lookups->is_by_statement || scan->lookups->has_portions || contain_window_function(targets),
@@ -201,6 +209,7 @@ copy_row(int fields, char **values, const unsigned long *lengths)
 static void
 note_overflow(KlusterLookups *lookups, int keys)
 {
+	lookups->has_many_rows = true;
 	lookups->size = Max(keys / SHRINKING, 2);
 	if (keys <= 2)
 		lookups->pause = 1 << Min(lookups->overflows, MOST_DOUBLINGS);
@@ -277,12 +286,53 @@ keep_answers(KlusterLookups *lookups, const List *statements, KlusterAnswer *ans
 	MemoryContextSwitchTo(caller);
 }
 
+/*
+ * The shard may have failed for a key that will never be needed, as in CASE WHEN … THEN (SELECT sum(a / b) …) END. So the scan sends
+ * these statements itself. A SELECT that has failed changes nothing in its transaction.
+ */
+static void
+attempt(Batch *batch, void (*step)(Batch *batch))
+{
+	MemoryContext caller = MemoryContextSwitchTo(batch->reply);
+	ResourceOwner owner = CurrentResourceOwner;
+	uint32 held = InterruptHoldoffCount;
+
+	PG_TRY();
+	{
+		step(batch);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION || IsolationUsesXactSnapshot() ||
+			kluster_access_of(batch->scan) != KLUSTER_READ)
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+		if (batch->result != NULL)
+			kluster_close(batch->result);
+		batch->result = NULL;
+		MemoryContextReset(batch->reply);
+		kluster_settle(batch->connection, 0);
+		forget_answers(batch->scan->lookups);
+		batch->scan->lookups->pause = batch->request.count;
+	}
+	PG_END_TRY();
+	CurrentResourceOwner = owner;
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+start_request(Batch *batch)
+{
+	CurrentResourceOwner = batch->scan->owner;
+	batch->result = kluster_query_start(batch->connection, batch->request.sql, batch->scan->level);
+}
+
 static void
 send_batch(Batch *batch)
 {
 	KlusterScan *scan = batch->scan;
 	KlusterAsking asking = asking_of(batch);
-	ResourceOwner owner = CurrentResourceOwner;
 
 	/* The scan can send a single statement itself, and stream its rows. */
 	if (batch->statements == NIL ||
@@ -292,9 +342,8 @@ send_batch(Batch *batch)
 	batch->request = kluster_make_request(batch->statements, &asking);
 	if (batch->request.count < list_length(batch->statements))
 		scan->lookups->size = batch->request.count;
-	CurrentResourceOwner = scan->owner;
-	batch->result = kluster_query_start(batch->connection, batch->request.sql, scan->level);
-	CurrentResourceOwner = owner;
+	batch->reply = AllocSetContextCreate(batch->memory, "kluster request", ALLOCSET_SMALL_SIZES);
+	attempt(batch, start_request);
 }
 
 static void
@@ -422,11 +471,12 @@ ask(KlusterScan *scan, const char *sql)
 	ListCell *cell;
 
 	prepare_request(scan->lookups);
-	if (take_statement(sql, batch))
+	batch->has_repeats = scan->lookups->sources == NIL;
+	if (take_statement(sql, batch) && scan->lookups->sources != NIL)
 		kluster_next_statements(scan, take_statement, batch);
 	send_batch(batch);
 	foreach(cell, batch->result == NULL ? NIL : lcons(batch, ask_other_shards(scan)))
-		receive_batch(lfirst(cell));
+		attempt(lfirst(cell), receive_batch);
 	number = number_of(scan->lookups, linitial(batch->statements));
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(scan->context);

@@ -62,7 +62,7 @@ typedef struct KlusterPartitions
 
 typedef struct KlusterLookups
 {
-	List *sources;		 /* several if the partitions of a table have the same subquery */
+	List *sources;		 /* several if partitions have the same subquery; none if its values never change */
 	bool catches_errors; /* of values that are computed ahead */
 	bool uses_first_row; /* of each statement, and no other */
 	LimitState *limit;	 /* bounds the rows that are used of each statement; NULL: none does */
@@ -86,6 +86,7 @@ typedef struct KlusterLookups
 	int used;	  /* ... and how many of these were used */
 	int pause;	  /* statements that the scan sends itself before the next request */
 	int overflows;
+	bool has_many_rows; /* for some keys */
 	bool is_by_statement;
 } KlusterLookups;
 

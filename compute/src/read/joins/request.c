@@ -317,6 +317,19 @@ as_lateral_join(KlusterRequest *request, const KlusterKeyTemplate *template, con
 	request->sql = sql.data;
 }
 
+/* A list has no bound for each key. Rows beyond it must not be locked, or count as read. */
+static bool
+suits_list(const KlusterKeyTemplate *template, const KlusterAsking *asking)
+{
+	const char *sql = template->sql;
+
+	if (asking->has_aggregates || has_clause(sql, " LIMIT ") || has_clause(sql, " GROUP BY ") ||
+		has_clause(sql, " HAVING "))
+		return false;
+	return asking->bound == 0 ||
+		   (asking->has_few_rows && asking->adapt == NULL && !suits_lateral_join(template, asking));
+}
+
 KlusterRequest
 kluster_make_request(const List *statements, const KlusterAsking *asking)
 {
@@ -324,9 +337,7 @@ kluster_make_request(const List *statements, const KlusterAsking *asking)
 	KlusterRequest request = {.count = list_length(statements), .fields = Max(asking->fields, 1)};
 	const KlusterKeyTemplate *template = asking->is_by_statement ? NULL : kluster_key_template(statements);
 
-	if (template != NULL && asking->bound == 0 && !asking->has_aggregates &&
-		!has_clause(template->sql, " LIMIT ") && !has_clause(template->sql, " GROUP BY ") &&
-		!has_clause(template->sql, " HAVING "))
+	if (template != NULL && suits_list(template, asking))
 		request.sql = adapted(with_list(&request, template, asking), asking);
 	else if (template != NULL && suits_groups(template, asking))
 		as_groups(&request, template, asking);

@@ -19,6 +19,7 @@ typedef struct KlusterAsking
 	const char *index; /* that the shard shall take; NULL: any */
 	bool has_aggregates;
 	int64 bound;		  /* rows of each statement that are used at most; 0: all */
+	bool has_few_rows;	  /* are expected for each statement without the bound */
 	bool is_by_statement; /* the shard shall execute the statements as they are */
 
 	/* Returns the text to send for a SELECT, or for a part of a union. NULL: texts are sent as they are. */

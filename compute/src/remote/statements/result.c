@@ -151,6 +151,10 @@ end_rows(KlusterResult *result)
 	kluster_release_rows(connection);
 	if (!kluster_skip_reply(connection, 0))
 		kluster_fail(connection, result->sql);
+	/* They can have the keys of a join, and the results of all partitions stay until their query ends. */
+	pfree(result->text);
+	pfree(result->sql);
+	result->text = result->sql = NULL;
 }
 
 /* After the last row of a statement: returns false if the series has no other. */
