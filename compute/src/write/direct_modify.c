@@ -135,11 +135,24 @@ is_simple_sum(Relids own, Expr *expression, const Var *column)
 }
 
 static bool
+is_computable(Relids own, Expr *expression, const Var *column)
+{
+	KlusterType stored;
+
+	return exprType((Node *) expression) == column->vartype &&
+		   kluster_type_of(column->vartype, column->vartypmod, &stored) &&
+		   (stored.form == KLUSTER_INTEGER || stored.form == KLUSTER_DECIMAL ||
+			stored.form == KLUSTER_BOOLEAN) &&
+		   kluster_ships_assignment(own, expression);
+}
+
+static bool
 is_assignable(Relids own, Expr *expression, const Var *column)
 {
 	if (kluster_is_value(own, expression))
 		return getBaseType(exprType((Node *) expression)) == getBaseType(column->vartype);
-	return is_own_column(own, expression, column) || is_simple_sum(own, expression, column);
+	return is_own_column(own, expression, column) || is_simple_sum(own, expression, column) ||
+		   is_computable(own, expression, column);
 }
 
 /*
@@ -238,7 +251,7 @@ deparse_value(KlusterDeparse *deparse, Expr *expression, const Var *column)
 
 	if (kluster_is_value(deparse->own, expression))
 		kluster_text_hole(deparse->out, KLUSTER_HOLE_STORED, expression, column->vartype, column->vartypmod);
-	else if (IsA(expression, Var))
+	else if (!is_simple_sum(deparse->own, expression, column))
 		kluster_deparse_expression(deparse, expression);
 	else
 	{

@@ -113,6 +113,24 @@ test('the limits of each type fail as in PostgreSQL, and the values before them 
   expect(await differences(queries)).toBe('');
 });
 
+test('an UPDATE that computes numbers is one statement, with the values and errors of PostgreSQL', async () => {
+  await pair.run(`CREATE TABLE priced (id int PRIMARY KEY, s smallint, i int NOT NULL, n numeric(6,2), u numeric, b boolean);
+    INSERT INTO priced VALUES (1, 3, 7, 10.05, 1.50, true), (2, -3, -7, -10.05, NULL, NULL), (3, NULL, 0, NULL, 2, false)`);
+  const sent =
+    `n = n * 1.1|n = n * 0.5|n = i * 3|i = n * 10|i = i / 2|s = i * 2|b = NOT b|b = n > i|n = greatest(n - 11, 0)|i = s * 2
+    i = CASE WHEN b THEN i * i ELSE -i END|n = n * 1000|s = i * 10000|i = 7 / i|i = i * 2147483647`.split(
+      /\s*[|\n]\s*/u,
+    );
+  for (const change of sent)
+    expect(await planOf(`UPDATE priced SET ${change}`)).toContain('Remote SQL: UPDATE');
+  for (const change of [...sent, 'u = n * 2', 'i = s * 1 + 1, s = i * 2']) {
+    await pair.run('BEGIN');
+    const found = await differences([`UPDATE priced SET ${change}`, 'SELECT * FROM priced ORDER BY id']);
+    await pair.run('ROLLBACK');
+    expect(found).toBe('');
+  }
+});
+
 test('a condition that can fail does not see the rows that other conditions leave out', async () => {
   await pair.run(`CREATE TABLE guarded (id int PRIMARY KEY, kind text, divisor int);
     INSERT INTO guarded VALUES (1, 'none', 0), (2, 'some', 5);
