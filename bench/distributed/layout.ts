@@ -12,6 +12,17 @@ async function shardsOf(session: Client): Promise<readonly number[]> {
   return rows.map(({ id }) => Number(id));
 }
 
+/** Throws unless each shard of Kluster has a partition of the table. */
+async function requireSpread(session: Client, table: string): Promise<void> {
+  const { rows } = await session.query<{ name: string }>(
+    `SELECT name FROM kluster.shards()
+      WHERE id NOT IN (SELECT shard_id FROM kluster.partition_groups WHERE table_name = $1::regclass)`,
+    [table],
+  );
+  if (rows.length > 0)
+    throw new Error(`${table} has no partition on ${rows.map(({ name }) => name).join(', ')}`);
+}
+
 /** Creates a table whose rows are spread by the hash of its key. */
 export async function createByHash(
   { kind }: Subject,
@@ -19,16 +30,10 @@ export async function createByHash(
   { name, columns, key }: Table,
   partitions: number,
 ): Promise<void> {
-  const creation = `CREATE TABLE ${name} (${columns})`;
-  if (kind === 'kluster' && key === undefined) await session.query(`${creation} WITH (shard = all)`);
-  else if (kind === 'kluster') {
-    const shards = await shardsOf(session);
-    await session.query(`${creation} PARTITION BY HASH (${key ?? ''})`);
-    for (const part of upTo(partitions))
-      await session.query(
-        `CREATE TABLE ${name}_${String(part)} PARTITION OF ${name} FOR VALUES WITH (MODULUS ${String(partitions)}, REMAINDER ${String(part - 1)}) WITH (shard = ${String(shards[(part - 1) % shards.length])})`,
-      );
-  } else await session.query(creation);
+  const layout =
+    key === undefined ? 'shard = all' : `distribute_by = ${key}, partitions = ${String(partitions)}`;
+  await session.query(`CREATE TABLE ${name} (${columns})${kind === 'kluster' ? ` WITH (${layout})` : ''}`);
+  if (kind === 'kluster' && key !== undefined) await requireSpread(session, name);
   if (kind !== 'citus') return;
   await session.query(`SET citus.shard_count = ${String(partitions)}`);
   await (key === undefined
