@@ -244,7 +244,17 @@ kluster_take_tables(Query *query, ParseState *state)
 #endif
 }
 
-/* Lets an entry of the query name another table with the same columns, on which no privilege is needed. */
+static inline Bitmapset **
+kluster_updated_columns_of(Query *query, RangeTblEntry *entry)
+{
+#if PG_VERSION_NUM >= 160000
+	return &getRTEPermissionInfo(query->rteperminfos, entry)->updatedCols;
+#else
+	return &entry->updatedCols;
+#endif
+}
+
+/* Lets an entry of the query name another table, on which no privilege is needed. */
 static inline void
 kluster_name_unchecked(Query *query, RangeTblEntry *entry, Oid relid)
 {

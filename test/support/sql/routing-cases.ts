@@ -13,10 +13,13 @@ export const routedTables = `
   CREATE TABLE account (tenant int, id int, name varchar(20), balance int CHECK (balance >= 0), PRIMARY KEY (tenant, id))
     PARTITION BY HASH (tenant);
   ${hashPartitions('account')}
-  CREATE TABLE entry (tenant int, id int, account int, amount int, PRIMARY KEY (tenant, id)) PARTITION BY HASH (tenant);
+  CREATE TABLE entry (old int, tenant int, id int, account int, amount int CHECK (amount < 50),
+    twice int GENERATED ALWAYS AS (2 * amount) STORED, PRIMARY KEY (tenant, id)) PARTITION BY HASH (tenant);
+  ALTER TABLE entry DROP COLUMN old;
   ${hashPartitions('entry')}
-  CREATE TABLE shop (country varchar(5), size bigint, note text) PARTITION BY LIST (country);
+  CREATE TABLE shop (old int, country varchar(5), size bigint, note text) PARTITION BY LIST (country);
   CREATE TABLE shop_west PARTITION OF shop FOR VALUES IN ('fr', 'es', NULL) WITH (shard = 1);
+  ALTER TABLE shop DROP COLUMN old;
   CREATE TABLE shop_other PARTITION OF shop DEFAULT PARTITION BY RANGE (size);
   CREATE TABLE shop_small PARTITION OF shop_other FOR VALUES FROM (0) TO (3) WITH (shard = 2);
   CREATE TABLE shop_large (note text, size bigint, country varchar(5)) WITH (shard = 1);
@@ -39,6 +42,7 @@ export const routedTables = `
   CREATE TRIGGER hand_over BEFORE UPDATE ON entry FOR EACH ROW WHEN (NEW.amount = 0) EXECUTE FUNCTION hand_over();
   CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE NOTICE '% %', TG_OP, TG_TABLE_NAME; RETURN NULL; END $$;
   CREATE TRIGGER tell AFTER UPDATE OR DELETE ON entry FOR EACH STATEMENT EXECUTE FUNCTION tell();
+  CREATE TRIGGER tell_of_column AFTER UPDATE OF account ON entry FOR EACH ROW EXECUTE FUNCTION tell();
   CREATE TRIGGER tell_of_partition AFTER UPDATE OR DELETE ON entry_0 FOR EACH STATEMENT EXECUTE FUNCTION tell();
   CREATE FUNCTION tell_rows() RETURNS trigger LANGUAGE plpgsql AS
     $$ BEGIN RAISE NOTICE '%', (SELECT sum(n) FROM gone); RETURN NULL; END $$;
@@ -105,7 +109,11 @@ export const routedStatements = [
     'UPDATE rich SET balance = balance - 10 WHERE tenant = $1',
     'UPDATE entry SET amount = 0 WHERE tenant = $1 RETURNING tenant, id',
     'UPDATE account AS a SET balance = e.amount FROM entry AS e WHERE e.tenant = $1 AND a.tenant = e.tenant AND e.id % 10 = a.id',
+    'UPDATE entry SET amount = amount + 47 WHERE tenant = $1',
+    'UPDATE entry SET (amount, account) = (SELECT max(id), entry.amount FROM account WHERE tenant = $1) WHERE tenant = $1 RETURNING *',
+    'SELECT * FROM entry AS e (t, i) JOIN account AS a (t) USING (t) WHERE e.t = $1 AND amount > (SELECT min(id) FROM entry WHERE tenant = $1 AND account = e.account) - 99',
     'DELETE FROM entry WHERE tenant = $1',
+    'DELETE FROM entry WHERE tenant = $1 AND account = 1 RETURNING *',
     'DELETE FROM account WHERE tenant = $1 AND id > 1 RETURNING *',
     'WITH gone AS (DELETE FROM entry WHERE tenant = $1 RETURNING id) SELECT * FROM gone',
     'INSERT INTO account SELECT tenant, id + 10, name, balance FROM account WHERE tenant = $1 RETURNING *',
@@ -124,6 +132,9 @@ export const routedStatements = [
   ...withValues(shops, [
     'SELECT * FROM shop WHERE country = $1 AND size = $2::int',
     "SELECT * FROM shop WHERE country IN ($1, 'es') AND size > $2",
+    "UPDATE shop SET note = country, country = 'es' WHERE country = $1 AND size = $2",
+    'UPDATE shop SET note = country, size = size + 2 WHERE country = $1 AND size = $2 RETURNING *',
+    'DELETE FROM shop WHERE country = $1 AND size = $2 RETURNING *',
     "UPDATE shop SET note = 'new' WHERE country = $1 AND size = $2 RETURNING *",
   ]),
   ...withValues(sales, [

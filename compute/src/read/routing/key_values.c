@@ -16,6 +16,7 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
+#include "utils/rel.h"
 
 #include "read/routing/key_values.h"
 
@@ -310,9 +311,18 @@ is_single(const List *values)
 	return list_length(values) == 1 && !((const KeyValue *) linitial(values))->is_array;
 }
 
+/* 0 for an expression. */
+static AttrNumber
+named_column(Relation table, Oid named, AttrNumber column)
+{
+	if (column == InvalidAttrNumber || RelationGetRelid(table) == named)
+		return column;
+	return get_attnum(named, NameStr(TupleDescAttr(RelationGetDescr(table), column - 1)->attname));
+}
+
 KlusterConfinement
-kluster_only_partition(Relation table, Index number, List *conditions, const KlusterParameters *parameters,
-					   Oid *partition)
+kluster_only_partition(Relation table, Oid named, Index number, List *conditions,
+					   const KlusterParameters *parameters, Oid *partition)
 {
 	PartitionKey key = RelationGetPartitionKey(table);
 	PartitionDesc partitions;
@@ -323,7 +333,9 @@ kluster_only_partition(Relation table, Index number, List *conditions, const Klu
 	for (int part = 0; part < key->partnatts; part++)
 	{
 		Search search = {.key = key, .part = part, .conditions = conditions};
-		Var column = {.xpr = {T_Var}, .varno = (int) number, .varattno = key->partattrs[part]};
+		Var column = {.xpr = {T_Var},
+					  .varno = (int) number,
+					  .varattno = named_column(table, named, key->partattrs[part])};
 
 		if (column.varattno == InvalidAttrNumber || !add_values_of_column(&search, &column) ||
 			(part < key->partnatts - 1 && !is_single(search.values)))

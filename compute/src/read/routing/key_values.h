@@ -25,10 +25,11 @@ typedef enum KlusterConfinement
 } KlusterConfinement;
 
 /*
- * Looks at one level of partitions. `number`: of the table in the range table. `conditions`: all of them hold for the rows that
- * count. Only equality is understood: =, IN and ANY, in AND and OR, also by way of other columns.
+ * Looks at one level of partitions. `named`, `number`: the table that the statement names, which may be above `table`, and its place
+ * in the range table. `conditions`: all of them hold for the rows that count. Only equality is understood: =, IN and ANY, in AND and
+ * OR, also by way of other columns.
  */
-extern KlusterConfinement kluster_only_partition(Relation table, Index number, List *conditions,
+extern KlusterConfinement kluster_only_partition(Relation table, Oid named, Index number, List *conditions,
 												 const KlusterParameters *parameters, Oid *partition);
 
 #endif

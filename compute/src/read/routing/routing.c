@@ -8,6 +8,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "parser/parsetree.h"
+#include "rewrite/rewriteManip.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 
@@ -65,26 +66,6 @@ is_partitioned(const RangeTblEntry *entry)
 	return entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_PARTITIONED_TABLE && entry->inh;
 }
 
-/* Do columns have the same numbers in both? Their types are the same anyway. */
-static bool
-has_same_columns(Oid partition, Oid relid)
-{
-	Relation relations[2] = {table_open(partition, NoLock), table_open(relid, NoLock)};
-	bool is_same = RelationGetNumberOfAttributes(relations[0]) == RelationGetNumberOfAttributes(relations[1]);
-
-	for (int i = 0; is_same && i < RelationGetNumberOfAttributes(relations[0]); i++)
-	{
-		Form_pg_attribute one = TupleDescAttr(RelationGetDescr(relations[0]), i);
-		Form_pg_attribute other = TupleDescAttr(RelationGetDescr(relations[1]), i);
-
-		is_same = one->attisdropped == other->attisdropped &&
-				  strcmp(NameStr(one->attname), NameStr(other->attname)) == 0;
-	}
-	table_close(relations[0], NoLock);
-	table_close(relations[1], NoLock);
-	return is_same;
-}
-
 /* Goes down all levels. `relid`: at first the table, at last the partition. */
 static KlusterConfinement
 descend(const Finding *finding, RoutedTable *table, List *conditions, Oid *relid)
@@ -94,8 +75,8 @@ descend(const Finding *finding, RoutedTable *table, List *conditions, Oid *relid
 	for (;;)
 	{
 		Relation parent = table_open(*relid, NoLock);
-		KlusterConfinement confinement =
-			kluster_only_partition(parent, table->number, conditions, finding->parameters, relid);
+		KlusterConfinement confinement = kluster_only_partition(parent, table->relid, table->number,
+																conditions, finding->parameters, relid);
 		char kind;
 
 		table_close(parent, NoLock);
@@ -107,7 +88,7 @@ descend(const Finding *finding, RoutedTable *table, List *conditions, Oid *relid
 		kind = get_rel_relkind(*relid);
 		if (kind == RELKIND_FOREIGN_TABLE)
 			return KLUSTER_CONFINED;
-		if (kind != RELKIND_PARTITIONED_TABLE || !has_same_columns(*relid, table->relid))
+		if (kind != RELKIND_PARTITIONED_TABLE)
 			return KLUSTER_NOT_CONFINED;
 		table->between = lappend_oid(table->between, *relid);
 	}
@@ -259,9 +240,7 @@ kluster_can_name_partitions(Query *query, const KlusterRouting *routing)
 		if (has_special_column((Node *) query, &row_type) ||
 			(is_changed(query, table) && has_triggers_to_plan_for(table->relid)))
 			return false;
-		if (routing->confinement == KLUSTER_CONFINED &&
-			(!kluster_is_managed(lfirst_oid(partition)) ||
-			 !has_same_columns(lfirst_oid(partition), table->relid)))
+		if (routing->confinement == KLUSTER_CONFINED && !kluster_is_managed(lfirst_oid(partition)))
 			return false;
 	}
 	return routing->confinement != KLUSTER_NOT_CONFINED;
@@ -281,12 +260,56 @@ keep_entry(Query *query, const RangeTblEntry *entry)
 	return list_length(query->rtable);
 }
 
+/* For each column of the table its number in the partition. NULL if they are the same. */
+static AttrMap *
+columns_in_partition(Oid relid, Oid partition)
+{
+	Relation relations[2] = {table_open(partition, NoLock), table_open(relid, NoLock)};
+	AttrMap *map = kluster_map_columns(RelationGetDescr(relations[0]), RelationGetDescr(relations[1]));
+	bool is_same = true;
+
+	table_close(relations[0], NoLock);
+	table_close(relations[1], NoLock);
+	for (int i = 0; i < map->maplen; i++)
+		is_same = is_same && (map->attnums[i] == i + 1 || map->attnums[i] == InvalidAttrNumber);
+	return is_same ? NULL : map;
+}
+
+/* Replaces all parts of the query by copies. */
+static void
+renumber_columns(Query *query, Index number, const AttrMap *map)
+{
+	Bitmapset **updated;
+	Bitmapset *of_table;
+	bool has_whole_row;
+	ListCell *cell;
+
+	*query = *(Query *) map_variable_attnos((Node *) query, (int) number, 0, map, InvalidOid, &has_whole_row);
+	KLUSTER_ASSERT(!has_whole_row);
+	if (query->commandType != CMD_UPDATE || number != query->resultRelation)
+		return;
+	updated = kluster_updated_columns_of(query, rt_fetch(number, query->rtable));
+	of_table = *updated;
+	*updated = NULL;
+	for (int bit = -1; (bit = bms_next_member(of_table, bit)) >= 0;)
+		*updated = bms_add_member(*updated, map->attnums[bit + FirstLowInvalidHeapAttributeNumber - 1] -
+												FirstLowInvalidHeapAttributeNumber);
+	foreach(cell, query->targetList)
+	{
+		TargetEntry *target = lfirst_node(TargetEntry, cell);
+
+		if (!target->resjunk)
+			target->resno = map->attnums[target->resno - 1];
+	}
+}
+
 /* Returns the new number of the partitioned table. */
 static Index
 name_partition(Query *query, const RoutedTable *table, Oid partition)
 {
 	RangeTblEntry *entry = rt_fetch(table->number, query->rtable);
 	Index parent = keep_entry(query, entry);
+	const AttrMap *map = columns_in_partition(table->relid, partition);
 	const ListCell *cell;
 
 	KLUSTER_ASSERT(entry->relid == table->relid);
@@ -300,17 +323,15 @@ name_partition(Query *query, const RoutedTable *table, Oid partition)
 	entry->inh = false;
 
 	/* For EXPLAIN, where a changed table appears itself. */
-	if (table->number == query->resultRelation)
-		entry->alias = NULL;
-	else if (entry->alias == NULL)
-		entry->alias = makeAlias(entry->eref->aliasname, NIL);
+	entry->alias = table->number == query->resultRelation ? NULL : makeAlias(entry->eref->aliasname, NIL);
+	if (map != NULL)
+		renumber_columns(query, table->number, map);
 	return parent;
 }
 
 Index
 kluster_name_partitions(Query *query, const KlusterRouting *routing)
 {
-	List *queries = kluster_queries_in(query);
 	Index root = 0;
 	const ListCell *cell;
 	const ListCell *partition;
@@ -318,7 +339,9 @@ kluster_name_partitions(Query *query, const KlusterRouting *routing)
 	forboth(cell, routing->tables, partition, routing->partitions)
 	{
 		const RoutedTable *table = lfirst(cell);
-		Index parent = name_partition(list_nth(queries, table->query), table, lfirst_oid(partition));
+		/* The previous table may have left copies of the subqueries. */
+		Index parent =
+			name_partition(list_nth(kluster_queries_in(query), table->query), table, lfirst_oid(partition));
 
 		if (is_changed(query, table))
 			root = parent;
