@@ -14,6 +14,7 @@
 #include "base/compat.h"
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/joins/join_order.h"
 #include "read/long_order.h"
 #include "read/partitions/spread.h"
 
@@ -49,27 +50,38 @@ static void deparse_from(KlusterDeparse *deparse, RelOptInfo *from);
  *
  * The hint makes the shard search the index for each outer row, as the planner has assumed. Its other strategies read the whole
  * inner table, also below a LIMIT.
+ *
+ * `ordered`: the join in whose order they have a place; NULL: none. EXISTS is never NULL, so the columns behind it only make it wait
+ * for their tables.
  */
 static const char *
-deparse_tests(KlusterDeparse *deparse, const char *prefix, RelOptInfo *from)
+deparse_tests(KlusterDeparse *deparse, const char *prefix, RelOptInfo *from, RelOptInfo *ordered)
 {
 	KlusterRel *rel = kluster_rel(from);
 	StringInfo sql = &deparse->out->sql;
 	KlusterDeparse inner = *deparse;
+	List *awaited;
+	ListCell *cell;
 
 	if (rel->table != NULL)
 		return prefix;
-	prefix = deparse_tests(deparse, prefix, rel->outer);
+	prefix = deparse_tests(deparse, prefix, rel->outer, ordered);
 	if (rel->type == JOIN_INNER)
-		return deparse_tests(deparse, prefix, rel->inner);
+		return deparse_tests(deparse, prefix, rel->inner, ordered);
 	if (rel->type == JOIN_LEFT)
 		return prefix;
 	inner.own = bms_union(deparse->own, rel->inner->relids);
-	appendStringInfo(sql, "%s%sEXISTS (SELECT /*+ SUBQUERY(INTOEXISTS) */ 1 FROM ", prefix,
-					 rel->type == JOIN_ANTI ? "NOT " : "");
+	awaited = ordered == NULL ? NIL : kluster_columns_before(ordered, rel->inner);
+	appendStringInfo(sql, "%s%s%sEXISTS (SELECT /*+ SUBQUERY(INTOEXISTS) */ 1 FROM ", prefix,
+					 awaited == NIL ? "" : "COALESCE(", rel->type == JOIN_ANTI ? "NOT " : "");
 	deparse_from(&inner, rel->inner);
 	kluster_deparse_conditions(&inner, " WHERE ", rel->on);
-	appendStringInfoChar(sql, ')');
+	foreach(cell, awaited)
+	{
+		appendStringInfoString(sql, "), LENGTH(");
+		kluster_deparse_column(deparse, lfirst_node(Var, cell)->varno, lfirst_node(Var, cell)->varattno);
+	}
+	appendStringInfoString(sql, awaited == NIL ? ")" : "))");
 	return " AND ";
 }
 
@@ -101,7 +113,7 @@ deparse_from(KlusterDeparse *deparse, RelOptInfo *from)
 		kluster_deparse_conditions(deparse, " ON ", rel->on);
 		if (rel->on == NIL)
 			appendStringInfoString(sql, " ON TRUE");
-		(void) deparse_tests(deparse, " AND ", rel->inner);
+		(void) deparse_tests(deparse, " AND ", rel->inner, NULL);
 	}
 	appendStringInfoChar(sql, ')');
 }
@@ -232,7 +244,8 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 	appendStringInfoString(sql, " FROM ");
 	deparse_from(deparse, select->from);
 	kluster_deparse_conditions(deparse, " WHERE ", select->where);
-	(void) deparse_tests(deparse, select->where == NIL ? " WHERE " : " AND ", select->from);
+	(void) deparse_tests(deparse, select->where == NIL ? " WHERE " : " AND ", select->from,
+						 select->has_join_order ? select->from : NULL);
 	if (select->add_conditions != NULL)
 		select->add_conditions(deparse, select->where == NIL ? " WHERE " : " AND ", select->argument);
 	deparse_list(deparse, " GROUP BY ", select->groups, kluster_deparse_stored);

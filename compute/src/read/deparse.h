@@ -77,6 +77,7 @@ typedef struct KlusterSelect
 	RelOptInfo *ordered;
 	KlusterLimit *limit;
 	const char *locking;
+	bool has_join_order; /* in its hint (joins/join_order.h) */
 
 	/* For the indexes of a table (indexes/route_text.h); NULL: none. */
 	const char *hint;

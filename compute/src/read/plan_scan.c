@@ -23,6 +23,7 @@
 #include "read/indexes/moving_rows.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
+#include "read/joins/join_order.h"
 #include "read/joins/key_column.h"
 #include "read/joins/sent_join.h"
 #include "read/relation.h"
@@ -201,6 +202,36 @@ indexes_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *r
 	return kluster_native_indexes(root, select->from, NULL, unit);
 }
 
+/*
+ * The planner's order is the best one for all rows of the join. It need not be for the first ones, or for those that have the keys of
+ * another join (joins/key_filter.h).
+ */
+static bool
+needs_all_rows(PlannerInfo *root, const KlusterRel *info, const KlusterSelect *select)
+{
+	bool is_whole_query =
+		root->parent_root == NULL && bms_is_subset(root->all_baserels, select->from->relids);
+
+	if (info->is_grouped)
+		return is_whole_query || select->groups == NIL;
+	return is_whole_query && (select->pathkeys != NIL || root->tuple_fraction <= 0 || root->parse->hasAggs);
+}
+
+static void
+choose_hint(PlannerInfo *root, const KlusterRel *info, const KlusterUnit *unit, KlusterSelect *select)
+{
+	if (select->limit != NULL && select->limit->leader != NULL)
+	{
+		select->hint = kluster_leader_hint(root, select->limit->leader, unit);
+		select->ordered = select->limit->leader->table;
+	}
+	else if (info->table == NULL && needs_all_rows(root, info, select))
+	{
+		select->hint = kluster_join_order_hint(root, select->from);
+		select->has_join_order = select->hint != NULL;
+	}
+}
+
 ForeignScan *
 kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath *path, List *targets,
 				 List *clauses, Plan *outer)
@@ -264,11 +295,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 		local = extract_actual_clauses(info->local, false);
 		scan_targets = join_targets(unit != NULL ? path->path.pathtarget : rel->reltarget, local);
 	}
-	if (select.limit != NULL && select.limit->leader != NULL)
-	{
-		select.hint = kluster_leader_hint(root, select.limit->leader, unit);
-		select.ordered = select.limit->leader->table;
-	}
+	choose_hint(root, info, unit, &select);
 	if (!of_table)
 		select.targets = target_expressions(scan_targets);
 	kluster_text_init(&text);

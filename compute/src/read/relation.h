@@ -15,6 +15,14 @@
 /* In place of a shard, for a relation that is spread. */
 #define KLUSTER_SEVERAL_SHARDS PG_UINT32_MAX
 
+/* How a shard finds the partners of a row. */
+typedef enum KlusterMethod
+{
+	KLUSTER_PROBING, /* by an index of the inner table */
+	KLUSTER_HASHING,
+	KLUSTER_HASHING_DESPITE_INDEX /* only if it is told to (joins/join_order.h) */
+} KlusterMethod;
+
 typedef struct KlusterRel
 {
 	uint32 shard; /* KLUSTER_ALL_SHARDS: any */
@@ -40,6 +48,7 @@ typedef struct KlusterRel
 	List *on;				/* conditions of another join than an inner one */
 	RelOptInfo *best_outer; /* the sides with which the shard has the least work */
 	RelOptInfo *best_inner;
+	KlusterMethod method;
 	struct KlusterLeader *leader; /* joins/sent_join.h; NULL: it has none */
 
 	/* Groups of `below`. */

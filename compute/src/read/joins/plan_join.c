@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "access/sysattr.h"
+#include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/cost.h"
@@ -18,6 +19,15 @@
 #include "read/joins/sent_join.h"
 #include "read/partitions/spread.h"
 #include "read/shippable.h"
+
+/* The work of putting a row into a hash table, in rows of a scan. */
+#define BUILD_WORK 3
+
+/* In bytes, beside the values of such a row. */
+#define BUILD_OVERHEAD 64
+
+/* An index suffers less from wrong estimates. So hashing takes its place only if it is so many times cheaper. */
+#define HASHING_GAIN 1.5
 
 static bool
 is_deliverable(RelOptInfo *rel)
@@ -139,19 +149,55 @@ repetitions(RelOptInfo *join, RelOptInfo *side)
 	return (double) kluster_units_of(kluster_rel(join)) / kluster_units_of(kluster_rel(side));
 }
 
-/* `probing`: see kluster_probing_work(). Otherwise the shard reads both sides, and hashes one. */
+static bool
+has_equality(List *restrictions)
+{
+	ListCell *cell;
+
+	foreach(cell, restrictions)
+		if (OidIsValid(lfirst_node(RestrictInfo, cell)->hashjoinoperator))
+			return true;
+	return false;
+}
+
+/* The shard reads the inner side, and looks each row up among the outer ones. Without an equality it compares all pairs. */
 static double
-work_of(RelOptInfo *join, const KlusterRel *sides, double probing)
+hashing_work(RelOptInfo *join, const KlusterRel *sides, List *restrictions)
+{
+	double outer_rows = sides->outer->rows * repetitions(join, sides->outer);
+	double inner_rows = sides->inner->rows * repetitions(join, sides->inner);
+	double pairs =
+		has_equality(restrictions) ? 0 : outer_rows * inner_rows / kluster_units_of(kluster_rel(join));
+
+	return kluster_rel(sides->inner)->scanned * repetitions(join, sides->inner) + outer_rows * BUILD_WORK +
+		   inner_rows + Max(join->rows, pairs);
+}
+
+/* A hint that forbids indexes also forbids those for the table's own conditions. */
+static bool
+may_hash_despite_index(const KlusterRel *sides)
+{
+	RelOptInfo *inner = kluster_stored_rel(sides->inner, NULL);
+	double rows = sides->outer->rows / kluster_units_of(kluster_rel(sides->outer));
+
+	return sides->type == JOIN_INNER && !kluster_rel(inner)->is_one_row &&
+		   kluster_rel(inner)->scanned >= inner->tuples &&
+		   rows * (sides->outer->reltarget->width + BUILD_OVERHEAD) <= work_mem * 1024.0;
+}
+
+/* Chooses the method of `sides`. `probing`: see kluster_probing_work(). */
+static double
+work_of(RelOptInfo *join, KlusterRel *sides, double probing, List *restrictions)
 {
 	double outers = repetitions(join, sides->outer);
-	double hashing =
-		(kluster_rel(sides->inner)->scanned + sides->inner->rows) * repetitions(join, sides->inner) +
-		sides->outer->rows * outers + join->rows;
+	double hashing = hashing_work(join, sides, restrictions);
 
-	return kluster_rel(sides->outer)->scanned * outers + (probing < 0 ? hashing
-														  : is_test(sides->type)
-															  ? probing * outers
-															  : Min(probing * outers, hashing));
+	sides->method = probing < 0 ? KLUSTER_HASHING
+					: hashing * HASHING_GAIN < probing * outers && may_hash_despite_index(sides)
+						? KLUSTER_HASHING_DESPITE_INDEX
+						: KLUSTER_PROBING;
+	return kluster_rel(sides->outer)->scanned * outers +
+		   (sides->method == KLUSTER_PROBING ? probing * outers : hashing);
 }
 
 static void
@@ -199,7 +245,7 @@ may_send(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides)
 
 /* The first pair of sides gives the text, and the best one the costs. */
 static void
-add_join_paths(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides, List *restrictions)
+add_join_paths(PlannerInfo *root, RelOptInfo *join, KlusterRel *sides, List *restrictions)
 {
 	double probing = kluster_probing_work(root, sides->outer, sides->inner, sides->type);
 	KlusterRel *info;
@@ -211,13 +257,17 @@ add_join_paths(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides, Lis
 		join->fdw_private = joined(root, join, *sides, restrictions);
 	if ((info = kluster_rel(join)) == NULL)
 		return;
+	/* MySQL adds one table at a time to an inner join. */
+	if (info->best_outer != NULL && sides->type == JOIN_INNER && kluster_rel(sides->inner)->table == NULL)
+		return;
 	note_leader(root, join, sides, probing);
-	work = work_of(join, sides, probing);
+	work = work_of(join, sides, probing, restrictions);
 	if (info->best_outer != NULL && work > info->scanned)
 		return;
 	info->scanned = work;
 	info->best_outer = sides->outer;
 	info->best_inner = sides->inner;
+	info->method = sides->method;
 	add_join_path(root, join, NIL);
 	if (kluster_units_of(info) == 1 && kluster_ships_pathkeys(root, join, root->query_pathkeys))
 		add_join_path(root, join, root->query_pathkeys);

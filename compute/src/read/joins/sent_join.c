@@ -41,6 +41,16 @@ kluster_native_indexes(PlannerInfo *root, RelOptInfo *rel, const RelOptInfo *out
 	return OidIsValid(primary) ? list_make1_oid(primary) : NIL;
 }
 
+/* An entry of another index than the primary key leads to a search of that key. */
+static double
+work_of_row(RelOptInfo *table, const RelOptInfo *outer)
+{
+	const List *uses = kluster_native_route(table, sources_in(outer))->uses;
+	const KlusterIndex *index = uses == NIL ? NULL : ((const KlusterUse *) linitial(uses))->index;
+
+	return index == NULL || index->is_primary ? 1 : PROBE_WORK;
+}
+
 double
 kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, JoinType type)
 {
@@ -54,8 +64,8 @@ kluster_probing_work(PlannerInfo *root, RelOptInfo *outer, RelOptInfo *inner, Jo
 	if (rows > 1 && rows >= kluster_rel(inner)->scanned)
 		return -1;
 	if ((type == JOIN_SEMI || type == JOIN_ANTI) && info->remote == NIL)
-		rows = 1;
-	return outer->rows * (PROBE_WORK + rows);
+		return outer->rows * (PROBE_WORK + 1);
+	return outer->rows * (PROBE_WORK + rows * work_of_row(inner, outer));
 }
 
 static bool
