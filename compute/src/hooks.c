@@ -47,6 +47,7 @@
 #include "read/indexes/table_index.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
+#include "read/joins/lookup_cost.h"
 #include "read/joins/lookups.h"
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
@@ -84,6 +85,7 @@ static ClientAuthentication_hook_type other_authentication;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
 static get_relation_info_hook_type other_relation_info;
+static set_rel_pathlist_hook_type other_table_paths;
 static set_join_pathlist_hook_type other_join_paths;
 static create_upper_paths_hook_type other_upper_paths;
 
@@ -162,6 +164,14 @@ describe_table(PlannerInfo *root, Oid relid, bool has_children, RelOptInfo *rel)
 		other_relation_info(root, relid, has_children, rel);
 	if (!has_children)
 		kluster_describe_unique_indexes(root, relid, rel);
+}
+
+static void
+finish_table_paths(PlannerInfo *root, RelOptInfo *rel, Index number, RangeTblEntry *entry)
+{
+	if (other_table_paths != NULL)
+		other_table_paths(root, rel, number, entry);
+	kluster_cost_pruned_lookups(root, rel);
 }
 
 static void
@@ -528,6 +538,7 @@ kluster_install_hooks(void)
 	other_access = object_access_hook;
 	other_needs_hook = needs_fmgr_hook;
 	other_relation_info = get_relation_info_hook;
+	other_table_paths = set_rel_pathlist_hook;
 	other_join_paths = set_join_pathlist_hook;
 	other_upper_paths = create_upper_paths_hook;
 
@@ -535,6 +546,7 @@ kluster_install_hooks(void)
 	planner_hook = plan;
 	needs_fmgr_hook = needs_hook;
 	get_relation_info_hook = describe_table;
+	set_rel_pathlist_hook = finish_table_paths;
 	set_join_pathlist_hook = add_join_paths;
 	create_upper_paths_hook = add_upper_paths;
 	ExecutorStart_hook = start_executor;

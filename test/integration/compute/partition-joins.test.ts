@@ -47,12 +47,24 @@ async function onBoth(text: string, undo: string): Promise<void> {
   });
 }
 
+interface Traffic {
+  readonly plan: string;
+  readonly statements: number;
+  readonly rows: number;
+  readonly rowsRead: number;
+}
+
 /** The statements of a query and their rows, by its plan. */
-async function traffic(text: string): Promise<{ plan: string; statements: number; rows: number }> {
+async function traffic(text: string): Promise<Traffic> {
   const plan = (await rowsOf(sharded, `EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF) ${text}`)).join('\n');
   const sum = (pattern: RegExp): number =>
     [...plan.matchAll(pattern)].reduce((total, [, count]) => total + Number(count), 0);
-  return { plan, statements: sum(/Round Trips: (\d+)/g), rows: sum(/Foreign Scan.* rows=(\d+)/g) };
+  return {
+    plan,
+    statements: sum(/Round Trips: (\d+)/g),
+    rowsRead: sum(/Shard Rows Read: (\d+)/g),
+    rows: sum(/Foreign Scan.* rows=(\d+)/g),
+  };
 }
 
 async function check(text: string, statements: number, mostRows: number): Promise<void> {
@@ -104,6 +116,19 @@ test.each<[string, number, number]>([
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= 4 AND b.k < 20', 2, 2],
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= (SELECT 4) AND b.k < (SELECT 9)', 1, 1],
 ])('the shards run %s', check);
+
+test('a few keys are looked up in their partitions, and not joined on all', async () => {
+  await check('SELECT count(*) FROM mirrored m JOIN h1 USING (k) WHERE m.id = 3', 2, 9);
+});
+
+test('a large join begins with the table that removes most rows, and checks EXISTS last', async () => {
+  const text = `SELECT count(*) FROM lines l JOIN items i ON i.id = item JOIN orders o ON (o.tenant, o.id) = (l.tenant, l.id)
+    WHERE name = 'item 3' AND EXISTS (SELECT FROM lines WHERE (tenant, id) = (l.tenant, l.id) AND price > l.price)`;
+  await check(text, 2, 2);
+  const { plan, rowsRead } = await traffic(text);
+  expect(plan).toContain('JOIN_ORDER');
+  expect(rowsRead, plan).toBeLessThan(4500);
+});
 
 test('the generic plan for a tenant sends one statement', async () => {
   await onBoth(

@@ -24,6 +24,27 @@ async function delay(shard: number, table: string): Promise<() => Promise<void>>
   };
 }
 
+test('all shards get their statement before one has answered', async () => {
+  const [session, observer] = [await node.session(), await node.session()];
+  await session.query(`CREATE TABLE halves (id int PRIMARY KEY, n int) PARTITION BY LIST (id);
+    CREATE TABLE half1 PARTITION OF halves FOR VALUES IN (1, 3) WITH (shard = 1);
+    CREATE TABLE half2 PARTITION OF halves FOR VALUES IN (2, 4) WITH (shard = 2);
+    INSERT INTO halves SELECT n, n FROM generate_series(1, 4) n; ANALYZE halves; SET enable_sort = off`);
+  const waiting = `SELECT FROM generate_series(1, 2) shard, kluster.query_on_shard(shard,
+    $$SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock'$$)`;
+  for (const text of [
+    'SELECT id FROM halves ORDER BY id LIMIT 2',
+    'SELECT a.id FROM halves a JOIN halves b USING (id) WHERE b.n < 3 GROUP BY 1 ORDER BY 1',
+  ]) {
+    await session.query(text);
+    const answers = [await delay(1, 'half1'), await delay(2, 'half2')];
+    const result = session.query(text);
+    await expect.poll(async () => (await observer.query(waiting)).rowCount, { timeout: 20_000 }).toBe(2);
+    for (const answer of answers) await answer();
+    expect((await result).rows).toEqual([{ id: 1 }, { id: 2 }]);
+  }
+});
+
 // Partitions on several shards are read at the same time, while functions in the statement read them too. In this
 // order: a function reads a partition whose own answer is late, and the session has already been woken by then.
 test('a row is returned when its function has read the answer of another partition', async () => {

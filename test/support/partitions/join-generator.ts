@@ -75,6 +75,7 @@ export class PartitionJoinGenerator extends Drawing {
     const aggregate = (): string =>
       this.pick([
         'count(*)',
+        `sum(${column('d', 'n')} * ${column('d', 'n')}) FILTER (WHERE ${column('n')} > 1)`,
         `count(${column('t', 'k')})`,
         `${this.pick(['sum', 'avg', 'min', 'max'])}(${column('n', 'd', 'k')})`,
         `${this.pick(['count', 'sum', 'avg'])}(DISTINCT ${column('k', 'k', 'n')})`,

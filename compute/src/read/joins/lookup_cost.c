@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "nodes/nodeFuncs.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/restrictinfo.h"
@@ -13,7 +14,7 @@
 #include "read/joins/effects.h"
 #include "read/joins/lookup_cost.h"
 #include "read/joins/row_buffer.h"
-#include "read/relation.h"
+#include "read/partitions/spread.h"
 
 /* As much as about eight rows of a scan with their hashing. */
 #define KEY_COST 0.35
@@ -120,5 +121,48 @@ kluster_share_round_trips(PlannerInfo *root, RelOptInfo *rel)
 	foreach(cell, rel->pathlist)
 		kluster_share_round_trip(root, lfirst(cell), rel->baserestrictinfo);
 	/* add_path() relies on this order. */
+	list_sort(rel->pathlist, compare_costs);
+}
+
+static bool
+needs_one_partition(PlannerInfo *root, RelOptInfo *rel, const Path *path)
+{
+	const KlusterRel *table =
+		IsA(path, AppendPath) && path->param_info != NULL ? kluster_sent_rel(rel) : NULL;
+	KlusterRel looked_up;
+
+	/* Without the key, the other paths are charged for all partitions too. */
+	if (table == NULL || kluster_keeps_together(root, table, NIL))
+		return false;
+	looked_up = *table;
+	looked_up.remote = list_concat_copy(table->remote, path->param_info->ppi_clauses);
+	return kluster_keeps_together(root, &looked_up, NIL);
+}
+
+/* Keys share a request only with those of the same partition. */
+static void
+cost_one_partition(PlannerInfo *root, Path *path, int partitions)
+{
+	double runs = runs_of(root, PATH_REQ_OUTER(path), NIL);
+	Path empty;
+	Cost requests;
+
+	kluster_cost(&empty, 0, 0);
+	requests = may_batch(root, path) ? empty.startup_cost * (Min(runs, partitions) - 1) / runs : 0;
+	path->rows = clamp_row_est(path->rows / partitions);
+	path->startup_cost += requests;
+	path->total_cost = Max(path->total_cost / partitions + requests, path->startup_cost);
+}
+
+void
+kluster_cost_pruned_lookups(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	if (!enable_partition_pruning || rel->reloptkind != RELOPT_BASEREL || !IS_PARTITIONED_REL(rel))
+		return;
+	foreach(cell, rel->pathlist)
+		if (needs_one_partition(root, rel, lfirst(cell)))
+			cost_one_partition(root, lfirst(cell), kluster_units_of(kluster_rel(rel)));
 	list_sort(rel->pathlist, compare_costs);
 }

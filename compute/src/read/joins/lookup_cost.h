@@ -14,4 +14,7 @@ extern void kluster_share_round_trip(PlannerInfo *root, Path *path, List *condit
 /* The same for all paths of a table. */
 extern void kluster_share_round_trips(PlannerInfo *root, RelOptInfo *rel);
 
+/* For any table that has its paths. PostgreSQL charges a lookup for all partitions, also if its key will leave only one of them. */
+extern void kluster_cost_pruned_lookups(PlannerInfo *root, RelOptInfo *rel);
+
 #endif
