@@ -6,6 +6,7 @@
 #include "access/transam.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
@@ -37,7 +38,9 @@ sorts_by(KlusterRel *info, EquivalenceClass *class, EquivalenceMember *member)
 		return false;
 	if (info->is_grouped)
 		return sorts_groups_by(info, member->em_expr, class->ec_collation);
-	return !bms_is_empty(member->em_relids) && bms_is_subset(member->em_relids, info->own) &&
+	/* If the conditions leave only one group, PostgreSQL asks the rows for the order of the groups. */
+	return !contain_agg_clause((Node *) member->em_expr) && !bms_is_empty(member->em_relids) &&
+		   bms_is_subset(member->em_relids, info->own) &&
 		   kluster_ships_ordering(info->own, member->em_expr, class->ec_collation);
 }
 

@@ -82,7 +82,7 @@ test.each<[string, number, number]>([
   [`SELECT i.*, count(*) FROM lines JOIN items i ON i.id = item GROUP BY i.id ORDER BY 1`, 2, 20],
   [`SELECT tenant, id, day, sum(price) FROM ${joined} GROUP BY 1, 2, 3 ORDER BY 4 DESC, 2 LIMIT 5`, 2, 10],
   [`SELECT tenant, id FROM lines GROUP BY 1, 2 HAVING sum(price) > 290 AND count(*) = 3 ORDER BY 2`, 2, 20],
-  [`SELECT id, line, random() < 2 FROM ${joined} ORDER BY day DESC, line LIMIT 4 OFFSET 3`, 2, 14],
+  [`SELECT id, line, random() < 2 FROM ${joined} ORDER BY price DESC, day LIMIT 4 OFFSET 3`, 2, 14],
   [`SELECT count(*) FROM (SELECT FROM ${joined} LIMIT 4) few`, 2, 8],
   [`SELECT item, count(DISTINCT tenant), count(*) FROM ${joined} GROUP BY 1 ORDER BY 1`, 2, 20],
   [`SELECT count(DISTINCT tenant), sum(DISTINCT tenant), avg(DISTINCT tenant) FROM lines`, 2, 2],
@@ -110,7 +110,7 @@ test.each<[string, number, number]>([
   ['SELECT count(*), sum(a.d) FROM h1 a JOIN h2 b USING (k) JOIN h_coarse c USING (k)', 4, 4],
   ['SELECT count(*) FROM h_levels2 a LEFT JOIN h_coarse b USING (k)', 4, 4],
   ['SELECT count(*) FROM h_levels1 a JOIN h_levels2 b USING (k, n)', 4, 4],
-  ['SELECT count(*) FROM h_first a JOIN plain b USING (k)', 3, 3],
+  ['SELECT count(*) FROM h_first a JOIN plain b USING (n)', 3, 3],
   ['SELECT count(*) FROM l_other a LEFT JOIN l1 b USING (k)', 3, 3],
   ['SELECT count(*) FROM r1 a JOIN r_other b USING (k)', 3, 3],
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= 4 AND b.k < 20', 2, 2],
@@ -123,11 +123,11 @@ test('a few keys are looked up in their partitions, and not joined on all', asyn
 
 test('a large join begins with the table that removes most rows, and checks EXISTS last', async () => {
   const text = `SELECT count(*) FROM lines l JOIN items i ON i.id = item JOIN orders o ON (o.tenant, o.id) = (l.tenant, l.id)
-    WHERE name = 'item 3' AND EXISTS (SELECT FROM lines WHERE (tenant, id) = (l.tenant, l.id) AND price > l.price)`;
+    WHERE name IN ('item 3', 'item 4', 'item 5') AND EXISTS (SELECT FROM lines WHERE (tenant, id) = (l.tenant, l.id) AND price > l.price)`;
   await check(text, 2, 2);
   const { plan, rowsRead } = await traffic(text);
   expect(plan).toContain('JOIN_ORDER');
-  expect(rowsRead, plan).toBeLessThan(4500);
+  expect(rowsRead, plan).toBeLessThan(8000);
 });
 
 test('the generic plan for a tenant sends one statement', async () => {
@@ -155,6 +155,8 @@ test.each([
   'SELECT count(DISTINCT k) FROM h1 UNION ALL SELECT count(DISTINCT k) FROM l1 HAVING count(DISTINCT k) > 9 ORDER BY 1',
   'SELECT id, day FROM orders ORDER BY day DESC LIMIT 5 OFFSET 2',
   'SELECT id, k FROM h_levels1 ORDER BY k, id',
+  'SELECT n, sum(d), max(k) FROM plain WHERE n = 4 GROUP BY 1 ORDER BY 2',
+  'SELECT a.n, sum(b.d) FROM h1 a JOIN h_apart b USING (k) WHERE a.n = 4 GROUP BY 1 ORDER BY 2',
 ])('gives the rows of PostgreSQL for %s', async (text) => {
   expect(await rowsOf(sharded, text)).toEqual(await rowsOf(local, text));
 });

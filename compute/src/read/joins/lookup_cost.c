@@ -139,7 +139,7 @@ needs_one_partition(PlannerInfo *root, RelOptInfo *rel, const Path *path)
 	return kluster_keeps_together(root, &looked_up, NIL);
 }
 
-/* Keys share a request only with those of the same partition. */
+/* Keys share a request only with those of the same partition, and all requests must wait for the outer rows. */
 static void
 cost_one_partition(PlannerInfo *root, Path *path, int partitions)
 {
@@ -148,7 +148,7 @@ cost_one_partition(PlannerInfo *root, Path *path, int partitions)
 	Cost requests;
 
 	kluster_cost(&empty, 0, 0);
-	requests = may_batch(root, path) ? empty.startup_cost * (Min(runs, partitions) - 1) / runs : 0;
+	requests = may_batch(root, path) ? empty.startup_cost * Min(runs, partitions) / runs : 0;
 	path->rows = clamp_row_est(path->rows / partitions);
 	path->startup_cost += requests;
 	path->total_cost = Max(path->total_cost / partitions + requests, path->startup_cost);
