@@ -505,6 +505,14 @@ is_alone(KlusterScan *scan)
 	return true;
 }
 
+/* With the snapshots of its query a scan reads the same rows later. It is started before they end. */
+static bool
+can_wait_for_keys(KlusterScan *scan)
+{
+	return bms_is_empty(scan->node->ss.ps.plan->allParam) && kluster_expects_keys(scan) &&
+		   kluster_scan_holds_snapshot(scan);
+}
+
 void
 kluster_open_cursor(EState *estate)
 {
@@ -516,7 +524,7 @@ kluster_open_cursor(EState *estate)
 
 		/* Scans with row locks start later, because rows are locked when they are fetched. */
 		if (scan->node->ss.ps.state == estate && scan->access == KLUSTER_READ && can_start(scan) &&
-			is_alone(scan))
+			is_alone(scan) && !can_wait_for_keys(scan))
 			start(scan->node);
 	}
 }
@@ -561,10 +569,10 @@ kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths)
 static KlusterFetch
 next_row(KlusterScan *scan, char ***values, unsigned long **lengths)
 {
-	if (scan->portions != NULL)
-		return kluster_fetch_portions(scan->portions, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
 	if (scan->result == NULL)
 		kluster_await_keys(scan);
+	if (scan->portions != NULL)
+		return kluster_fetch_portions(scan->portions, values, lengths) ? KLUSTER_ROW : KLUSTER_END;
 	if (scan->result == NULL && !scan->done)
 		start(scan->node);
 	if (scan->done)

@@ -154,6 +154,38 @@ test('SERIALIZABLE notices a row that gets one of the keys', async () => {
   await other.query('UPDATE large SET n = -1999 WHERE id = 1');
 });
 
+test('a cursor gets only the rows that could match when it was opened', async () => {
+  const other = await node.session();
+  const sent = async (): Promise<number> => {
+    const text = `SELECT (kluster.query_on_shard(2, 'SHOW SESSION STATUS LIKE ''Bytes_sent'''))[2] AS bytes`;
+    return Number((await sharded.query<{ bytes: string }>(text)).rows[0]?.bytes);
+  };
+  const before = await sent();
+  await begin(`DECLARE c NO SCROLL CURSOR FOR ${joinBy('few', 'l.n = f.n')}`);
+  await other.query('UPDATE large SET n = 107 WHERE id = 1');
+  expect.soft(await rowsOf(sharded, 'FETCH ALL c')).toEqual(await rowsOf(local, 'FETCH ALL c'));
+  expect.soft((await sent()) - before).toBeLessThan(5000);
+  await other.query('UPDATE large SET n = -1999 WHERE id = 1');
+});
+
+test.each(['large', 'spread'])(
+  'a scan of %s that reads its first rows in portions is filtered',
+  async (table) => {
+    await begin('SET LOCAL enable_nestloop = off');
+    for (const [keys, limit] of [
+      ['f.n', 9],
+      ['f.n + 9000', 2],
+    ] as const)
+      expect(
+        await check(
+          `SELECT count(*) FROM (SELECT FROM few f JOIN ${table} l ON l.n = ${keys} LIMIT ${String(limit)}) AS s`,
+          80,
+        ),
+      ).toContain('Key Filter');
+    await check(`SELECT l.id FROM few f JOIN ${table} l ON l.n = f.n ORDER BY l.id LIMIT 30`, 80);
+  },
+);
+
 test('a cursor goes back, and misses later changes', async () => {
   const join = `${joinBy('few', 'l.n = f.n')} ORDER BY 1`;
   await begin(`DECLARE c SCROLL CURSOR FOR ${join}; DECLARE d NO SCROLL CURSOR FOR ${join}`);

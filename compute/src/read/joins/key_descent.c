@@ -38,7 +38,6 @@ note_scan(ForeignScanState *node, AttrNumber attribute, Descent *descent)
 	KlusterFiltered filtered = {.node = node};
 
 	if (node->fdwroutine->IterateForeignScan == kluster_iterate_scan && plan->operation == CMD_SELECT &&
-		list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS) == NIL &&
 		kluster_find_key_column(plan, attribute, &filtered.column))
 		descent->found =
 			lappend(descent->found, memcpy(palloc(sizeof(filtered)), &filtered, sizeof(filtered)));

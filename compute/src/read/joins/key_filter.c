@@ -237,6 +237,12 @@ uses_of(const ForeignScanState *node)
 	return uses;
 }
 
+bool
+kluster_expects_keys(const KlusterScan *scan)
+{
+	return uses_of(scan->node) != NIL;
+}
+
 void
 kluster_await_keys(const KlusterScan *scan)
 {
@@ -334,7 +340,7 @@ with_conditions(const KlusterScan *scan, const char *sql, List *uses)
 		if (has_all_keys(use->collector))
 			condition = condition_of(use, rows);
 		*use->last = (KlusterKeyCondition){.form = condition.form, .keys = condition.keys};
-		if (condition.form == KLUSTER_KEYS_NONE)
+		if (condition.form == KLUSTER_KEYS_NONE && scan->portions == NULL)
 			return NULL;
 		if (condition.form == KLUSTER_KEYS_NOT_SENT)
 			continue;
@@ -354,7 +360,8 @@ kluster_with_key_filters(const KlusterScan *scan, const char *sql)
 	MemoryContext caller;
 	List *uses;
 
-	if (dlist_is_empty(&collectors))
+	/* A first portion from the answers of lookups would have other rows than the later ones. */
+	if (dlist_is_empty(&collectors) || (scan->portions != NULL && scan->lookups != NULL))
 		return sql;
 	caller = MemoryContextSwitchTo(scan->node->ss.ps.ps_ExprContext->ecxt_per_tuple_memory);
 	uses = uses_of(scan->node);

@@ -45,7 +45,13 @@ extern void kluster_collect_keys(PlanState *node, HashJoinState *hashing, List *
 /* Call it when the first row of a scan is asked for. Reads the rows with its keys, if that is its turn. */
 extern void kluster_await_keys(const KlusterScan *scan);
 
-/* The statement with the conditions for the keys that are known, until the scan's next row. NULL if no row can match. */
+/* Would it get a filter if it started in its turn? */
+extern bool kluster_expects_keys(const KlusterScan *scan);
+
+/*
+ * The statement with the conditions for the keys that are known, until the scan's next row. NULL if no row can match, except for a scan
+ * in portions.
+ */
 extern const char *kluster_with_key_filters(const KlusterScan *scan, const char *sql);
 
 extern void kluster_explain_key_filters(const ForeignScanState *node, ExplainState *explain);

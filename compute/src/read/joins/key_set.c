@@ -355,7 +355,7 @@ condition_of_keys(const KlusterKeySet *set, const KlusterKeyDemand *demand)
 	bool prefers_list = count <= SHORT_LIST || condition.share <= INDEX_SHARE || !has_numbers(set);
 
 	if (count == 0)
-		condition.form = KLUSTER_KEYS_NONE;
+		condition = (KlusterKeyCondition){KLUSTER_KEYS_NONE, "FALSE"};
 	else if (prefers_list && count <= LONG_LIST && pays(demand, condition.share, count * LISTED_KEY_COST) &&
 			 (condition.text = list_text(set, demand, keys, count)) != NULL)
 		condition.form = KLUSTER_KEYS_LIST;

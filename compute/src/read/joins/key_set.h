@@ -37,18 +37,18 @@ typedef struct KlusterKeyDemand
 	AttrNumber bound_column; /* ... in which they read this attribute */
 } KlusterKeyDemand;
 
-typedef enum KlusterKeyForm
+typedef enum KlusterKeysForm
 {
 	KLUSTER_KEYS_NOT_SENT, /* they would cost more than they save, or have no text */
 	KLUSTER_KEYS_NONE,	   /* no row can match */
 	KLUSTER_KEYS_LIST,
 	KLUSTER_KEYS_BITMAP
-} KlusterKeyForm;
+} KlusterKeysForm;
 
 typedef struct KlusterKeyCondition
 {
-	KlusterKeyForm form;
-	const char *text; /* of a list or a bitmap */
+	KlusterKeysForm form;
+	const char *text; /* NULL if they are not sent */
 	double keys;	  /* at least so many */
 	double share;	  /* of the rows, that is expected to pass */
 } KlusterKeyCondition;

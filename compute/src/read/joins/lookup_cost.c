@@ -11,6 +11,7 @@
 #include "parser/parsetree.h"
 
 #include "read/calls.h"
+#include "read/indexes/route.h"
 #include "read/joins/effects.h"
 #include "read/joins/lookup_cost.h"
 #include "read/joins/row_buffer.h"
@@ -18,6 +19,12 @@
 
 /* As much as about eight rows of a scan with their hashing. */
 #define KEY_COST 0.35
+
+/*
+ * A row that is found by another index than the primary key takes a shard ten times as long as a row of a scan, which a key filter
+ * (key_filter.h) keeps from being sent. So lookups of many such rows must lose against a hash join.
+ */
+#define INDEXED_ROW_COST 0.15
 
 /* A subquery is planned before it is known how often it runs. */
 #define RUNS_OF_SUBQUERY 200
@@ -107,6 +114,16 @@ kluster_share_round_trip(PlannerInfo *root, Path *path, List *conditions)
 		share(path, runs);
 }
 
+static void
+add_indexed_rows(ForeignPath *path)
+{
+	const KlusterRoute *route = lsecond(path->fdw_private);
+	const KlusterUse *use = route->uses == NIL ? NULL : linitial(route->uses);
+
+	if (path->path.param_info != NULL && use != NULL && (use->index == NULL || !use->index->is_primary))
+		path->path.total_cost += path->path.rows * INDEXED_ROW_COST;
+}
+
 static int
 compare_costs(const ListCell *one, const ListCell *other)
 {
@@ -119,7 +136,10 @@ kluster_share_round_trips(PlannerInfo *root, RelOptInfo *rel)
 	ListCell *cell;
 
 	foreach(cell, rel->pathlist)
+	{
+		add_indexed_rows(lfirst(cell));
 		kluster_share_round_trip(root, lfirst(cell), rel->baserestrictinfo);
+	}
 	/* add_path() relies on this order. */
 	list_sort(rel->pathlist, compare_costs);
 }
