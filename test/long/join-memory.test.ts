@@ -11,7 +11,7 @@ const partitions = 16;
 /** In kB. The rows of `sale` have a hundred times as much. */
 const workMemory = 1024;
 /** A hash table, two sorts, stored results, keys and answers can have one or two `work_mem` each. */
-const mostGrowth = 12 * workMemory;
+const mostGrowth = 8 * workMemory;
 
 let node: ComputeNode;
 
@@ -83,7 +83,6 @@ test.each([
   const before = await peakOf(session);
   const result = await session.query<{ count: string }>(text);
   const growth = (await peakOf(session)) - before;
-  process.stderr.write(`${name}: ${String(growth)} kB\n`);
   expect(Number(result.rows[0]?.count)).toBe(rows / 4);
   // AddressSanitizer keeps freed memory on purpose.
   if (process.env[preloadVariable] === undefined) expect.soft(growth).toBeLessThan(mostGrowth);

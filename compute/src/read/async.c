@@ -149,13 +149,12 @@ kluster_async_configure_wait(AsyncRequest *request)
 		/*
 		 * The executor must not wait now, but first ask again what to wait for. There may be a row already,
 		 * and functions in its conditions may have read the answer that another request is waiting for.
+		 * That request may have put the same socket into the set already.
 		 */
 		SetLatch(MyLatch);
 		if (!request->callback_pending)
-		{
 			ExecAsyncResponse(request);
-			return;
-		}
+		return;
 	}
 	look_again_soon();
 	AddWaitEventToSet(append->as_eventset, WL_SOCKET_READABLE, kluster_result_socket(scan->result), NULL,

@@ -111,6 +111,18 @@ test('a partition gets only its own keys, and no statement if it has none', asyn
   expect(plan).toMatch(/n \(no keys\)\n.*\n *Round Trips: 0/);
 });
 
+test('partitions are filtered by another column than their key', async () => {
+  await begin('SET LOCAL enable_nestloop = off');
+  await check('SELECT l.id FROM third f JOIN spread l ON l.note = f.note', 2900);
+});
+
+test('partitions whose answers exceed work_mem send their statements themselves', async () => {
+  await begin("SET LOCAL work_mem = '64kB'");
+  await check(
+    'SELECT k, (SELECT max(md5(note)) FROM spread WHERE id > k * 300) FROM generate_series(0, 12) AS k',
+  );
+});
+
 test('a join that a shard runs is filtered too', async () => {
   const plan = await check(
     'SELECT f.id, b.id FROM few f JOIN (SELECT b.id, b.n FROM large a JOIN large b ON b.id = a.id WHERE a.tiny = 1 OFFSET 0) b ON b.n = f.n',

@@ -9,6 +9,7 @@
 #include "base/quote.h"
 #include "read/indexes/ranges.h"
 #include "read/indexes/route_text.h"
+#include "remote/statements/result.h"
 
 /* Reading so many needless rows is cheaper than stopping their statement. */
 #define ROWS_TO_SKIP 2000
@@ -120,7 +121,7 @@ kluster_skip_needless_rows(KlusterRanges *ranges)
 	unsigned long *lengths;
 
 	if (ranges->limit == 0 || ranges->limit - ranges->read > ROWS_TO_SKIP || ranges->scan->result == NULL ||
-		ranges->scan->done)
+		ranges->scan->done || !kluster_is_receiving(ranges->scan->result))
 		return;
 	for (int i = 0; i <= ROWS_TO_SKIP && kluster_fetch_scan(ranges->scan, &values, &lengths); i++)
 		CHECK_FOR_INTERRUPTS();

@@ -5,12 +5,14 @@
 
 #include "access/htup_details.h"
 #include "access/sysattr.h"
+#include "catalog/partition.h"
 #include "catalog/pg_statistic.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "parser/parsetree.h"
+#include "utils/lsyscache.h"
 #include "utils/partcache.h"
 #include "utils/syscache.h"
 
@@ -97,20 +99,51 @@ kluster_find_key_column(const ForeignScan *plan, AttrNumber attribute, KlusterKe
 	return false;
 }
 
+/* Like pg_statistic: a share of the rows if it is negative, and 0 if it is not known. */
+static double
+distinct_in(Oid relid, AttrNumber number, bool with_partitions)
+{
+	HeapTuple tuple = SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(relid), Int16GetDatum(number),
+									  BoolGetDatum(with_partitions));
+	double distinct;
+
+	if (!HeapTupleIsValid(tuple))
+		return 0;
+	distinct = ((Form_pg_statistic) GETSTRUCT(tuple))->stadistinct;
+	ReleaseSysCache(tuple);
+	return distinct;
+}
+
 /* Without statistics all values count as different, because a needless filter costs less than a missing one. */
+static double
+values_among(double distinct, double tuples)
+{
+	return Max(1, distinct > 0 ? distinct : distinct < 0 ? -distinct * tuples : tuples);
+}
+
 double
 kluster_values_of_column(const KlusterKeyColumn *column)
 {
-	HeapTuple tuple = SearchSysCache3(STATRELATTINH, ObjectIdGetDatum(column->relid),
-									  Int16GetDatum(column->number), BoolGetDatum(false));
+	return values_among(distinct_in(column->relid, column->number, false), column->tuples);
+}
+
+double
+kluster_values_of_all_partitions(const KlusterKeyColumn *column, int partitions)
+{
 	double distinct = 0;
 
-	if (HeapTupleIsValid(tuple))
+	if (get_rel_relispartition(column->relid))
 	{
-		distinct = ((Form_pg_statistic) GETSTRUCT(tuple))->stadistinct;
-		ReleaseSysCache(tuple);
+		Oid parent = get_partition_parent(column->relid, true);
+
+		while (get_rel_relispartition(parent))
+			parent = get_partition_parent(parent, true);
+		distinct =
+			distinct_in(parent, get_attnum(parent, get_attname(column->relid, column->number, false)), true);
 	}
-	return Max(1, distinct > 0 ? distinct : distinct < 0 ? -distinct * column->tuples : column->tuples);
+	if (distinct == 0)
+		distinct = distinct_in(column->relid, column->number, false);
+	return Max(values_among(distinct, column->tuples * partitions), kluster_values_of_column(column));
 }
 
 /* They are computed for values that no row of the table may have. So they must accept all. */

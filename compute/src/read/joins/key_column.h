@@ -23,8 +23,9 @@ extern List *kluster_plan_key_columns(const KlusterDeparse *deparse, const Klust
 /* False if this attribute of the scan tuple is no such column. */
 extern bool kluster_find_key_column(const ForeignScan *plan, AttrNumber attribute, KlusterKeyColumn *column);
 
-/* An estimate. */
+/* Estimates of its different values: in its table, and in all partitions of which this is one. */
 extern double kluster_values_of_column(const KlusterKeyColumn *column);
+extern double kluster_values_of_all_partitions(const KlusterKeyColumn *column, int partitions);
 
 /* What the bounds of its partition demand of the column, which is varno 1 in them. NIL: nothing that is known. */
 extern List *kluster_bounds_of_column(const KlusterKeyColumn *column);

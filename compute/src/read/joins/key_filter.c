@@ -288,10 +288,11 @@ condition_of(const Use *use, double rows)
 	List *bounds = form == KLUSTER_DECIMAL || form == KLUSTER_PADDED ? NIL : kluster_bounds_of_column(column);
 	KlusterKeyDemand demand = {.column = column->text, .rows = rows, .bound_column = column->number};
 
-	demand.distinct = demand.all_distinct = kluster_values_of_column(column);
+	demand.distinct = demand.all_distinct =
+		kluster_values_of_all_partitions(column, list_length(filter->scans));
 	if (bounds != NIL)
 	{
-		demand.all_distinct *= list_length(filter->scans);
+		demand.distinct = kluster_values_of_column(column);
 		demand.bounds = ExecInitCheck((List *) expression_planner((Expr *) bounds), NULL);
 		demand.context = context_for_bounds(column);
 	}

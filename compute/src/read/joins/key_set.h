@@ -30,8 +30,8 @@ typedef struct KlusterKeyDemand
 {
 	const char *column;
 	double rows;
-	double distinct;		 /* values of the column ... */
-	double all_distinct;	 /* ... and the same together with the other partitions */
+	double distinct;		 /* values of the column, within the bounds ... */
+	double all_distinct;	 /* ... and in all partitions */
 	ExprState *bounds;		 /* of the partition; NULL: it can have any key */
 	ExprContext *context;	 /* for them, with a virtual scan tuple ... */
 	AttrNumber bound_column; /* ... in which they read this attribute */

@@ -447,6 +447,14 @@ ask_other_shards(const KlusterScan *scan)
 	List *batches = NIL;
 	ListCell *cell;
 
+	/* The rows of a partition that sends its statements itself would have to be stored. */
+	foreach(cell, scan->lookups->partitions->scans)
+	{
+		const KlusterScan *other = lfirst(cell);
+
+		if (other->result != NULL && !other->done)
+			busy = lappend_oid(busy, kluster_reading_shard(other->shard));
+	}
 	foreach(cell, scan->lookups->may_ask_early ? scan->lookups->partitions->scans : NIL)
 	{
 		KlusterScan *other = lfirst(cell);

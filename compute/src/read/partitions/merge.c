@@ -39,6 +39,8 @@ kluster_find_merges(PlanState *top)
 void
 kluster_start_merge(MergeAppendState *merge)
 {
+	/* A scan in portions resets the memory of its row when it starts. */
+	MemoryContext caller = MemoryContextSwitchTo(merge->ps.state->es_query_cxt);
 	List *waiting = NIL;
 
 	for (int i = -1; (i = bms_next_member(merge->ms_valid_subplans, i)) >= 0;)
@@ -58,7 +60,11 @@ kluster_start_merge(MergeAppendState *merge)
 				continue;
 			busy = lappend_oid(busy, scan->shard);
 			waiting = foreach_delete_current(waiting, cell);
+			MemoryContextSwitchTo(caller);
 			kluster_start_ahead(scan);
+			MemoryContextSwitchTo(merge->ps.state->es_query_cxt);
 		}
+		list_free(busy);
 	}
+	MemoryContextSwitchTo(caller);
 }

@@ -354,6 +354,12 @@ kluster_try_fetch(KlusterResult *result, char ***values, unsigned long **lengths
 	return fetched;
 }
 
+bool
+kluster_is_receiving(const KlusterResult *result)
+{
+	return result->connection->stream == result;
+}
+
 pgsocket
 kluster_result_socket(KlusterResult *result)
 {

@@ -9,6 +9,9 @@
 /* Like kluster_query_start(), for a connection that is free. */
 extern KlusterResult *kluster_start_result(KlusterConnection *connection, const char *sql, int level);
 
+/* Do its rows still come from the connection? EXPLAIN ANALYZE discards them before their scan ends. */
+extern bool kluster_is_receiving(const KlusterResult *result);
+
 /* Stores the remaining rows locally, so that the connection can be used. */
 extern void kluster_store_aside(KlusterResult *result);
 
