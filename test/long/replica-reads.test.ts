@@ -13,6 +13,7 @@ import { scratchDirectory } from '../support/scratch.ts';
 
 const patiently = { timeout: 60_000 };
 const wideRows = 3000;
+const leftOut = 'SELECT max(left_out) FROM kluster.replicas';
 
 let installation: TestInstallation;
 
@@ -52,8 +53,13 @@ describe.each([
     return session;
   }
 
+  async function primaryProcess(): Promise<number> {
+    const [shard] = (await installation.client.cluster(String(id))).shards;
+    return shard?.nodes.find(({ role }) => role === 'source')?.pid ?? expect.unreachable();
+  }
+
   const awaitReplicas = (session: Client): Promise<void> =>
-    expect.poll(() => valueOf(session, 'SELECT max(left_out) FROM kluster.replicas'), patiently).toBeNull();
+    expect.poll(() => valueOf(session, leftOut), patiently).toBeNull();
   const replicaReads = async (session: Client): Promise<number> =>
     Number(await valueOf(session, 'SELECT sum(reads) FROM kluster.replicas WHERE NOT is_primary'));
 
@@ -98,13 +104,24 @@ describe.each([
     expect(await replicaReads(owner)).toBe(before + 1);
     await owner.query('CREATE INDEX ON wide (n)');
     // Before the replica would end the statement itself (net_write_timeout).
-    await expect
-      .poll(() => valueOf(owner, 'SELECT max(left_out) FROM kluster.replicas'), { timeout: 45_000 })
-      .toBeNull();
+    await expect.poll(() => valueOf(owner, leftOut), { timeout: 45_000 }).toBeNull();
     expect((await reader.query('MOVE ALL IN rows')).rowCount).toBe(wideRows - 10);
   });
 
-  test('readers get no error, and writers see their rows, during jobs', async () => {
+  test('a compute node that the others could have given up reads from primaries', async () => {
+    const session = await connect('compute_superuser');
+    const worker = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'kluster member worker'";
+    const pid = Number(await valueOf(session, worker));
+    await awaitReplicas(session);
+    process.kill(pid, 'SIGSTOP');
+    onTestFinished(() => void process.kill(pid, 'SIGCONT'));
+    await expect.poll(() => valueOf(session, leftOut), patiently).toContain('may lack DDL');
+    const before = await replicaReads(session);
+    expect(await valueOf(session, 'SELECT n FROM wide WHERE id = 1')).toBe(0);
+    expect(await replicaReads(session)).toBe(before);
+  });
+
+  test('readers get no error, and writers see their rows, during jobs and a failover', async () => {
     const owner = await connect();
     const [source, target] = cluster.shards.map(({ shard_id: shard }) => String(shard));
     await owner.query(`CREATE TABLE counter (id int PRIMARY KEY, n int) WITH (shard = ${String(source)})`);
@@ -140,6 +157,10 @@ describe.each([
         master_hostaddr: underscored(nodes().find(({ role }) => role === 'source') ?? expect.unreachable()),
         assign_hostaddr: underscored(replica()),
       });
+      await awaitReplicas(owner);
+      process.kill(await primaryProcess(), 'SIGKILL');
+      await expect.poll(() => valueOf(owner, leftOut), patiently).not.toBeNull();
+      await awaitReplicas(owner);
       if (target !== undefined) {
         const move = { src_shard_id: source, dst_shard_id: target, table_list: 'postgres.public.counter' };
         await installation.done('expand_cluster', {

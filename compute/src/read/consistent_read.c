@@ -141,7 +141,7 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 		begin_query(estate);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);
-	replica = access == KLUSTER_READ ? replica_for(shard) : NULL;
+	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
 	return replica != NULL ? replica : kluster_connection(shard, access);
 }
 

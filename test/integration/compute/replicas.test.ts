@@ -135,6 +135,7 @@ test('statements that change, lock or need one moment read the primary', async (
     ['', 'SELECT pg_temp.count()', 0],
     ['SET LOCAL kluster.consistent_reads = off', both, 0],
     ['', both, 1],
+    ['', `SELECT (${counter}) FROM parts WHERE id = 1`, 0],
     [both, counter, 1],
     ['SET TRANSACTION ISOLATION LEVEL REPEATABLE READ', counter, 1],
     ['', `INSERT INTO seen ${counter} RETURNING n`, 1],
@@ -143,6 +144,7 @@ test('statements that change, lock or need one moment read the primary', async (
     ['SELECT pg_advisory_xact_lock(1)', counter, 1],
     [`CREATE TEMP TABLE copied AS ${counter}`, 'TABLE copied', 1],
     ['', counter, 0],
+    // Last, because a lock on this shard counts as a write.
     ['', `${counter} FOR SHARE`, 1],
   ];
   for (const [before, read, seen] of cases) {

@@ -25,6 +25,9 @@
 /* In ms; a node needs this time to catch up even if sessions do not wait for failovers. */
 #define LEAST_MILLISECONDS 5000
 
+/* The others go on without a node after five seconds of silence. Its last sign of life may be a second older than its last round. */
+#define MEMBER_WITHIN (3 * KLUSTER_SECOND)
+
 typedef struct Shared
 {
 	pg_atomic_uint64 requests;
@@ -98,6 +101,13 @@ bool
 kluster_is_in_step(void)
 {
 	return pg_atomic_read_u64(&shared->served) == pg_atomic_read_u64(&shared->requests);
+}
+
+bool
+kluster_knows_definitions(void)
+{
+	return kluster_is_in_step() && (kluster_topology()->metadata_host == NULL ||
+									kluster_clock() - kluster_member_at() < MEMBER_WITHIN);
 }
 
 void

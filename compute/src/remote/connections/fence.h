@@ -28,6 +28,12 @@ extern bool kluster_ignores_fence;
 
 extern bool kluster_is_in_step(void);
 
+/*
+ * For reads from replicas, where the others end no connections and the fence arrives late: is this node in step, and was it a member
+ * so recently that they cannot have gone on without it?
+ */
+extern bool kluster_knows_definitions(void);
+
 /* Keeps sessions from the shards until the member worker has caught up once more. Never fails. */
 extern void kluster_fall_behind(void);
 

@@ -26,12 +26,6 @@
 /* A session waits so long on the primary for its replica to get what it needs. Then it looks for another one. */
 #define CATCHING_UP KLUSTER_SECOND
 
-/*
- * The other compute nodes go on without this one after five seconds of silence, and then change tables. They end its sessions only
- * on the primaries.
- */
-#define MEMBER_WITHIN (3 * KLUSTER_SECOND)
-
 /* The multiples of these numbers are spread evenly between two integers, however few of them are taken. */
 #define GOLDEN_RATIO 0.6180339887498949
 #define ROOT_OF_TWO 0.4142135623730951
@@ -41,13 +35,11 @@ kluster_begin_choice(KlusterChoice *choice, uint32 shard, int64 needed)
 {
 	int64 defined_at = kluster_defined_at();
 	int64 written_at = kluster_own_writes_at(shard);
-	const KlusterTopology *topology;
 
 	/* If a newer topology arrives in between, nothing counts as measured. */
 	choice->version = kluster_topology_version();
-	topology = kluster_topology();
-	choice->has_members = topology->metadata_host != NULL;
-	choice->shard = kluster_find_shard(topology, shard);
+	choice->knows_definitions = kluster_knows_definitions();
+	choice->shard = kluster_find_shard(kluster_topology(), shard);
 	if (choice->shard == NULL || choice->shard->node_count < 2 || choice->shard->primary == NULL)
 		return false;
 	choice->now = kluster_clock();
@@ -100,13 +92,6 @@ share_of(const KlusterShard *shard, const KlusterNode *node)
 	return shard->has_weights ? 0 : 1;
 }
 
-static bool
-is_member(const KlusterChoice *choice)
-{
-	return kluster_is_in_step() &&
-		   (!choice->has_members || choice->now - kluster_member_at() < MEMBER_WITHIN);
-}
-
 /* `lag`: the longest that is accepted. `needed`: as in the choice. */
 static const char *
 objection_to(const KlusterChoice *choice, const KlusterNode *node, int64 lag, int64 needed)
@@ -135,7 +120,7 @@ objection_to(const KlusterChoice *choice, const KlusterNode *node, int64 lag, in
 	if (freshness.as_of <= needed)
 		return freshness.as_of <= kluster_defined_at() ? "it lacks recent DDL"
 													   : "it lacks rows that this session must see";
-	return is_member(choice) ? NULL : "this compute node may lack DDL of the cluster";
+	return choice->knows_definitions ? NULL : "this compute node may lack DDL of the cluster";
 }
 
 const char *

@@ -12,8 +12,8 @@
 typedef struct KlusterChoice
 {
 	const KlusterShard *shard;
-	uint64 version;	  /* of the topology */
-	bool has_members; /* other compute nodes can go on without this one */
+	uint64 version;			/* of the topology */
+	bool knows_definitions; /* see fence.h */
 	int64 now;
 	int64 wanted_since; /* see kluster_want_freshness() */
 	int64 needed;		/* a replica must be fresher than this time */

@@ -13,8 +13,10 @@
 #include "utils/tuplestore.h"
 
 #include "base/assertion.h"
+#include "remote/connections/connect.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/fence.h"
 #include "remote/connections/footprint.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -129,6 +131,14 @@ begin_rows(KlusterResult *result, KlusterOutcome *outcome)
 	{
 		if (!kluster_prepare_repetition(connection, result->first, &result->since))
 			kluster_fail(connection, result->sql);
+		send_query(result);
+		return false;
+	}
+	/* Asked again, because this process may have been frozen since it chose the replica. */
+	if (connection->replica != 0 && !kluster_knows_definitions())
+	{
+		kluster_leave_replica(connection, "this compute node may lack DDL of the cluster");
+		kluster_make_ready(connection);
 		send_query(result);
 		return false;
 	}
