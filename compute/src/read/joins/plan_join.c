@@ -29,6 +29,9 @@
 /* An index suffers less from wrong estimates. So hashing takes its place only if it is so many times cheaper. */
 #define HASHING_GAIN 1.5
 
+/* Another pair of sides gets new paths, one for each partition, only if it is so many times cheaper. */
+#define LEAST_GAIN 1.01
+
 static bool
 is_deliverable(RelOptInfo *rel)
 {
@@ -262,7 +265,7 @@ add_join_paths(PlannerInfo *root, RelOptInfo *join, KlusterRel *sides, List *res
 		return;
 	note_leader(root, join, sides, probing);
 	work = work_of(join, sides, probing, restrictions);
-	if (info->best_outer != NULL && work > info->scanned)
+	if (info->best_outer != NULL && work * LEAST_GAIN >= info->scanned)
 		return;
 	info->scanned = work;
 	info->best_outer = sides->outer;
