@@ -46,6 +46,9 @@ async function isTaken(
 /** If more statements contain the letters of a name, the table may have existed. */
 const mostStatements = 1000;
 
+/** No statement names the partitions that `distribute_by` creates. */
+const madePartition = /_p\d+$/u;
+
 /**
  * Refuses a restore of tables that no DDL statement of the cluster has ever named. If only some of them are unknown, the
  * others are restored. Of a deleted or imported cluster only the backup has the statements, so the job finds out.
@@ -60,7 +63,8 @@ export async function requireKnownTables(
     const cluster = await catalog.clusters.find(sql, clusterId(source));
     if (cluster === undefined) return true;
     for (const { table } of wanted)
-      if (table === null || (await isInLog(sql, cluster.name, table))) return true;
+      if (table === null || madePartition.test(table) || (await isInLog(sql, cluster.name, table)))
+        return true;
     return false;
   }, signal);
   if (mayExist) return;
