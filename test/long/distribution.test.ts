@@ -161,7 +161,7 @@ describe('beside writers', () => {
       comps[0] ?? expect.fail('there is no compute node'),
       async (session) => {
         await session.query(`SET kluster.fault_point = '${point}'`);
-        await expect(session.query(distribute(point))).rejects.toThrow();
+        await expect(session.query(distribute(`public.${point}`))).rejects.toThrow(/terminated|ECONNRESET/u);
       },
       'compute_superuser',
     );

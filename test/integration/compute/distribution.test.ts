@@ -105,6 +105,15 @@ test('it can be rolled back to a savepoint, between changes of rows', async () =
   expect(await outcome(one, 'ROLLBACK; SELECT a FROM k')).toEqual([[1]]);
 });
 
+test('a temporary table that inherits from it on another compute node ends with its session', async () => {
+  await one.query('CREATE TABLE base (a int); INSERT INTO base VALUES (1)');
+  const heir = await other.session();
+  await heir.query('CREATE TEMP TABLE heir () INHERITS (base)');
+  await one.query('ALTER TABLE base SET (distribute_by = a)');
+  expect(await outcome(await other.session(), 'TABLE base')).toEqual([[1]]);
+  await expect(heir.query('SELECT 1')).rejects.toThrow();
+});
+
 test('what cannot be distributed is refused, with the reason', async () => {
   for (const [statements, reason] of refusedDistributions) {
     const error = await one.query(statements).catch((caught: unknown) => caught);

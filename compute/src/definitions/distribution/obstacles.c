@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/relation_facts.h"
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"
 #include "table/foreign_key.h"
@@ -239,4 +240,20 @@ kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
 		check_users(table);
 	}
 	table_close(table, NoLock);
+}
+
+void
+kluster_refuse_local_children(Oid relid)
+{
+	StringInfoData names;
+	ListCell *cell;
+
+	initStringInfo(&names);
+	foreach(cell, find_inheritance_children(relid, NoLock))
+		appendStringInfo(&names, " %s", kluster_quoted_name(lfirst_oid(cell)));
+	if (names.len > 0)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot distribute table \"%s\": tables of this compute node inherit from it",
+							   get_rel_name(relid)),
+						errdetail("These are:%s.", names.data)));
 }

@@ -98,6 +98,8 @@ partition_table(Oid relid, const KlusterDistribution *distribution)
 	List *partitions;
 	ListCell *cell;
 
+	if (kluster_replaying())
+		kluster_refuse_local_children(relid);
 	kluster_make_partitioned(relid, distribution->columns);
 	if (!kluster_replaying())
 		kluster_check_stable_hash(relid);
