@@ -169,8 +169,8 @@ confine_from(Finding *finding, Node *from, List *conditions)
 KlusterRouting
 kluster_find_partitions(Query *query, const KlusterParameters *parameters)
 {
-	const KlusterRouting none = {KLUSTER_NOT_CONFINED};
-	Finding finding = {{KLUSTER_CONFINED}, parameters};
+	const KlusterRouting none = {.confinement = KLUSTER_NOT_CONFINED};
+	Finding finding = {.routing.confinement = KLUSTER_CONFINED, .parameters = parameters};
 	ListCell *cell;
 
 	/* Only the main query can get a root, and its parts must know which tables they share (changed_rows.h). */
