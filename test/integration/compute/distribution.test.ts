@@ -9,7 +9,7 @@ import {
   tablesAtShards,
   type SecondComputeNode,
 } from '../../support/second-compute-node.ts';
-import { refusedDistributions, richTable, usesOfRichTable } from '../../support/sql/distribution-cases.ts';
+import { refusedDistributions, richTable, usesOfRichTable } from '../../support/distribution/cases.ts';
 
 /** `distribute_by` without a manager. `long/distribution` has the cases with writers and faults. */
 
