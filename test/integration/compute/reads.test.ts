@@ -248,6 +248,23 @@ describe('statements that the shard keeps prepared', () => {
     expect((await session.query('SELECT * FROM kept')).rows).toEqual([{ id: 1 }]);
   });
 
+  test('can time out while the shard prepares them', async () => {
+    const session = await node.session();
+    await tableIn(session);
+    await session.query('CREATE TABLE begun (id int) WITH (shard = 1)');
+    await session.query('BEGIN; INSERT INTO begun VALUES (1); SAVEPOINT s; SELECT * FROM begun');
+    const answer = await delay(1, 'keyed');
+    await session.query("SET LOCAL kluster.prepare_threshold = 1; SET LOCAL statement_timeout = '300ms'");
+    const change = "UPDATE keyed SET note = 'new' WHERE id = 1";
+    await expect(session.query(change)).rejects.toMatchObject({ code: '57014' });
+    await answer();
+    await session.query('ROLLBACK TO s; SET LOCAL kluster.prepare_threshold = 1');
+    expect(await reader(session)(1)).toEqual([first]);
+    expect(await session.query(change)).toMatchObject({ rowCount: 1 });
+    await session.query('COMMIT');
+    expect((await session.query('SELECT * FROM begun')).rows).toEqual([{ id: 1 }]);
+  });
+
   test('continue when the shard has closed their connection', async () => {
     const session = await node.session();
     await tableIn(session);

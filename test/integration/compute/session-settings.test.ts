@@ -6,6 +6,7 @@ import { applyTopology } from '../../../src/engines/postgres/topology.ts';
 import { heardOn, patiently } from '../../support/clusters/cluster-messages.ts';
 import { simpleTextSearch } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { besideEarlierNode } from '../../support/earlier-node.ts';
 import {
   loggedSources,
   misplacedTables,
@@ -35,6 +36,22 @@ const first = async (session: Client, statement: string): Promise<unknown> => {
   const [row] = (await session.query({ text: statement, rowMode: 'array' })).rows as unknown[][];
   return row?.[0];
 };
+
+test('a parameter that an earlier compute node does not have stays out of the log', async () => {
+  const statements = [
+    'ALTER ROLE shop SET kluster.read_from = replicas',
+    `CREATE FUNCTION unprepared() RETURNS int LANGUAGE sql SET "Kluster".prepare_threshold = 0 AS 'SELECT 1'`,
+  ];
+  await besideEarlierNode(node, async () => {
+    for (const sql of statements) await expect(one.query(sql)).rejects.toMatchObject({ code: '55000' });
+  });
+  for (const sql of statements) await one.query(sql);
+  const stored = `SELECT rolconfig FROM pg_roles WHERE rolname = 'shop'`;
+  expect((await (await other.session()).query(stored)).rows).toEqual([
+    { rolconfig: ['kluster.read_from=replicas'] },
+  ]);
+  await one.query('ALTER ROLE shop RESET kluster.read_from');
+});
 
 test('definitions mean the same on the other compute node, whatever the settings of their session', async () => {
   const [restoring, two] = [await node.session(), await eventually(() => other.session(), 60_000)];

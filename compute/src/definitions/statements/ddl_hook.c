@@ -21,6 +21,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
+#include "definitions/log/ddl_parameter.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/log/ddl_work.h"
@@ -137,6 +138,7 @@ define_and_log(const KlusterCall *call)
 	if (log)
 	{
 		kluster_check_temporary_sources(call->planned->utilityStmt);
+		kluster_check_new_parameters(call->planned->utilityStmt);
 		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);

@@ -25,6 +25,7 @@ struct KlusterExecution
 {
 	KlusterKept *kept;
 	bool is_preparing;
+	bool is_abandoned;
 	char text[KLUSTER_TEMPLATE_BYTES + 1]; /* in case that the shard cannot use the prepared statement */
 	int rows;
 	int columns; /* that the arrays have room for */
@@ -51,6 +52,13 @@ bool
 kluster_is_preparing(const KlusterConnection *connection)
 {
 	return connection->running != NULL && connection->running->is_preparing;
+}
+
+void
+kluster_abandon_preparation(KlusterConnection *connection)
+{
+	if (kluster_is_preparing(connection))
+		connection->running->is_abandoned = true;
 }
 
 /* Is the text of a value the same as the server would send? The client library writes floating-point numbers differently. */
@@ -165,8 +173,11 @@ end_preparation(KlusterConnection *connection, int *failed)
 
 	execution->is_preparing = false;
 	execution->kept->is_prepared = *failed == 0;
-	if (*failed != 0 && is_failed_wait(code))
+	if (execution->is_abandoned || (*failed != 0 && is_failed_wait(code)))
+	{
+		*failed = 1;
 		connection->running = NULL;
+	}
 	else if (*failed != 0)
 	{
 		execution->kept->refused = true;
@@ -215,6 +226,7 @@ kluster_start_prepared(KlusterConnection *connection, const char *text, int *fai
 	execution = execution_of(connection);
 	execution->kept = kept;
 	execution->rows = 0;
+	execution->is_abandoned = false;
 	execution->is_preparing = !kept->is_prepared;
 	strlcpy(execution->text, text, sizeof(execution->text));
 	if (kept->statement == NULL && (kept->statement = mysql_stmt_init(connection->mysql)) == NULL)

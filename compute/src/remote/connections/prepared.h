@@ -20,6 +20,9 @@ extern void kluster_continue_prepared(KlusterConnection *connection, int *failed
 /* Has the shard not been told yet to execute the statement? */
 extern bool kluster_is_preparing(const KlusterConnection *connection);
 
+/* If that is so, the statement ends as failed without being executed. The server could not be told to stop it. */
+extern void kluster_abandon_preparation(KlusterConnection *connection);
+
 /* Like mysql_use_result(). */
 extern MYSQL_RES *kluster_prepared_rows(KlusterConnection *connection);
 

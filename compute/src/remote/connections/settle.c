@@ -8,6 +8,7 @@
 #include "utils/timestamp.h"
 
 #include "remote/connections/connect.h"
+#include "remote/connections/prepared.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -127,6 +128,7 @@ kluster_settle_reply(KlusterConnection *connection, TimestampTz until)
 	if (connection->mysql == NULL || !connection->in_reply)
 		return;
 	connection->stream = NULL;
+	kluster_abandon_preparation(connection);
 	if (connection->later != NULL && ends_soon(connection, &outcome))
 	{
 		if (kluster_advance_to_rows(connection, &outcome, until))
