@@ -4,7 +4,7 @@ import {
   ComputedGenerator,
   simpleOperations,
   type ComputedStatement,
-} from '../../support/sql/computed-generator.ts';
+} from '../../support/sql/generators/computed-generator.ts';
 import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
 
 /** What shards compute must have PostgreSQL's values, scales and errors. */

@@ -1,10 +1,10 @@
 import { beforeAll, expect, test } from 'vitest';
-import { ChangeGenerator, changedRows } from '../../support/sql/change-generator.ts';
+import { ChangeGenerator, changedRows } from '../../support/sql/generators/change-generator.ts';
 import { generatedTables, tableNames } from '../../support/sql/generated-tables.ts';
-import { IndexGenerator } from '../../support/sql/index-generator.ts';
+import { IndexGenerator } from '../../support/sql/generators/index-generator.ts';
 import { indexedObjects } from '../../support/sql/indexed-values.ts';
-import { LongValueGenerator, longValueTables } from '../../support/sql/long-value-generator.ts';
-import { QueryGenerator } from '../../support/sql/query-generator.ts';
+import { LongValueGenerator, longValueTables } from '../../support/sql/generators/long-value-generator.ts';
+import { QueryGenerator } from '../../support/sql/generators/query-generator.ts';
 import { startServerPair, withoutPlacement, type ServerPair } from '../../support/server-pair.ts';
 import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
 

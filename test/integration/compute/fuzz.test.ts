@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { DefinitionGenerator } from '../../support/sql/definition-generator.ts';
+import { DefinitionGenerator } from '../../support/sql/generators/definition-generator.ts';
 import { misplacedTables, openIntents } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 import { outcomeOf } from '../../support/two-servers.ts';

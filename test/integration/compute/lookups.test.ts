@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import { lookupKinds, lookupTables } from '../../support/sql/lookup-cases.ts';
-import { LookupGenerator } from '../../support/sql/lookup-generator.ts';
+import { LookupGenerator } from '../../support/sql/generators/lookup-generator.ts';
 
 /** Joins and subqueries look their rows up, many keys in one request, or the shard runs them. */
 

@@ -1,6 +1,6 @@
-import { Drawing } from '../random-numbers.ts';
-import type { Statement } from '../two-servers.ts';
-import { computedColumns, operations, typeOfSort, unstoredValues, type Sort } from './computed-values.ts';
+import { Drawing } from '../../random-numbers.ts';
+import type { Statement } from '../../two-servers.ts';
+import { computedColumns, operations, typeOfSort, unstoredValues, type Sort } from '../computed-values.ts';
 
 const rowCount = 90;
 

@@ -1,4 +1,4 @@
-import { Drawing } from '../random-numbers.ts';
+import { Drawing } from '../../random-numbers.ts';
 
 /** `item` refers to `owner`, and `piece` to `item`; `task` and `note` stand alone. All have the same columns. */
 const linkedTables = ['owner', 'item', 'piece'] as const;

@@ -1,5 +1,5 @@
-import { Drawing } from '../random-numbers.ts';
-import type { Statement } from '../two-servers.ts';
+import { Drawing } from '../../random-numbers.ts';
+import type { Statement } from '../../two-servers.ts';
 
 export const longValueTables = [
   `CREATE TABLE long_values (id int PRIMARY KEY, n int, k text UNIQUE, v varchar(1000), c char(300), t text, i text, y bytea,

@@ -1,6 +1,6 @@
-import { columnsOf, tableNames, type TableName } from './generated-tables.ts';
-import { Drawing } from '../random-numbers.ts';
-import type { Statement } from '../two-servers.ts';
+import { columnsOf, tableNames, type TableName } from '../generated-tables.ts';
+import { Drawing } from '../../random-numbers.ts';
+import type { Statement } from '../../two-servers.ts';
 
 /** Columns with few rows per value: keys and similar columns. */
 const keyColumns: Readonly<Record<TableName, readonly string[]>> = {

@@ -1,4 +1,4 @@
-import { Drawing } from '../random-numbers.ts';
+import { Drawing } from '../../random-numbers.ts';
 
 /** Each gives rows `o` with a unique `n` and a key `k`. */
 const outerRows = [

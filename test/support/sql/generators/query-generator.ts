@@ -1,7 +1,7 @@
-import { columnsOf, type Kind, type TableName } from './generated-tables.ts';
+import { columnsOf, type Kind, type TableName } from '../generated-tables.ts';
 import { JoinGenerator } from './join-generator.ts';
-import { Drawing } from '../random-numbers.ts';
-import type { Statement } from '../two-servers.ts';
+import { Drawing } from '../../random-numbers.ts';
+import type { Statement } from '../../two-servers.ts';
 
 /** Few values of each type, so that conditions match some rows, and values that engines treat differently. */
 const constants: Readonly<Record<Kind, readonly string[]>> = {

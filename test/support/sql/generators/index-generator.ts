@@ -1,6 +1,6 @@
-import { Drawing } from '../random-numbers.ts';
-import type { Statement } from '../two-servers.ts';
-import { indexedColumns, orderedParts, predicates, searchedParts, type Part } from './indexed-values.ts';
+import { Drawing } from '../../random-numbers.ts';
+import type { Statement } from '../../two-servers.ts';
+import { indexedColumns, orderedParts, predicates, searchedParts, type Part } from '../indexed-values.ts';
 
 interface Index {
   readonly parts: readonly Part[];

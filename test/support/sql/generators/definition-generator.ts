@@ -1,4 +1,4 @@
-import { Drawing } from '../random-numbers.ts';
+import { Drawing } from '../../random-numbers.ts';
 
 /**
  * Names that engines treat differently: with quotes, spaces, upper case, maximum length, and characters
