@@ -289,6 +289,12 @@ send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql
 	return wider;
 }
 
+const char *
+kluster_statement_of_scan(const KlusterScan *scan)
+{
+	return kluster_with_key_filters(scan, kluster_query_fill(scan->query, scan->node->ss.ps.ps_ExprContext));
+}
+
 void
 kluster_send_scan(KlusterScan *scan, const char *sql)
 {
@@ -326,7 +332,7 @@ start(ForeignScanState *node)
 		kluster_start_portions(scan->portions);
 		return;
 	}
-	sql = kluster_with_key_filters(scan, kluster_query_fill(scan->query, node->ss.ps.ps_ExprContext));
+	sql = kluster_statement_of_scan(scan);
 	if (sql == NULL)
 		scan->done = true;
 	else

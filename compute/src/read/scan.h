@@ -104,6 +104,9 @@ extern void kluster_commit_scan_level(int level);
 /* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
 extern void kluster_abort_scans(ResourceOwner owner);
 
+/* With the current values and key filters (joins/key_filter.h). NULL if these leave no row; never for a scan in portions. */
+extern const char *kluster_statement_of_scan(const KlusterScan *scan);
+
 /* For portions: sends a statement instead of the last one, and reads its rows. */
 extern void kluster_send_scan(KlusterScan *scan, const char *sql);
 

@@ -2,7 +2,7 @@ import type { Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
-import { delicateJoins, filteredJoins, keyFilterTables } from '../../support/sql/key-filter-cases.ts';
+import { delicateJoins, filteredJoins, keyFilterTables } from '../../support/sql/joins/key-filter-cases.ts';
 
 /** Joins and subqueries between shards on columns without an index. */
 

@@ -2,8 +2,8 @@ import type { Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
-import { lookupKinds, lookupTables } from '../../support/sql/lookup-cases.ts';
 import { LookupGenerator } from '../../support/sql/generators/lookup-generator.ts';
+import { lookupKinds, lookupTables } from '../../support/sql/joins/lookup-cases.ts';
 
 /** Joins and subqueries look their rows up, many keys in one request, or the shard runs them. */
 

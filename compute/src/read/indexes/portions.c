@@ -19,7 +19,6 @@
 #include "read/indexes/placement.h"
 #include "read/indexes/portions.h"
 #include "read/indexes/ranges.h"
-#include "read/joins/key_filter.h"
 #include "read/row_digest.h"
 
 #define GROWTH 10
@@ -453,8 +452,7 @@ static void
 start(KlusterPortions *portions, bool can_check)
 {
 	Progress *now = &portions->now;
-	const char *sql = kluster_with_key_filters(portions->scan, kluster_query_fill(portions->scan->query,
-																				  context_of(portions)));
+	const char *sql = kluster_statement_of_scan(portions->scan);
 	MemoryContext caller = MemoryContextSwitchTo(portions->context);
 	uint64 first;
 

@@ -73,7 +73,7 @@ typedef struct KlusterLookups
 	KlusterPartitions *partitions;		/* with this scan */
 	bool may_ask_early;					/* together with another partition, before it runs itself */
 
-	/* The rest belongs to lookups.c. */
+	/* The rest belongs to lookups.c and lookup_batch.c. */
 	MemoryContext memory;
 	struct text_map_hash *numbers; /* of the answers, by their statements */
 	List *answers;
