@@ -14,6 +14,7 @@
 #include "base/compat.h"
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/expressions/grouping.h"
 #include "read/joins/join_order.h"
 #include "read/long_order.h"
 #include "read/partitions/spread.h"
@@ -235,6 +236,8 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 
 	deparse->groups = select->groups;
 	appendStringInfoString(sql, select_keyword(select));
+	if (kluster_groups_by_sorting(deparse, select))
+		appendStringInfoString(sql, "SQL_BIG_RESULT ");
 	kluster_deparse_targets(deparse, select->targets);
 	if (select->last_field != NULL)
 		appendStringInfo(sql, ", %s", select->last_field);

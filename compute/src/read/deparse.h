@@ -56,6 +56,9 @@ extern char *kluster_deparse_key(Oid relid, Expr *expression);
 /* deparse_long.c: false, and appends nothing, if no column with an overflow (table/keys/overflow.h) needs another text for this node. */
 extern bool kluster_deparse_long(KlusterDeparse *deparse, Expr *expression);
 
+/* Has the shard an index that begins with the column? */
+extern bool kluster_leads_index(Oid relid, AttrNumber number);
+
 /* kluster_longest_value() if the expression is a column; otherwise 0. */
 extern int kluster_longest_of(const KlusterDeparse *deparse, Expr *expression);
 

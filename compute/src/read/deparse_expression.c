@@ -13,7 +13,7 @@
 
 #include "read/deparse.h"
 #include "base/quote.h"
-#include "read/expressions/term.h"
+#include "read/expressions/subquery.h"
 #include "read/shippable.h"
 
 static StringInfo
@@ -222,7 +222,7 @@ deparse_call(KlusterDeparse *deparse, const char *name, List *arguments)
 static void
 deparse_scale(KlusterDeparse *deparse, Expr *expression)
 {
-	KlusterScope scope = {.own = deparse->own};
+	KlusterScope scope = {.own = deparse->own, .root = deparse->root};
 	KlusterTerm term;
 
 	(void) kluster_term(&scope, expression, &term);
@@ -259,7 +259,7 @@ kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *o
 static bool
 deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
 {
-	KlusterScope scope = {.own = deparse->own};
+	KlusterScope scope = {.own = deparse->own, .root = deparse->root};
 	KlusterTerm term;
 
 	if (OidIsValid(deparse->table) || IsA(expression, BoolExpr) || kluster_is_plain(expression) ||
@@ -327,6 +327,10 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 		case T_BooleanTest:
 			deparse_test(deparse, ((BooleanTest *) expression)->arg,
 						 boolean_test(((BooleanTest *) expression)->booltesttype));
+			break;
+		case T_SubPlan:
+		case T_AlternativeSubPlan:
+			kluster_deparse_subquery(deparse, expression);
 			break;
 		default:
 			elog(ERROR, "an expression of type %d is not for a shard", (int) nodeTag(expression));

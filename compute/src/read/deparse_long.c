@@ -234,9 +234,8 @@ deparse_operation(KlusterDeparse *deparse, OpExpr *operation)
 	return true;
 }
 
-/* Has the shard an index that begins with the column? */
-static bool
-leads_index(Oid relid, AttrNumber number)
+bool
+kluster_leads_index(Oid relid, AttrNumber number)
 {
 	Relation table = table_open(relid, NoLock);
 	bool leads = false;
@@ -291,7 +290,7 @@ deparse_whole(KlusterDeparse *deparse, Var *column)
 
 	foreach(cell, deparse->groups)
 		is_group = is_group || equal(column_of(deparse, lfirst(cell)), column);
-	if (is_group && leads_index(whole.table, whole.number))
+	if (is_group && kluster_leads_index(whole.table, whole.number))
 	{
 		deparse_whole_of_group(deparse, column);
 		return;

@@ -313,10 +313,11 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	private = lappend(private, portions);
 	private = lappend(private, indexes_of(root, &select, route, unit));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
+	private = lappend(private, text.subquery_tables);
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
 	private = lappend(private, of_table ? kluster_plan_safeguard(root, &select, clauses, route) : NULL);
 	private = lappend(private, makeInteger(text.may_fail));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,
-							of_table ? select.where : NIL, outer);
+							of_table && info->subqueries == NIL ? select.where : NIL, outer);
 }

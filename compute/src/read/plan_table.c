@@ -13,6 +13,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/expressions/subquery.h"
 #include "read/statistics/estimate.h"
 #include "read/indexes/portion_plan.h"
 #include "read/relation.h"
@@ -167,6 +168,8 @@ needs_guard(RelOptInfo *rel, const RestrictInfo *condition)
 bool
 kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition)
 {
+	if (kluster_rel(rel) != NULL && list_member_ptr(kluster_rel(rel)->subqueries, condition))
+		return true;
 	return kluster_ships_condition(rel->relids, condition->clause) && !comes_too_early(rel, condition) &&
 		   !needs_guard(rel, condition);
 }
@@ -184,7 +187,8 @@ kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info)
 		 * PostgreSQL checks a condition without columns before it scans the table, but not before a join or
 		 * an aggregate on the shard.
 		 */
-		if (!condition->pseudoconstant && kluster_checks_at_shard(rel, condition))
+		if (!condition->pseudoconstant &&
+			(list_member_ptr(info->subqueries, condition) || kluster_checks_at_shard(rel, condition)))
 			info->remote = lappend(info->remote, condition);
 		else
 			info->local = lappend(info->local, condition);
@@ -207,6 +211,7 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 	info->table = kluster_table(relation);
 	info->shard = info->table->shard;
 	info->own = rel->relids;
+	info->subqueries = kluster_sent_subqueries(root, rel, info->shard);
 	kluster_classify_conditions(rel, info);
 	if (is_one_row(rel, relation, info->remote))
 	{

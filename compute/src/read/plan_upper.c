@@ -13,6 +13,7 @@
 #include "utils/selfuncs.h"
 
 #include "base/compat.h"
+#include "read/expressions/grouping.h"
 #include "read/joins/sent_join.h"
 #include "read/partitions/combine.h"
 #include "read/shippable.h"
@@ -128,6 +129,7 @@ add_complete_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, con
 	groups = clamp_row_est(groups * clauselist_selectivity(root, info->having, 0, JOIN_INNER, NULL));
 	output->fdw_private = info;
 	path = kluster_upper_path(root, output, grouping->target, groups, NIL, NIL);
+	info->scanned += kluster_grouping_work(info);
 	kluster_cost(&path->path, info->scanned, groups);
 	add_path(output, kluster_sent_path(root, output, path));
 }
@@ -147,7 +149,7 @@ add_partial_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, cons
 	parts->fdw_private = info;
 	path =
 		kluster_upper_path(root, output, kluster_partial_target(root, info, grouping), delivered, NIL, NIL);
-	kluster_cost(&path->path, info->scanned, delivered);
+	kluster_cost(&path->path, info->scanned + kluster_grouping_work(info), delivered);
 	kluster_combine_groups(root, output, kluster_sent_path(root, parts, path), grouping, groups);
 }
 

@@ -31,13 +31,14 @@ typedef enum KlusterHole
 typedef struct KlusterText
 {
 	StringInfoData sql;
-	List *offsets;	   /* integers: where the holes are */
-	List *holes;	   /* integers: KlusterHole */
-	List *types;	   /* OIDs of types and ... */
-	List *typmods;	   /* ... integers, to write the values as */
-	List *expressions; /* the values */
-	List *searches;	   /* one for each such hole */
-	List *lengths;	   /* integers: `longest` at each hole */
+	List *offsets;		   /* integers: where the holes are */
+	List *holes;		   /* integers: KlusterHole */
+	List *types;		   /* OIDs of types and ... */
+	List *typmods;		   /* ... integers, to write the values as */
+	List *expressions;	   /* the values */
+	List *searches;		   /* one for each such hole */
+	List *subquery_tables; /* OIDs */
+	List *lengths;		   /* integers: `longest` at each hole */
 	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
 	bool may_fail; /* it computes something that fails for some rows, as by an overflow */
 } KlusterText;

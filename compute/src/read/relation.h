@@ -34,10 +34,11 @@ typedef struct KlusterRel
 
 	/* A table. A partitioned one has only an empty `table`, and `scanned`. */
 	KlusterTable *table;
-	double scanned;	 /* rows that the shard looks at if it uses only its native indexes */
-	bool is_one_row; /* the conditions have the whole primary key, so no index needs to be chosen */
-	List *indexes;	 /* indexes/table_index.h */
-	List *uses;		 /* indexes/index_use.h */
+	double scanned;	  /* rows that the shard looks at if it uses only its native indexes */
+	bool is_one_row;  /* the conditions have the whole primary key, so no index needs to be chosen */
+	List *indexes;	  /* indexes/table_index.h */
+	List *uses;		  /* indexes/index_use.h */
+	List *subqueries; /* the RestrictInfos of `remote` that have some (expressions/subquery.h) */
 	bool has_native_order;
 	ForeignPath *first_rows; /* a copy of the best path for the LIMIT of the query, if it feeds it */
 
@@ -178,9 +179,10 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_PORTIONS, /* indexes/portions.h; NIL: the text is one plain SELECT, which is sent as it is */
 	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
 	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
-	KLUSTER_SCAN_KEY_COLUMNS, /* joins/key_column.h */
-	KLUSTER_SCAN_SAFEGUARD,	  /* indexes/moving_rows.h */
-	KLUSTER_SCAN_MAY_FAIL	  /* integer: 1 when the shard computes something that fails for some rows */
+	KLUSTER_SCAN_SUBQUERY_TABLES, /* OIDs (expressions/subquery.h) */
+	KLUSTER_SCAN_KEY_COLUMNS,	  /* joins/key_column.h */
+	KLUSTER_SCAN_SAFEGUARD,		  /* indexes/moving_rows.h */
+	KLUSTER_SCAN_MAY_FAIL		  /* integer: 1 when the shard computes something that fails for some rows */
 } KlusterScanItem;
 
 #endif

@@ -177,7 +177,7 @@ tables_of(const ForeignScan *plan, EState *estate)
 		if (exec_rt_fetch(table, estate)->rtekind == RTE_RELATION &&
 			exec_rt_fetch(table, estate)->relkind != RELKIND_PARTITIONED_TABLE)
 			relids = lappend_oid(relids, exec_rt_fetch(table, estate)->relid);
-	return relids;
+	return list_concat(relids, list_nth(plan->fdw_private, KLUSTER_SCAN_SUBQUERY_TABLES));
 }
 
 static KlusterConnection *connect_scan(void *scan);

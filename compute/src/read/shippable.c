@@ -28,7 +28,7 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
-#include "read/expressions/term.h"
+#include "read/expressions/subquery.h"
 #include "read/shippable.h"
 #include "types/value.h"
 
@@ -544,6 +544,9 @@ node_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 			return null_test_term(scope, (NullTest *) expression, term);
 		case T_BooleanTest:
 			return logic_term(scope, list_make1(((BooleanTest *) expression)->arg), term);
+		case T_SubPlan:
+		case T_AlternativeSubPlan:
+			return kluster_subquery_term(scope, expression, term);
 		case T_Aggref:
 			return kluster_result_kind(expression) == KLUSTER_ONE_FIELD &&
 				   kluster_aggregate_term(scope, (Aggref *) expression, term);
@@ -642,7 +645,8 @@ kluster_may_fail(Relids own, Expr *expression)
 {
 	KlusterTerm term;
 
-	return !kluster_is_plain(expression) && term_in_query(own, expression, &term) && term.may_fail;
+	return !kluster_is_plain(expression) && (contain_subplans((Node *) expression) ||
+											 (term_in_query(own, expression, &term) && term.may_fail));
 }
 
 bool
@@ -693,4 +697,17 @@ kluster_ships_assignment(Relids own, Expr *expression)
 	return term_in_query(own, expression, &term) && !term.is_counted && !term.is_only_compared &&
 		   (term.form == KLUSTER_INTEGER || (term.form == KLUSTER_DECIMAL && !term.may_be_infinite) ||
 			term.form == KLUSTER_BOOLEAN);
+}
+
+List *
+kluster_with_subqueries(const RelOptInfo *rel)
+{
+	List *found = NIL;
+	ListCell *cell;
+
+	foreach(cell, rel->baserestrictinfo)
+		if (!lfirst_node(RestrictInfo, cell)->pseudoconstant &&
+			contain_subplans((Node *) lfirst_node(RestrictInfo, cell)->clause))
+			found = lappend(found, lfirst(cell));
+	return found;
 }

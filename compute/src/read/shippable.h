@@ -36,8 +36,11 @@ extern bool kluster_ships_condition(Relids own, Expr *condition);
  */
 extern bool kluster_ships_restriction(Relids own, const RestrictInfo *condition);
 
-/* Does it ship, and fail for some rows, as by an overflow? */
+/* For an expression that ships: can it fail for some rows, as by an overflow or in a subquery? */
 extern bool kluster_may_fail(Relids own, Expr *expression);
+
+/* The conditions of the table that have subqueries (expressions/subquery.h); RestrictInfos. */
+extern List *kluster_with_subqueries(const RelOptInfo *rel);
 
 /* A quick test: if it ships, it is written as it is and never fails. */
 extern bool kluster_is_plain(const Expr *expression);

@@ -13,6 +13,7 @@
 #include "read/snapshot_scan.h"
 #include "remote/connections/state.h"
 #include "remote/transactions/isolation.h"
+#include "remote/transactions/locking_text.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
 
@@ -70,7 +71,7 @@ for_newest_rows(const KlusterScan *scan, const char *plain, const char *clause)
 static void
 note_read(const KlusterScan *scan, const char *sql)
 {
-	bool is_table = ((Scan *) scan->node->ss.ps.plan)->scanrelid != 0;
+	bool is_table = ((Scan *) scan->node->ss.ps.plan)->scanrelid != 0 && list_length(scan->relids) == 1;
 	KlusterRead read = {
 		.shard = kluster_reading_shard(scan->shard),
 		.sql = sql,
@@ -111,7 +112,7 @@ kluster_isolate_scan(KlusterScan *scan, KlusterConnection *connection, const cha
 
 	/* A remote transaction that has written keeps its snapshot when the transaction goes on with locks. */
 	if (!kluster_uses_snapshots())
-		return connection->has_snapshot && *clause == '\0' ? psprintf("%s FOR SHARE", sql) : sql;
+		return connection->has_snapshot && *clause == '\0' ? kluster_locking_query(sql, " FOR SHARE") : sql;
 	if (kluster_needs_newest_rows(scan->node->ss.ps.state) && (*clause != '\0' || scan->candidates != NULL))
 		return for_newest_rows(scan, plain, *clause == '\0' ? " FOR SHARE" : clause);
 	note_read(scan, plain);

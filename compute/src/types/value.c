@@ -181,6 +181,9 @@ refuse_value(KlusterCodec *codec, Datum value)
 #define BELOW_ALL_MOMENTS "0000-12-31 00:00:00.000000"
 #define LAST_FRACTION 999998
 
+/* So many digits are always a bigint. */
+#define SHORT_INTEGER 18
+
 /* Divides a time into its fields; false if MySQL cannot store it. */
 static bool
 break_down(KlusterForm form, Datum value, struct pg_tm *fields, fsec_t *fraction)
@@ -481,6 +484,31 @@ is_below_all(KlusterCodec *codec, Datum value)
 	}
 }
 
+/*
+ * For a finite number that is too long for kluster_is_comparand(). No number on a shard has more than 30 digits after the point, so any
+ * digit can stand for all later ones. False if MySQL has no such literal either.
+ */
+static bool
+append_long_number(StringInfo out, Datum value)
+{
+	const char *text = DatumGetCString(DirectFunctionCall1(numeric_out, value));
+	int point = (int) strcspn(text, ".");
+	int digits = point - (text[0] == '-');
+	int end = (int) strlen(text);
+	int kept;
+
+	while (end > point && (text[end - 1] == '0' || text[end - 1] == '.'))
+		end--;
+	kept = Min(end, point + 1 + KLUSTER_DECIMAL_SCALE);
+	if (digits > KLUSTER_DECIMAL_PRECISION)
+		appendStringInfoString(out, text[0] == '-' ? "-1e300" : "1e300");
+	else if (digits + Max(kept - point - 1, 0) + (kept < end) > KLUSTER_DECIMAL_PRECISION)
+		return false;
+	else
+		appendStringInfo(out, "%.*s%s", kept, text, kept < end ? "5" : "");
+	return true;
+}
+
 void
 kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 {
@@ -489,9 +517,13 @@ kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 	fsec_t fraction;
 
 	if (!kluster_is_comparand(codec, value))
+	{
+		if (codec->mapped.form == KLUSTER_DECIMAL && append_long_number(out, value))
+			return;
 		ereport(ERROR, (errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
 						errmsg("shards cannot compare with %s %s", format_type_be(codec->mapped.type),
 							   OutputFunctionCall(&codec->output, value))));
+	}
 	switch (codec->mapped.form)
 	{
 		case KLUSTER_DECIMAL:
@@ -545,13 +577,19 @@ is_counted(const char *text, unsigned long length)
 	return length < strlen("0001-01-01") || text[strlen("0001")] != '-';
 }
 
+static int
+two_digits(const char *text)
+{
+	return (text[0] - '0') * 10 + (text[1] - '0');
+}
+
+/* The text begins with YYYY-MM-DD. */
 static Datum
 read_date(const char *text)
 {
-	int year = digits_of(&text);
-	int month = digits_of(&text);
-
-	return DateADTGetDatum(date2j(year, month, digits_of(&text)) - POSTGRES_EPOCH_JDATE);
+	return DateADTGetDatum(
+		date2j(two_digits(text) * 100 + two_digits(text + 2), two_digits(text + 5), two_digits(text + 8)) -
+		POSTGRES_EPOCH_JDATE);
 }
 
 /* Reads hours to microseconds as a single number. */
@@ -583,9 +621,37 @@ read_moment(const char *text)
 	return TimestampGetDatum(days * USECS_PER_DAY + read_clock(&text));
 }
 
-static Datum
-read_integer(Oid type, char *text)
+/* False unless the text is a number that cannot overflow. */
+static bool
+read_short_integer(const char *text, unsigned long length, int64 *number)
 {
+	bool is_negative = text[0] == '-';
+	int64 value = 0;
+
+	if (length <= is_negative || length > SHORT_INTEGER)
+		return false;
+	for (unsigned long i = is_negative; i < length; i++)
+	{
+		if (text[i] < '0' || text[i] > '9')
+			return false;
+		value = value * 10 + (text[i] - '0');
+	}
+	*number = is_negative ? -value : value;
+	return true;
+}
+
+static Datum
+read_integer(Oid type, char *text, unsigned long length)
+{
+	int64 number;
+
+	if (read_short_integer(text, length, &number))
+	{
+		if (type == INT8OID)
+			return Int64GetDatum(number);
+		if (type == INT4OID && number == (int32) number)
+			return Int32GetDatum((int32) number);
+	}
 	switch (type)
 	{
 		case INT2OID:
@@ -598,6 +664,24 @@ read_integer(Oid type, char *text)
 		default:
 			return ObjectIdGetDatum((Oid) strtoul(text, NULL, 10));
 	}
+}
+
+static Datum
+read_padded(KlusterCodec *codec, char *text, unsigned long length)
+{
+	int blanks = codec->mapped.typmod - VARHDRSZ;
+	struct varlena *padded;
+
+	/* In UTF-8, only the first byte of a character is not 10xxxxxx. */
+	for (unsigned long i = 0; i < length; i++)
+		blanks -= (text[i] & 0xc0) != 0x80;
+	if (blanks < 0)
+		return read_text(codec, text);
+	padded = palloc(VARHDRSZ + length + blanks);
+	SET_VARSIZE(padded, VARHDRSZ + length + blanks);
+	memcpy(VARDATA(padded), text, length);
+	memset(VARDATA(padded) + length, ' ', blanks);
+	return PointerGetDatum(padded);
 }
 
 static Datum
@@ -620,7 +704,7 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 			return BoolGetDatum(text[0] != '0');
 		case KLUSTER_INTEGER:
 		case KLUSTER_MONEY:
-			return read_integer(codec->mapped.type, text);
+			return read_integer(codec->mapped.type, text, length);
 		case KLUSTER_TEXT:
 			if (codec->mapped.type == NAMEOID)
 				break;
@@ -647,8 +731,9 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 			break;
 		case KLUSTER_DECIMAL:
 			return kluster_read_decimal(text, codec->mapped.typmod);
-		case KLUSTER_FLOAT:
 		case KLUSTER_PADDED:
+			return read_padded(codec, text, length);
+		case KLUSTER_FLOAT:
 			break;
 	}
 	return read_text(codec, text);

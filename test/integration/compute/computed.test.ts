@@ -16,7 +16,9 @@ let pair: ServerPair;
 
 beforeAll(async () => {
   pair = await startServerPair(15_912);
-  for (const sql of [`SET TimeZone = 'UTC'`, ...new ComputedGenerator(seed).tables()]) await pair.run(sql);
+  // Plans that were switched off have costs at which PostgreSQL would compile each statement.
+  for (const sql of [`SET TimeZone = 'UTC'; SET jit = off`, ...new ComputedGenerator(seed).tables()])
+    await pair.run(sql);
 }, 180_000);
 
 async function planOf(query: string): Promise<string> {
@@ -48,7 +50,7 @@ test('every operation of the generated statements is sent', async () => {
 });
 
 const isAboutValue = ({ error = '', message = '' }: Outcome): boolean =>
-  error.startsWith('22') || /cannot convert (?:infinity|NaN)/u.test(message);
+  error.startsWith('22') || error === '21000' || /cannot convert (?:infinity|NaN)/u.test(message);
 
 async function compareComputed(statement: ComputedStatement): Promise<string | undefined> {
   const { text, values = [], isSingle } = statement;
@@ -71,13 +73,14 @@ async function compareComputed(statement: ComputedStatement): Promise<string | u
 test('generated computations give the same values and errors', { timeout: 3_600_000 }, async () => {
   const generator = new ComputedGenerator(seed + 1);
   const found: string[] = [];
-  await pair.run('SET plan_cache_mode = force_generic_plan');
+  // So that the shards also form groups of single rows.
+  await pair.run('SET plan_cache_mode = force_generic_plan; SET enable_hashagg = off; SET enable_sort = off');
   for (let count = 0; count < statements && found.length < 40; count += 1) {
     if (count === Math.floor(statements * 0.85)) await pair.run(`SET TimeZone = 'Europe/Berlin'`);
     const different = await compareComputed(generator.statement());
     if (different !== undefined) found.push(different);
   }
-  await pair.run(`SET TimeZone = 'UTC'; RESET plan_cache_mode`);
+  await pair.run(`RESET ALL; SET TimeZone = 'UTC'; SET jit = off`);
   expect(found.join('\n')).toBe('');
 });
 
@@ -92,9 +95,12 @@ test('groups, aggregates and orders of computed values are sent', async () => {
     'SELECT id FROM computed ORDER BY n * m DESC, id LIMIT 3',
     `SELECT count(*) FROM computed WHERE d <= date '2024-05-29' - interval '90 day'`,
   ];
+  await pair.run('SET enable_hashagg = off; SET enable_sort = off');
   expect(await notSent(queries)).toEqual([]);
-  expect(await differences(queries)).toBe('');
-  expect(await planOf('SELECT sum(n * m), avg(n * m) FROM computed_parts')).not.toContain('Partial');
+  const parts = 'SELECT sum(n * m), avg(n * m), sum(m), sum(g), avg(g) FILTER (WHERE b) FROM computed_parts';
+  expect(await differences([...queries, parts])).toBe('');
+  expect(await planOf(parts)).not.toContain('Partial');
+  await pair.run('RESET enable_hashagg; RESET enable_sort');
 });
 
 test('the limits of each type fail as in PostgreSQL, and the values before them do not', async () => {
@@ -151,6 +157,28 @@ test('a condition that can fail does not see the rows that other conditions leav
   expect(found).toBe('');
 });
 
+test('a parameter is compared exactly, however many digits it has', async () => {
+  await pair.run(`CREATE TABLE digits (id int PRIMARY KEY, n numeric(9,2), y numeric(40,30)); CREATE INDEX ON digits (n);
+    INSERT INTO digits VALUES (1, 1, 1), (2, -1, -1), (0, 0, 1e-30), (3, 0.01, 0)`);
+  const values = [
+    '1 + 1e-40',
+    '1 - 1e-40',
+    '-1 - 1e-31',
+    '1e-31',
+    '-1e-50',
+    '1 + 0e-40',
+    '1e-30 + 1e-60',
+    '1e70',
+    '-1e70',
+  ];
+  const queries = ['id', 'n', 'y', 'n * 2 - id'].flatMap((column) =>
+    ['=', '<', '>=', '<>'].flatMap((sign) =>
+      values.map((value) => `SELECT id FROM digits WHERE ${column} ${sign} (SELECT ${value})`),
+    ),
+  );
+  expect(await differences(queries)).toBe('');
+});
+
 test('a cached plan follows the time zone', async () => {
   await pair.run(
     `PREPARE days AS SELECT date_trunc('day', tz), count(*) FROM computed WHERE id < 30 GROUP BY 1`,
@@ -160,4 +188,69 @@ test('a cached plan follows the time zone', async () => {
   const found = await differences(['EXECUTE days']);
   await pair.run('COMMIT');
   expect(found).toBe('');
+});
+
+test('subqueries on the same shard or on mirrored tables are sent', async () => {
+  await pair.run('ANALYZE computed, computed_mirror');
+  const queries = [
+    'SELECT id FROM computed WHERE i NOT IN (SELECT j FROM computed_mirror WHERE id < 3)',
+    'SELECT count(*) FROM computed WHERE b OR v IN (SELECT v FROM computed WHERE id < 3)',
+    'SELECT id FROM computed o WHERE b OR NOT EXISTS (SELECT FROM computed WHERE d = o.e AND i > 0)',
+    'SELECT id FROM computed o WHERE b OR EXISTS (SELECT FROM computed WHERE id = o.id + 1 AND n > o.n)',
+    'SELECT id FROM computed o WHERE n = (SELECT min(n) FROM computed_mirror WHERE d = o.d)',
+    'SELECT id FROM computed o WHERE n = (SELECT n FROM computed WHERE d = o.d)',
+    `SELECT id FROM computed o WHERE i NOT IN (SELECT i FROM computed m WHERE id < 9 AND
+       n = (SELECT max(n) FROM computed WHERE d = m.d))`,
+  ];
+  const parts =
+    'SELECT count(*) FROM computed_parts WHERE b OR i IN (SELECT j FROM computed_mirror WHERE id < 3)';
+  expect(await notSent(queries)).toEqual([]);
+  expect(await planOf(parts)).not.toMatch(/Filter:|Partial/u);
+  expect(await differences([...queries, parts])).toBe('');
+});
+
+test('a subquery that is sent needs its privileges, and has its policies', async () => {
+  await pair.run(`CREATE TABLE shown (id int PRIMARY KEY) WITH (shard = all); INSERT INTO shown VALUES (1), (2);
+    ALTER TABLE shown ENABLE ROW LEVEL SECURITY; CREATE POLICY first ON shown USING (id = 1);
+    CREATE ROLE reader; GRANT SELECT ON computed, shown TO reader`);
+  await pair.run('SET ROLE reader');
+  const query = (table: string): string =>
+    `SELECT id FROM computed WHERE id NOT IN (SELECT id FROM ${table})`;
+  const [kept, found] = [
+    await notSent([query('shown')]),
+    await differences([query('shown'), query('computed_mirror')]),
+  ];
+  await pair.run('RESET ROLE');
+  expect([kept, found]).toEqual([[], '']);
+});
+
+test.for(['id NOT IN (SELECT id FROM booked)', 'NOT EXISTS (SELECT FROM booked WHERE booked.id = rooms.id)'])(
+  'SERIALIZABLE notices changes of the rows that a subquery has read: %s',
+  async (condition) => {
+    const [first, second] = [await pair.node.session(), await pair.node.session()];
+    await first.query(`DROP TABLE IF EXISTS rooms, booked; CREATE TABLE rooms (id int PRIMARY KEY, is_open boolean) WITH (shard = 1);
+    CREATE TABLE booked (id int PRIMARY KEY) WITH (shard = 1)`);
+    await first.query(
+      'INSERT INTO rooms VALUES (1, true), (2, true); INSERT INTO booked SELECT generate_series(2, 500)',
+    );
+    await first.query('ANALYZE rooms, booked');
+    const free = `SELECT id FROM rooms WHERE ${condition}`;
+    expect(await notSent([free])).toEqual([]);
+    await first.query(`BEGIN ISOLATION LEVEL SERIALIZABLE; ${free}`);
+    await second.query(
+      'BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM rooms WHERE is_open; INSERT INTO booked VALUES (1); COMMIT',
+    );
+    await expect(first.query('UPDATE rooms SET is_open = false WHERE id = 1; COMMIT')).rejects.toMatchObject({
+      code: '40001',
+    });
+  },
+);
+
+test('many rows with keys of text are grouped by a sort', async () => {
+  await pair.run(`CREATE TABLE flags (flag char(2), note varchar(9), n numeric(9,2));
+    INSERT INTO flags SELECT nullif(chr(97 + g % 3), 'c'), repeat(' ', g % 2), g / 7.0 FROM generate_series(1, 12000) g`);
+  await pair.run('ANALYZE flags');
+  const query = 'SELECT flag, note, sum(n), avg(n), count(DISTINCT n) FROM flags GROUP BY 1, 2';
+  expect(await planOf(query)).toContain('SQL_BIG_RESULT');
+  expect(await differences([query])).toBe('');
 });

@@ -56,8 +56,29 @@ deparse_field(KlusterDeparse *deparse, List *fields, Field field, bool is_part)
 	return lappend(fields, memcpy(palloc(sizeof(Field)), &field, sizeof(Field)));
 }
 
+/*
+ * The final function of sum() only asks whether there were rows. But PostgreSQL may also use its state for an average of the same
+ * values.
+ */
+static bool
+needs_count(const Aggref *aggregate, const List *targets)
+{
+	const ListCell *cell;
+
+	foreach(cell, targets)
+	{
+		const Aggref *other = lfirst(cell);
+
+		if (IsA(other, Aggref) && kluster_result_kind((const Expr *) other) != KLUSTER_ONE_FIELD &&
+			other->aggfnoid != F_SUM_INT8 && other->aggfnoid != F_SUM_NUMERIC &&
+			equal(other->args, aggregate->args))
+			return true;
+	}
+	return false;
+}
+
 static List *
-deparse_sum(KlusterDeparse *deparse, List *fields, Aggref *aggregate, int position)
+deparse_sum(KlusterDeparse *deparse, List *fields, Aggref *aggregate, int position, const List *targets)
 {
 	bool is_pair = kluster_result_kind((Expr *) aggregate) != KLUSTER_ONE_FIELD;
 	KlusterTerm term;
@@ -70,6 +91,11 @@ deparse_sum(KlusterDeparse *deparse, List *fields, Aggref *aggregate, int positi
 	if (!is_pair)
 		return fields;
 	appendStringInfoString(&deparse->out->sql, ", ");
+	if (!needs_count(aggregate, targets))
+	{
+		appendStringInfoChar(&deparse->out->sql, '1');
+		return fields;
+	}
 	return deparse_field(deparse, fields,
 						 (Field){aggregate->aggdistinct != NIL ? "COUNT(DISTINCT $1)" : "COUNT($1)",
 								 term.operands, position + 1},
@@ -114,7 +140,7 @@ kluster_deparse_targets(KlusterDeparse *deparse, const List *targets)
 		if (IsA(target, Var))
 			kluster_deparse_expression(deparse, target);
 		else if (is_sum(target))
-			fields = deparse_sum(deparse, fields, (Aggref *) target, position);
+			fields = deparse_sum(deparse, fields, (Aggref *) target, position, targets);
 		else
 			deparse_value(deparse, target);
 		position += kluster_result_kind(target) == KLUSTER_ONE_FIELD ? 1 : 2;

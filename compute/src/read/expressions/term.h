@@ -21,6 +21,8 @@ typedef struct KlusterScope
 {
 	Relids own; /* the tables of the statement; other columns are values */
 
+	PlannerInfo *root; /* for subqueries (subquery.h); NULL: they do not ship */
+
 	/*
 	 * The expression is for the definition of a table. Which of them ship, and their text, decide the shape of tables that
 	 * exist. So no operation may be added for them.

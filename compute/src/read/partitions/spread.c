@@ -9,6 +9,7 @@
 
 #include "base/assertion.h"
 #include "read/partitions/spread.h"
+#include "read/shippable.h"
 
 static bool
 is_on_shards(const RelOptInfo *rel)
@@ -66,9 +67,16 @@ describe_table(RelOptInfo *rel)
 	info->own = rel->relids;
 	info->spread = spread;
 	info->table = palloc0(sizeof(KlusterTable));
-	kluster_classify_conditions(rel, info);
+	info->subqueries = kluster_with_subqueries(rel);
 	foreach(cell, spread->units)
-		info->scanned += kluster_rel(kluster_partition_in(lfirst(cell), rel->relid)->rel)->scanned;
+	{
+		const KlusterRel *partition = kluster_rel(kluster_partition_in(lfirst(cell), rel->relid)->rel);
+
+		info->scanned += partition->scanned;
+		if (list_length(partition->subqueries) != list_length(info->subqueries))
+			info->subqueries = NIL;
+	}
+	kluster_classify_conditions(rel, info);
 	return info;
 }
 

@@ -85,6 +85,8 @@ sqlstate_of(unsigned int code)
 			return ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE;
 		case ER_DIVISION_BY_ZERO:
 			return ERRCODE_DIVISION_BY_ZERO;
+		case ER_SUBQUERY_NO_1_ROW:
+			return ERRCODE_CARDINALITY_VIOLATION;
 		case ER_NO_SUCH_TABLE:
 			return ERRCODE_UNDEFINED_TABLE;
 		case ER_DUP_FIELDNAME:
@@ -238,6 +240,9 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("%s: a table is just moving to another shard", connection->label),
 						errdetail_internal("%s", text), errhint("Repeat the transaction.")));
+	if (code == ER_SUBQUERY_NO_1_ROW)
+		ereport(ERROR, (errcode(sqlstate_of(code)),
+						errmsg("more than one row returned by a subquery used as an expression")));
 	if (code == ER_DATA_OUT_OF_RANGE)
 		kluster_raise_computed_error(text);
 	if (code == ER_LOCK_DEADLOCK)

@@ -11,6 +11,7 @@
 #include "remote/connections/failure.h"
 #include "remote/connections/settle.h"
 #include "remote/statements/branch.h"
+#include "remote/transactions/locking_text.h"
 #include "remote/transactions/read_set.h"
 
 /* Size of all queries from which the set counts as large. */
@@ -95,7 +96,7 @@ lock_at_once(KlusterConnection *connection, const char *sql, KlusterRowSum *rows
 
 	PG_TRY();
 	{
-		*rows = sum_of(connection, psprintf("%s FOR SHARE NOWAIT", sql));
+		*rows = sum_of(connection, kluster_locking_query(sql, " FOR SHARE NOWAIT"));
 		is_locked = true;
 	}
 	PG_CATCH();
@@ -139,7 +140,7 @@ prove(const Entry *entry)
 	{
 		if (is_awaited(connection))
 			return KLUSTER_GIVES_WAY;
-		newest = sum_of(connection, psprintf("%s FOR SHARE", entry->read.sql));
+		newest = sum_of(connection, kluster_locking_query(entry->read.sql, " FOR SHARE"));
 	}
 	return newest.count == entry->in_snapshot.count && newest.sum == entry->in_snapshot.sum
 			   ? KLUSTER_PROVED

@@ -46,7 +46,7 @@ export interface ComputedStatement extends Statement {
 export class ComputedGenerator extends Drawing {
   private values: string[] = [];
 
-  /** `computed`, and `computed_parts` with the same rows in partitions. */
+  /** `computed`, and the same rows in partitions and mirrored. */
   tables(): readonly string[] {
     const rows = Array.from({ length: rowCount }, (_, id) => {
       const fields = computedColumns.map(({ tame, extreme }) =>
@@ -64,13 +64,17 @@ export class ComputedGenerator extends Drawing {
       ),
       `INSERT INTO computed VALUES ${rows.join(', ')}`,
       'INSERT INTO computed_parts SELECT * FROM computed',
+      `CREATE TABLE computed_mirror (id int PRIMARY KEY, mark int, ${columns}) WITH (shard = all)`,
+      'INSERT INTO computed_mirror SELECT * FROM computed',
     ];
   }
 
   statement(): ComputedStatement {
     this.values = [];
     const isSingle = this.maybe(0.3);
-    const text = isSingle ? this.single() : this.several();
+    const text = isSingle
+      ? this.single()
+      : this.pick([() => this.several(), () => this.several(), () => this.nested()])();
     return { text, values: this.values, isSingle };
   }
 
@@ -118,6 +122,38 @@ export class ComputedGenerator extends Drawing {
       () => `UPDATE computed SET mark = 1 WHERE ${rows} AND ${condition()}`,
       () => `DELETE ${from} AND ${any()} IS NULL`,
     ])();
+  }
+
+  /** Conditions that PostgreSQL does not turn into joins. Unqualified columns belong to the nearest table. */
+  private nested(): string {
+    const sort = this.pick(sorts);
+    const column = (): string => this.pick(computedColumns.filter((other) => other.sort === sort)).name;
+    const table = this.pick(['computed', 'computed_mirror']);
+    const value = (): string => (this.maybe(0.8) ? column() : this.operation(sort, 0));
+    const where = (): string =>
+      this.pick(['id < 4', 'id % 7 = 3', 'false OR id < 0', this.operation('bool', 0)]);
+    const near = (): string =>
+      this.pick(['id = o.id + 1', 'id = o.s', 'id BETWEEN o.id AND o.id + 2 AND d = o.d', 'c = o.c']);
+    const compared = (): string => `o.${column()} ${this.pick(['=', '<', '>=', 'IS DISTINCT FROM'])}`;
+    const test = this.pick([
+      () =>
+        `${value()} ${this.pick(['IN', 'NOT IN', '<> ALL'])} (SELECT ${value()} FROM ${table} WHERE ${where()})`,
+      () =>
+        `${column()} NOT IN (SELECT ${column()} FROM ${table} WHERE ${where()} GROUP BY 1 HAVING count(*) > 1)`,
+      () => `EXISTS (SELECT FROM ${table} WHERE ${near()} AND ${compared()} ${value()})`,
+      () => `EXISTS (SELECT FROM ${table} WHERE ${column()} = o.${column()} AND ${where()})`,
+      () => `${compared()} (SELECT ${column()} FROM ${table} WHERE ${near()})`,
+      () =>
+        `o.n ${this.pick(['<', '='])} (SELECT ${this.pick(['min(n)', 'sum(n * m)', 'count(*)'])} FROM ${table} WHERE ${near()})`,
+    ])();
+    const condition = this.pick([
+      `(b OR ${test})`,
+      `(NOT (${test}) OR b)`,
+      `(${test}) IS NULL`,
+      `(${test}) IS FALSE`,
+    ]);
+    const outer = this.pick(['computed', 'computed', 'computed_parts', 'computed_mirror']);
+    return `SELECT ${this.pick(['id', 'count(*), sum(id)'])} FROM ${outer} o WHERE ${condition}`;
   }
 
   private operation(sort: Sort, depth: number): string {
