@@ -77,10 +77,29 @@ has_to_wait(AsyncRequest *request)
 	if (own->turn == NULL)
 		make_turns(request);
 	reader = own->turn->reader;
+	/* Its rows are those of the loop before. PostgreSQL would restart it only when it is asked again, which may be never. */
+	if (reader != NULL && reader != own && reader->node->ss.ps.chgParam != NULL)
+		ExecReScan(&reader->node->ss.ps);
 	if (reader != NULL && reader->result != NULL && !reader->done &&
 		kluster_result_socket(reader->result) != PGINVALID_SOCKET)
 		return true;
 	own->turn->reader = own;
+	return false;
+}
+
+/*
+ * For a request that has to wait. Before a rescan, an Append waits for all pending requests and discards their rows. It forgets those
+ * that have returned a row, so the reader would never end.
+ */
+static bool
+is_discarded(AsyncRequest *request)
+{
+	AppendState *append = (AppendState *) request->requestor;
+	const PlanState *reader = &scan_of(request)->turn->reader->node->ss.ps;
+
+	for (int i = 0; append->as_syncdone && i < append->as_nplans; i++)
+		if (append->appendplans[i] == reader)
+			return append->as_asyncrequests[i]->request_complete && !bms_is_member(i, append->as_needrequest);
 	return false;
 }
 
@@ -137,7 +156,15 @@ kluster_async_configure_wait(AsyncRequest *request)
 	KlusterScan *scan = scan_of(request);
 
 	if (has_to_wait(request))
+	{
+		if (!is_discarded(request))
+			return;
+		request->callback_pending = false;
+		ExecAsyncRequestDone(request, NULL);
+		ExecAsyncResponse(request);
+		SetLatch(MyLatch);
 		return;
+	}
 	if (scan->result != NULL)
 		kluster_check_source(scan->result);
 	/* A change of rows starts all scans (kluster_start_scans), also those whose requests are pending. */

@@ -33,6 +33,7 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/shippable.h"
+#include "table/foreign_key.h"
 #include "table/layer.h"
 #include "table/watched_action.h"
 #include "table/deferrable_key.h"
@@ -134,12 +135,16 @@ is_simple_sum(Relids own, Expr *expression, const Var *column)
 	return true;
 }
 
+/* Not for a key, because the error about it names values that only the compute node would know. */
 static bool
-is_computable(Relids own, Expr *expression, const Var *column)
+is_computable(Relids own, Expr *expression, Relation relation, const Var *column)
 {
 	KlusterType stored;
 
-	return exprType((Node *) expression) == column->vartype &&
+	return kluster_foreign_keys_of(RelationGetRelid(relation), column->varattno) == NIL &&
+		   !bms_is_member(column->varattno - FirstLowInvalidHeapAttributeNumber,
+						  RelationGetIndexAttrBitmap(relation, INDEX_ATTR_BITMAP_KEY)) &&
+		   exprType((Node *) expression) == column->vartype &&
 		   kluster_type_of(column->vartype, column->vartypmod, &stored) &&
 		   (stored.form == KLUSTER_INTEGER || stored.form == KLUSTER_DECIMAL ||
 			stored.form == KLUSTER_BOOLEAN) &&
@@ -147,12 +152,12 @@ is_computable(Relids own, Expr *expression, const Var *column)
 }
 
 static bool
-is_assignable(Relids own, Expr *expression, const Var *column)
+is_assignable(Relids own, Expr *expression, Relation relation, const Var *column)
 {
 	if (kluster_is_value(own, expression))
 		return getBaseType(exprType((Node *) expression)) == getBaseType(column->vartype);
 	return is_own_column(own, expression, column) || is_simple_sum(own, expression, column) ||
-		   is_computable(own, expression, column);
+		   is_computable(own, expression, relation, column);
 }
 
 /*
@@ -227,7 +232,7 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 		Expr *expression = lfirst_node(TargetEntry, target)->expr;
 		AttrNumber number = (AttrNumber) lfirst_int(attribute);
 
-		if (number <= 0 || !is_assignable(own, expression, column_var(relation, table, number)) ||
+		if (number <= 0 || !is_assignable(own, expression, relation, column_var(relation, table, number)) ||
 			!is_unchecked(relation, number, expression) || !fits_layer(relation, number, expression) ||
 			sees_assigned(expression, table, assigned))
 			return false;

@@ -105,6 +105,45 @@ test('it can be rolled back to a savepoint, between changes of rows', async () =
   expect(await outcome(one, 'ROLLBACK; SELECT a FROM k')).toEqual([[1]]);
 });
 
+test('a new table forgets a key that was rolled back', async () => {
+  await one.query(`BEGIN; CREATE TABLE twice AS SELECT g AS a, 1000 - g * 7 AS b FROM generate_series(1, 40) g;
+    SAVEPOINT s; ALTER TABLE twice SET (distribute_by = a); ROLLBACK TO s; ALTER TABLE twice SET (distribute_by = b); COMMIT`);
+  const placed = `SELECT count(*)::int FROM twice
+    WHERE satisfies_hash_partition('twice'::regclass, 2, right(tableoid::regclass::text, 1)::int, b)`;
+  expect(await outcome(await other.session(), placed)).toEqual([[40]]);
+});
+
+test('a grant on the partitions does not get around the policies of the table', async () => {
+  await one.query(`CREATE TABLE secret (a int); INSERT INTO secret VALUES (1), (2); ALTER TABLE secret ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY first ON secret USING (a = 1)`);
+  await one.query(
+    'ALTER TABLE secret SET (distribute_by = a, partitions = 1); GRANT ALL ON secret, secret_p0 TO reader',
+  );
+  const two = await other.session();
+  const asReader = (sql: string): Promise<unknown> => outcome(two, `SET LOCAL ROLE reader; ${sql}`);
+  expect(await asReader('TABLE secret_p0')).toEqual([]);
+  expect(
+    await asReader('INSERT INTO secret VALUES (1); UPDATE secret SET a = 1 WHERE a = 1 RETURNING a'),
+  ).toEqual([[1], [1]]);
+  expect(await asReader('SELECT a FROM secret WHERE a IN (1, 2)')).toEqual([[1], [1]]);
+});
+
+test('partitions on one shard can be read again after a subquery has stopped early', async () => {
+  await one.query(`CREATE TABLE early (t int) WITH (distribute_by = t, partitions = 6); INSERT INTO early SELECT generate_series(1, 100);
+    ANALYZE early`);
+  const answers = (condition: string): Promise<unknown> =>
+    outcome(
+      one,
+      `SET LOCAL statement_timeout = '20s'; SELECT count(*)::int FROM generate_series(81, 120) g
+        WHERE (SELECT true FROM early WHERE ${condition} AND random() < 2 LIMIT 1)`,
+    );
+  expect(await answers('t::text <> g::text')).toEqual([[40]]);
+  expect(await answers('t > g')).toEqual([[19]]);
+  expect(await answers('t IN (g, g + 1, g + 2)')).toEqual([[20]]);
+  const exists = 'SELECT EXISTS (SELECT FROM early WHERE t::text <> g::text) FROM generate_series(1, 3) g';
+  expect(await outcome(one, exists)).toEqual([[true], [true], [true]]);
+});
+
 test('a temporary table that inherits from it on another compute node ends with its session', async () => {
   await one.query('CREATE TABLE base (a int); INSERT INTO base VALUES (1)');
   const heir = await other.session();

@@ -21,6 +21,7 @@
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -170,6 +171,16 @@ store_key(Relation table, const List *columns)
 					  collations);
 }
 
+/* PostgreSQL never reads a key again while it keeps the table in its cache. So this may be one that was rolled back. */
+static void
+forget_key(Relation table)
+{
+	if (table->rd_partkeycxt != NULL)
+		MemoryContextDelete(table->rd_partkeycxt);
+	table->rd_partkeycxt = NULL;
+	table->rd_partkey = NULL;
+}
+
 void
 kluster_make_partitioned(Oid relid, const List *columns)
 {
@@ -184,6 +195,7 @@ kluster_make_partitioned(Oid relid, const List *columns)
 	CommandCounterIncrement();
 	/* As in CREATE TABLE, the table is without its key for a moment. PostgreSQL reads the key only when it needs it. */
 	table = table_open(relid, NoLock);
+	forget_key(table);
 	store_key(table, columns);
 	table_close(table, NoLock);
 	CommandCounterIncrement();

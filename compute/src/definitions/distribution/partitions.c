@@ -22,6 +22,7 @@
 #include "definitions/distribution/partitions.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/tables/ddl_policy.h"
 
 static char *
 name_of(Oid parent, int series, int remainder)
@@ -116,6 +117,14 @@ remove_grants(Oid relid)
 void
 kluster_adopt_partition(Oid parent, Oid partition)
 {
+	Relation table = table_open(parent, NoLock);
+	bool has_row_security = table->rd_rel->relrowsecurity;
+
+	table_close(table, NoLock);
+	/* Without policies. Otherwise a grant on all tables of the schema would get around those of the table. */
+	if (has_row_security)
+		kluster_set_row_security(partition, AT_EnableRowSecurity);
+	CommandCounterIncrement();
 	remove_grants(partition);
 	ATExecChangeOwner(partition, kluster_owner_of(parent), true, AccessExclusiveLock);
 	CommandCounterIncrement();

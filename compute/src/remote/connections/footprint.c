@@ -103,7 +103,8 @@ is_covered(const List *changes, int count, const KlusterSentChange *change)
 static void
 note_change(KlusterFootprint *footprint, const char *sql, CmdType operation, int level)
 {
-	const char *start = strchr(sql, '`');
+	bool has_hint = begins_with(strchr(sql, ' '), " /*+");
+	const char *start = strchr(has_hint ? kluster_find_outside(sql, "*/") : sql, '`');
 	const char *end = end_of_table(start);
 	KlusterSentChange change = {.operation = operation, .level = level};
 	KlusterUsedTable *table;
