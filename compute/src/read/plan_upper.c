@@ -311,6 +311,7 @@ add_limits_of_units(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, Li
 	double rows = Min(((Path *) linitial(input->pathlist))->rows,
 					  ((double) extra->count_est + extra->offset_est) * kluster_units_of(info));
 	ForeignPath *path;
+	Path *combined;
 
 	limit->count = kluster_unit_limit(root->parse);
 	if (limit->count == NULL)
@@ -318,8 +319,14 @@ add_limits_of_units(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, Li
 	info->order = pathkeys;
 	path = kluster_upper_path(root, output, target, rows, NIL, list_make1(limit));
 	kluster_cost(&path->path, limited_work(input, pathkeys, extra, limit), rows);
-	add_path(output,
-			 kluster_combine_limits(root, output, kluster_sent_path(root, output, path), pathkeys, extra));
+	combined = kluster_combine_limits(root, output, kluster_sent_path(root, output, path), pathkeys, extra);
+	/* The first unit is enough. Less than a Limit node above statements for which the shards would not stop. */
+	if (pathkeys == NIL)
+	{
+		combined->startup_cost = path->path.startup_cost - cpu_tuple_cost;
+		combined->total_cost = path->path.total_cost - cpu_tuple_cost;
+	}
+	add_path(output, combined);
 }
 
 static void

@@ -117,6 +117,13 @@ test.each<[string, number, number]>([
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= (SELECT 4) AND b.k < (SELECT 9)', 1, 1],
 ])('the shards run %s', check);
 
+test('a limit without an order reaches the shards, also with several partitions on each', async () => {
+  await sharded.query(`CREATE TABLE many (t int, id int, PRIMARY KEY (t, id)) WITH (distribute_by = t, partitions = 6);
+    INSERT INTO many SELECT g % 50, g FROM generate_series(1, 3000) g; ANALYZE many`);
+  const { plan, rowsRead } = await traffic('SELECT 1 FROM many a JOIN many b USING (t, id) LIMIT 1');
+  expect(rowsRead, plan).toBeLessThan(30);
+});
+
 test('a few keys are looked up in their partitions, and not joined on all', async () => {
   await check('SELECT count(*) FROM mirrored m JOIN h1 USING (k) WHERE m.id = 3', 2, 9);
 });
