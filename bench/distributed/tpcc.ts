@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { consistencyConditions, stockCondition, violations } from '../../test/support/tpcc/conditions.ts';
 import { loadTpcc } from '../../test/support/tpcc/load.ts';
 import { fullSize, tpccTables, type TpccSize } from '../../test/support/tpcc/schema.ts';
@@ -77,6 +78,16 @@ const statementsOnShards = (schema: Schema): Promise<number> =>
     return Number(rows[0]?.sum);
   });
 
+/** The statistics of changed tables are renewed when the changes have stopped, which would slow the next server. */
+const samplesEnd = (schema: Schema): Promise<void> =>
+  schema.withSession(async (session) => {
+    const working = "SELECT FROM pg_stat_activity WHERE backend_type = 'kluster statistics worker'";
+    for (let [seconds, idle] = [0, 0]; seconds < 20 && idle < 3; seconds += 1) {
+      await sleep(1000);
+      idle = (await session.query(working)).rowCount === 0 ? idle + 1 : 0;
+    }
+  });
+
 export async function measureTpcc(
   servers: Servers,
   { rounds = 3, quick, goTpc }: BenchOptions,
@@ -100,6 +111,7 @@ export async function measureTpcc(
       const tally = await drive(seconds);
       statements += (await statementsOnShards(schema)) - before;
       transactions += tally.transactions;
+      await samplesEnd(schema);
       return system.count(tally);
     });
   }

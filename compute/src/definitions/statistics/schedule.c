@@ -34,6 +34,10 @@
 /* So many changes are worth a sample, however recent the last one is. */
 #define LOAD_ROWS 1000
 
+/* The sample of a table with more rows takes about a second, in which it competes with the writers. So it waits for several naps. */
+#define LARGE_ROWS 30000
+#define LARGE_NAPS 10
+
 /* A compute node keeps changes to itself up to this part of the limit. */
 #define SENT_PART 16
 
@@ -111,7 +115,16 @@ send_counts(void)
 	}
 }
 
-/* A table that is changed all the time gets a sample once in autovacuum_naptime, as in PostgreSQL. */
+/* In ms; for a table that is changed all the time. */
+static int64
+pause_of_busy(const KlusterActivity *activity)
+{
+	bool can_wait = activity->analyzed > LARGE_ROWS && activity->sum < activity->analyzed / 2;
+
+	return activity->analyzed < 0 ? FIRST_WAIT
+								  : autovacuum_naptime * (int64) 1000 * (can_wait ? LARGE_NAPS : 1);
+}
+
 static bool
 is_due(const KlusterActivity *activity, TimestampTz now)
 {
@@ -120,8 +133,7 @@ is_due(const KlusterActivity *activity, TimestampTz now)
 		return false;
 	if (is_past(activity->changed_at, SETTLED, now))
 		return activity->sum >= LOAD_ROWS || is_past(activity->sampled_at, activity->sample_pause, now);
-	return is_past(activity->sampled_at,
-				   activity->analyzed < 0 ? FIRST_WAIT : autovacuum_naptime * (int64) 1000, now);
+	return is_past(activity->sampled_at, pause_of_busy(activity), now);
 }
 
 static void
