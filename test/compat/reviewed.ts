@@ -42,7 +42,16 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
       tidscan: [101],
     },
   ],
-  ['unordered', { 'collate.icu.utf8': [650, 681], join: [457], truncate: [231], updatable_views: [1326] }],
+  [
+    'unordered',
+    {
+      'collate.icu.utf8': [650, 681, 892, 897],
+      insert: [349, 584],
+      join: [457],
+      truncate: [231],
+      updatable_views: [1326],
+    },
+  ],
   [
     'follows',
     {

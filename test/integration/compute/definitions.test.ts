@@ -352,7 +352,9 @@ test('ALTER TABLE tells the command that moves a table, if the role must not mov
   });
   expect(await failure(`ALTER TABLE "it's" SET (shard = 1)`)).toContain('on another shard than 1');
   expect(await failure(`ALTER TABLE "it's" SET (shard = 77)`)).toContain('this cluster has no shard');
-  expect(await failure(`ALTER TABLE "it's" SET (shard = all, fillfactor = 50)`)).toContain('cannot change the shard');
+  expect(await failure(`ALTER TABLE "it's" SET (shard = all, fillfactor = 50)`)).toContain(
+    'cannot change the shard',
+  );
   expect(await failure(`ALTER TABLE "it's" RESET (shard)`)).toContain('cannot change the shard');
   await sql.query('RESET kluster.allow_moves');
   await sql.query(`DROP TABLE "it's"`);

@@ -149,6 +149,8 @@ test('the generic plan for a tenant sends one statement', async () => {
 
 test.each([
   'SELECT a.word, b.n FROM words a JOIN words b USING (word) ORDER BY 1 DESC LIMIT 5',
+  'SELECT a.id FROM orders a JOIN orders b USING (tenant, id) WHERE a::text = b::text ORDER BY 1',
+  'SELECT a.id FROM items a JOIN items b USING (id) WHERE a::text = b::text AND a.tableoid = b.tableoid ORDER BY 1',
   'SELECT a.word, count(*) FROM words a JOIN words b USING (word) GROUP BY 1 ORDER BY 1 LIMIT 15',
   'SELECT a::text, b.id FROM h1 a JOIN h2 b USING (k) ORDER BY 1, 2',
   'SELECT a.id, b.one FROM h1 a LEFT JOIN (SELECT k, 1 AS one FROM h2) b USING (k) ORDER BY 1, 2',

@@ -237,6 +237,13 @@ test('a foreign key keeps list partitions beside the referenced table, and hash 
     ).rejects.toMatchObject({ code: '23503' });
 });
 
+test('PostgreSQL can describe what a table without a named shard depends on', async () => {
+  await one.query('CREATE TABLE unnamed (id int)');
+  const { rows } = await one.query(`SELECT pg_describe_object(refclassid, refobjid, refobjsubid) AS object
+    FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = 'unnamed'::regclass`);
+  expect(rows).toContainEqual({ object: 'foreign-data wrapper kluster_fdw' });
+});
+
 test('after a shard was added, groups stay together and new ones use it', async () => {
   const { topology } = node;
   const useShards = (count: number): Promise<unknown> =>

@@ -34,9 +34,8 @@ kluster_mark_chosen_shard(Oid relid)
 	ObjectAddress wrapper;
 
 	ObjectAddressSet(table, RelationRelationId, relid);
-	ObjectAddressSubSet(wrapper, ForeignDataWrapperRelationId,
-						GetForeignServer(GetForeignTable(relid)->serverid)->fdwid,
-						(int32) kluster_read_place(relid)->shard);
+	ObjectAddressSet(wrapper, ForeignDataWrapperRelationId,
+					 GetForeignServer(GetForeignTable(relid)->serverid)->fdwid);
 	(void) deleteDependencyRecordsForClass(RelationRelationId, relid, ForeignDataWrapperRelationId,
 										   DEPENDENCY_NORMAL);
 	recordDependencyOn(&table, &wrapper, DEPENDENCY_NORMAL);
@@ -58,7 +57,7 @@ kluster_chosen_shard(Oid relid)
 	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, 2, keys);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))
 		if (((Form_pg_depend) GETSTRUCT(row))->refclassid == ForeignDataWrapperRelationId)
-			shard = (uint32) ((Form_pg_depend) GETSTRUCT(row))->refobjsubid;
+			shard = kluster_read_place(relid)->shard;
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return shard;

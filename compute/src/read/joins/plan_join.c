@@ -54,6 +54,17 @@ same_shard(KlusterRel *outer, KlusterRel *inner, uint32 *shard)
 		   inner->shard == KLUSTER_ALL_SHARDS;
 }
 
+static bool
+has_plain_columns(Node *expressions)
+{
+	ListCell *cell;
+
+	foreach(cell, pull_var_clause(expressions, PVC_RECURSE_PLACEHOLDERS))
+		if (lfirst_node(Var, cell)->varattno <= 0)
+			return false;
+	return true;
+}
+
 /* Are all needed columns plain columns of the tables? */
 static bool
 delivers_columns(PlannerInfo *root, RelOptInfo *join)
@@ -69,10 +80,7 @@ delivers_columns(PlannerInfo *root, RelOptInfo *join)
 		if (bms_is_subset(placeholder->ph_eval_at, relids))
 			return false;
 	}
-	foreach(cell, pull_var_clause((Node *) join->reltarget->exprs, PVC_RECURSE_PLACEHOLDERS))
-		if (lfirst_node(Var, cell)->varattno <= 0)
-			return false;
-	return true;
+	return has_plain_columns((Node *) join->reltarget->exprs);
 }
 
 static bool
@@ -106,8 +114,10 @@ take_conditions(KlusterRel *info, List *restrictions, Relids relids)
 		}
 		else if (ships)
 			info->remote = lappend(info->remote, condition);
-		else
+		else if (has_plain_columns((Node *) condition->clause))
 			info->local = lappend(info->local, condition);
+		else
+			return false;
 	}
 	return true;
 }
