@@ -203,10 +203,14 @@ describe('failovers', () => {
 
 describe('later jobs', () => {
   withCluster({ comps: '1' });
+  // The archive writes to it until the cluster is deleted.
+  let path: string;
+  beforeAll(async () => {
+    path = join(await ownDirectory(), 'backups');
+  });
 
   it('a restore has the former table until the commit, and partitions can move', async () => {
     const paras = { cluster_id: String(cluster.id) };
-    const path = join(await ownDirectory(), 'backups');
     await installation.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
     await create('past');
     await installation.done('manual_backup_cluster', { ...paras, urgent: '1' });
