@@ -31,6 +31,7 @@ export const FormerSettingBody = Type.Object({
   name: Type.String({ maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_.$]*$' }),
   value: Type.Union([Type.String({ maxLength: 65_535 }), Type.Null()]),
 });
+export const HeldBody = Type.Object({ isHeld: Type.Boolean() });
 export const AccountsBody = Type.Object({ sealedAccounts });
 export const CpuLimitRequest = Type.Object({ limit: Type.Union([cpuLimit, Type.Null()]) });
 const PortsBody = Type.Object({

@@ -7,6 +7,7 @@ import {
   AccountsBody,
   CpuLimitRequest,
   FormerSettingBody,
+  HeldBody,
   RestartBody,
   SaveTransactionsBody,
   StopBody,
@@ -39,6 +40,9 @@ export interface RouteOptions {
 
 /** In bytes; maximum part of a table file in one reply. */
 const tableFileBytes = 4 * 1024 * 1024;
+
+/** In ms; for a few commands in a running server. */
+const consoleMs = 4000;
 
 interface WithId {
   Params: { id: string };
@@ -85,6 +89,11 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
   server.put<WithId>('/v1/instances/:id/cpu-limit', async ({ params, body }) => ({
     limit: await instances.find(idOf(params)).setCpuLimit(parseBody(CpuLimitRequest, body).limit),
   }));
+  server.put<WithId>('/v1/instances/:id/held', async ({ params, body }) => {
+    const hold = capabilityOf(instances.find(idOf(params)).engine, 'holdClients');
+    await hold(parseBody(HeldBody, body).isHeld, AbortSignal.timeout(consoleMs));
+    return {};
+  });
   server.get<WithId & { Querystring: { name?: string; offset?: string } }>(
     '/v1/instances/:id/table-file',
     async ({ params, query }, reply) => {

@@ -252,6 +252,12 @@ export class AgentClient {
     return (await this.#call<{ limit: CpuLimit | null }>(call, options)).limit;
   }
 
+  /** Lets the clients of a pooler wait before their next transactions, or go on. */
+  async holdClients(id: InstanceId, isHeld: boolean, options?: CallOptions): Promise<void> {
+    const path = instancePath(id, '/held');
+    await this.#call({ method: 'PUT', path, body: { isHeld }, deadlineMs: quickMs }, options);
+  }
+
   /** Replaces the accounts that the instance gives to new or restored data. `sealedAccounts`: Account[] as encrypted JSON. */
   async setAccounts(id: InstanceId, sealedAccounts: string, options?: CallOptions): Promise<void> {
     const path = instancePath(id, '/accounts');

@@ -21,6 +21,7 @@ import type { Json, JsonObject } from './json.ts';
  *   GET    /v1/instances/:id/table-file?name=&offset=  the next bytes of the file of a table, none at its end
  *   POST   /v1/instances/:id/exporter          → ExporterView: its metrics are served anew, and read once
  *   PUT    /v1/instances/:id/cpu-limit         { limit: CpuLimit | null } → { limit } as read back from the kernel
+ *   PUT    /v1/instances/:id/held              { isHeld } → {}: the clients of a pooler wait, for two minutes at most
  *   PUT    /v1/instances/:id/accounts          { sealedAccounts } → InstanceView: the accounts for data that it gets in future
  *   DELETE /v1/instances/:id                   process stopped, every directory removed; 200 also when unknown
  *   POST   /v1/ports/check                     PortCheck → { busy: number[] }

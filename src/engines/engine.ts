@@ -205,6 +205,11 @@ export interface EngineCapabilities {
    * this certificate already.
    */
   readonly useCertificate?: (signal: AbortSignal) => Promise<void>;
+  /**
+   * For a server that passes clients on. True: their next transactions wait, and they stay connected. This ends by itself
+   * after some time, and when another agent takes over.
+   */
+  readonly holdClients?: (isHeld: boolean, signal: AbortSignal) => Promise<void>;
   /** Missing if the engine has no metrics. */
   readonly exporter?: EngineExporter;
 }

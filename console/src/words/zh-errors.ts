@@ -83,6 +83,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   variable_write: ['无法设置变量。', '检查地址、端口、变量名和值。'],
   nodes_away: ['任务需要集群的所有节点，但有些节点未在运行。', '启动、重建或删除这些节点。'],
   instance_address_unknown: ['没有集群节点使用此地址和端口。', '在拓扑图上查看节点。'],
+  restart_refused: [
+    '节点未被更改，因为其集群的其他节点不能正常工作。',
+    'kluster status 显示各节点。所有节点正常后再次启动该任务。',
+  ],
   switchover_refused: ['不能按要求更换主节点；它保持不变。', '查看消息中的原因。'],
   manager_unreachable: ['该地址上没有管理器应答。', '用 kluster up 或 kluster manager 启动它。'],
   usage: ['命令行违反规则。', '加上 --help 运行命令。'],

@@ -2,6 +2,7 @@ import { backupErrors } from '../../backups/core/errors/backup-errors.ts';
 import { copyErrors, moveErrors } from '../../moves/core/errors/move-errors.ts';
 import { managerErrors } from './manager-errors.ts';
 import { monitoringErrors } from './monitoring-errors.ts';
+import { nodeErrors } from './node-errors.ts';
 import { sqlErrors } from './sql-errors.ts';
 
 /**
@@ -326,12 +327,7 @@ export const errorCatalogue = {
     meaning: 'No node of a cluster has this address and port.',
     hint: 'List the nodes with `kluster status`.',
   },
-  switchover_refused: {
-    code: 70188,
-    status: 409,
-    meaning: 'The primary was not replaced. It continues to work.',
-    hint: 'Read the reason in the message. `kluster status` shows the nodes of the shard.',
-  },
+  ...nodeErrors,
   manager_unreachable: {
     code: 70001,
     status: 503,

@@ -1,6 +1,7 @@
 import { hasCode } from '../../core/errors/has-code.ts';
 import { exporterPortOffset } from '../../core/exporter-port.ts';
 import { instanceId } from '../../core/ids.ts';
+import { within } from '../../core/timing.ts';
 import { generatePassword } from '../../trust/core/seal.ts';
 import type { EngineCommand, EngineExporter, EngineInstance } from '../engine.ts';
 import type { EngineInstallation } from '../installation/engine-installation.ts';
@@ -25,6 +26,15 @@ type PgbouncerInstanceInput = InstanceInput<PgbouncerInstanceSpec> & {
 };
 
 const connectMs = 1000;
+/** In ms; PgBouncer disconnects clients that wait for longer (query_wait_timeout). */
+const longestHoldMs = 110_000;
+/** In ms; PAUSE takes effect at once, but answers only when all transactions have ended. */
+const pauseAnswerMs = 200;
+
+type Ask = (command: string) => Promise<readonly SqlRow[]>;
+
+const isPaused = async (ask: Ask): Promise<boolean> =>
+  (await ask('SHOW STATE')).some((row) => row['key'] === 'paused' && row['value'] === 'yes');
 
 /** A pooler: PgBouncer in front of the compute node beside it. It keeps no data. */
 export class PgbouncerInstance implements EngineInstance {
@@ -44,6 +54,8 @@ export class PgbouncerInstance implements EngineInstance {
   readonly #layout: PgbouncerLayout;
   /** Fingerprint of the certificate that the process has read; null if it is unknown. */
   #certificate: string | null = null;
+  /** Ends a hold whose manager does not. */
+  #holdTimer: NodeJS.Timeout | undefined;
 
   constructor(input: PgbouncerInstanceInput) {
     const { id, spec, user } = input;
@@ -95,6 +107,26 @@ export class PgbouncerInstance implements EngineInstance {
     this.#certificate = certificate.fingerprint;
   };
 
+  readonly holdClients = async (isHeld: boolean, signal: AbortSignal): Promise<void> => {
+    if (isHeld) this.#resumeLater(longestHoldMs);
+    await this.#console(signal, async (ask) => {
+      if (isHeld === (await isPaused(ask))) return;
+      await (isHeld ? within(pauseAnswerMs, ask('PAUSE')) : ask('RESUME'));
+    });
+    if (!isHeld) clearTimeout(this.#holdTimer);
+  };
+
+  #resumeLater(delayMs: number): void {
+    clearTimeout(this.#holdTimer);
+    const resume = (): void => {
+      this.holdClients(false, AbortSignal.timeout(5 * connectMs)).catch(() => {
+        // A process that starts later is not paused.
+        if (findByArgument(this.mark, this.user.uid).length > 0) this.#resumeLater(connectMs);
+      });
+    };
+    this.#holdTimer = setTimeout(resume, delayMs).unref();
+  }
+
   async command(): Promise<EngineCommand> {
     const { file, args } = (await this.#input.installation()).command('pgbouncer', [this.mark]);
     return { file, args, env: cleanEnvironment };
@@ -104,7 +136,8 @@ export class PgbouncerInstance implements EngineInstance {
   async probe(signal: AbortSignal): Promise<void> {
     if ((await this.#login()) === undefined) await this.configure();
     try {
-      await this.#console(signal, (ask) => ask('SHOW VERSION'));
+      // An agent that has ended may have held the clients.
+      await this.holdClients(false, signal);
     } catch (error) {
       // An earlier version has started it, with other files. The next probe succeeds.
       if (!hasCode(error, 'ECONNREFUSED')) this.#readFilesAgain();
@@ -125,10 +158,7 @@ export class PgbouncerInstance implements EngineInstance {
   }
 
   /** Its admin console looks like a database, but knows only its own commands. */
-  async #console<Result>(
-    signal: AbortSignal,
-    work: (ask: (command: string) => Promise<readonly SqlRow[]>) => Promise<Result>,
-  ): Promise<Result> {
+  async #console<Result>(signal: AbortSignal, work: (ask: Ask) => Promise<Result>): Promise<Result> {
     const { spec } = this.#input;
     const login = await this.#login();
     if (login === undefined) throw new Error(`${this.#layout.users} has no password for the admin console`);

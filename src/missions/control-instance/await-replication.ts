@@ -1,11 +1,12 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { HaMode, StorageNode } from '../../core/model.ts';
-import { until } from '../../core/timing.ts';
+import { sleep, until } from '../../core/timing.ts';
 import { observeNode, type NodeCheck } from '../../ha/observe/observe-node.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 
 const waitMs = 60_000;
+const recoveryPollMs = 200;
 
 /**
  * Waits until the health loop has repaired the replication of a started storage node. If this takes too long,
@@ -25,17 +26,28 @@ export async function awaitReplication(
   }
 }
 
-/** @throws KlusterError step_deadline */
+/**
+ * @param recoveryMs how long a member of a group may need to execute what it has missed
+ * @throws KlusterError step_deadline
+ */
 export async function untilServing(
   { services, signal }: StepContext<Services>,
   { id, shardId }: Pick<StorageNode, 'id' | 'shardId'>,
+  recoveryMs = 0,
 ): Promise<void> {
-  await until(signal, waitMs, 'the node to work', async () => {
-    const { cluster, access, nodes, shard } = await services.catalog.shardRecords.get(shardId, signal);
-    const node = nodes.find((candidate) => candidate.id === id);
-    if (node === undefined) return `it is no longer a node of ${shard.name}`;
-    return missing(await observeNode(access, node, cluster, signal), cluster.haMode) ?? true;
-  });
+  const recoversUntil = performance.now() + recoveryMs;
+  const check = async (): Promise<true | string> => {
+    for (;;) {
+      const { cluster, access, nodes, shard } = await services.catalog.shardRecords.get(shardId, signal);
+      const node = nodes.find((candidate) => candidate.id === id);
+      if (node === undefined) return `it is no longer a node of ${shard.name}`;
+      const seen = await observeNode(access, node, cluster, signal);
+      if (seen.answer?.groupState !== 'RECOVERING' || performance.now() >= recoversUntil)
+        return missing(seen, cluster.haMode) ?? true;
+      await sleep(recoveryPollMs, signal);
+    }
+  };
+  await until(signal, waitMs, 'the node to work', check);
 }
 
 /** Why a node does not work as a part of its shard yet, in words; null if it does. */

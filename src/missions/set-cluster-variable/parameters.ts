@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { choice, identifier, text } from '../../core/parameters/fields.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
+import { restartedNode } from '../restarts/restart.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
 
@@ -48,14 +49,7 @@ const formerVariable = Type.Object({
   value: Type.String(),
 });
 
-const settableNode = Type.Object({
-  nodeId: Type.Integer(),
-  instanceId: Type.String(),
-  hostaddr: Type.String(),
-  port: Type.Integer(),
-  agentPort: Type.Integer(),
-  before: formerVariable,
-});
+const settableNode = Type.Object({ ...restartedNode.properties, before: formerVariable });
 export type SettableNode = Type.Static<typeof settableNode>;
 
 /** The decisions of set_cluster_variable. */

@@ -1,13 +1,12 @@
-import { clusterId, instanceId, shardId, storageNodeId } from '../../core/ids.ts';
+import { clusterId, instanceId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
 import { serverSettings } from '../../engines/server-settings.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { untilServing } from '../control-instance/await-replication.ts';
-import { handOverSteps } from '../manual-switch/plan.ts';
 import { answerOf } from '../nodes/held-by-others.ts';
 import { restartRetry } from '../nodes/instances.ts';
+import { nodeByNode, restartDeadlineMs, restartNode, restartStep } from '../restarts/steps.ts';
 import type { Context } from '../clusters/orders.ts';
 import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
 
@@ -32,12 +31,8 @@ export function setClusterVariablePlan(
       'set it on all nodes',
       prepared.groups.map((group) => {
         const order = { paras, prepared, shardId: group.shardId };
-        const last = group.nodes.at(-1);
-        const steps = group.nodes.map((node) => [
-          ...(node === last && group.handOver !== null ? handOverSteps(group.handOver) : []),
-          ...changeSteps(order, node),
-        ]);
-        return serial(group.name, `set it in ${group.name}`, steps.flat());
+        const steps = nodeByNode(group, (node) => changeSteps(order, node));
+        return serial(group.name, `set it in ${group.name}`, steps);
       }),
     ),
   ]);
@@ -45,8 +40,15 @@ export function setClusterVariablePlan(
 
 function changeSteps(order: Order, node: SettableNode): readonly Step<Services>[] {
   const change = changeStep(order, node);
-  return order.prepared.needsRestart ? [change, restartStep(order, node)] : [change];
+  if (!order.prepared.needsRestart) return [change];
+  return [change, restartStep(targetOf(order, node), { run: { reason: 'change' } })];
 }
+
+const targetOf = ({ prepared, shardId }: Order, node: SettableNode) => ({
+  ...node,
+  clusterId: prepared.clusterId,
+  shardId,
+});
 
 async function onServer<T>(
   { services, signal }: Context,
@@ -67,7 +69,7 @@ function changeStep(order: Order, node: SettableNode): Step<Services> {
     kind: 'step',
     key: `node_${String(node.nodeId)}`,
     title: `set ${title}`,
-    deadlineMs: 60_000,
+    deadlineMs: prepared.needsRestart ? restartDeadlineMs : 60_000,
     retry: restartRetry,
     async run(context) {
       const { type, value } = paras;
@@ -84,61 +86,17 @@ function changeStep(order: Order, node: SettableNode): Step<Services> {
         return true;
       });
       if (restored === null) await restoreStopped(context, order, node);
-      else if (prepared.needsRestart) await restart(context, order, node, 'undo');
+      else if (prepared.needsRestart) await restartNode(context, targetOf(order, node), { reason: 'undo' });
     },
   };
 }
 
 /** The server may have failed to start because of the new value. */
 async function restoreStopped(context: Context, order: Order, node: SettableNode): Promise<void> {
-  const { services, signal } = context;
-  const agent = services.agents.of(node);
-  const id = instanceId(node.instanceId);
-  await alone(context, order, async () => {
-    await agent.stop(id, 'immediate', { signal });
-    const { persisted: value } = node.before;
-    await agent.restoreSetting(id, { name: order.prepared.variable, value }, { signal });
-    await agent.start(id, { signal });
+  const former = { name: order.prepared.variable, value: node.before.persisted };
+  await restartNode(context, targetOf(order, node), {
+    reason: 'undo',
+    whileStopped: ({ services, signal }) =>
+      services.agents.of(node).restoreSetting(instanceId(node.instanceId), former, { signal }),
   });
-  await untilItServes(context, order, node);
-}
-
-function restartStep(order: Order, node: SettableNode): Step<Services> {
-  return {
-    kind: 'step',
-    key: `restart_${String(node.nodeId)}`,
-    title: `restart ${colonAddress(node)}`,
-    weight: 3,
-    deadlineMs: 500_000,
-    retry: restartRetry,
-    async run(context) {
-      await restart(context, order, node, 'change');
-      return null;
-    },
-  };
-}
-
-/** Restarts a node once per reason. Returns when the node works in its shard again. */
-async function restart(context: Context, order: Order, node: SettableNode, reason: string): Promise<void> {
-  const { services, signal, jobId } = context;
-  const agent = services.agents.of(node);
-  const key = `job${String(jobId)}-${reason}`;
-  await alone(context, order, async () => {
-    await agent.restart(instanceId(node.instanceId), key, { signal });
-  });
-  await untilItServes(context, order, node);
-}
-
-/** Suspends the health loop, which would treat the stop of a node as a fault. */
-async function alone(
-  { services }: Context,
-  { shardId: shard }: Order,
-  work: () => Promise<void>,
-): Promise<void> {
-  await (shard === null ? work() : services.shards.alone(shardId(shard), work));
-}
-
-async function untilItServes(context: Context, { shardId: shard }: Order, node: SettableNode): Promise<void> {
-  if (shard === null) return;
-  await untilServing(context, { id: storageNodeId(node.nodeId), shardId: shardId(shard) });
 }

@@ -3,10 +3,10 @@ import type { Violation } from '../../core/errors/kluster-error.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { HostPort, Shard } from '../../core/model.ts';
 import { engineOfMachine, serverSettings, type ClusterEngine } from '../../engines/server-settings.ts';
-import { chooseTarget } from '../manual-switch/request.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
-import { instancePlaceOf } from '../nodes/removal.ts';
+import { restartedNodeOf, type RestartedNode } from '../restarts/restart.ts';
+import { prepareComputeRestart, prepareShardRestart, type ShardRestart } from '../restarts/steps.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
 import { parasViolation } from '../../core/parameters/violation.ts';
@@ -57,43 +57,41 @@ export async function prepareSetClusterVariable(
   if (paras.machine_type === 'computer') {
     const [comp] = whole.comps;
     if (comp === undefined) throw new KlusterError('variable_write', 'the cluster has no compute node');
-    const nodes = await Promise.all(whole.comps.map((node) => settable(context, node, wanted)));
-    const groups: PreparedGroup[] = [{ name: 'computers', shardId: null, nodes, handOver: null }];
-    return { ...common, needsRestart: await takesRestart(context, comp, wanted), groups };
+    const needsRestart = await takesRestart(context, comp, wanted);
+    const order = needsRestart
+      ? await prepareComputeRestart(context, whole.comps)
+      : whole.comps.map((node) => restartedNodeOf(node));
+    const nodes = await Promise.all(order.map((node) => settable(context, node, wanted)));
+    return { ...common, needsRestart, groups: [{ name: 'computers', shardId: null, nodes, handOver: null }] };
   }
   const restart = await takesRestart(context, await anyPrimary(context, whole, paras), wanted);
   const shards = whole.shards.filter(({ id }) => paras.shard_id === undefined || id === paras.shard_id);
   const groups: PreparedGroup[] = [];
-  for (const shard of shards) groups.push(await shardGroup(context, whole, { shard, restart, wanted }));
+  for (const shard of shards) {
+    const order = restart
+      ? await prepareShardRestart(context, shard.id)
+      : await withoutRestart(context, shard);
+    const nodes = await Promise.all(order.nodes.map((node) => settable(context, node, wanted)));
+    groups.push({ ...order, nodes });
+  }
   return { ...common, needsRestart: restart, groups };
 }
 
 /** A node with the current value of its variable, for the undo. */
 async function settable(
   { services, signal }: Context,
-  node: Parameters<typeof instancePlaceOf>[0] & { readonly id: number },
+  node: RestartedNode,
   { cluster, engine, variable }: Wanted,
 ): Promise<SettableNode> {
   const access = await services.catalog.nodeAccess(cluster, signal);
   const before = await access[engine](node, signal, (session) =>
     serverSettings[engine].former(session, variable),
   );
-  return { ...instancePlaceOf(node), nodeId: node.id, before };
+  return { ...node, before };
 }
 
-async function shardGroup(
-  context: Context,
-  { cluster }: WholeCluster,
-  of: {
-    readonly shard: Shard;
-    readonly restart: boolean;
-    readonly wanted: Wanted;
-  },
-): Promise<PreparedGroup> {
-  const { services, signal } = context;
-  const { catalog } = services;
-  const { shard, restart } = of;
-  const nodes = await catalog.readStorageNodes({ shardId: shard.id }, signal);
+async function withoutRestart({ services, signal }: Context, shard: Shard): Promise<ShardRestart> {
+  const nodes = await services.catalog.readStorageNodes({ shardId: shard.id }, signal);
   const absent = nodes.find(({ status }) => status !== 'active');
   if (absent !== undefined) {
     throw new KlusterError(
@@ -101,18 +99,14 @@ async function shardGroup(
       `${absent.instanceId} of ${shard.name} is ${absent.status}: all nodes must be active for this change`,
     );
   }
-  const primary = nodes.find(({ memberState }) => memberState === 'source');
-  const replicas = nodes.filter((node) => node !== primary);
-  const handOver =
-    restart && primary !== undefined && replicas.length > 0
-      ? await chooseTarget(services, { cluster, shard, master: primary, assigned: null }, signal)
-      : null;
-  const last = primary === undefined ? [] : [primary];
+  const ordered = nodes.toSorted(
+    (left, right) => Number(left.memberState === 'source') - Number(right.memberState === 'source'),
+  );
   return {
     name: shard.name,
     shardId: shard.id,
-    nodes: await Promise.all([...replicas, ...last].map((node) => settable(context, node, of.wanted))),
-    handOver,
+    nodes: ordered.map((node) => restartedNodeOf(node)),
+    handOver: null,
   };
 }
 
