@@ -1,7 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { chmod, chown, cp, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +15,7 @@ import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { mysqlTemplate } from '../../src/engines/mysql/template.ts';
 import { asUser, cleanEnvironment } from '../../src/system/run-program.ts';
 import { TemplateStore } from '../../src/engines/template.ts';
+import { reservePort, type ReservedPort } from './run/reserved-port.ts';
 import { templateCache } from './template-cache.ts';
 
 const user = 'kluster_test';
@@ -71,38 +70,6 @@ async function initialised(mysql: MysqlInstallation, owner: EngineUser): Promise
   return new TemplateStore(await templateCache(), owner).directory(mysqlTemplate(mysql, owner));
 }
 
-/**
- * Below the ports that Linux uses for outgoing connections; otherwise such a connection could take the port
- * before the server has started.
- */
-const ports = { first: 10_000, count: 10_000 };
-const portAttempts = 20;
-
-async function freePort(hostaddr: string): Promise<number> {
-  for (let attempt = 1; attempt <= portAttempts; attempt += 1) {
-    const port = ports.first + randomInt(ports.count);
-    if (await isFree(hostaddr, port)) return port;
-  }
-  throw new Error(`no free port at ${hostaddr}`);
-}
-
-async function isFree(hostaddr: string, port: number): Promise<boolean> {
-  const server = createServer();
-  const listens = await new Promise<boolean>((resolve) => {
-    server.once('error', () => {
-      resolve(false);
-    });
-    server.listen(port, hostaddr, () => {
-      resolve(true);
-    });
-  });
-  if (!listens) return false;
-  await new Promise((resolve) => {
-    server.close(resolve);
-  });
-  return true;
-}
-
 async function chownTree(directory: string, owner: EngineUser): Promise<void> {
   if (process.getuid?.() !== 0) return;
   const names = await readdir(directory, { recursive: true });
@@ -117,13 +84,15 @@ class Server implements MetadataServer {
   readonly hostaddr = '127.0.0.1';
   readonly port: number;
   private readonly directory: string;
+  private readonly reserved: ReservedPort;
   private readonly opened: MetadataDatabase[] = [];
   private process: ChildProcess | undefined;
   private databases = 0;
 
-  constructor(directory: string, port: number) {
+  constructor(directory: string, reserved: ReservedPort) {
     this.directory = directory;
-    this.port = port;
+    this.reserved = reserved;
+    this.port = reserved.port;
   }
 
   async start(mysql: MysqlInstallation, owner: EngineUser, hasLogs: boolean): Promise<void> {
@@ -191,6 +160,7 @@ class Server implements MetadataServer {
       child.kill('SIGKILL');
       await ended;
     }
+    this.reserved.release();
     await rm(this.directory, { recursive: true, force: true });
   }
 
@@ -226,7 +196,7 @@ export async function startMetadataServer({ hasLogs = false } = {}): Promise<Met
   const [mysql, owner] = await Promise.all([findMysql(), engineUser()]);
   const directory = await mkdtemp(join(tmpdir(), 'm-'));
   await chmod(directory, 0o755);
-  const server = new Server(directory, await freePort('127.0.0.1'));
+  const server = new Server(directory, await reservePort('127.0.0.1'));
   try {
     await server.start(mysql, owner, hasLogs);
     return server;
