@@ -37,9 +37,9 @@ async function plainSession(server: PostgresServer): Promise<Client> {
   return client;
 }
 
-/** Uses two ports of 127.0.0.1, starting at `port`. */
-export async function startServerPair(port: number): Promise<ServerPair> {
-  const node = await startComputeNode(port);
+/** Uses two ports of 127.0.0.1, starting at `port`. `parameters` are those of the compute node. */
+export async function startServerPair(port: number, parameters: readonly string[] = []): Promise<ServerPair> {
+  const node = await startComputeNode(port, parameters);
   const installation = await postgresWithExtension();
   const server = await startPostgresServer('127.0.0.1', port + 1, { installation });
   ofThisFile.push(() => server.stop());

@@ -15,10 +15,12 @@ const statements = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 800);
 let pair: ServerPair;
 
 beforeAll(async () => {
-  pair = await startServerPair(15_912);
+  // What is sent depends on the estimates, and an automatic sample can find a table before or after it is filled.
+  pair = await startServerPair(15_912, ['autovacuum=off']);
   // Plans that were switched off have costs at which PostgreSQL would compile each statement.
   for (const sql of [`SET TimeZone = 'UTC'; SET jit = off`, ...new ComputedGenerator(seed).tables()])
     await pair.run(sql);
+  await pair.run('ANALYZE computed, computed_parts, computed_mirror');
 }, 180_000);
 
 async function planOf(query: string): Promise<string> {
@@ -191,7 +193,6 @@ test('a cached plan follows the time zone', async () => {
 });
 
 test('subqueries on the same shard or on mirrored tables are sent', async () => {
-  await pair.run('ANALYZE computed, computed_mirror');
   const queries = [
     'SELECT id FROM computed WHERE i NOT IN (SELECT j FROM computed_mirror WHERE id < 3)',
     'SELECT count(*) FROM computed WHERE b OR v IN (SELECT v FROM computed WHERE id < 3)',
