@@ -19,7 +19,12 @@ CREATE VIEW kluster.replicas AS
 COMMENT ON VIEW kluster.replicas IS 'The storage nodes, their lag, and why they cannot serve a read of this session.';
 GRANT SELECT ON kluster.replicas TO PUBLIC;
 
--- From now on this table has a weight only until the commit of its transaction. Those of earlier versions had no effect.
+-- The weights of earlier versions belong to one database of one compute node, so they cannot become those of the cluster by
+-- themselves. pg_shard_node shows them, without effect as before, until the node gets a weight.
+CREATE TABLE kluster.former_ro_weights AS TABLE kluster.ro_weights;
+REVOKE ALL ON kluster.former_ro_weights FROM PUBLIC;
+
+-- From now on this table has a weight only until the commit of its transaction.
 DELETE FROM kluster.ro_weights;
 
 CREATE FUNCTION kluster.store_ro_weights(nodes bigint[], weights smallint[]) RETURNS void
@@ -29,6 +34,7 @@ REVOKE ALL ON FUNCTION kluster.store_ro_weights(bigint[], smallint[]) FROM PUBLI
 CREATE FUNCTION kluster.send_ro_weights() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
 	PERFORM kluster.store_ro_weights(array_agg(node_id), array_agg(weight)) FROM kluster.ro_weights;
+	DELETE FROM kluster.former_ro_weights WHERE node_id IN (SELECT node_id FROM kluster.ro_weights);
 	DELETE FROM kluster.ro_weights;
 	RETURN NULL;
 END $$;
@@ -40,8 +46,9 @@ CREATE CONSTRAINT TRIGGER send_ro_weights AFTER INSERT ON kluster.ro_weights DEF
 SET LOCAL allow_system_table_mods = on;
 
 CREATE OR REPLACE VIEW pg_catalog.pg_shard_node AS
-	SELECT n.id::oid AS id, n.port, n.shard_id::oid AS shard_id, 0::oid AS svr_node_id, COALESCE(w.weight, r.ro_weight) AS ro_weight,
+	SELECT n.id::oid AS id, n.port, n.shard_id::oid AS shard_id, 0::oid AS svr_node_id,
+			COALESCE(w.weight, NULLIF(r.ro_weight, 0::smallint), f.weight, 0::smallint) AS ro_weight,
 			0::smallint AS ping, 0::smallint AS latency, NULL::name AS user_name, n.host AS hostaddr, NULL::text AS passwd,
 			NULL::timestamptz AS when_created
 		FROM kluster.shard_nodes() n JOIN kluster.node_reads(false) r ON r.node_id = n.id
-			LEFT JOIN kluster.ro_weights w ON w.node_id = n.id;
+			LEFT JOIN kluster.ro_weights w ON w.node_id = n.id LEFT JOIN kluster.former_ro_weights f ON f.node_id = n.id;

@@ -74,6 +74,9 @@ test('an installation of the first version still works: rows, sequences and DDL,
       "SELECT extversion <> '1.0' FROM pg_extension WHERE extname = 'kluster'",
     ),
   ).toBe('t\nINSERT 0 1\nINSERT 0 2\nCREATE TABLE\nINSERT 0 1\nt\n');
+  const weights = 'SELECT n.ro_weight, r.ro_weight FROM pg_shard_node n, kluster.replicas r';
+  const adopted = 'UPDATE pg_shard_node SET ro_weight = ro_weight';
+  expect(await query('postgres', weights, adopted, weights)).toBe('3|0\nUPDATE 1\n3|3\n');
   // Stored words depend on the configuration, so only new databases search in English.
   await query('postgres', 'CREATE DATABASE recent');
   const words = ['postgres', 'shop', 'recent'].map((name) => query(name, "SELECT to_tsvector('cats')"));

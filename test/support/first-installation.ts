@@ -138,7 +138,7 @@ async function makeCompute(directory: string, user: EngineUser): Promise<void> {
   const roles = await readFile(join(recorded, 'compute.sql'), 'utf8');
   for (const [database, statements] of [
     ['template1', ''],
-    ['postgres', roles],
+    ['postgres', `${roles}INSERT INTO kluster.ro_weights VALUES (1, 3);\n`],
   ] as const) {
     const input = `CREATE EXTENSION kluster VERSION '1.0';\n${statements}`;
     await runProgram('postgres', { ...run, ...postgres.command('postgres', [...single, database]), input });
