@@ -128,6 +128,26 @@ test('a grant on the partitions does not get around the policies of the table', 
   expect(await asReader('SELECT a FROM secret WHERE a IN (1, 2)')).toEqual([[1], [1]]);
 });
 
+test('later row level security and a new owner reach the partitions that the user has not written', async () => {
+  await one.query(`CREATE ROLE heir; CREATE TABLE late (a int) WITH (distribute_by = a, partitions = 2);
+    ALTER TABLE late DETACH PARTITION late_p1; ALTER TABLE late ATTACH PARTITION late_p1 FOR VALUES WITH (MODULUS 2, REMAINDER 1)`);
+  await one.query('INSERT INTO late SELECT generate_series(1, 20)');
+  await one.query(
+    'GRANT SELECT ON late_p0 TO reader; ALTER TABLE late ENABLE ROW LEVEL SECURITY, OWNER TO heir',
+  );
+  const two = await other.session();
+  const state = `SELECT relname::text, relrowsecurity, relowner = 'heir'::regrole FROM pg_class WHERE relname ~ '^late_p' ORDER BY 1`;
+  expect(await outcome(two, state)).toEqual([
+    ['late_p0', true, true],
+    ['late_p1', false, false],
+  ]);
+  const seen = 'SET LOCAL ROLE reader; SELECT EXISTS (TABLE late_p0)';
+  expect(await outcome(two, seen)).toEqual([[false]]);
+  await one.query('ALTER TABLE late DISABLE ROW LEVEL SECURITY');
+  expect(await outcome(two, seen)).toEqual([[true]]);
+  await one.query('DROP TABLE late');
+});
+
 test('partitions on one shard can be read again after a subquery has stopped early', async () => {
   await one.query(`CREATE TABLE early (t int) WITH (distribute_by = t, partitions = 6); INSERT INTO early SELECT generate_series(1, 100);
     ANALYZE early`);

@@ -3,17 +3,22 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/indexing.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_depend.h"
+#include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -114,18 +119,101 @@ remove_grants(Oid relid)
 	CommandCounterIncrement();
 }
 
-void
-kluster_adopt_partition(Oid parent, Oid partition)
+/*
+ * The mark is a second dependency on the table, beside the one that every partition has. PostgreSQL removes both when the partition
+ * is detached, and writes neither into a dump.
+ */
+static void
+mark_as_generated(Oid parent, Oid partition)
+{
+	ObjectAddress table;
+	ObjectAddress part;
+
+	ObjectAddressSet(table, RelationRelationId, parent);
+	ObjectAddressSet(part, RelationRelationId, partition);
+	recordDependencyOn(&part, &table, DEPENDENCY_AUTO);
+}
+
+static bool
+is_generated(Oid parent, Oid partition)
+{
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple row;
+	int count = 0;
+
+	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationRelationId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(partition));
+	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, lengthof(keys), keys);
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		Form_pg_depend dependency = (Form_pg_depend) GETSTRUCT(row);
+
+		count += dependency->refclassid == RelationRelationId && dependency->refobjid == parent &&
+				 dependency->deptype == DEPENDENCY_AUTO;
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return count > 1;
+}
+
+/* The partition gets no policies, so it shows no rows to those whom the policies of the table concern. */
+static void
+take_row_security(Oid parent, Oid partition)
 {
 	Relation table = table_open(parent, NoLock);
 	bool has_row_security = table->rd_rel->relrowsecurity;
 
 	table_close(table, NoLock);
-	/* Without policies. Otherwise a grant on all tables of the schema would get around those of the table. */
-	if (has_row_security)
-		kluster_set_row_security(partition, AT_EnableRowSecurity);
+	kluster_set_row_security(partition, has_row_security ? AT_EnableRowSecurity : AT_DisableRowSecurity);
 	CommandCounterIncrement();
-	remove_grants(partition);
+}
+
+static void
+take_owner(Oid parent, Oid partition)
+{
 	ATExecChangeOwner(partition, kluster_owner_of(parent), true, AccessExclusiveLock);
 	CommandCounterIncrement();
+}
+
+void
+kluster_adopt_partition(Oid parent, Oid partition)
+{
+	mark_as_generated(parent, partition);
+	take_row_security(parent, partition);
+	remove_grants(partition);
+	take_owner(parent, partition);
+}
+
+void
+kluster_pass_on_protection(Oid relid, const List *commands)
+{
+	bool has_owner = false;
+	bool has_row_security = false;
+	const ListCell *cell;
+
+	foreach(cell, commands)
+	{
+		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
+
+		has_owner |= kind == AT_ChangeOwner;
+		has_row_security |= kind == AT_EnableRowSecurity || kind == AT_DisableRowSecurity;
+	}
+	if (!has_owner && !has_row_security)
+		return;
+	foreach(cell, find_inheritance_children(relid, NoLock))
+	{
+		Oid partition = lfirst_oid(cell);
+
+		if (!is_generated(relid, partition))
+			continue;
+		LockRelationOid(partition, AccessExclusiveLock);
+		if (has_row_security)
+			take_row_security(relid, partition);
+		if (has_owner)
+			take_owner(relid, partition);
+		kluster_pass_on_protection(partition, commands);
+	}
 }

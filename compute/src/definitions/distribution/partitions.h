@@ -20,4 +20,7 @@ extern List *kluster_partition_statements(Oid parent, int count);
  */
 extern void kluster_adopt_partition(Oid parent, Oid partition);
 
+/* Call it after these commands of ALTER TABLE: a new owner and row level security also hold for the partitions that were adopted. */
+extern void kluster_pass_on_protection(Oid relid, const List *commands);
+
 #endif

@@ -37,6 +37,7 @@
 
 #include "base/compat.h"
 #include "base/index_parts.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
@@ -779,6 +780,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	if (commands != NIL)
 		execute((Node *) statement);
 	CommandCounterIncrement();
+	kluster_pass_on_protection(relid, commands);
 	finish(&alteration);
 	if (later->cmds != NIL)
 		execute((Node *) later);
