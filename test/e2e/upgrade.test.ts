@@ -92,6 +92,12 @@ test('an installation of the first version still works: rows, sequences and DDL,
       { timeout: 60_000 },
     )
     .toContain('0');
+  // The same repair lets them read sizes.
+  await expect
+    .poll(() =>
+      query('postgres', 'SELECT min(table_bytes) > 0 AND max(index_bytes) > 0 FROM kluster.table_sizes'),
+    )
+    .toBe('t\n');
   await kluster('set-poolers', '--cluster-id', '1', '--install-pooler', 'on', '--watch');
   expect(await kluster('connect', '--cluster', 'kept', '--pooler', '--', '-Atc', 'SELECT current_user')).toBe(
     'abc\n',

@@ -4,7 +4,7 @@ import { errorText } from '../../core/errors/kluster-error.ts';
 import { BranchAges, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../core/model.ts';
-import { allowLockWaits } from '../../engines/mysql/accounts/lock-waits.ts';
+import { completeComputeGrants } from '../../engines/mysql/accounts/compute-grants.ts';
 import { isSuperReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import { preparedBranches } from '../../engines/mysql/replication/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -47,8 +47,8 @@ interface Watched {
   isFailing: boolean;
   /** The primary at the last check. */
   primary: StorageNode | null;
-  /** The last primary on which compute nodes were known to see the waits for locks. */
-  showsLockWaits: StorageNodeId | null;
+  /** The last primary on which compute nodes were known to have all their rights. */
+  hasGrants: StorageNodeId | null;
   /** The name of its cluster, and since when its oldest prepared branch has been seen; null without one. */
   oldest: { readonly cluster: string; readonly since: number } | null;
 }
@@ -112,7 +112,7 @@ export class InDoubtWatch {
           reported: new Set(),
           isFailing: false,
           primary: null,
-          showsLockWaits: null,
+          hasGrants: null,
           oldest: null,
         });
       }
@@ -184,19 +184,19 @@ export class InDoubtWatch {
         if (isKnown) left += 1;
       }
       watched.oldest = oldestMs === null ? null : { cluster: place.clusterName, since: now - oldestMs };
-      await this.#showLockWaits(watched, place, session);
+      await this.#completeGrants(watched, place, session);
       return left;
     });
   }
 
-  /** Nodes of earlier versions do not let compute nodes find deadlocks. Only a primary accepts the change. */
-  async #showLockWaits(
+  /** Nodes of earlier versions do not let compute nodes see lock waits and sizes. Only a primary accepts the change. */
+  async #completeGrants(
     watched: Watched,
     { primary, access }: BranchPlace,
     session: SqlSession,
   ): Promise<void> {
-    if (watched.showsLockWaits === primary.id) return;
-    if (await allowLockWaits(session, access.account('compute').user)) watched.showsLockWaits = primary.id;
+    if (watched.hasGrants === primary.id) return;
+    if (await completeComputeGrants(session, access.account('compute').user)) watched.hasGrants = primary.id;
   }
 
   async #end(branch: Branch, signal: AbortSignal): Promise<void> {

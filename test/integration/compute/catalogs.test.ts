@@ -3,10 +3,12 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { dumpedSchema } from '../../support/sql/dumped-schema.ts';
+import { sizeQuestions } from '../../support/sql/size-questions.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 import { catalogQuestions } from '../../support/catalog/catalog-questions.ts';
@@ -171,4 +173,122 @@ test('a dump of definitions can name the shards, and psql lists the tables', asy
   expect(await run('psql', ['-c', String.raw`\d item`])).toContain(
     'TABLE "note" CONSTRAINT "note_code_fkey"',
   );
+});
+
+describe('sizes', () => {
+  let sql: Client;
+  const numbers = async (list: string): Promise<readonly number[]> =>
+    (await sql.query<string[]>({ text: `SELECT ${list}`, rowMode: 'array' })).rows.flat().map(Number);
+  const total = async (table: string): Promise<number> =>
+    (await numbers(`pg_total_relation_size('${table}')`))[0] ?? Number.NaN;
+  const load = (table: string): string =>
+    `INSERT INTO ${table} SELECT n, md5(n::text), repeat('x', 1000) FROM generate_series(1, 3000) AS n`;
+  const loaded = 3_000_000;
+  const columns = '(id int PRIMARY KEY, code text, body text)';
+
+  beforeAll(async () => {
+    await compute.query('CREATE DATABASE measured');
+    sql = await pair.node.session('measured');
+    await sql.query(`CREATE TABLE big ${columns}; CREATE INDEX big_code ON big (code); CREATE INDEX big_lower ON big (lower(code));
+      CREATE SCHEMA "Odd.ö"; CREATE TABLE "Odd.ö"."a/b-c #p#x@表" ${columns}; CREATE INDEX ON "Odd.ö"."a/b-c #p#x@表" (code);
+      CREATE TABLE everywhere ${columns} WITH (shard = all); CREATE TABLE here ${columns}; CREATE TABLE keyless (n int);
+      CREATE TABLE spread ${columns} WITH (distribute_by = id, partitions = 4);
+      CREATE MATERIALIZED VIEW kept AS SELECT generate_series(1, 1000) AS n; CREATE TEMPORARY TABLE passing AS TABLE kept;
+      CREATE VIEW seen AS SELECT pg_total_relation_size('big') AS size;
+      CREATE FUNCTION by_sql(regclass) RETURNS bigint LANGUAGE sql AS 'SELECT pg_total_relation_size($1)';
+      CREATE FUNCTION growth() RETURNS bigint LANGUAGE plpgsql AS $$ DECLARE before bigint := pg_total_relation_size('big');
+        BEGIN ${load('big')}; RETURN pg_total_relation_size('big') - before; END $$`);
+  });
+
+  test('are current after a load, also within one statement, and add up', async () => {
+    expect((await numbers('growth()'))[0]).toBeGreaterThan(loaded);
+    const size = await total('big');
+    const [table = 0, main, indexes = 0, ...each] =
+      await numbers(`pg_table_size('big'), pg_relation_size('big', 'main'),
+      pg_indexes_size('big'), pg_relation_size('big_pkey'), pg_table_size('big_code'), pg_total_relation_size('big_lower')`);
+    expect([table + indexes, main, each.reduce((sum, one) => sum + one)]).toEqual([size, table, indexes]);
+    expect(Math.min(...each)).toBeGreaterThan(0);
+    expect(table).toBeGreaterThan(loaded);
+    expect(await numbers("by_sql('big'), (TABLE seen), pg_relation_size('big', 'fsm')")).toEqual([
+      size,
+      size,
+      0,
+    ]);
+    expect(await run('pg_dump', ['--table=seen'], 'measured')).toMatch(/SELECT pg_total_relation_size\(/u);
+    await sql.query('ANALYZE big');
+    expect((await numbers("pg_indexes_size('big')"))[0]).toBeLessThan(size / 5);
+  });
+
+  test('of mirrored, distributed and local tables, and of the database', async () => {
+    const [before = 0] = await numbers("pg_database_size('measured')");
+    await sql.query(load('spread'));
+    expect(await total('everywhere')).toBe(2 * (await total('here')));
+    const notices: unknown[] = [];
+    sql.on('notice', ({ hint }) => notices.push(hint));
+    expect(await total('spread')).toBe(0);
+    const [spread = 0, partitions] = await numbers(
+      "total_bytes, partitions FROM kluster.table_sizes WHERE table_name = 'spread'::regclass",
+    );
+    expect([spread > loaded, partitions]).toEqual([true, 4]);
+    const all =
+      "sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind IN ('r', 'p') AND relname ~ '^spread'";
+    expect(await numbers(all)).toEqual([spread]);
+    expect(notices).toEqual([expect.stringContaining('kluster.table_sizes')]);
+    for (const table of ['kept', 'passing', 'keyless', '"Odd.ö"."a/b-c #p#x@表"'])
+      expect([table, await total(table)]).toEqual([table, expect.toSatisfy((size: number) => size > 30_000)]);
+    const [byName = 0, byOid] = await numbers(
+      'pg_database_size(datname), pg_database_size(oid) FROM pg_database WHERE datname = current_database()',
+    );
+    expect([byName - before > loaded, byOid]).toEqual([true, byName]);
+    const listed = await run(
+      'psql',
+      ['-At', ...['dt+ big', 'di+ big_code', 'dP+ spread', 'l+ measured'].map((command) => `-c\\${command}`)],
+      'measured',
+    );
+    expect(listed.match(/\|\d+ [kM]B\|/gu)).toHaveLength(4);
+  });
+
+  test('cost the same for any number of tables, and leave the transaction on the shards alone', async () => {
+    await sql.query('BEGIN ISOLATION LEVEL READ COMMITTED');
+    onTestFinished(async () => void (await sql.query('ROLLBACK')));
+    expect(await sizeQuestions(pair.node, sql)).toBeLessThanOrEqual(2);
+    await sql.query('ROLLBACK');
+    const { port, user, password } = pair.node.shards[0]?.options('mysql') ?? pair.node.address;
+    await withMysql(
+      { hostaddr: '127.0.0.1', port, user, password },
+      AbortSignal.timeout(30_000),
+      async (shard) => {
+        await shard.query('LOCK TABLES `measured_$$_public`.everywhere WRITE');
+        expect((await numbers("pg_table_size('everywhere')"))[0]).toBeGreaterThan(0);
+      },
+    );
+  });
+
+  test('shrink with TRUNCATE, and follow a new name', async () => {
+    await sql.query('TRUNCATE big; ALTER TABLE big RENAME TO small');
+    expect(await total('small')).toBeLessThan(loaded / 10);
+  });
+
+  test('have the NULLs, errors and privileges of PostgreSQL', async () => {
+    await pair.run('CREATE ROLE outsider; REVOKE CONNECT ON DATABASE template1 FROM PUBLIC');
+    await pair.run(
+      `SET kluster.local_ddl = on; REVOKE EXECUTE ON FUNCTION pg_table_size FROM PUBLIC; RESET kluster.local_ddl; SET ROLE outsider`,
+    );
+    onTestFinished(() => pair.run('RESET ROLE'));
+    const calls =
+      `pg_relation_size(1), pg_indexes_size(1), pg_total_relation_size(1), pg_table_size('item'), pg_relation_size(NULL),
+      pg_relation_size('item'::regclass::oid) IS NULL, pg_relation_size('cheap'), pg_indexes_size('item_pkey'), pg_relation_size('part'),
+      pg_database_size('nowhere'), pg_database_size('template1'), pg_database_size(2::oid)`.split(/,\s+/u);
+    for (const call of [...calls, "pg_relation_size('item', 'spoon')"])
+      expect(await pair.compare({ text: `SELECT ${call}` })).toBeUndefined();
+  });
+
+  test('are an error while a shard is down, but not those of the compute node itself', async () => {
+    await pair.node.shards[1]?.stop();
+    await sql.query('SET kluster.failover_timeout = 0');
+    await expect(total('everywhere')).rejects.toThrow('shard_2');
+    await expect(numbers("pg_database_size('measured')")).rejects.toThrow('shard_2');
+    await sql.query('SET kluster.show_foreign_tables = on');
+    expect((await numbers("pg_database_size('measured')"))[0]).toBeGreaterThan(0);
+  });
 });

@@ -57,7 +57,16 @@ kluster_cluster_support(PG_FUNCTION_ARGS)
 	PG_RETURN_POINTER(OidIsValid(call->funcid) ? call : NULL);
 }
 
-/* Also checks the privilege for PostgreSQL's function, which an administrator may have revoked. */
+void
+kluster_check_replaced_call(const FmgrInfo *function)
+{
+	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id,
+										  ObjectIdGetDatum(namesake(function->fn_oid, "pg_catalog")),
+										  CStringGetTextDatum("execute"))))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function->fn_oid));
+}
+
+/* Also checks the privilege. */
 static const Call *
 call_of(FmgrInfo *function)
 {
@@ -67,10 +76,7 @@ call_of(FmgrInfo *function)
 	if (function->fn_extra != NULL)
 		return function->fn_extra;
 	name = get_func_name(function->fn_oid);
-	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id,
-										  ObjectIdGetDatum(namesake(function->fn_oid, "pg_catalog")),
-										  CStringGetTextDatum("execute"))))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, name);
+	kluster_check_replaced_call(function);
 	call = MemoryContextAlloc(function->fn_mcxt, sizeof(Call));
 	*call = (Call){.unlocks = strstr(name, "_unlock") != NULL,
 				   .waits = strstr(name, "_try_") == NULL,

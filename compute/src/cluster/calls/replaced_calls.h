@@ -9,7 +9,11 @@
 
 #include "postgres.h"
 
+#include "fmgr.h"
 #include "nodes/nodes.h"
+
+/* For a function that replaces one of PostgreSQL: checks the privilege for that one, which an administrator may have revoked. */
+extern void kluster_check_replaced_call(const FmgrInfo *function);
 
 /* Does this process repeat a statement that has taken its locks and sent its notifications on another compute node? */
 extern bool (*kluster_repeats_statement)(void);

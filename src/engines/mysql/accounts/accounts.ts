@@ -1,7 +1,7 @@
 import type { Account, AccountPurpose } from '../../../core/agent-protocol.ts';
 import { textOf, type SqlSession } from '../../sql.ts';
 import type { MysqlDialect } from '../dialect.ts';
-import { lockWaitGrants } from './lock-waits.ts';
+import { computeGrants } from './compute-grants.ts';
 import { proxySchema } from '../proxy-directory.ts';
 import { quoteAccount, quoteText } from '../session/quote.ts';
 
@@ -92,7 +92,7 @@ const grants: Readonly<Record<AccountPurpose, (to: string, dialect: MysqlDialect
     `GRANT XA_RECOVER_ADMIN ON *.* TO ${to}`,
     ...systemSchemas.map((schema) => `REVOKE ${list(dataPrivileges)} ON ${schema}.* FROM ${to}`),
     `REVOKE ${list(performanceSchemaPrivileges)} ON performance_schema.* FROM ${to}`,
-    ...lockWaitGrants(to),
+    ...computeGrants(to),
   ],
   monitor: (to) => [
     `GRANT REPLICATION CLIENT, PROCESS ON *.* TO ${to}`,

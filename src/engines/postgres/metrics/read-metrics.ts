@@ -129,7 +129,9 @@ const questions: readonly Question[] = [
   {
     name: 'database',
     text: 'SELECT datname, pg_database_size(oid) AS value FROM pg_database WHERE datallowconn',
-    metrics: counted('pg_database_size_bytes', 'Disk space that the database takes', ['datname']),
+    metrics: counted('pg_database_size_bytes', 'Disk space that the database takes on the compute node', [
+      'datname',
+    ]),
   },
   {
     name: 'postmaster',
@@ -171,7 +173,8 @@ export async function readPostgresMetrics(
   // One transaction instead of one per query, because the number of transactions is recorded.
   if (selection === 'recorded') await ask('BEGIN READ ONLY');
   await ask(superuserSettings);
-  await ask(`SET statement_timeout = ${String(statementMs)}`);
+  // With the second setting, sizes are those on this server. A scrape must not depend on the shards, nor load them.
+  await ask(`SET statement_timeout = ${String(statementMs)}; SET kluster.show_foreign_tables = on`);
   const [version = {}] = await ask("SELECT current_setting('server_version_num') AS number");
   const hasView = numberOf(version, 'number') >= ownCheckpointerView;
   const all = hasView ? [...questions, countersOf('pg_stat_checkpointer')] : questions;
