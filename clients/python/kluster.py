@@ -166,7 +166,27 @@ class Client:
 
     def cluster(self, name: str) -> Json:
         """One cluster, by id, name, or nick name if no other cluster has the same."""
-        return self._call("GET", f"/clusters/{quote(str(name), safe='')}")
+        return self._call("GET", _path("clusters", name))
+
+    def statements(self, cluster: Any, **query: Any) -> Json:
+        """The most expensive statements of a cluster. Takes since, until, sort, limit, database and search."""
+        return self._call("GET", f"{_path('clusters', cluster, 'statements')}?{urlencode(query)}")
+
+    def statement(self, cluster: Any, statement_id: str, **period: Any) -> Json:
+        """One statement with its plan. Takes since and until."""
+        return self._call("GET", f"{_path('clusters', cluster, 'statements', statement_id)}?{urlencode(period)}")
+
+    def sessions(self, cluster: Any) -> Json:
+        """The sessions of a cluster, and who waits for whom."""
+        return self._call("GET", _path("clusters", cluster, "sessions"))
+
+    def cancel_session(self, cluster: Any, session_id: str) -> Json:
+        """Cancels the running statement of a session. The id is from sessions()."""
+        return self._call("POST", _path("clusters", cluster, "sessions", session_id, "cancel"))
+
+    def end_session(self, cluster: Any, session_id: str) -> Json:
+        """Ends a session, and rolls its transaction back. The id is from sessions()."""
+        return self._call("POST", _path("clusters", cluster, "sessions", session_id, "end"))
 
     def machines(self) -> List[Json]:
         """All machines, and whether they answer."""
@@ -232,6 +252,10 @@ class Client:
             return reply.status, text.decode()
         finally:
             connection.close()
+
+
+def _path(*parts: Any) -> str:
+    return "".join(f"/{quote(str(part), safe='')}" for part in parts)
 
 
 def _left(end: float) -> float:

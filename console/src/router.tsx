@@ -5,6 +5,7 @@ import {
   lazyRouteComponent,
   type SearchSchemaInput,
 } from '@tanstack/react-router';
+import { statementSearch } from './data/activity.ts';
 import { spans } from './data/series.ts';
 import { NoPage } from './parts/notices.tsx';
 import { Overview } from './screens/overview.tsx';
@@ -42,6 +43,7 @@ const clusterRoute = createRoute({
       ...(node !== undefined && { node }),
       ...(task !== undefined && { task }),
       ...(at !== undefined && { at }),
+      ...statementSearch(given),
     };
   },
 });

@@ -13,7 +13,7 @@ export const exitCodes = {
   unreachable: 3,
   /** Credentials are missing or wrong. */
   unauthorized: 4,
-  /** The job, cluster, machine or node does not exist. */
+  /** The job, cluster, machine, node, statement or session does not exist. */
   notFound: 5,
   /** Interrupted by a signal: 128 + SIGINT. A watched job continues. */
   interrupted: 130,
@@ -26,7 +26,7 @@ Exit codes:
   2    the command line or a parameter is wrong; nothing was changed
   3    no manager answers
   4    credentials are missing or wrong
-  5    there is no such job, cluster, machine or node
+  5    there is no such job, cluster, machine, node, statement or session
   130  interrupted; a watched job continues`;
 
 const codesByKind: Partial<Record<ErrorName, number>> = {
@@ -44,6 +44,8 @@ const codesByKind: Partial<Record<ErrorName, number>> = {
   cluster_not_found: exitCodes.notFound,
   machine_not_found: exitCodes.notFound,
   instance_address_unknown: exitCodes.notFound,
+  statement_not_found: exitCodes.notFound,
+  session_not_found: exitCodes.notFound,
   interrupted: exitCodes.interrupted,
 };
 

@@ -1,8 +1,11 @@
+import type { SessionSignal } from '../core/activity/session-id.ts';
+import type { StatementPeriod, StatementQuery } from '../core/activity/statement-query.ts';
 import type {
   AnswerJson,
   AuditEntryJson,
   AuditVerdictJson,
   ClusterJson,
+  ClusterSessionsJson,
   JobEventJson,
   JobJson,
   JobLineJson,
@@ -12,6 +15,8 @@ import type {
   PreviewJson,
   SignInCodeJson,
   NewTokenJson,
+  StatementDetailJson,
+  StatementListJson,
   StatusJson,
   TokenJson,
   TokenRequestJson,
@@ -49,6 +54,11 @@ export interface ManagerApi {
   machines(): Promise<readonly MachineJson[]>;
   versions(): Promise<VersionsJson>;
   clusters(): Promise<readonly ClusterJson[]>;
+  cluster(idOrName: string): Promise<ClusterJson>;
+  statements(cluster: number, query: StatementQuery): Promise<StatementListJson>;
+  statement(cluster: number, asked: StatementPeriod & { readonly id: string }): Promise<StatementDetailJson>;
+  sessions(cluster: number): Promise<ClusterSessionsJson>;
+  signalSession(cluster: number, id: string, how: SessionSignal): Promise<void>;
   createToken(request: TokenRequestJson): Promise<NewTokenJson>;
   tokens(): Promise<readonly TokenJson[]>;
   revokeToken(name: string): Promise<void>;

@@ -17,7 +17,9 @@ import { addGroupCommands, addJobTypeCommands } from './commands/job-types.ts';
 import { addMachineCommands } from './commands/machine.ts';
 import { addManagerCommand } from './commands/manager.ts';
 import { addServiceCommands } from './commands/service.ts';
+import { addSessionsCommands } from './commands/sessions.ts';
 import { addSetupCommand } from './commands/setup.ts';
+import { addStatementsCommand } from './commands/statements.ts';
 import { addStatusCommand } from './commands/status.ts';
 import { addTokenCommands } from '../trust/cli/commands/token.ts';
 import { addClusterCommands } from './commands/topology.ts';
@@ -77,6 +79,8 @@ ${exitCodeHelp}`,
   addPrepareXpanelCommand(program, context);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
+  addStatementsCommand(program, context);
+  addSessionsCommands(program, context);
   addVersionCommand(program, context);
   addClusterCommands(program, context);
   addUrlCommand(program, context);

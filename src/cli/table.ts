@@ -10,16 +10,30 @@ const wide =
   /^[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}\uFF01-\uFF60]/u;
 
 /** Width of a text in terminal columns. */
-function displayWidth(text: string): number {
+export function displayWidth(text: string): number {
   return Array.from(graphemes.segment(text), ({ segment }) => (wide.test(segment) ? 2 : 1)).reduce<number>(
     (total, width) => total + width,
     0,
   );
 }
 
-/** Removes control characters from external text, because they could control the terminal. */
+/** The start of a text that fits into so many terminal columns, with `…` if there is more. */
+export function shortened(text: string, columns: number): string {
+  let [width, fitting] = [0, 0];
+  for (const { segment, index } of graphemes.segment(text)) {
+    if (width < columns) fitting = index;
+    width += wide.test(segment) ? 2 : 1;
+    if (width > columns) return `${text.slice(0, fitting)}…`;
+  }
+  return text;
+}
+
+/**
+ * Removes control characters from external text, because they could control the terminal, or change the direction of the
+ * rest of the line.
+ */
 export function printable(text: string): string {
-  return text.replaceAll(/\p{Cc}+/gu, ' ');
+  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]+/gu, ' ');
 }
 
 function cellText(cell: Cell): string {

@@ -21,8 +21,14 @@ export function printLine(terminal: Terminal, text: string): void {
   terminal.stdout.write(`${text}\n`);
 }
 
+/** JSON.stringify escapes only the control characters below the space, but terminals obey others too. */
 export function printJson(terminal: Terminal, value: unknown): void {
-  printLine(terminal, JSON.stringify(value, null, 2));
+  const escaped = (character: string): string =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  printLine(
+    terminal,
+    JSON.stringify(value, null, 2).replaceAll(/[\u007f-\u009f\p{Bidi_Control}]/gu, escaped),
+  );
 }
 
 /** Prints a note on stderr, for people; results go to stdout. */

@@ -8,6 +8,7 @@ import type { NamedCluster } from '../core/parameters/names.ts';
 import type { ImmediateJob } from '../jobs/immediate.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
 import type { AnyMission } from '../jobs/mission.ts';
+import type { ClusterActivity } from '../queries/activity/cluster-activity.ts';
 import type { JobCount } from '../queries/count-jobs.ts';
 import type { SqlConsole } from '../queries/sql/sql-console.ts';
 import type { SeriesReader } from '../queries/series.ts';
@@ -46,6 +47,8 @@ export interface ServerOptions<Services> {
   readonly topology: TopologyDirectory;
   /** Missing if nobody can run SQL statements. */
   readonly sql?: Pick<SqlConsole, 'run' | 'end'>;
+  /** Missing if nobody can see statements and sessions. */
+  readonly activity?: ClusterActivity;
   readonly events: EventDirectory;
   readonly series: Pick<SeriesReader, 'read' | 'live'>;
   /** Throws if the metadata database does not answer. */

@@ -24,6 +24,7 @@ import { completeDocument } from './openapi.ts';
 import type { ServerCertificate, ServerOptions, TokenDirectory } from './options.ts';
 import { originGuard } from './origin-guard.ts';
 import { addPassingOn } from './pass-on.ts';
+import { addActivityRoutes } from './rest/activity.ts';
 import { addAgentRoutes } from './rest/agents.ts';
 import { addAuditRoutes } from './rest/audit.ts';
 import { OpenStreams } from './rest/event-stream.ts';
@@ -282,7 +283,8 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
         addSessionRoutes(rest, callers);
         addTokenRoutes(rest, options);
         addAuditRoutes(rest, options);
-        const { invitations, audit, sql } = options;
+        const { invitations, audit, sql, activity } = options;
+        if (activity !== undefined) addActivityRoutes(rest, { ...options, activity });
         if (sql !== undefined) addSqlRoutes(rest, { server: options, console: sql });
         if (invitations !== undefined) addManagerRoutes(rest, { invitations, audit });
       },

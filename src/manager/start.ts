@@ -21,6 +21,7 @@ import type { JobDirectory } from '../jobs/directory.ts';
 import type { Services } from '../jobs/services.ts';
 import { clusterMetrics } from '../queries/cluster-metrics.ts';
 import { countJobs } from '../queries/count-jobs.ts';
+import { clusterActivity } from '../queries/activity/cluster-activity.ts';
 import { SqlConsole } from '../queries/sql/sql-console.ts';
 import { SeriesReader } from '../queries/series.ts';
 import { LiveTopology } from '../queries/topology.ts';
@@ -220,6 +221,7 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
         services.catalog.database.write((sql) => services.catalog.knownKeys.forget(sql, hostaddr)),
     }),
     sql,
+    activity: clusterActivity(services),
     topology: new LiveTopology(services, { metadataPid: () => access.pid, archives }),
     probeMetadata: async (signal) => {
       const { database } = await access.open();

@@ -1,9 +1,32 @@
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { ClusterId } from '../core/ids.ts';
+import type { ComputeNode } from '../core/model.ts';
 import { withPostgres } from '../engines/postgres/connection.ts';
 import { EngineSqlError } from '../engines/sql-error.ts';
 import type { SqlAddress } from '../engines/sql.ts';
 import type { Services } from '../jobs/services.ts';
+
+export interface AddressedCompute {
+  readonly node: ComputeNode;
+  /** With the account of the superuser. */
+  readonly address: SqlAddress;
+}
+
+export function computeAddresses(
+  { catalog }: Pick<Services, 'catalog'>,
+  cluster: ClusterId,
+  signal: AbortSignal,
+): Promise<readonly AddressedCompute[]> {
+  const { database, computeNodes, topologies } = catalog;
+  return database.read(async (sql) => {
+    const found: AddressedCompute[] = [];
+    for (const node of await computeNodes.list(sql, { clusterId: cluster })) {
+      const { at, access } = await topologies.wanted(sql, node.id);
+      found.push({ node, address: { ...at, ...access.account('compute_superuser') } });
+    }
+    return found;
+  }, signal);
+}
 
 /**
  * Access to a compute node as its superuser; only compute nodes know on which shard each table is.
@@ -14,17 +37,8 @@ export async function answeringCompute(
   cluster: ClusterId,
   signal: AbortSignal,
 ): Promise<SqlAddress> {
-  const { database, computeNodes, topologies } = catalog;
-  const addresses = await database.read(async (sql) => {
-    const found: SqlAddress[] = [];
-    for (const { id } of await computeNodes.list(sql, { clusterId: cluster })) {
-      const { at, access } = await topologies.wanted(sql, id);
-      found.push({ ...at, ...access.account('compute_superuser') });
-    }
-    return found;
-  }, signal);
   const failures: EngineSqlError[] = [];
-  for (const address of addresses) {
+  for (const { address } of await computeAddresses({ catalog }, cluster, signal)) {
     try {
       await withPostgres(address, signal, (session) => session.query('SELECT 1'));
       return address;

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import { lazy, Suspense, useCallback } from 'react';
 import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { StatementSearch } from '../data/activity.ts';
 import { toneOf, troubleText } from '../data/health.ts';
 import { liveFiguresQuery } from '../data/live-figures.ts';
 import { pastClusterQuery } from '../data/queries.ts';
@@ -23,6 +24,8 @@ import { TimeBar } from './time-bar.tsx';
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
 const Tables = lazy(async () => ({ default: (await import('./tables.tsx')).Tables }));
 const Sql = lazy(async () => ({ default: (await import('./sql.tsx')).Sql }));
+const Statements = lazy(async () => ({ default: (await import('./activity/statements.tsx')).Statements }));
+const Sessions = lazy(async () => ({ default: (await import('./activity/sessions.tsx')).Sessions }));
 /** Loaded after the map. */
 const Figures = lazy(async () => ({ default: (await import('./figures.tsx')).Figures }));
 
@@ -30,6 +33,8 @@ const clusterRoute = getRouteApi('/clusters/$cluster');
 
 export const clusterTabs = [
   'map',
+  'statements',
+  'sessions',
   'failovers',
   'history',
   'jobs',
@@ -40,7 +45,7 @@ export const clusterTabs = [
   'actions',
 ] as const;
 
-export interface ClusterSearch {
+export interface ClusterSearch extends StatementSearch {
   readonly tab?: (typeof clusterTabs)[number];
   /** `s4`: storage node 4; `c1`: compute node 1. */
   readonly node?: string;
@@ -120,6 +125,18 @@ function Tab({
   switch (tab) {
     case 'map':
       return <MapWithPanel cluster={cluster} />;
+    case 'statements':
+      return (
+        <Suspense fallback={<Loading />}>
+          <Statements key={cluster.cluster_id} cluster={cluster.cluster_id} />
+        </Suspense>
+      );
+    case 'sessions':
+      return (
+        <Suspense fallback={<Loading />}>
+          <Sessions key={cluster.cluster_id} cluster={cluster.cluster_id} />
+        </Suspense>
+      );
     case 'failovers':
       return <Failovers cluster={cluster} />;
     case 'history':

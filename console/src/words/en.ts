@@ -1,7 +1,9 @@
+import { enActivity } from './en-activity.ts';
 import { enData } from './en-data.ts';
 
 /** All texts of the console in English. The compiler checks that the other languages have the same ones. */
 export const en = {
+  ...enActivity,
   ...enData,
   language: 'English',
   nav: {
@@ -174,6 +176,8 @@ export const en = {
     history: 'History',
     actions: 'Change',
     jobs: 'Jobs',
+    statements: 'Statements',
+    sessions: 'Sessions',
     tables: 'Tables',
     backups: 'Backups',
     sql: 'SQL',

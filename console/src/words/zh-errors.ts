@@ -210,5 +210,14 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '检查消息中的目录，或让 Prometheus 从管理器读取列表（docs/monitoring.md）。',
   ],
   statement_failed: ['数据库拒绝了该 SQL 语句。', '请修改语句；消息以 SQLSTATE 开头。'],
+  extension_outdated: [
+    '计算节点的扩展版本太旧，无法处理该请求。',
+    '请更新这些机器上的 Kluster，并重启计算节点（docs/updates.md）。',
+  ],
+  statement_not_found: [
+    '该时间段内没有运行过具有此 ID 的语句。',
+    '请从语句列表中获取 ID，或选择更长的时间段。',
+  ],
+  session_not_found: ['该会话已不存在。', '请重新列出会话。'],
   transaction_over: ['该事务无法继续。', '请重新开始。出错后，或 60 秒内没有语句时，事务会被回滚。'],
 };

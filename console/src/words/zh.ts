@@ -1,11 +1,13 @@
 import type { Words } from './en.ts';
 import { zhErrors } from './zh-errors.ts';
 import { zhJobTypes } from './zh-job-types.ts';
+import { zhActivity } from './zh-activity.ts';
 import { zhData } from './zh-data.ts';
 
 const proxyNames: Readonly<Record<string, string>> = { proxy: '代理', pooler: '连接池' };
 
 export const zh: Words = {
+  ...zhActivity,
   ...zhData,
   language: '中文',
   nav: {
@@ -169,6 +171,8 @@ export const zh: Words = {
     tables: '表',
     backups: '备份',
     sql: 'SQL',
+    statements: '语句',
+    sessions: '会话',
     password: '以下命令输出密码：',
   },
   failover: {

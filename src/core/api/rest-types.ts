@@ -5,6 +5,7 @@ import type { PlanJson } from './plan-json.ts';
 import type { Role } from './roles.ts';
 import type { Health, TroubleJson } from './topology-json.ts';
 
+export type * from './activity-json.ts';
 export type * from './sql-json.ts';
 export type * from './event-json.ts';
 export type * from './plan-json.ts';

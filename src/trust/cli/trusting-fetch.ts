@@ -5,7 +5,7 @@ import { request } from 'node:https';
 import { isIP } from 'node:net';
 import { Readable } from 'node:stream';
 import { checkServerIdentity, connect, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
-import type { Fetch, FetchRequest } from '../../client/manager.ts';
+import type { Fetch, FetchRequest } from '../../client/manager-connection.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ServerTrust } from './server-trust.ts';
 

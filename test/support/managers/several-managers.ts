@@ -1,6 +1,7 @@
 import { readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ManagerClient, type Fetch } from '../../../src/client/manager.ts';
+import type { Fetch } from '../../../src/client/manager-connection.ts';
+import { ManagerClient } from '../../../src/client/manager.ts';
 import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
 import { etcdOf } from '../../../src/leadership/etcd-member.ts';

@@ -1,0 +1,202 @@
+import { isDeadlineError, linkedSignal, withDeadline } from '../core/abort.ts';
+import type { ErrorName } from '../core/errors/catalogue.ts';
+import { hasCode } from '../core/errors/has-code.ts';
+import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
+import { doubledDelayMs, pause } from '../core/timing.ts';
+import { streamEventsOf } from './event-source.ts';
+import { problemError } from './problem.ts';
+
+export interface ManagerClientOptions {
+  /** E.g. `http://127.0.0.1:35001`. Several managers of one installation are separated by commas. */
+  readonly url: string;
+  /** Bearer token, if the manager requires one. */
+  readonly token?: string;
+  /** Deadline for one call in ms; default 30000. Watching a job has no deadline. */
+  readonly deadlineMs?: number;
+  /** Default: the function `fetch` of the browser or of Node.js. */
+  readonly fetch?: Fetch;
+}
+
+export interface FetchRequest {
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+  readonly redirect: 'error';
+  readonly body?: string;
+}
+
+export type Fetch = (url: string, request: FetchRequest) => Promise<Response>;
+
+export interface CallOptions {
+  readonly signal?: AbortSignal;
+}
+
+interface FollowedStream extends CallOptions {
+  readonly after?: number | undefined;
+  readonly path: string;
+  readonly silenceMs: number;
+}
+
+export interface Call {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const defaultDeadlineMs = 30_000;
+const reconnection = { firstDelayMs: 400, maximumDelayMs: 5000 };
+/** Maximum number of connections in a row without any event; about half a minute. */
+const reconnectAttempts = 10;
+
+/** Temporary errors: another manager takes over, or the same one restarts. */
+const passingKinds: ReadonlySet<ErrorName> = new Set(['manager_unreachable', 'not_leader'] as const);
+
+/** Sends calls to the first manager that answers, and follows event streams. */
+export class ManagerConnection {
+  private readonly urls: readonly string[];
+  private current = 0;
+  private readonly token: string | undefined;
+  private readonly deadlineMs: number;
+  private readonly send: Fetch;
+
+  constructor(options: ManagerClientOptions) {
+    this.urls = options.url.split(',').map((url) => url.trim().replace(/\/+$/, ''));
+    this.token = options.token;
+    this.deadlineMs = options.deadlineMs ?? defaultDeadlineMs;
+    this.send = options.fetch ?? ((url, request) => fetch(url, request));
+  }
+
+  /** URL of the manager for the next call. */
+  get url(): string {
+    return this.urls[this.current] ?? '';
+  }
+
+  protected async *followed<Event extends { readonly type: string; readonly sequence?: number }>({
+    signal = new AbortController().signal,
+    after,
+    ...stream
+  }: FollowedStream): AsyncGenerator<Event> {
+    let last = after;
+    let failures = 0;
+    while (!signal.aborted) {
+      try {
+        for await (const event of this.streamed<Event>({ ...stream, after: last }, signal)) {
+          failures = 0;
+          last = event.sequence ?? last;
+          yield event;
+          if (event.type === 'end') return;
+        }
+      } catch (error) {
+        if (signal.aborted) return;
+        if (
+          !(error instanceof KlusterError) ||
+          !passingKinds.has(error.kind) ||
+          failures >= reconnectAttempts
+        )
+          throw error;
+      }
+      failures += 1;
+      await pause(doubledDelayMs(reconnection, failures), signal);
+    }
+  }
+
+  private async *streamed<Event>(
+    { path, after, silenceMs: longest }: FollowedStream,
+    signal: AbortSignal,
+  ): AsyncGenerator<Event> {
+    const silence = linkedSignal(signal);
+    const fallSilent = (): void => silence.abort(new Error('the event stream has stopped'));
+    let timer = setTimeout(fallSilent, longest);
+    try {
+      const headers = after === undefined ? {} : { 'last-event-id': String(after) };
+      const response = await this.fetch({ method: 'GET', path, headers }, silence.signal);
+      if (!response.ok) throw problemError(this.url, response.status, await response.text());
+      if (response.body === null) throw this.unreachable('the event stream is empty');
+      const body = response.body.pipeThrough(
+        new TransformStream<Uint8Array, Uint8Array>({
+          transform(chunk, controller) {
+            clearTimeout(timer);
+            timer = setTimeout(fallSilent, longest);
+            controller.enqueue(chunk);
+          },
+        }),
+        // The signal is also checked here, because fetch may lose it when the request is garbage-collected
+        // (Node 20).
+        { signal: silence.signal },
+      );
+      for await (const { event = 'message', data } of streamEventsOf(body)) {
+        yield { type: event, ...(JSON.parse(data) as object) } as Event;
+      }
+    } catch (error) {
+      throw error instanceof KlusterError ? error : this.unreachable(errorText(error));
+    } finally {
+      clearTimeout(timer);
+      silence.release();
+      silence.abort(new Error('the request was cancelled'));
+    }
+  }
+
+  protected async call<Result>(call: Call): Promise<Result> {
+    return withDeadline(this.deadlineMs, call.signal, async (signal) => {
+      const response = await this.fetch(call, signal);
+      const text = await response.text().catch((error: unknown) => {
+        throw this.unreachable(errorText(error));
+      });
+      if (!response.ok) throw problemError(this.url, response.status, text);
+      return JSON.parse(text) as Result;
+    }).catch((error: unknown) => {
+      throw isDeadlineError(error) ? this.unreachable(errorText(error)) : error;
+    });
+  }
+
+  /**
+   * Tries the next manager if one cannot be reached, unless the request may have been executed and must not
+   * be repeated.
+   */
+  private async fetch(call: Call, signal: AbortSignal): Promise<Response> {
+    const failures: KlusterError[] = [];
+    for (let attempt = 0; attempt < this.urls.length; attempt += 1) {
+      try {
+        return await this.fetchOne(call, signal);
+      } catch (error) {
+        if (call.signal?.aborted === true) throw call.signal.reason;
+        failures.push(error instanceof KlusterError ? error : this.unreachable(errorText(error)));
+        this.current = (this.current + 1) % this.urls.length;
+        const isRepeatable = call.method === 'GET' || call.headers?.['idempotency-key'] !== undefined;
+        if (signal.aborted || !(isRepeatable || wasNeverSent(error))) break;
+      }
+    }
+    const [first, ...others] = failures;
+    if (first !== undefined && others.length === 0) throw first;
+    throw new KlusterError('manager_unreachable', failures.map(({ message }) => message).join('; '));
+  }
+
+  private fetchOne(call: Call, signal: AbortSignal): Promise<Response> {
+    const body = call.body === undefined ? {} : { body: JSON.stringify(call.body) };
+    return this.send(`${this.url}/api/v1${call.path}`, {
+      method: call.method,
+      headers: {
+        ...(call.body === undefined ? {} : { 'content-type': 'application/json' }),
+        ...(this.token === undefined ? {} : { authorization: `Bearer ${this.token}` }),
+        ...call.headers,
+      },
+      signal,
+      redirect: 'error',
+      ...body,
+    });
+  }
+
+  private unreachable(reason: string): KlusterError {
+    return new KlusterError('manager_unreachable', `The manager at ${this.url} does not answer: ${reason}`);
+  }
+}
+
+/** Whether there was no connection at all, so the request was not executed. */
+function wasNeverSent(error: unknown): boolean {
+  if (error instanceof KlusterError) return error.kind === 'certificate_refused';
+  const cause = error instanceof Error ? error.cause : undefined;
+  const codes = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'UND_ERR_CONNECT_TIMEOUT'];
+  return hasCode(cause, ...codes);
+}

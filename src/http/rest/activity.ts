@@ -1,0 +1,198 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type Type from 'typebox';
+import { parseSessionId, sessionSignals } from '../../core/activity/session-id.ts';
+import type {
+  ClusterSessionsJson,
+  SignalledSessionJson,
+  StatementDetailJson,
+  StatementJson,
+  StatementListJson,
+} from '../../core/api/activity-json.ts';
+import { includesRole } from '../../core/api/roles.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { maskedStatement } from '../../core/masked-statement.ts';
+import { shownValue } from '../../core/parameters/parse.ts';
+import type { ClusterActivity } from '../../queries/activity/cluster-activity.ts';
+import { audited } from '../audited.ts';
+import { callerGone } from '../caller-gone.ts';
+import { hiddenCluster, maySee } from '../cluster-limits.ts';
+import { requireLeader } from '../leadership.ts';
+import type { ServerOptions } from '../options.ts';
+import { requireRole } from '../roles.ts';
+import * as schemas from './activity-schemas.ts';
+import { periodOf } from './moment.ts';
+import { errorResponses as errors } from './schemas.ts';
+
+const tags = ['activity'];
+const config = { clusterTokens: true } as const;
+
+interface Route<Params extends Type.TSchema, Query extends Type.TSchema = Type.TUnknown> {
+  readonly Params: Type.Static<Params>;
+  readonly Querystring: Type.Static<Query>;
+}
+
+/** What a caller may see of the texts of applications. */
+interface Sight {
+  readonly isHidden: boolean;
+  /** For a text that can contain values. */
+  readonly shown: (text: string | null) => string | null;
+}
+
+/** Also operators get no passwords from the API. */
+const withoutPasswords = (text: string): string => (/password/i.test(text) ? maskedStatement(text) : text);
+
+/**
+ * Values are for callers who can read the data anyway, with the SQL console.
+ * @throws KlusterError cluster_not_found for a token of other clusters
+ */
+function sightOf({ caller }: FastifyRequest, cluster: number): Sight {
+  if (!maySee(caller, [cluster])) throw hiddenCluster(caller, `there is no other cluster ${String(cluster)}`);
+  const isHidden = !includesRole(caller.role, 'operator');
+  return { isHidden, shown: (text) => (isHidden || text === null ? null : withoutPasswords(text)) };
+}
+
+const shownStatement = (statement: StatementJson, { shown }: Sight): StatementJson => ({
+  ...statement,
+  last_error: shown(statement.last_error),
+});
+
+const periodJson = ({ since, until }: { readonly since: Date; readonly until: Date }) => ({
+  since: since.toISOString(),
+  until: until.toISOString(),
+});
+
+function addStatementRoutes(app: FastifyInstance, activity: ClusterActivity): void {
+  app.get<Route<typeof schemas.clusterParams, typeof schemas.statementsQuery>>(
+    '/clusters/:id/statements',
+    {
+      config,
+      schema: {
+        tags,
+        summary: 'Statistics of the statements on all compute nodes of a cluster, the most expensive first',
+        params: schemas.clusterParams,
+        querystring: schemas.statementsQuery,
+        response: { 200: schemas.statementList, ...errors },
+      },
+    },
+    async (request, reply): Promise<StatementListJson> => {
+      const { sort, limit, database, search } = request.query;
+      const [sight, period] = [sightOf(request, request.params.id), periodOf(request.query)];
+      const selection = { ...period, sort, limit: limit + 1, database, search };
+      const { found, missing } = await activity.statements(request.params.id, selection, callerGone(reply));
+      return {
+        ...periodJson(period),
+        statements: found.slice(0, limit).map((statement) => shownStatement(statement, sight)),
+        complete: found.length <= limit,
+        values_hidden: sight.isHidden,
+        missing,
+      };
+    },
+  );
+  app.get<Route<typeof schemas.statementParams, typeof schemas.periodQuery>>(
+    '/clusters/:id/statements/:statement',
+    {
+      config,
+      schema: {
+        tags,
+        summary: 'Statistics of one statement, with a plan',
+        params: schemas.statementParams,
+        querystring: schemas.periodQuery,
+        response: { 200: schemas.statementDetail, ...errors },
+      },
+    },
+    async (request, reply): Promise<StatementDetailJson> => {
+      const { id: cluster, statement: id } = request.params;
+      const [sight, period] = [sightOf(request, cluster), periodOf(request.query)];
+      const { found, missing } = await activity.statement(cluster, { id, ...period }, callerGone(reply));
+      const { statement, plan } = found;
+      return {
+        ...periodJson(period),
+        statement: shownStatement(statement, sight),
+        plan: plan && { ...plan, plan: sight.shown(plan.plan), example: sight.shown(plan.example) },
+        values_hidden: sight.isHidden,
+        missing,
+      };
+    },
+  );
+}
+
+type Server<Services> = Pick<ServerOptions<Services>, 'audit' | 'leadership'> & {
+  readonly activity: ClusterActivity;
+};
+
+const signalTexts = {
+  cancel: { action: 'cancel a statement', summary: 'Cancel the running statement of a session' },
+  end: { action: 'end a session', summary: 'End a session, and roll its transaction back' },
+} as const;
+
+function addSignalRoutes<Services>(
+  app: FastifyInstance,
+  { activity, audit, leadership }: Server<Services>,
+): void {
+  for (const how of sessionSignals) {
+    const { action, summary } = signalTexts[how];
+    app.post<Route<typeof schemas.sessionParams>>(
+      `/clusters/:id/sessions/:session/${how}`,
+      {
+        config,
+        schema: {
+          tags,
+          summary,
+          params: schemas.sessionParams,
+          response: { 200: schemas.signalledSession, ...errors },
+        },
+      },
+      (request, reply): Promise<SignalledSessionJson> => {
+        const { id: cluster, session: id } = request.params;
+        return audited(
+          { request, audit },
+          { action, paras: { cluster_id: cluster, session: id } },
+          async () => {
+            requireRole(request, 'operator', action);
+            requireLeader(leadership, action);
+            sightOf(request, cluster);
+            const name = parseSessionId(id);
+            if (name === undefined) {
+              throw new KlusterError(
+                'bad_request',
+                `session must be an id from the list of sessions, such as 4711-hq3k0c9x2b, got ${shownValue(id)}`,
+              );
+            }
+            await activity.signal(cluster, { ...name, how }, callerGone(reply));
+            return { id };
+          },
+        );
+      },
+    );
+  }
+}
+
+/** `/clusters/:id/statements`, `/clusters/:id/sessions`: what is slow, and who waits. */
+export function addActivityRoutes<Services>(app: FastifyInstance, server: Server<Services>): void {
+  const { activity } = server;
+  addStatementRoutes(app, activity);
+  app.get<Route<typeof schemas.clusterParams>>(
+    '/clusters/:id/sessions',
+    {
+      config,
+      schema: {
+        tags,
+        summary: 'The sessions on all compute nodes of a cluster, and who waits for whom',
+        params: schemas.clusterParams,
+        response: { 200: schemas.sessionList, ...errors },
+      },
+    },
+    async (request, reply): Promise<ClusterSessionsJson> => {
+      const { isHidden, shown } = sightOf(request, request.params.id);
+      const { found, missing } = await activity.sessions(request.params.id, callerGone(reply));
+      return {
+        at: found.at,
+        sessions: found.sessions.map((session) => ({ ...session, query: shown(session.query) })),
+        lock_waits: found.lock_waits.map((line) => ({ ...line, query: shown(line.query) })),
+        values_hidden: isHidden,
+        missing,
+      };
+    },
+  );
+  addSignalRoutes(app, server);
+}
