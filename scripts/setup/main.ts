@@ -1,6 +1,7 @@
 import { installParts } from '../../src/setup/install-parts.ts';
 import { allParts, missing, type Part, type PartState } from '../../src/setup/parts.ts';
 import { hasNewerPostgres, installNewerPostgres } from './newer-postgres.ts';
+import { hasOlderMysql, installOlderMysql } from './older-mysql.ts';
 import { installTestPackages, missingTestPackages } from './test-tools.ts';
 import { hasUnpackedTool, installUnpackedTool, unpackedTools } from './unpacked-tools.ts';
 
@@ -47,6 +48,15 @@ const longTestTools: readonly Part[] = [
     present: async () => ((await hasNewerPostgres()) ? there : missing),
     install: async () => {
       await installNewerPostgres();
+      return there.text;
+    },
+    withoutIt,
+  },
+  {
+    name: 'older MySQL of the tests',
+    present: async () => ((await hasOlderMysql()) ? there : missing),
+    install: async () => {
+      await installOlderMysql();
       return there.text;
     },
     withoutIt,

@@ -7,7 +7,14 @@ import { violationsError, throwIfAny, type Violation } from '../core/errors/klus
 import { isJsonObject } from '../core/json.ts';
 import type { HostPort } from '../core/model.ts';
 import { shownValue } from '../core/parameters/parse.ts';
-import { baseDirectory, cpuLimit, ipAddress, portNumber, sealedAccounts } from '../engines/instance-spec.ts';
+import {
+  baseDirectory,
+  cpuLimit,
+  ipAddress,
+  portNumber,
+  sealedAccounts,
+  versionNumber,
+} from '../engines/instance-spec.ts';
 import { engineKinds } from '../engines/registry.ts';
 
 /**
@@ -22,6 +29,8 @@ export const RestartBody = Type.Object({
   operationKey: Type.String({ minLength: 1, maxLength: 200 }),
   mode: Type.Optional(EndMode),
 });
+export const RemakeBody = Type.Object({ ...RestartBody.properties, version: Type.Optional(versionNumber) });
+export const VersionBody = Type.Object({ version: versionNumber });
 const gtidSet = Type.String({ maxLength: 100_000, pattern: String.raw`^[0-9a-zA-Z_:,\s-]*$` });
 export const SaveTransactionsBody = Type.Object({
   operationKey: Type.String({ minLength: 1, maxLength: 100, pattern: '^[A-Za-z0-9-]+$' }),

@@ -25,7 +25,10 @@ export interface InstanceRecord {
    */
   phase: 'creating' | 'remaking' | 'created' | 'deleting';
   desired: 'running' | 'stopped';
+  /** The version that runs, or that the next start uses. */
   engineVersion: string;
+  /** Missing until the first start of an instance that takes the newest version, and in records of earlier versions. */
+  isPinned?: boolean;
   cpuLimit: { cores: number; mode: 'quota' | 'share' } | null;
   restarts: number;
   lastExit: { at: string; reason: string } | null;
@@ -47,6 +50,7 @@ const StoredRecord = Type.Object({
   ]),
   desired: Type.Union([Type.Literal('running'), Type.Literal('stopped')]),
   engineVersion: Type.String(),
+  isPinned: Type.Optional(Type.Boolean()),
   cpuLimit: Type.Union([cpuLimit, Type.Null()]),
   restarts: Type.Integer(),
   lastExit: Type.Union([Type.Object({ at: Type.String(), reason: Type.String() }), Type.Null()]),

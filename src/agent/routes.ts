@@ -8,10 +8,12 @@ import {
   CpuLimitRequest,
   FormerSettingBody,
   HeldBody,
+  RemakeBody,
   RestartBody,
   SaveTransactionsBody,
   StopBody,
   TakeOverBody,
+  VersionBody,
   parseBody,
   parsePaths,
   parsePortCheck,
@@ -74,8 +76,12 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
     const { operationKey, mode = 'fast' } = parseBody(RestartBody, body);
     return instances.find(idOf(params)).restart(operationKey, mode);
   });
-  server.post<WithId>('/v1/instances/:id/remake', async ({ params, body }) =>
-    instances.find(idOf(params)).remake(parseBody(RestartBody, body).operationKey),
+  server.post<WithId>('/v1/instances/:id/remake', async ({ params, body }) => {
+    const { operationKey, version } = parseBody(RemakeBody, body);
+    return instances.find(idOf(params)).remake(operationKey, version);
+  });
+  server.put<WithId>('/v1/instances/:id/version', async ({ params, body }) =>
+    instances.find(idOf(params)).setVersion(parseBody(VersionBody, body).version),
   );
   server.post<WithId>('/v1/instances/:id/save-transactions', async ({ params, body }) => {
     const { engine } = instances.find(idOf(params));

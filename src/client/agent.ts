@@ -16,6 +16,7 @@ import type {
   PortCheck,
   RecordedSeries,
   RefusedPath,
+  RemakeRequest,
   RestartRequest,
   SavedTransactions,
   SaveTransactionsRequest,
@@ -193,10 +194,23 @@ export class AgentClient {
   }
 
   /** Deletes all data of the instance and creates it again from the template, once per key. */
-  async remake(id: InstanceId, operationKey: string, options?: CallOptions): Promise<InstanceView> {
-    const body: RestartRequest = { operationKey };
+  async remake(
+    id: InstanceId,
+    operationKey: string,
+    { version, ...options }: CallOptions & Pick<RemakeRequest, 'version'> = {},
+  ): Promise<InstanceView> {
+    const body: RemakeRequest = { operationKey, ...(version !== undefined && { version }) };
     const path = instancePath(id, '/remake');
     return this.#call({ method: 'POST', path, body, deadlineMs: 2 * engineMs }, options);
+  }
+
+  /**
+   * Lets a stopped instance open its data with another installed version from its next start on.
+   * @throws KlusterError engine_missing, version_mismatch
+   */
+  async setVersion(id: InstanceId, version: string, options?: CallOptions): Promise<InstanceView> {
+    const path = instancePath(id, '/version');
+    return this.#call({ method: 'PUT', path, body: { version }, deadlineMs: engineMs }, options);
   }
 
   /**

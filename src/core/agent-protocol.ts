@@ -15,7 +15,8 @@ import type { Json, JsonObject } from './json.ts';
  *   POST   /v1/instances/:id/start             → InstanceView, ready
  *   POST   /v1/instances/:id/stop              StopRequest → InstanceView, stopped
  *   POST   /v1/instances/:id/restart           RestartRequest → InstanceView, ready
- *   POST   /v1/instances/:id/remake            RestartRequest → InstanceView: all data removed, made again from the template
+ *   POST   /v1/instances/:id/remake            RemakeRequest → InstanceView: all data removed, made again from the template
+ *   PUT    /v1/instances/:id/version           { version } → InstanceView: a stopped instance opens its data with it from now on
  *   POST   /v1/instances/:id/save-transactions SaveTransactionsRequest → SavedTransactions
  *   POST   /v1/instances/:id/restore-setting   FormerSetting → {}; refused while the process runs
  *   GET    /v1/instances/:id/table-file?name=&offset=  the next bytes of the file of a table, none at its end
@@ -80,6 +81,8 @@ export interface InstanceSpec {
   readonly datadir: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly cpuLimit?: CpuLimit;
+  /** The version of the engine at the creation; of PostgreSQL only the major version counts. Default: the newest. */
+  readonly version?: string;
   /** Account[] as encrypted JSON. */
   readonly sealedAccounts: string;
 }
@@ -143,6 +146,7 @@ export interface DiskReport {
 export interface InstanceView {
   readonly instanceId: InstanceId;
   readonly engine: string;
+  /** The version that runs, or to which a stopped instance is pinned. */
   readonly engineVersion: string;
   readonly hostaddr: string;
   readonly port: number;
@@ -181,6 +185,13 @@ export interface RestartRequest {
   readonly operationKey: string;
   /** How the process is ended; default `fast`. */
   readonly mode?: StopRequest['mode'];
+}
+
+export interface RemakeRequest {
+  /** With a known key the data is not deleted again. */
+  readonly operationKey: string;
+  /** Of the engine for the new data; default: as before. Agents of earlier versions ignore it. */
+  readonly version?: string;
 }
 
 /** A former setting to restore before the next start of a server. */
@@ -320,6 +331,12 @@ export interface EngineVersion {
   readonly extension?: string;
 }
 
+/** An engine on a machine, with the version that new instances get by default. */
+export interface InstalledEngine extends EngineVersion {
+  /** All versions, the newest first. Missing for agents of earlier versions, which cannot choose one. */
+  readonly installed?: readonly EngineVersion[];
+}
+
 /** A directory that cannot be used for instances, with the violated rule. */
 export interface RefusedPath {
   readonly path: string;
@@ -332,7 +349,7 @@ export interface AgentDescription {
   readonly version: string;
   readonly startedAt: string;
   /** The installed engines by name. */
-  readonly engines: Readonly<Record<string, EngineVersion>>;
+  readonly engines: Readonly<Record<string, InstalledEngine>>;
   /** The cgroup version in use, if any. */
   readonly cgroup: 'v1' | 'v2' | 'none';
 }

@@ -4,7 +4,7 @@ import type { Account, InstanceSpec } from '../core/agent-protocol.ts';
 import type { InstanceId } from '../core/ids.ts';
 import type { EngineInstance } from './engine.ts';
 import type { EngineUser } from '../system/engine-user.ts';
-import type { FindOptions } from './installation/installation.ts';
+import type { EngineInstallation, FindOptions } from './installation/installation.ts';
 import type { CertificateFiles } from '../trust/engines/machine-certificate.ts';
 import type { Installed } from './installed.ts';
 import type { ProxyKind } from './proxy-kind.ts';
@@ -19,6 +19,8 @@ export interface InstanceInput<Spec = InstanceSpec> {
   readonly localPassword: string;
   readonly user: EngineUser;
   readonly templates: TemplateStore;
+  /** The version to which the instance is pinned; undefined if it is new and takes the newest one. */
+  pinned(): string | undefined;
   /** The certificate of the machine for the servers of `user`; null while there is none. */
   certificate(): Promise<CertificateFiles | null>;
 }
@@ -26,8 +28,8 @@ export interface InstanceInput<Spec = InstanceSpec> {
 /** An engine on this machine. */
 export interface LocalEngine<Spec = InstanceSpec> {
   readonly installed: Installed;
-  /** The build of Kluster's own extension in it, if it has one. */
-  readonly extension?: () => Promise<string | undefined>;
+  /** The build of Kluster's own extension in one of its installations, if it has one. */
+  readonly extension?: (installation: EngineInstallation) => Promise<string | undefined>;
   instance(input: InstanceInput<Spec>): EngineInstance;
 }
 

@@ -186,6 +186,16 @@ export interface KeptSettings {
   restore(former: FormerSetting): Promise<void>;
 }
 
+/** For engines of which a machine can have several versions, and whose instances can change from one to another. */
+export interface EngineVersions {
+  /** The version that has last opened the data; null if it is unknown, or if there are no data. */
+  ofData(): Promise<string | null>;
+  /** @throws KlusterError engine_missing */
+  requireInstalled(version: string): Promise<void>;
+  /** Why a server cannot open data of another version; null if it can. */
+  refusal(data: string, server: string): string | null;
+}
+
 /** Optional features of an engine. Nobody uses a feature that is missing here. */
 export interface EngineCapabilities {
   /**
@@ -196,6 +206,7 @@ export interface EngineCapabilities {
   readonly openHeartbeat?: (signal: AbortSignal) => Promise<HeartbeatSession | null>;
   readonly replication?: Replication;
   readonly settings?: KeptSettings;
+  readonly versions?: EngineVersions;
   /** Missing if the engine has no data for a backup. */
   readonly copies?: DataCopies;
   /** Missing if tables cannot be copied as files. */
@@ -222,7 +233,7 @@ export interface EngineInstance extends EngineCapabilities {
   readonly engine: string;
   /** The processes run as this user, who owns the files. */
   readonly user: EngineUser;
-  /** `unknown` if the machine has no usable installation. */
+  /** The version of the last `command`. Before it, `unknown` if the machine has no usable installation. */
   readonly version: string;
   /** The directories that this instance owns: created and removed together with it. None contains another. */
   readonly directories: readonly string[];

@@ -2,18 +2,23 @@ import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import type { EngineInstallation } from './installation/engine-installation.ts';
 
 /**
- * An engine that may be missing. It is searched again at every use, so the agent needs no restart after
- * setup.
+ * An engine that may be missing, or installed in several versions. It is searched again at every use, so the agent needs
+ * no restart after setup.
  */
 export class Installed<Installation extends EngineInstallation = EngineInstallation> {
   readonly #find: () => Promise<Installation>;
+  /** Every version, the newest first; empty if there is none. */
+  readonly all: () => Promise<readonly Installation[]>;
   #found: Installation | null = null;
   #reason = '';
 
-  constructor(find: () => Promise<Installation>) {
+  /** `find`: the installation for new instances. `all`: only for engines with several versions. */
+  constructor(find: () => Promise<Installation>, all?: () => Promise<readonly Installation[]>) {
     this.#find = find;
+    this.all = all ?? (() => Promise.resolve(this.#found === null ? [] : [this.#found]));
   }
 
+  /** The result of the last search. */
   get found(): Installation | null {
     return this.#found;
   }
@@ -24,16 +29,11 @@ export class Installed<Installation extends EngineInstallation = EngineInstallat
   }
 
   get version(): string {
-    return this.#found?.version ?? 'unknown';
+    return this.#found?.version ?? unknownVersion;
   }
 
   /** @throws KlusterError engine_missing */
   async find(): Promise<Installation> {
-    return this.#found ?? (await this.findAgain());
-  }
-
-  /** Setup may have installed a newer version meanwhile. */
-  async findAgain(): Promise<Installation> {
     this.#found = await this.#find();
     return this.#found;
   }
@@ -43,7 +43,10 @@ export class Installed<Installation extends EngineInstallation = EngineInstallat
       await this.find();
     } catch (error) {
       if (!(error instanceof KlusterError)) throw error;
+      this.#found = null;
       this.#reason = errorText(error);
     }
   }
 }
+
+export const unknownVersion = 'unknown';

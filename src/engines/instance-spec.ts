@@ -1,4 +1,5 @@
 import Type from 'typebox';
+import { versionPattern } from '../core/versions/version-order.ts';
 
 /** Common parts of instance settings. The agent checks rules that JSON Schema cannot express. */
 export const portNumber = Type.Integer({ minimum: 1, maximum: 65_535 });
@@ -14,6 +15,8 @@ export const cpuLimit = Type.Object({
 /** Account[] as encrypted JSON. */
 export const sealedAccounts = Type.String({ minLength: 1, maxLength: 20_000, pattern: '^[\\w-]+$' });
 
+export const versionNumber = Type.String({ pattern: versionPattern.source });
+
 /** Fields that every engine has. */
 export const instanceFields = {
   hostaddr: ipAddress,
@@ -23,6 +26,7 @@ export const instanceFields = {
     maxProperties: 32,
   }),
   cpuLimit: Type.Optional(cpuLimit),
+  version: Type.Optional(versionNumber),
   sealedAccounts,
 };
 

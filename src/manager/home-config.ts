@@ -114,7 +114,9 @@ export async function writeHomeConfig(home: Home, config: HomeConfig): Promise<v
 }
 
 /** Configured directories of the engines, by the name of the engine. */
-export function engineDirectories(config: HomeConfig): Readonly<Record<string, string>> {
+export function engineDirectories(
+  config: Pick<HomeConfig, 'mysqlDirectory' | 'postgresDirectory'>,
+): Readonly<Record<string, string>> {
   const { mysqlDirectory: mysql, postgresDirectory: postgres } = config;
   return {
     ...(mysql !== undefined && { mysql, router: mysql }),

@@ -77,3 +77,20 @@ export async function printedVersion(file: string, args: readonly string[]): Pro
     );
   }
 }
+
+const answers = new Map<string, { readonly stamp: string; readonly printed: string }>();
+
+/**
+ * Like `printedVersion`, but runs the program again only when its file was replaced. Agents look for new versions
+ * often, and mysqld needs a long time to load.
+ */
+export async function knownVersion(file: string, args: readonly string[]): Promise<string> {
+  const found = await stat(file).catch(() => undefined);
+  const key = JSON.stringify([file, args]);
+  const stamp = [found?.ino, found?.size, found?.ctimeMs].join();
+  const known = answers.get(key);
+  if (known?.stamp === stamp) return known.printed;
+  const printed = await printedVersion(file, args);
+  answers.set(key, { stamp, printed });
+  return printed;
+}

@@ -9,10 +9,16 @@ import { KlusterError } from '../../src/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../src/core/json.ts';
 import type { JobJson } from '../../src/core/api/rest-types.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
-import { writeHomeConfig } from '../../src/manager/home-config.ts';
+import { engineDirectories, writeHomeConfig } from '../../src/manager/home-config.ts';
 import { installationSecret } from '../../src/trust/manager/secrets.ts';
 import { endEngines } from './end-engines.ts';
-import { machineParas, portRange, type InstallationLayout, type TestMachine } from './installation.ts';
+import {
+  machineParas,
+  mysqlDirectoryOf,
+  portRange,
+  type InstallationLayout,
+  type TestMachine,
+} from './installation.ts';
 import { expectHealthy } from './healthy.ts';
 import { configureLoopback } from './loopback.ts';
 import type { ManagerOrder } from './manager-main.ts';
@@ -58,6 +64,7 @@ export class ProcessInstallation {
         hostaddr,
         dataDirectory: join(home.dataDirectory, hostaddr),
         stateDirectory: join(home.directory, `agent-${String(index + 11)}`),
+        ...mysqlDirectoryOf(layout, index),
       };
     });
     this.client = new ManagerClient({ url: `http://${layout.network}.1:${String(managerPort)}` });
@@ -75,6 +82,7 @@ export class ProcessInstallation {
       agentPort,
       hostaddr: layout.metadataOnMachine === true ? `${layout.network}.11` : hostaddr,
       tokens: [],
+      ...mysqlDirectoryOf(layout, 0),
       // No authentication is needed, because only this test can reach these addresses.
       ...(layout.enter === undefined ? {} : { auth: 'none' as const }),
     });
@@ -155,6 +163,7 @@ export class ProcessInstallation {
       stateDirectory: machine.stateDirectory,
       secretFile: this.home.secretFile,
       templateDirectory: await templateCache(),
+      engineDirectories: engineDirectories(machine),
     };
     const log = join(this.home.logDirectory, `agent-${hostaddr}.log`);
     const program = [process.execPath, compiled('agent-main'), JSON.stringify(options)];

@@ -8,7 +8,7 @@ import { ManagerClient } from '../../src/client/manager.ts';
 import { isJsonObject } from '../../src/core/json.ts';
 import type { JobJson } from '../../src/core/api/rest-types.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
-import { writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
+import { engineDirectories, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
 import { installationSecret } from '../../src/trust/manager/secrets.ts';
 import { startManager, type Manager } from '../../src/manager/start.ts';
 import { catalogAccount } from './catalog/catalog-account.ts';
@@ -31,12 +31,23 @@ export interface InstallationLayout {
   readonly portBlock?: number;
   readonly access?: Pick<HomeConfig, 'tokens' | 'localUsers'>;
   readonly failover?: HomeConfig['failover'];
+  /**
+   * Where MySQL is searched (`mysqlChoice` of update/mysql-versions.ts): one directory for all machines, or one for each.
+   * The metadata server uses the first.
+   */
+  readonly mysql?: string | readonly string[];
+}
+
+export function mysqlDirectoryOf({ mysql }: InstallationLayout, index: number): { mysqlDirectory?: string } {
+  const directory = typeof mysql === 'string' ? mysql : mysql?.[index];
+  return directory === undefined ? {} : { mysqlDirectory: directory };
 }
 
 export interface TestMachine {
   readonly hostaddr: string;
   readonly dataDirectory: string;
   readonly stateDirectory: string;
+  readonly mysqlDirectory?: string;
 }
 
 const agentPort = 35_002;
@@ -99,6 +110,7 @@ export class TestInstallation {
         hostaddr,
         dataDirectory: join(home.dataDirectory, hostaddr),
         stateDirectory: join(home.directory, `agent-${String(index + 11)}`),
+        ...mysqlDirectoryOf(layout, index),
       };
     });
     this.client = new ManagerClient({ url: this.url });
@@ -127,6 +139,7 @@ export class TestInstallation {
       hostaddr: `${layout.network}.${layout.metadataOnMachine === true ? '11' : '1'}`,
       tokens: [],
       ...layout.access,
+      ...mysqlDirectoryOf(layout, 0),
       ...(layout.failover && { failover: layout.failover }),
     });
     await symlink(await templateCache(), join(home.agentDirectory, 'templates'));
@@ -159,6 +172,7 @@ export class TestInstallation {
       stateDirectory: machine.stateDirectory,
       secretFile: this.home.secretFile,
       templateDirectory: await templateCache(),
+      engineDirectories: engineDirectories(machine),
       logger: logger(join(this.home.logDirectory, `agent-${hostaddr}.log`)),
     });
     this.#agents.set(hostaddr, agent);

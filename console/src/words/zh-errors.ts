@@ -45,6 +45,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '机器上没有可用的 MySQL 或 PostgreSQL。',
     '在该机器上运行 kluster setup，或在代理配置中指明安装目录。',
   ],
+  version_mismatch: [
+    'MySQL 不支持这种版本组合。',
+    '消息中列出了相关版本。在机器上运行 kluster setup --mysql VERSION，可在现有版本之外再安装一个版本。',
+  ],
   cgroup_unavailable: [
     '机器没有可写的 cpu cgroup。',
     '以 root 在支持 cgroup cpu 控制器的内核上运行代理，或不指定 cpu_cores。',

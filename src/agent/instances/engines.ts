@@ -1,4 +1,4 @@
-import type { Account, EngineVersion, InstanceSpec } from '../../core/agent-protocol.ts';
+import type { Account, EngineVersion, InstalledEngine, InstanceSpec } from '../../core/agent-protocol.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import type { EngineCapabilities, EngineInstance } from '../../engines/engine.ts';
@@ -25,6 +25,7 @@ interface InstanceOrder {
   readonly spec: InstanceSpec;
   readonly accounts: readonly Account[];
   readonly localPassword: string;
+  readonly pinned: () => string | undefined;
 }
 
 interface Engine {
@@ -59,16 +60,20 @@ export class Engines {
     return new Engines(await Promise.all(opened), certificateDirectory);
   }
 
-  async versions(): Promise<Readonly<Record<string, EngineVersion>>> {
-    const versions: Record<string, EngineVersion> = {};
+  /** Searches again, because setup may have installed or removed something. */
+  async versions(): Promise<Readonly<Record<string, InstalledEngine>>> {
+    const versions: Record<string, InstalledEngine> = {};
     for (const { kind, local } of this.#engines.values()) {
-      // Setup may have installed it since the agent was started.
-      if (local.installed.found === null) await local.installed.tryFind();
+      await local.installed.tryFind();
       const { found } = local.installed;
       if (found === null) continue;
-      const { version, directory } = found;
-      const extension = await local.extension?.();
-      versions[kind.name] = { version, directory, ...(extension !== undefined && { extension }) };
+      const describe = async (installation: EngineInstallation): Promise<EngineVersion> => {
+        const { version, directory } = installation;
+        const extension = await local.extension?.(installation);
+        return { version, directory, ...(extension !== undefined && { extension }) };
+      };
+      const installed = await Promise.all((await local.installed.all()).map(describe));
+      versions[kind.name] = { ...(await describe(found)), installed };
     }
     return versions;
   }

@@ -1,4 +1,3 @@
-import type { Logger } from 'pino';
 import type { FormerSetting, InstanceState, InstanceView, StopRequest } from '../../core/agent-protocol.ts';
 import { linkedSignal } from '../../core/abort.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
@@ -6,7 +5,6 @@ import type { CpuLimit } from '../../core/model.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
 import type { DataCopies, EngineInstance } from '../../engines/engine.ts';
 import { processTree } from '../../system/process-identity.ts';
-import type { CgroupDriver } from '../cgroup/driver.ts';
 import { whenNotBusy } from '../cgroup/files.ts';
 import { engineProcesses } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
@@ -15,21 +13,13 @@ import { afterEnd } from './shut-down.ts';
 import { EngineRun } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from '../cgroup/apply-limit.ts';
 import { makeDirectories, removeDirectories, type OwnedDirectories } from './instance-directories.ts';
-import type { InstanceRecord, RecordStore } from '../instance-record.ts';
+import type { InstanceRecord } from '../instance-record.ts';
+import type { InstanceOptions } from './instance-options.ts';
+import { pin, pinToData, pinWithoutData, repin } from './instance-version.ts';
 import { recordedView } from './instance-view.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { RestartTimer } from './restart-timer.ts';
 import { VitalSigns } from './vital-signs.ts';
-
-export interface InstanceOptions {
-  readonly record: InstanceRecord;
-  readonly engine: EngineInstance;
-  readonly store: RecordStore;
-  readonly cgroup: CgroupDriver | null;
-  readonly logger: Logger;
-  /** Called immediately after every change. */
-  changed(view: InstanceView): void;
-}
 
 /** In ms; a shutdown that takes longer is replaced by a kill. The engines recover from this. */
 const orderlyStopMs = 90_000;
@@ -111,6 +101,7 @@ export class Instance {
    */
   async adopt(): Promise<void> {
     const { record, engine, logger } = this.#options;
+    await pinToData(this.#options);
     const [found, ...others] = await engineProcesses(engine);
     if (others.length > 0) logger.warn({ instance: record.instanceId, others }, 'more than one process');
     if (record.phase === 'created') this.#signs.watchDisks();
@@ -166,13 +157,14 @@ export class Instance {
 
   /**
    * Deletes all data and creates the instance again from the template, once per key. After a failure the next
-   * call or the next agent continues.
+   * call or the next agent continues. `version`: of the new data; default: as before.
    */
-  async remake(operationKey: string): Promise<InstanceView> {
+  async remake(operationKey: string, version?: string): Promise<InstanceView> {
     this.#interruptStarting();
     return this.#turns.take(async () => {
       this.#assertThere();
       if (this.#record.remadeBy !== operationKey) {
+        if (version !== undefined) await pinWithoutData(this.#options, version);
         this.#record.remadeBy = operationKey;
         this.#record.phase = 'remaking';
       }
@@ -250,6 +242,7 @@ export class Instance {
     this.#restarts.cancel();
     try {
       await this.#launch(false, signal);
+      this.#saveLater();
     } catch (error) {
       // The desired state is still `running`, so further starts are attempted.
       if (this.#run === null) this.#restarts.scheduleAfter(0);
@@ -307,6 +300,20 @@ export class Instance {
       this.#assertThere();
       if (this.#run !== null) throw new KlusterError('agent_refused', `${this.#record.instanceId} runs`);
       await capabilityOf(this.#options.engine, 'settings').restore(former);
+    });
+  }
+
+  /**
+   * Lets the next start open the data with another version. Can be repeated.
+   * @throws KlusterError agent_refused unless the instance is stopped, engine_missing, version_mismatch
+   */
+  async setVersion(version: string): Promise<InstanceView> {
+    return this.#turns.take(async () => {
+      this.#assertThere();
+      await repin(this.#options, version, this.#run !== null);
+      await this.#keeper.save();
+      this.#changed();
+      return this.view();
     });
   }
 
@@ -370,8 +377,8 @@ export class Instance {
       await this.#afterEnd;
       applyCpuLimit(this.#options.cgroup, this.#record, this.#warnings);
       const run = await EngineRun.start(this.#runInput(), first);
-      // Updated at each start, because the data directory may come from an earlier version.
-      this.#record.engineVersion = this.#options.engine.version;
+      // A package of the system may have been replaced by a newer patch release.
+      pin(this.#record, this.#options.engine.version);
       this.#watch(run);
     }
     await this.#run?.readyWithin(readyWaitMs, signal);
@@ -389,10 +396,8 @@ export class Instance {
         this.#changed();
       },
       (error: unknown) => {
-        this.#options.logger.warn(
-          { instance: this.#record.instanceId, reason: errorText(error) },
-          'not ready',
-        );
+        const { instanceId: instance } = this.#record;
+        this.#options.logger.warn({ instance, reason: errorText(error) }, 'not ready');
       },
     );
   }
@@ -469,11 +474,9 @@ export class Instance {
   }
 
   #saveLater(): void {
+    const { instanceId: instance } = this.#record;
     this.#keeper.save().catch((error: unknown) => {
-      this.#options.logger.error(
-        { instance: this.#record.instanceId, reason: errorText(error) },
-        'record not saved',
-      );
+      this.#options.logger.error({ instance, reason: errorText(error) }, 'record not saved');
     });
   }
 

@@ -17,6 +17,7 @@ import { sortedJson, type Json, type JsonObject } from '../../core/json.ts';
 import { resealedText } from '../../trust/core/reseal.ts';
 import { unseal } from '../../trust/core/seal.ts';
 import type { EngineInstance } from '../../engines/engine.ts';
+import { unknownVersion } from '../../engines/installed.ts';
 import { lockFile, type FileLock } from '../../system/file-lock.ts';
 import { LogWatch, type WatchedLog } from '../../system/bounded-log.ts';
 import { AccountsText, parseBody, parseSpec } from '../bodies.ts';
@@ -25,6 +26,7 @@ import { tokened, type CgroupDriver } from '../cgroup/driver.ts';
 import { Engines } from './engines.ts';
 import { assertOwned, strayDirectories } from './instance-directories.ts';
 import { parseInstanceRecord, RecordStore, type InstanceRecord } from '../instance-record.ts';
+import { pin, pinOf } from './instance-version.ts';
 import { Instance } from './instance.ts';
 import { strayProcesses } from './stray-processes.ts';
 
@@ -109,7 +111,7 @@ export class Instances {
   }
 
   async #resume(records: readonly InstanceRecord[]): Promise<void> {
-    for (const record of records) this.#add(record, this.#engineOf(record.instanceId, record.spec));
+    for (const record of records) this.#add(record, this.#engineOf(record));
     const all = [...this.#instances.values()];
     for (const instance of all) await instance.adopt();
     this.#logWatch = new LogWatch(
@@ -196,23 +198,23 @@ export class Instances {
   }
 
   async #createNew(id: InstanceId, spec: InstanceSpec): Promise<InstanceView> {
-    const engine = this.#engineOf(id, spec);
+    const record: InstanceRecord = {
+      instanceId: id,
+      spec,
+      token: randomUUID(),
+      phase: 'creating',
+      desired: 'running',
+      engineVersion: unknownVersion,
+      cpuLimit: spec.cpuLimit ?? null,
+      restarts: 0,
+      lastExit: null,
+      operationKeys: [],
+    };
+    const engine = this.#engineOf(record);
+    if (spec.version === undefined) record.engineVersion = engine.version;
+    else pin(record, spec.version);
     this.#assertPortsUnclaimed(engine);
-    const instance = this.#add(
-      {
-        instanceId: id,
-        spec,
-        token: randomUUID(),
-        phase: 'creating',
-        desired: 'running',
-        engineVersion: engine.version,
-        cpuLimit: spec.cpuLimit ?? null,
-        restarts: 0,
-        lastExit: null,
-        operationKeys: [],
-      },
-      engine,
-    );
+    const instance = this.#add(record, engine);
     try {
       return await instance.create();
     } catch (error) {
@@ -250,7 +252,7 @@ export class Instances {
     const before = this.find(id);
     await before.release();
     const supervise = async (record: InstanceRecord): Promise<Instance> => {
-      const instance = this.#add(record, this.#engineOf(id, record.spec));
+      const instance = this.#add(record, this.#engineOf(record));
       await instance.adopt();
       return instance;
     };
@@ -280,7 +282,7 @@ export class Instances {
     const record = parseInstanceRecord(given);
     const known = this.#instances.get(record.instanceId);
     if (known?.record.token === record.token) return known.view();
-    const engine = this.#engineOf(record.instanceId, record.spec);
+    const engine = this.#engineOf(record);
     const { instanceId, token } = record;
     await assertOwned({ instanceId, token, directories: engine.directories });
     this.#assertPortsUnclaimed(engine);
@@ -345,9 +347,10 @@ export class Instances {
     for (const listener of this.#listeners) listener(event);
   }
 
-  #engineOf(id: InstanceId, spec: InstanceSpec): EngineInstance {
-    const accounts = this.#accounts(spec);
-    return this.engines.instance({ id, spec, accounts, localPassword: this.#localPassword });
+  #engineOf(record: InstanceRecord): EngineInstance {
+    const { instanceId: id, spec } = record;
+    const secrets = { accounts: this.#accounts(spec), localPassword: this.#localPassword };
+    return this.engines.instance({ id, spec, ...secrets, pinned: () => pinOf(record) });
   }
 
   /**
@@ -383,10 +386,10 @@ export class Instances {
 
   /**
    * The part of a specification that must be equal. The encrypted accounts are left out, because each
-   * encryption gives a different text.
+   * encryption gives a different text. So is the version, which only counts at the creation.
    */
   #essence(spec: InstanceSpec): string {
-    const { sealedAccounts: _, ...open } = spec;
+    const { sealedAccounts: _, version: __, ...open } = spec;
     return sortedJson({ ...open, accounts: this.#accounts(spec) } as unknown as Json);
   }
 }

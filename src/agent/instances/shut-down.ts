@@ -16,6 +16,7 @@ import { lockFile } from '../../system/file-lock.ts';
 import type { ProcessIdentity } from '../../system/process-identity.ts';
 import { engineProcesses } from './engine-owner.ts';
 import { Engines } from './engines.ts';
+import { pinOf } from './instance-version.ts';
 import { removeDirectories } from './instance-directories.ts';
 
 export interface ShutDownOptions {
@@ -63,7 +64,13 @@ export async function shutDownInstances(options: ShutDownOptions): Promise<ShutD
     const searches = (await store.load()).map(async (record): Promise<Found> => {
       const { instanceId: id, spec } = record;
       // No accounts, because they are needed only to create an instance.
-      const engine = engines.instance({ id, spec, accounts: [], localPassword: options.localPassword });
+      const engine = engines.instance({
+        id,
+        spec,
+        accounts: [],
+        localPassword: options.localPassword,
+        pinned: () => pinOf(record),
+      });
       return { record, engine, processes: await engineProcesses(engine) };
     });
     const found = await Promise.all(searches);

@@ -207,6 +207,12 @@ export const errorCatalogue = {
     meaning: 'MySQL or PostgreSQL is not installed on a machine.',
     hint: 'Run `kluster setup` on that machine, or set mysqlDirectory or postgresDirectory in its config.json.',
   },
+  version_mismatch: {
+    code: 70002,
+    status: 409,
+    meaning: 'MySQL does not support this combination of versions.',
+    hint: 'The message names the versions. `kluster setup --mysql VERSION` installs another one on a machine, beside those that it has.',
+  },
   cgroup_unavailable: {
     code: 70002,
     status: 503,

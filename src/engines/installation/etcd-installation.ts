@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { enginesDirectory, firstUsable } from './installation.ts';
 import { isProgram, printedVersion } from '../../system/programs.ts';
-import { findVersion, isAtLeast } from './engine-installation.ts';
+import { isAtLeast } from '../../core/versions/version-order.ts';
+import { findVersion } from './engine-installation.ts';
 
 /** etcd, with which the managers of an installation elect their leader. */
 export interface EtcdInstallation {

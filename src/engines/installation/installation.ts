@@ -1,5 +1,6 @@
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import { mysqlCandidates, mysqlIn, type MysqlInstallation } from './mysql-installation.ts';
+import { compareVersions } from '../../core/versions/version-order.ts';
+import { mysqlCandidates, mysqlIn, mysqlVersionsIn, type MysqlInstallation } from './mysql-installation.ts';
 import {
   originalPostgresCandidates,
   majorOf,
@@ -16,7 +17,7 @@ export type { PostgresInstallation } from './postgres-installation.ts';
 export interface FindOptions {
   /**
    * Search only here: the directory of a MySQL tarball or `/usr`, or a PostgreSQL `bin` directory or its
-   * parent. Default: the usual places.
+   * parent. For MySQL also a directory with several versions, named `mysql-VERSION`. Default: the usual places.
    */
   readonly directory?: string;
 }
@@ -46,15 +47,29 @@ export async function firstUsable<Installation>(
   throw new KlusterError('engine_missing', `This machine has no usable ${wanted}: ${reasons.join('; ')}`);
 }
 
+async function mysqlPlaces({ directory }: FindOptions): Promise<readonly string[]> {
+  if (directory === undefined) return mysqlCandidates(enginesDirectory());
+  return [directory, ...(await mysqlVersionsIn(directory))];
+}
+
+/** Every version of MySQL 8.4 or newer, the newest first. Of equal ones, that of setup comes before the host's own. */
+export async function findEachMysql(options: FindOptions = {}): Promise<readonly MysqlInstallation[]> {
+  const found = new Map<string, MysqlInstallation>();
+  for (const directory of await mysqlPlaces(options)) {
+    const installation = await ifInstalled(mysqlIn(directory));
+    if (installation !== undefined && !found.has(installation.version))
+      found.set(installation.version, installation);
+  }
+  return [...found.values()].toSorted((a, b) => compareVersions(b.version, a.version));
+}
+
 /**
- * Finds MySQL 8.4 or newer: in the given directory, otherwise the one installed by setup, otherwise the
- * host's own.
+ * The newest MySQL. Not for existing data, which belongs to one version.
  * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
  */
 export async function findMysql(options: FindOptions = {}): Promise<MysqlInstallation> {
-  const candidates =
-    options.directory === undefined ? mysqlCandidates(enginesDirectory()) : [options.directory];
-  return firstUsable('MySQL', candidates, mysqlIn);
+  const [newest] = await findEachMysql(options);
+  return newest ?? firstUsable('MySQL', await mysqlPlaces(options), mysqlIn);
 }
 
 /**

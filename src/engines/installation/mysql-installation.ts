@@ -1,9 +1,10 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import { findVersion, isAtLeast, type EngineInstallation } from './engine-installation.ts';
+import { isAtLeast } from '../../core/versions/version-order.ts';
+import { findVersion, type EngineInstallation } from './engine-installation.ts';
 import { readPrivatePrefix, type PrivatePrefix } from './private-prefix.ts';
-import { firstHolding, isDirectory, printedVersion, programPath, programsIn } from '../../system/programs.ts';
+import { firstHolding, isDirectory, knownVersion, programPath, programsIn } from '../../system/programs.ts';
 
 /**
  * MySQL with the directories that mysqld needs as options, because it may have been moved after its build.
@@ -21,9 +22,16 @@ export interface MysqlInstallation extends EngineInstallation {
 const oldestVersion = '8.4';
 const messagesOfEnglish = 'english/errmsg.sys';
 
+/** The entries `mysql-VERSION` of a directory: prefixes of setup, and its links to other installations. */
+export async function mysqlVersionsIn(directory: string): Promise<readonly string[]> {
+  const names = await readdir(directory).catch(() => []);
+  return names.filter((name) => /^mysql-\d+(?:\.\d+)+$/.test(name)).map((name) => join(directory, name));
+}
+
 /** The usual directories of MySQL. */
-export function mysqlCandidates(enginesDirectory: string): readonly string[] {
-  return [join(enginesDirectory, 'mysql'), '/usr/local/mysql', '/usr/local', '/usr'];
+export async function mysqlCandidates(engines: string): Promise<readonly string[]> {
+  const ofSetup = [join(engines, 'mysql'), ...(await mysqlVersionsIn(engines))];
+  return [...ofSetup, '/usr/local/mysql', '/usr/local', '/usr'];
 }
 
 /**
@@ -74,7 +82,7 @@ async function ordinary(given: string): Promise<MysqlInstallation> {
   const mysqld = programs.get('mysqld');
   if (mysqld === undefined)
     throw new KlusterError('engine_missing', `no mysqld in ${directory}/bin or /sbin`);
-  const printed = await printedVersion(mysqld, ['--no-defaults', '--version']);
+  const printed = await knownVersion(mysqld, ['--no-defaults', '--version']);
   const version = findVersion(printed, 'Ver ');
   if (version === undefined || printed.includes('MariaDB')) {
     throw new KlusterError('engine_missing', `${mysqld} is not a MySQL server: it says "${printed}"`);

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { findEachPostgres, findPostgres, type FindOptions } from './installation.ts';
+import { findEachPostgres, findPostgres, type EngineInstallation, type FindOptions } from './installation.ts';
 import type { PostgresInstallation } from './postgres-installation.ts';
-import { printedVersion } from '../../system/programs.ts';
+import { knownVersion, printedVersion } from '../../system/programs.ts';
 
 /**
  * The extension that turns a PostgreSQL server into a compute node, and the library that the server preloads.
@@ -21,9 +21,9 @@ const buildFile = 'kluster.build';
 export const packagedMark = ' package';
 
 /** The directory of the extensions of an installation, also of a moved one. */
-export async function extensionDirectory(installation: PostgresInstallation): Promise<string> {
+export async function extensionDirectory(installation: EngineInstallation): Promise<string> {
   const { file, args } = installation.command('pg_config', ['--sharedir']);
-  return join(await printedVersion(file, args), 'extension');
+  return join(await knownVersion(file, args), 'extension');
 }
 
 /** The directory of the libraries that servers of an installation load. */
@@ -33,7 +33,7 @@ export async function libraryDirectory(installation: PostgresInstallation): Prom
 }
 
 /** Path of the file in which setup records the installed extension. */
-export async function extensionBuildFile(installation: PostgresInstallation): Promise<string> {
+export async function extensionBuildFile(installation: EngineInstallation): Promise<string> {
   return join(await extensionDirectory(installation), buildFile);
 }
 
@@ -41,7 +41,7 @@ export async function extensionBuildFile(installation: PostgresInstallation): Pr
  * Digest of the sources of the installed extension; undefined if neither setup nor a package of the system has installed
  * it.
  */
-export async function installedExtension(installation: PostgresInstallation): Promise<string | undefined> {
+export async function installedExtension(installation: EngineInstallation): Promise<string | undefined> {
   try {
     return (await readFile(await extensionBuildFile(installation), 'utf8')).trim();
   } catch (error) {

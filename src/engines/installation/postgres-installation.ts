@@ -2,7 +2,14 @@ import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { findVersion, type EngineInstallation } from './engine-installation.ts';
-import { isDirectory, isProgram, printedVersion, programPath, programsIn } from '../../system/programs.ts';
+import {
+  isDirectory,
+  isProgram,
+  knownVersion,
+  printedVersion,
+  programPath,
+  programsIn,
+} from '../../system/programs.ts';
 
 /** PostgreSQL; `directory` is the parent of `bin`. */
 export interface PostgresInstallation extends EngineInstallation {
@@ -99,7 +106,7 @@ export async function postgresIn(given: string): Promise<PostgresInstallation> {
   const postgres = programs.get('postgres');
   if (postgres === undefined)
     throw new KlusterError('engine_missing', `no program postgres in ${directory}/bin`);
-  const printed = await printedVersion(postgres, ['--version']);
+  const printed = await knownVersion(postgres, ['--version']);
   const version = findVersion(printed, '(PostgreSQL) ');
   const major = Number.parseInt(version ?? '', 10);
   if (version === undefined || !(major >= oldestPostgres && major <= newestPostgres)) {

@@ -1,4 +1,4 @@
-import { isAtLeast } from '../installation/engine-installation.ts';
+import { isAtLeast } from '../../core/versions/version-order.ts';
 
 /** Differences between the supported MySQL versions (8.4 and newer). */
 export interface MysqlDialect {
@@ -20,10 +20,3 @@ export function mysqlDialect(version: string): MysqlDialect {
     privileges: (wanted) => wanted.filter((privilege) => has(privilegeSince[privilege] ?? '8.4')),
   };
 }
-
-/**
- * Whether a server can open the data of another version. It cannot if the other release is newer; newer patches of the
- * same release do not matter.
- */
-export const canOpenDataOf = (server: string, other: string): boolean =>
-  isAtLeast(server, other.split('.').slice(0, 2).join('.'));

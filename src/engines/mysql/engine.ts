@@ -1,6 +1,7 @@
 import { defineEngine } from '../engine-kind.ts';
 import { storageUser } from '../../system/engine-user.ts';
-import { findMysql } from '../installation/installation.ts';
+import { findEachMysql, findMysql } from '../installation/installation.ts';
+import { installationToRun, notInstalled } from '../installation/pinned-mysql.ts';
 import { Installed } from '../installed.ts';
 import { MysqlInstance } from './mysql-instance.ts';
 import { mysqlSpec } from './spec.ts';
@@ -17,13 +18,24 @@ export const mysqlEngine = defineEngine({
     groupReplicationPort: spec.groupReplicationPort + port - spec.port,
   }),
   open(where) {
-    const installed = new Installed(() => findMysql(where));
+    const installed = new Installed(
+      () => findMysql(where),
+      () => findEachMysql(where),
+    );
     return {
       installed,
       instance: (input) =>
         new MysqlInstance({
           ...input,
-          installation: () => installed.find(),
+          async installation() {
+            const pinned = input.pinned();
+            if (pinned === undefined) return installed.find();
+            const all = await installed.all();
+            const found = installationToRun(pinned, all);
+            if (found === undefined) throw notInstalled('MySQL', pinned, all);
+            return found;
+          },
+          installed: installed.all,
           version: () => installed.version,
         }),
     };

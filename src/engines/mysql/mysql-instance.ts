@@ -2,12 +2,14 @@ import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { exporterPortOffset } from '../../core/exporter-port.ts';
+import { changeRefusal } from '../../core/versions/mysql-versions.ts';
 import type {
   DataCopies,
   EngineCommand,
   EngineExporter,
   EngineInstance,
   EngineBeat,
+  EngineVersions,
   KeptSettings,
   HeartbeatSession,
   Replication,
@@ -15,6 +17,7 @@ import type {
 import { copyTree } from '../../system/file-tree.ts';
 import type { TableFiles } from '../table-files.ts';
 import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
+import { requireVersion } from '../installation/pinned-mysql.ts';
 import { removeFiles } from '../../system/plain-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 import { cleanEnvironment } from '../../system/run-program.ts';
@@ -23,6 +26,7 @@ import { bootstrapStatements, localAccount } from './accounts/accounts.ts';
 import { contactStatement, hearsSource } from './replication/channel.ts';
 import { dropStaleDoublewrite } from './clone-leftovers.ts';
 import { MysqlCopies } from '../../backups/engines/mysql/data-copies.ts';
+import { versionOfData } from './data-version.ts';
 import { mysqlDialect } from './dialect.ts';
 import { SourceContact } from './replication/source-contact.ts';
 import { mysqlFigureSources } from './metrics/figures.ts';
@@ -40,7 +44,7 @@ import {
 import { dropForbiddenPersisted, restorePersisted } from './variables/persisted-variables.ts';
 import { profileEnvironment } from './profile.ts';
 import { markRelayLoss, secureRelayLogs } from './replication/relay-loss.ts';
-import { accessDenied, accountLocked, serverErrorNumber, withLocalSession } from './session/session.ts';
+import { accountLocked, isLoginDenied, serverErrorNumber, withLocalSession } from './session/session.ts';
 import { readStanding } from './replication/standing.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
 import { hideCopies } from '../../moves/engines/mysql/hide-copies.ts';
@@ -49,9 +53,13 @@ import { saveTransactions } from './replication/save-transactions.ts';
 import { mysqlTemplate, redoDirectory } from './template.ts';
 
 export interface MysqlInstanceInput extends InstanceInput<MysqlInstanceSpec> {
-  /** @throws KlusterError engine_missing */
+  /**
+   * The installation for the data of this instance.
+   * @throws KlusterError engine_missing
+   */
   installation(): Promise<MysqlInstallation>;
-  /** Version at the last check of the installation. */
+  installed(): Promise<readonly MysqlInstallation[]>;
+  /** The newest version at the last search. */
   version(): string;
 }
 
@@ -87,6 +95,7 @@ export class MysqlInstance implements EngineInstance {
   readonly #layout: MysqlLayout;
   /** Fingerprint of the certificate that the server has read; null if it is unknown. */
   #certificate: string | null = null;
+  #started: string | null = null;
 
   constructor(input: MysqlInstanceInput) {
     const { spec } = input;
@@ -107,7 +116,7 @@ export class MysqlInstance implements EngineInstance {
   }
 
   get version(): string {
-    return this.#input.version();
+    return this.#started ?? this.#input.pinned() ?? this.#input.version();
   }
 
   async populate(signal: AbortSignal): Promise<void> {
@@ -146,6 +155,7 @@ export class MysqlInstance implements EngineInstance {
 
   async command(): Promise<EngineCommand> {
     const installation = await this.#input.installation();
+    this.#started = installation.version;
     const { file, args } = installation.command('mysqld', [this.mark]);
     // RESTART and clone need a parent process that starts the server again.
     const supervised = { MYSQLD_PARENT_PID: String(process.pid) };
@@ -167,7 +177,7 @@ export class MysqlInstance implements EngineInstance {
       await withLocalSession(this.#login, signal, (session) => session.query('DO 1'));
     } catch (error) {
       // This account does not exist before the bootstrap, but the refusal shows that the server is ready.
-      if (serverErrorNumber(error) !== accessDenied) throw error;
+      if (!isLoginDenied(serverErrorNumber(error))) throw error;
     }
   }
 
@@ -212,6 +222,14 @@ export class MysqlInstance implements EngineInstance {
     },
   };
 
+  readonly versions: EngineVersions = {
+    ofData: () => versionOfData(this.#layout.data),
+    requireInstalled: async (version) => {
+      requireVersion('MySQL', version, await this.#input.installed());
+    },
+    refusal: changeRefusal,
+  };
+
   readonly settings: KeptSettings = {
     restore: (former) => restorePersisted(this.#layout.data, former),
   };
@@ -250,7 +268,7 @@ export class MysqlInstance implements EngineInstance {
     const { socket } = this.#layout;
     const root = { socket, user: 'root', password: '', connectMs: bootstrapConnectMs };
     const installation = await this.#input.installation();
-    const dialect = mysqlDialect(this.version);
+    const dialect = mysqlDialect(installation.version);
     try {
       await withLocalSession(root, signal, async (session) => {
         const [installed] = await session.query<RowDataPacket[]>(trackingComponentQuery);

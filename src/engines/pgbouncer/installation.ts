@@ -1,9 +1,10 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { findVersion, isAtLeast, type EngineInstallation } from '../installation/engine-installation.ts';
+import { isAtLeast } from '../../core/versions/version-order.ts';
+import { findVersion, type EngineInstallation } from '../installation/engine-installation.ts';
 import { enginesDirectory, firstUsable, type FindOptions } from '../installation/installation.ts';
-import { isProgram, printedVersion, programPath, programsIn } from '../../system/programs.ts';
+import { isProgram, knownVersion, programPath, programsIn } from '../../system/programs.ts';
 import type { ProgramCommand } from '../../system/run-program.ts';
 
 /**
@@ -32,7 +33,7 @@ async function pgbouncerIn(given: string): Promise<EngineInstallation> {
     return { file: loader, args: ['--library-path', join(directory, ownLibraries), program, ...args] };
   };
   const { file, args } = command('pgbouncer', ['--version']);
-  const [printed = ''] = (await printedVersion(file, args)).split('\n');
+  const [printed = ''] = (await knownVersion(file, args)).split('\n');
   const version = findVersion(printed, 'PgBouncer ');
   if (version === undefined || !isAtLeast(version, oldestVersion)) {
     throw new KlusterError(

@@ -1,5 +1,9 @@
 import { defineEngine } from '../engine-kind.ts';
-import { findPostgresOfMajor, type PostgresInstallation } from '../installation/installation.ts';
+import {
+  findEachPostgres,
+  findPostgresOfMajor,
+  type PostgresInstallation,
+} from '../installation/installation.ts';
 import { Installed } from '../installed.ts';
 import { findComputePostgres, installedExtension } from '../installation/postgres-extension.ts';
 import { majorOf } from '../installation/postgres-installation.ts';
@@ -14,7 +18,11 @@ export const postgresEngine = defineEngine({
   directories: ({ datadir }) => ({ datadir }),
   atPort: (spec, port) => ({ ...spec, port }),
   open(where) {
-    const installed = new Installed(() => findComputePostgres(where));
+    const installed = new Installed(
+      () => findComputePostgres(where),
+      async () =>
+        where.directory === undefined ? findEachPostgres('used') : [await findComputePostgres(where)],
+    );
     /** Existing compute nodes keep their major version when a newer one is installed. */
     const ofMajor = async (major: number): Promise<PostgresInstallation> => {
       const newest = await installed.find();
@@ -22,11 +30,14 @@ export const postgresEngine = defineEngine({
     };
     return {
       installed,
-      extension: async () => installedExtension(await installed.find()),
+      extension: installedExtension,
       instance: (input) =>
         new PostgresInstance({
           ...input,
-          newest: () => installed.findAgain(),
+          forNewData() {
+            const pinned = input.pinned();
+            return pinned === undefined ? installed.find() : ofMajor(Number.parseInt(pinned, 10));
+          },
           ofMajor,
           version: () => installed.version,
         }),

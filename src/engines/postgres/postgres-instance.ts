@@ -32,7 +32,7 @@ export interface PostgresInstanceInput extends InstanceInput<PostgresInstanceSpe
    * The PostgreSQL for new data directories.
    * @throws KlusterError engine_missing
    */
-  newest(): Promise<PostgresInstallation>;
+  forNewData(): Promise<PostgresInstallation>;
   /**
    * The PostgreSQL for a data directory of this major version.
    * @throws KlusterError engine_missing
@@ -94,12 +94,12 @@ export class PostgresInstance implements EngineInstance {
   }
 
   get version(): string {
-    return this.#used?.version ?? this.#input.version();
+    return this.#used?.version ?? this.#input.pinned() ?? this.#input.version();
   }
 
   async populate(signal: AbortSignal): Promise<void> {
     const { templates, user } = this.#input;
-    const installation = await this.#input.newest();
+    const installation = await this.#input.forNewData();
     this.#used = installation;
     const extensionBuild = await requireExtension(installation);
     const template = await templates.directory(postgresTemplate({ installation, extensionBuild, user }));

@@ -1,5 +1,12 @@
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { defineEngine } from '../engine-kind.ts';
-import { findMysql, type FindOptions, type MysqlInstallation } from '../installation/installation.ts';
+import {
+  findEachMysql,
+  findMysql,
+  type FindOptions,
+  type MysqlInstallation,
+} from '../installation/installation.ts';
+import { installationToRun } from '../installation/pinned-mysql.ts';
 import { Installed } from '../installed.ts';
 import type { ProxyKind } from '../proxy-kind.ts';
 import { storageUser } from '../../system/engine-user.ts';
@@ -20,11 +27,27 @@ const mysqlProxy: ProxyKind = {
 };
 
 /** MySQL Router comes with MySQL, but packages of distributions have it apart. @throws KlusterError engine_missing */
-async function findRouter(where: FindOptions): Promise<MysqlInstallation> {
-  const mysql = await findMysql(where);
+function requireRouter(mysql: MysqlInstallation): MysqlInstallation {
   for (const program of ['mysqlrouter', 'mysqlrouter_keyring']) mysql.command(program, []);
   return mysql;
 }
+
+function hasRouter(mysql: MysqlInstallation): boolean {
+  try {
+    requireRouter(mysql);
+    return true;
+  } catch (error) {
+    if (error instanceof KlusterError) return false;
+    throw error;
+  }
+}
+
+const findEachRouter = async (where: FindOptions): Promise<readonly MysqlInstallation[]> =>
+  (await findEachMysql(where)).filter(hasRouter);
+
+/** @throws KlusterError engine_missing */
+const findRouter = async (where: FindOptions): Promise<MysqlInstallation> =>
+  (await findEachRouter(where))[0] ?? requireRouter(await findMysql(where));
 
 export const routerEngine = defineEngine({
   name: 'router',
@@ -35,13 +58,22 @@ export const routerEngine = defineEngine({
   directories: ({ datadir }) => ({ datadir }),
   atPort: (spec, port) => ({ ...spec, port }),
   open(where) {
-    const installed = new Installed(() => findRouter(where));
+    const installed = new Installed(
+      () => findRouter(where),
+      () => findEachRouter(where),
+    );
     return {
       installed,
       instance: (input) =>
         new RouterInstance({
           ...input,
-          installation: () => installed.find(),
+          async installation() {
+            const pinned = input.pinned();
+            const own = pinned === undefined ? undefined : installationToRun(pinned, await installed.all());
+            // A proxy has no data that another version could harm.
+            return own ?? installed.find();
+          },
+          installed: installed.all,
           version: () => installed.version,
         }),
     };

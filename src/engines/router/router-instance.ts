@@ -1,9 +1,10 @@
 import { dirname, join } from 'node:path';
 import type { Account } from '../../core/agent-protocol.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { EngineCommand, EngineInstance } from '../engine.ts';
+import type { EngineCommand, EngineInstance, EngineVersions } from '../engine.ts';
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
+import { requireVersion } from '../installation/pinned-mysql.ts';
 import { logIn } from '../mysql/session/log-in.ts';
 import { readPlainFile, removeFiles } from '../../system/plain-file.ts';
 import { isDirectory } from '../../system/programs.ts';
@@ -15,6 +16,7 @@ import { routerLayout, type RouterInstanceSpec, type RouterLayout } from './spec
 type RouterInstanceInput = InstanceInput<RouterInstanceSpec> & {
   /** @throws KlusterError engine_missing */
   installation(): Promise<MysqlInstallation>;
+  installed(): Promise<readonly MysqlInstallation[]>;
   version(): string;
 };
 
@@ -33,8 +35,16 @@ export class RouterInstance implements EngineInstance {
   readonly wildcardPorts: readonly number[] = [];
   readonly mark: string;
   readonly stopSignal = 'SIGTERM';
+  readonly versions: EngineVersions = {
+    ofData: () => Promise.resolve(null),
+    requireInstalled: async (version) => {
+      requireVersion('MySQL Router', version, await this.#input.installed());
+    },
+    refusal: () => null,
+  };
   readonly #input: RouterInstanceInput;
   readonly #layout: RouterLayout;
+  #started: string | null = null;
 
   constructor(input: RouterInstanceInput) {
     const { id, spec, user } = input;
@@ -50,7 +60,7 @@ export class RouterInstance implements EngineInstance {
   }
 
   get version(): string {
-    return this.#input.version();
+    return this.#started ?? this.#input.pinned() ?? this.#input.version();
   }
 
   get #account(): Account {
@@ -93,6 +103,7 @@ export class RouterInstance implements EngineInstance {
 
   async command(): Promise<EngineCommand> {
     const installation = await this.#input.installation();
+    this.#started = installation.version;
     const { file, args } = installation.command('mysqlrouter', ['-c', this.mark]);
     return { file, args, env: cleanEnvironment };
   }

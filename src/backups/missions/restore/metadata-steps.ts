@@ -7,7 +7,7 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, shardId } from '../../../core/ids.ts';
 import { endBranch } from '../../../engines/mysql/replication/xa.ts';
 import { textOf } from '../../../engines/sql.ts';
-import { canOpenDataOf } from '../../../engines/mysql/dialect.ts';
+import { restoreRefusal } from '../../../core/versions/mysql-versions.ts';
 import type { JsonObject } from '../../../core/json.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -111,7 +111,7 @@ async function requireVersions(
       session.rows('SELECT VERSION() AS version'),
     );
     const here = row === undefined ? '' : textOf(row, 'version');
-    const newer = versions.find((version) => !canOpenDataOf(here, version));
+    const newer = versions.find((version) => restoreRefusal(version, here) !== null);
     if (newer !== undefined)
       throw new KlusterError(
         'backup_too_new',

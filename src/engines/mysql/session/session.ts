@@ -37,8 +37,16 @@ export async function withLocalSession<Result>(
 }
 
 /** Error numbers of the server (MySQL manual, "Server Error Message Reference"). */
-export const accessDenied = 1045;
+const accessDenied = 1045;
+const pluginNotLoaded = 1524;
 export const accountLocked = 3118;
+
+/**
+ * Whether the server knows no such user and password. To hide that a user does not exist, it pretends an account with a
+ * random method of authentication. In MySQL 8.4 this may be mysql_native_password, which is not loaded.
+ */
+export const isLoginDenied = (number: unknown): boolean =>
+  number === accessDenied || number === pluginNotLoaded;
 
 export function serverErrorNumber(error: unknown): number | null {
   return error instanceof Error && 'errno' in error && typeof error.errno === 'number' ? error.errno : null;

@@ -3,6 +3,7 @@ import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import { anyHost } from '../../../engines/mysql/accounts/accounts.ts';
 import { withMysql } from '../../../engines/mysql/session/connection.ts';
 import { quoteAccount, quoteText } from '../../../engines/mysql/session/quote.ts';
+import { isLoginDenied } from '../../../engines/mysql/session/session.ts';
 
 interface Login {
   readonly user: string;
@@ -38,7 +39,7 @@ export async function acceptsPassword(address: SqlAddress, signal: AbortSignal):
     await withMysql(address, signal, (session) => session.query('DO 0'));
     return true;
   } catch (error) {
-    if (error instanceof EngineSqlError && error.symbol === 'ER_ACCESS_DENIED_ERROR') return false;
+    if (error instanceof EngineSqlError && isLoginDenied(error.errno)) return false;
     throw error;
   }
 }
