@@ -4,6 +4,27 @@
 -- Statistics of statements
 --
 
+CREATE FUNCTION kluster.statements(
+	since timestamptz DEFAULT now() - interval '1 hour', until timestamptz DEFAULT now(),
+	OUT id text, OUT database text, OUT role text, OUT query text, OUT calls bigint, OUT errors bigint,
+	OUT total_ms float8, OUT p50_ms float8, OUT p99_ms float8, OUT max_ms float8,
+	OUT rows bigint, OUT shard_rows_read bigint, OUT round_trips bigint, OUT reads_too_much boolean,
+	OUT compute_nodes text[], OUT last_error text, OUT shard_rows_estimated boolean)
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'kluster_statements' LANGUAGE C VOLATILE;
+COMMENT ON FUNCTION kluster.statements(timestamptz, timestamptz) IS
+	'The statements of all compute nodes that have ended in a period, by total time.';
+
+CREATE FUNCTION kluster.statement_plan(
+	id text, OUT plan text, OUT example text, OUT duration_ms float8, OUT captured_at timestamptz, OUT compute_node text)
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'kluster_statement_plan' LANGUAGE C STRICT VOLATILE ROWS 1;
+COMMENT ON FUNCTION kluster.statement_plan(text) IS 'The plan and the values of a slow call of a statement.';
+
+CREATE FUNCTION kluster.statement_totals(
+	OUT calls bigint, OUT errors bigint, OUT total_ms float8, OUT bounds_ms float8[], OUT counts bigint[])
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'kluster_statement_totals' LANGUAGE C STRICT VOLATILE ROWS 1;
+COMMENT ON FUNCTION kluster.statement_totals() IS
+	'All statements of this compute node since its start, with a histogram of their durations.';
+
 --
 -- Sessions and lock waits
 --

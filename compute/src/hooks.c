@@ -18,12 +18,14 @@
 #include "optimizer/paths.h"
 #include "optimizer/plancat.h"
 #include "optimizer/planner.h"
+#include "parser/analyze.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
 #include "base/caught.h"
+#include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
 #include "cluster/advisory/advisory.h"
@@ -70,6 +72,7 @@
 #include "table/shown_kind.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
+#include "workload/tracking.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -77,11 +80,14 @@
 /* The hooks of libraries that were loaded earlier, or else PostgreSQL's own functions. */
 static planner_hook_type next_planner;
 static ExecutorStart_hook_type next_start;
+static ExecutorRun_hook_type next_run;
 static ExecutorFinish_hook_type next_finish;
 static ProcessUtility_hook_type next_utility;
 
 /* The same for hooks without a function of PostgreSQL; NULL: none. */
 static ClientAuthentication_hook_type other_authentication;
+static post_parse_analyze_hook_type other_analysis;
+static emit_log_hook_type other_log;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
 static get_relation_info_hook_type other_relation_info;
@@ -99,6 +105,40 @@ authenticated(Port *port, int status)
 		other_authentication(port, status);
 	kluster_note_client(port->raddr.addr.ss_family == AF_UNIX);
 	kluster_admit(port->user_name, status);
+}
+
+/* Runs a step of a statement. The statistics must learn when an error leaves the outermost one. */
+#define TRACKED(is_outermost, step)     \
+	do                                  \
+	{                                   \
+		PG_TRY();                       \
+		{                               \
+			step;                       \
+		}                               \
+		PG_CATCH();                     \
+		{                               \
+			if (is_outermost)           \
+				kluster_track_escape(); \
+			PG_RE_THROW();              \
+		}                               \
+		PG_END_TRY();                   \
+	} while (0)
+
+static void
+analyzed(ParseState *state, Query *query, JumbleState *jumble)
+{
+	if (other_analysis != NULL)
+		other_analysis(state, query, jumble);
+	kluster_track_parsed(state->p_sourcetext);
+}
+
+/* The only event of a statement that fails before it is planned. */
+static void
+log_message(ErrorData *message)
+{
+	kluster_track_message(message);
+	if (other_log != NULL)
+		other_log(message);
 }
 
 /* For a query after all steps. If parameters select its partitions, this runs only when the executor starts. */
@@ -246,7 +286,7 @@ start_plan(QueryDesc *query, int flags)
 }
 
 static void
-start_executor(QueryDesc *query, int flags)
+start_query(QueryDesc *query, int flags, bool is_outermost)
 {
 	/* First, because all other steps read the plan. */
 	MemoryContext of_plan = kluster_exchange_placeholder(query, plan_rewritten);
@@ -254,10 +294,31 @@ start_executor(QueryDesc *query, int flags)
 	start_plan(query, flags);
 	if (of_plan != NULL)
 		MemoryContextSetParent(of_plan, query->estate->es_query_cxt);
+	if (is_outermost)
+		kluster_track_started(query);
 }
 
 static void
-finish_executor(QueryDesc *query)
+start_executor(QueryDesc *query, int flags)
+{
+	bool is_outermost = kluster_track_start(query);
+
+	TRACKED(is_outermost, start_query(query, flags, is_outermost));
+}
+
+static void
+run_executor(QueryDesc *query, ScanDirection direction, uint64 count KLUSTER_ONCE_PARAMETER)
+{
+	bool is_outermost = kluster_track_run(query, direction);
+
+	TRACKED(is_outermost, {
+		next_run(query, direction, count KLUSTER_ONCE_ARGUMENT);
+		kluster_track_ran(query, count, is_outermost);
+	});
+}
+
+static void
+finish_query(QueryDesc *query, bool is_outermost)
 {
 	/* All parts of the statement make their changes, before these are sent and checked. */
 	kluster_execute_rest(query->estate);
@@ -265,12 +326,21 @@ finish_executor(QueryDesc *query)
 
 	/* Runs the AFTER triggers, which must see all changes, and must not catch the errors of the statement. */
 	next_finish(query);
+	kluster_track_finished(query, is_outermost);
 }
 
 static void
-process_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUtilityContext context,
-				ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
-				QueryCompletion *completion)
+finish_executor(QueryDesc *query)
+{
+	bool is_outermost = kluster_track_finish(query);
+
+	TRACKED(is_outermost, finish_query(query, is_outermost));
+}
+
+static void
+run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUtilityContext context,
+			ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
+			QueryCompletion *completion)
 {
 	Node *statement = planned->utilityStmt;
 	KlusterSessionChange change = kluster_session_change(statement);
@@ -282,6 +352,20 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
 	kluster_follow_session_change(change);
+}
+
+static void
+process_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUtilityContext context,
+				ParamListInfo parameters, QueryEnvironment *environment, DestReceiver *destination,
+				QueryCompletion *completion)
+{
+	bool is_outermost = kluster_track_utility(planned, source);
+
+	TRACKED(is_outermost, {
+		run_utility(planned, source, read_only, context, parameters, environment, destination, completion);
+		if (is_outermost)
+			kluster_track_utility_done(completion);
+	});
 }
 
 static void
@@ -431,6 +515,7 @@ at_transaction_event(XactEvent event, void *argument)
 	switch (event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
+			kluster_track_commit();
 			before_commit();
 			break;
 		case XACT_EVENT_COMMIT:
@@ -507,6 +592,9 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 		kluster_end_notifications(is_commit);
 		kluster_follow_transaction_locks(true);
 		kluster_work_after_locks();
+
+		/* Last, because the client waits for all of this. */
+		kluster_track_transaction_end(is_commit);
 	}
 	else if (is_rolling_back)
 		kluster_release_unheld_locks();
@@ -532,9 +620,12 @@ kluster_install_hooks(void)
 	kluster_string_parameter("TimeZone")->assign_hook = change_time_zone;
 	next_planner = planner_hook != NULL ? planner_hook : standard_planner;
 	next_start = ExecutorStart_hook != NULL ? ExecutorStart_hook : standard_ExecutorStart;
+	next_run = ExecutorRun_hook != NULL ? ExecutorRun_hook : standard_ExecutorRun;
 	next_finish = ExecutorFinish_hook != NULL ? ExecutorFinish_hook : standard_ExecutorFinish;
 	next_utility = ProcessUtility_hook != NULL ? ProcessUtility_hook : standard_ProcessUtility;
 	other_authentication = ClientAuthentication_hook;
+	other_analysis = post_parse_analyze_hook;
+	other_log = emit_log_hook;
 	other_access = object_access_hook;
 	other_needs_hook = needs_fmgr_hook;
 	other_relation_info = get_relation_info_hook;
@@ -543,6 +634,8 @@ kluster_install_hooks(void)
 	other_upper_paths = create_upper_paths_hook;
 
 	ClientAuthentication_hook = authenticated;
+	post_parse_analyze_hook = analyzed;
+	emit_log_hook = log_message;
 	planner_hook = plan;
 	needs_fmgr_hook = needs_hook;
 	get_relation_info_hook = describe_table;
@@ -550,6 +643,7 @@ kluster_install_hooks(void)
 	set_join_pathlist_hook = add_join_paths;
 	create_upper_paths_hook = add_upper_paths;
 	ExecutorStart_hook = start_executor;
+	ExecutorRun_hook = run_executor;
 	ExecutorFinish_hook = finish_executor;
 	ProcessUtility_hook = process_utility;
 	object_access_hook = access_object;

@@ -46,6 +46,8 @@
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
+#include "workload/reporter.h"
+#include "workload/tracking.h"
 
 PG_MODULE_MAGIC;
 
@@ -82,6 +84,8 @@ _PG_init(void)
 	kluster_sequence_block_init();
 	kluster_activity_init();
 	kluster_statistics_worker_init();
+	kluster_tracking_init();
+	kluster_reporter_init();
 	kluster_enum_label_init();
 	kluster_dump_init();
 	kluster_row_security_init();

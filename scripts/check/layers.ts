@@ -78,6 +78,7 @@ const houses: readonly House[] = [
   {
     root: 'compute/src',
     layers: [
+      'workload',
       'definitions',
       'write',
       'constraints',

@@ -37,9 +37,13 @@ const definitionTables = {
   // After the counts, for the same reason.
   kluster_statistics: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_ro_weights: 'SELECT',
+  kluster_statement_texts: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_statement_examples: 'SELECT, INSERT, UPDATE, DELETE',
+  // After the other tables for statements, for the same reason.
+  kluster_statement_slices: 'SELECT, INSERT, DELETE',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_ro_weights';
+const newestTable = 'kluster_statement_slices';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -12,6 +12,8 @@ import { applyTopology, type ComputeTopology } from '../../src/engines/postgres/
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from './metadata-server.ts';
 import { startPostgresIn, type PostgresServer, type PostgresServerSettings } from './postgres-process.ts';
+import { hasStatementsLibrary } from '../../src/engines/installation/postgres-extension.ts';
+import { librarySettings } from '../../src/engines/postgres/configuration.ts';
 import { sanitizerEnvironment } from './sanitizer.ts';
 
 const account = { user: 'compute', password: 'Compute-1-test' };
@@ -43,9 +45,17 @@ export async function postgresWithExtension() {
 export async function computeNodeSettings(
   parameters: readonly string[] = [],
 ): Promise<PostgresServerSettings> {
+  const installation = await postgresWithExtension();
+  const libraries = Object.entries(librarySettings(await hasStatementsLibrary(installation)));
   return {
-    installation: await postgresWithExtension(),
-    parameters: ['shared_preload_libraries=kluster', 'enable_partitionwise_aggregate=on', ...parameters],
+    installation,
+    parameters: [
+      ...libraries.map(([name, value]) => `${name}=${value}`),
+      // Plans are compared with those of a PostgreSQL without pg_stat_statements, which shows no identifiers.
+      'compute_query_id=regress',
+      'enable_partitionwise_aggregate=on',
+      ...parameters,
+    ],
     environment: sanitizerEnvironment(process.env),
   };
 }

@@ -11,11 +11,18 @@ async function counters(session: Client, shards: readonly number[]): Promise<Sha
   const { rows } = await session.query<{ name: string; value: string }>(
     `SELECT fields[1] AS name, fields[2] AS value
        FROM unnest($1::int[]) AS shard, kluster.query_on_shard(shard, $2) AS fields`,
-    [shards, "SHOW SESSION STATUS WHERE Variable_name LIKE 'Handler_read%' OR Variable_name = 'Questions'"],
+    [
+      shards,
+      "SHOW SESSION STATUS WHERE Variable_name LIKE 'Handler_read%' OR Variable_name IN ('Questions', 'Com_show_status')",
+    ],
   );
   const sum = (wanted: (name: string) => boolean): number =>
     rows.filter(({ name }) => wanted(name)).reduce((total, { value }) => total + Number(value), 0);
-  return { rowsRead: sum((name) => name !== 'Questions'), statements: sum((name) => name === 'Questions') };
+  return {
+    rowsRead: sum((name) => name.startsWith('Handler_read')),
+    // Without the questions for the statistics of statements, which depend on the time.
+    statements: sum((name) => name === 'Questions') - sum((name) => name === 'Com_show_status'),
+  };
 }
 
 /**

@@ -282,6 +282,15 @@ kluster_run_to_end(QueryDesc *query)
 #endif
 }
 
+/* The last parameter of ExecutorRun_hook, and the argument that passes it on. */
+#if PG_VERSION_NUM >= 180000
+#define KLUSTER_ONCE_PARAMETER
+#define KLUSTER_ONCE_ARGUMENT
+#else
+#define KLUSTER_ONCE_PARAMETER , bool once
+#define KLUSTER_ONCE_ARGUMENT , once
+#endif
+
 /* Cost arguments of path constructors. The real costs are set later. */
 #if PG_VERSION_NUM >= 180000
 #define KLUSTER_NO_COST 0, 0, 0

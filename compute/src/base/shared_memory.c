@@ -11,7 +11,7 @@
 
 #include "base/shared_memory.h"
 
-#define MOST_PLACES 32
+#define MOST_PLACES 48
 
 typedef struct Place
 {

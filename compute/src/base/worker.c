@@ -86,6 +86,7 @@ kluster_connect_worker(const char *database)
 		{"max_parallel_workers_per_gather", "0"},
 		{"max_parallel_maintenance_workers", "0"},
 		{"idle_in_transaction_session_timeout", "0"},
+		{"pg_stat_statements.track", "none"},
 	};
 
 	BackgroundWorkerInitializeConnection(database, NULL, BGWORKER_BYPASS_ALLOWCONN);

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { access, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../core/errors/has-code.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
@@ -30,6 +30,21 @@ export async function extensionDirectory(installation: EngineInstallation): Prom
 export async function libraryDirectory(installation: PostgresInstallation): Promise<string> {
   const { file, args } = installation.command('pg_config', ['--pkglibdir']);
   return printedVersion(file, args);
+}
+
+/** PostgreSQL's own statistics of statements. RPM systems have it in a separate package. */
+export const statementsLibrary = 'pg_stat_statements';
+
+/** A server does not start if a library that it should load is missing. */
+export async function hasStatementsLibrary(installation: PostgresInstallation): Promise<boolean> {
+  try {
+    await access(join(await libraryDirectory(installation), `${statementsLibrary}.so`));
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'ENOENT') || (error instanceof KlusterError && error.kind === 'engine_missing'))
+      return false;
+    throw error;
+  }
 }
 
 /** Path of the file in which setup records the installed extension. */

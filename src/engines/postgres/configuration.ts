@@ -1,5 +1,5 @@
 import type { PostgresInstanceSpec } from './spec.ts';
-import { extensionName } from '../installation/postgres-extension.ts';
+import { extensionName, statementsLibrary } from '../installation/postgres-extension.ts';
 import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
 import type { PostgresLayout } from './layout.ts';
 
@@ -28,11 +28,29 @@ export const connectionLimit = ({
   readonly maxConnections?: number | undefined;
 }): number => maxConnections ?? profiles[profile].connections;
 
+/** What the machine of a compute node has. */
+export interface PostgresEquipment {
+  readonly certificate?: CertificateFiles | null;
+  /** The installation has the library of pg_stat_statements. */
+  readonly hasStatements?: boolean;
+}
+
+/** The libraries that a compute node loads, and their settings. */
+export const librarySettings = (hasStatements: boolean): PostgresSettings =>
+  hasStatements
+    ? {
+        // The hooks of the last library run first, so pg_stat_statements sees statements as the client has sent them.
+        shared_preload_libraries: `${extensionName},${statementsLibrary}`,
+        // It would store the passwords of CREATE ROLE and ALTER ROLE.
+        [`${statementsLibrary}.track_utility`]: 'off',
+      }
+    : { shared_preload_libraries: extensionName };
+
 /** All settings of a compute node. */
 export function postgresSettings(
   spec: PostgresInstanceSpec,
   layout: PostgresLayout,
-  certificate: CertificateFiles | null = null,
+  { certificate = null, hasStatements = false }: PostgresEquipment = {},
 ): PostgresSettings {
   const profile = profiles[spec.profile];
   const connections = String(connectionLimit(spec));
@@ -44,7 +62,7 @@ export function postgresSettings(
     data_directory: layout.data,
     hba_file: layout.hostAccess,
     ident_file: layout.identities,
-    shared_preload_libraries: extensionName,
+    ...librarySettings(hasStatements),
     max_connections: connections,
     // One per session, because each may be preparing a distributed transaction.
     max_prepared_transactions: connections,

@@ -10,7 +10,7 @@ import { copyTree, makeOwnDirectory } from '../../system/file-tree.ts';
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser, PostgresInstallation } from '../installation/installation.ts';
 import type { CertificateFiles } from '../../trust/engines/machine-certificate.ts';
-import { requireExtension } from '../installation/postgres-extension.ts';
+import { hasStatementsLibrary, requireExtension } from '../installation/postgres-extension.ts';
 import { speaksTls } from '../installation/postgres-installation.ts';
 import { findByDirectory, sendSignal } from '../../system/process-identity.ts';
 import { withAgentSession } from './agent-session.ts';
@@ -117,8 +117,9 @@ export class PostgresInstance implements EngineInstance {
 
   async #writeFiles(certificate: CertificateFiles | null): Promise<void> {
     const { spec, user } = this.#input;
+    const hasStatements = await hasStatementsLibrary(await this.#installation());
     const files: readonly (readonly [string, string])[] = [
-      [this.#layout.configuration, postgresConfiguration(spec, this.#layout, certificate)],
+      [this.#layout.configuration, postgresConfiguration(spec, this.#layout, { certificate, hasStatements })],
       [this.#layout.hostAccess, postgresHostAccess()],
       [this.#layout.identities, postgresIdentities({ agent: userInfo().username, engine: user.name })],
     ];

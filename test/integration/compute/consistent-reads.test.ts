@@ -53,8 +53,10 @@ describe('with kluster.consistent_reads', () => {
     const sessions = await Promise.all(Array.from({ length: 8 }, () => node.session()));
     await other.query('TRUNCATE early, late');
     const log = `\`commit_log_${node.topology.cluster_name}\``;
+    const insertsOfDecisions = `SELECT SUM(COUNT_STAR) AS n FROM performance_schema.events_statements_summary_by_digest
+      WHERE DIGEST_TEXT LIKE 'INSERT %commit_log%'`;
     const inserts = async (): Promise<number> =>
-      Number((await rowsAt(node, 'metadata', "SHOW GLOBAL STATUS LIKE 'Com_insert'"))[0]?.['Value']);
+      Number((await rowsAt(node, 'metadata', insertsOfDecisions))[0]?.['n']);
     const abort = async (by: Client): Promise<void> => {
       const { rows } = await by.query<{ name: string }>(
         'SELECT fields[1] AS name FROM kluster.query_on_shard(1, $1) AS fields',

@@ -5,6 +5,7 @@ import { startComputeNode, type ComputeNode } from '../../support/compute-node.t
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 import { shardWork } from '../../support/shard-work.ts';
 import { analyzedRows, column, near, plannedRows, sampledKeys, value } from '../../support/sql/estimates.ts';
+import { plansWith, statementsWith } from '../../support/sql/statement-counts.ts';
 
 /** Statistics of tables on shards: the sample, and how they come by themselves to every compute node. */
 
@@ -167,5 +168,38 @@ describe('a sample', () => {
       bundles: near(rows / 8, 3),
     });
     await session.query('ROLLBACK');
+  });
+});
+
+/** long/statements has the other cases. */
+describe('statistics of statements', () => {
+  test('a statement is one row for all compute nodes, with the rows that the shards have read and a plan', async () => {
+    const [one, two] = [await node.session(), await other.session()];
+    await one.query(`CREATE TABLE visit (id int PRIMARY KEY, page int);
+      INSERT INTO visit SELECT n, n FROM generate_series(1, 3000) AS n`);
+    await one.query('SELECT id AS scanned FROM visit WHERE page = 7');
+    await one.query('SELECT id AS found FROM visit WHERE id = 7');
+    await two.query('select id as scanned from visit /* traced */ where page = $1', [8]);
+    await expect(two.query("SELECT id AS found FROM visit WHERE id = 'secret'")).rejects.toThrow('secret');
+    await statementsWith(two, 'visit');
+    expect(await statementsWith(one, 'AS found')).toMatchObject([
+      {
+        calls: 2,
+        errors: 1,
+        rows: 1,
+        reads_too_much: false,
+        last_error: expect.stringMatching(/^22P02.*secret/),
+      },
+    ]);
+    expect(await statementsWith(one, 'scanned')).toMatchObject([
+      {
+        calls: 2,
+        rows: 2,
+        shard_rows_read: near(6000, 1.05),
+        reads_too_much: true,
+        compute_nodes: ['comp1', 'comp2'],
+      },
+    ]);
+    expect((await plansWith(two, 'scanned'))[0]?.plan).toContain('Remote SQL');
   });
 });

@@ -32,6 +32,8 @@ extern bool kluster_store_has_nodes_without_index_columns(void);
 /* The same for versions before 1.5, which know only one shard for the tables of a statement. */
 extern bool kluster_store_has_nodes_before_1_5(void);
 
+extern bool kluster_store_has_nodes_before_1_6(void);
+
 extern bool kluster_store_lock_is_free(void);
 
 /* Lets only one process end the work of a dead transaction; false if another one does. */

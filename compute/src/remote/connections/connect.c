@@ -289,7 +289,7 @@ greet(KlusterConnection *connection)
 	bool greeted;
 
 	connection->fence = 0;
-	kluster_send(connection, sql, 0);
+	kluster_send_aside(connection, sql, 0);
 	greeted = read_number(connection, KLUSTER_STEP_QUERY, &room) &&
 			  (!connection->in_reply || read_number(connection, KLUSTER_STEP_NEXT, &connection->fence));
 	connection->in_reply = false;

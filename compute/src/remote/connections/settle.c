@@ -120,6 +120,15 @@ finish_reply(KlusterConnection *connection, TimestampTz until)
 		kluster_drop(connection);
 }
 
+bool
+kluster_finish_short_reply(KlusterConnection *connection)
+{
+	connection->stream = NULL;
+	if (connection->rows != NULL && skip_few_rows(connection))
+		connection->in_reply = false;
+	return !connection->in_reply;
+}
+
 void
 kluster_settle_reply(KlusterConnection *connection, TimestampTz until)
 {
@@ -135,11 +144,8 @@ kluster_settle_reply(KlusterConnection *connection, TimestampTz until)
 			(void) kluster_skip_reply(connection, until);
 		return;
 	}
-	if (connection->rows != NULL && skip_few_rows(connection))
-	{
-		connection->in_reply = false;
+	if (kluster_finish_short_reply(connection))
 		return;
-	}
 	if (until == 0)
 		until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), 5000);
 	/* A meter needs the counters of the session. */

@@ -43,6 +43,19 @@ typedef struct KlusterExecution KlusterExecution;
 /* What a branch has done (footprint.h). */
 typedef struct KlusterFootprint KlusterFootprint;
 
+/* What is known about the rows that the session on the server has read (session_rows.h). */
+typedef struct KlusterReadingState
+{
+	uint64 session;			 /* the `number` of the connection for which the rest holds */
+	uint64 counted;			 /* its counters when they were last fetched */
+	uint64 unmeasured;		 /* the statements since then ... */
+	uint64 expected;		 /* ... and their estimated rows */
+	uint64 received;		 /* the rows that it has sent for the current statement of the client */
+	bool is_unknown;		 /* one of them may have read any number */
+	bool is_used;			 /* by the current statement of the client ... */
+	KlusterConnection *next; /* ... like this one */
+} KlusterReadingState;
+
 struct KlusterConnection
 {
 	/* Key of the cache; must be the first member. */
@@ -96,6 +109,8 @@ struct KlusterConnection
 	struct KlusterMeter *next_meter; /* of the next one; NULL: it is not for a scan */
 	uint64 metered_rows;			 /* what the session had read before it worked for the meter ... */
 	uint64 metered_session;			 /* ... and its `number` */
+
+	KlusterReadingState reading;
 
 	int statement_room;			 /* how many prepared statements the server has for each of its connections */
 	KlusterKeptSet *kept;		 /* NULL: none yet */

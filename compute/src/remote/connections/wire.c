@@ -11,6 +11,8 @@
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 
+uint64 kluster_round_trips = 0;
+
 void
 kluster_start_step(KlusterConnection *connection, KlusterWireStep step, KlusterOutcome *outcome)
 {
@@ -102,7 +104,7 @@ kluster_release_rows(KlusterConnection *connection)
 }
 
 void
-kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
+kluster_send_aside(KlusterConnection *connection, const char *text, TimestampTz until)
 {
 	KlusterOutcome outcome = {0, NULL};
 
@@ -133,6 +135,13 @@ kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
 		connection->sending = (connection->waits & MYSQL_WAIT_WRITE) != 0;
 	}
 	connection->query_failed = outcome.failed;
+}
+
+void
+kluster_send(KlusterConnection *connection, const char *text, TimestampTz until)
+{
+	kluster_round_trips++;
+	kluster_send_aside(connection, text, until);
 }
 
 bool

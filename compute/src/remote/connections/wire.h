@@ -12,6 +12,12 @@
  */
 extern void kluster_send(KlusterConnection *connection, const char *text, TimestampTz until);
 
+/* The same for a text that is no part of the client's work, such as a greeting. It does not count as a round trip. */
+extern void kluster_send_aside(KlusterConnection *connection, const char *text, TimestampTz until);
+
+/* How often this process has called kluster_send(). */
+extern uint64 kluster_round_trips;
+
 /*
  * Receives the whole answer. Returns false after an error, or if it did not arrive in time; in the second
  * case the connection is closed.

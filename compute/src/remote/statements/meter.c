@@ -63,30 +63,30 @@ kluster_charge(KlusterConnection *connection, KlusterMeter *meter)
 }
 
 /* Outside of the usual way of statements, because it must neither begin a transaction nor be repeated. */
-static bool
-fetch_counters(KlusterConnection *connection, uint64 *sum)
+bool
+kluster_fetch_read_counters(KlusterConnection *connection, uint64 *sum, TimestampTz until)
 {
 	KlusterOutcome outcome = {0, NULL};
 
 	*sum = 0;
 	if (connection->mysql == NULL)
 		return false;
-	kluster_send(connection, COUNTERS, 0);
+	kluster_send_aside(connection, COUNTERS, until);
 	outcome.failed = connection->query_failed;
-	if (connection->mysql == NULL || !kluster_finish_step(connection, KLUSTER_STEP_QUERY, &outcome, 0) ||
-		!kluster_advance_to_rows(connection, &outcome, 0))
+	if (connection->mysql == NULL || !kluster_finish_step(connection, KLUSTER_STEP_QUERY, &outcome, until) ||
+		!kluster_advance_to_rows(connection, &outcome, until))
 		return false;
 	while (connection->rows != NULL)
 	{
 		kluster_start_step(connection, KLUSTER_STEP_FETCH, &outcome);
-		if (!kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, 0))
+		if (!kluster_finish_step(connection, KLUSTER_STEP_FETCH, &outcome, until))
 			return false;
 		if (outcome.row == NULL)
 			kluster_release_rows(connection);
 		else
 			*sum += strtoull(outcome.row[1], NULL, 10);
 	}
-	return kluster_skip_reply(connection, 0);
+	return kluster_skip_reply(connection, until);
 }
 
 static void
@@ -94,7 +94,7 @@ change_meter(KlusterConnection *connection, KlusterMeter *meter)
 {
 	KlusterMeter *last = connection->meter;
 	uint64 sum;
-	bool is_known = fetch_counters(connection, &sum);
+	bool is_known = kluster_fetch_read_counters(connection, &sum, 0);
 
 	if (last != NULL && is_known && connection->metered_session == connection->number)
 		last->rows_read += sum - connection->metered_rows;

@@ -8,6 +8,7 @@
 
 #include "postgres.h"
 
+#include "datatype/timestamp.h"
 #include "lib/ilist.h"
 
 #include "remote/connection.h"
@@ -38,5 +39,8 @@ extern void kluster_meter_statement(KlusterConnection *connection);
 
 /* Adds the rows of its last statements. Those that are still running are stopped. */
 extern void kluster_complete_meter(KlusterMeter *meter);
+
+/* The rows that the session of a free connection has read since its begin. Returns false after a failure. */
+extern bool kluster_fetch_read_counters(KlusterConnection *connection, uint64 *sum, TimestampTz until);
 
 #endif

@@ -307,6 +307,7 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 		return KLUSTER_END;
 	}
 	result->delivered = true;
+	connection->reading.received++;
 	*values = outcome.row;
 	*lengths = mysql_fetch_lengths(connection->rows);
 	return KLUSTER_ROW;
@@ -368,6 +369,15 @@ bool
 kluster_is_receiving(const KlusterResult *result)
 {
 	return result->connection->stream == result;
+}
+
+bool
+kluster_is_result_in(const KlusterResult *result, MemoryContext context)
+{
+	for (MemoryContext each = result->context; each != NULL; each = MemoryContextGetParent(each))
+		if (each == context)
+			return true;
+	return false;
 }
 
 pgsocket

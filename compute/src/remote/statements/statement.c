@@ -18,6 +18,7 @@
 #include "remote/statements/meter.h"
 #include "remote/statements/repetition.h"
 #include "remote/statements/result.h"
+#include "remote/statements/session_rows.h"
 #include "remote/statements/statement.h"
 
 static char *
@@ -59,6 +60,8 @@ make_free(KlusterConnection *connection)
 		require_open(connection);
 	}
 	kluster_meter_statement(connection);
+	require_open(connection);
+	kluster_note_session_statement(connection);
 	require_open(connection);
 }
 
