@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import type { AgentDescription, InstanceSpec, MachineStats } from '../core/agent-protocol.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../core/ids.ts';
+import { instanceSize } from '../engines/instance-spec.ts';
 import { readPart } from '../system/plain-file.ts';
 import {
   AccountsBody,
@@ -95,6 +96,12 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
   server.put<WithId>('/v1/instances/:id/cpu-limit', async ({ params, body }) => ({
     limit: await instances.find(idOf(params)).setCpuLimit(parseBody(CpuLimitRequest, body).limit),
   }));
+  server.put<WithId>('/v1/instances/:id/size', async ({ params, body }) => {
+    await instances.setSize(idOf(params), parseBody(instanceSize, body));
+    const instance = instances.find(idOf(params));
+    if (instance.view().pid !== null) await instance.engine.useSize?.(AbortSignal.timeout(consoleMs));
+    return {};
+  });
   server.put<WithId>('/v1/instances/:id/held', async ({ params, body }) => {
     const hold = capabilityOf(instances.find(idOf(params)).engine, 'holdClients');
     await hold(parseBody(HeldBody, body).isHeld, AbortSignal.timeout(consoleMs));

@@ -6,6 +6,7 @@ import type {
   AgentEvent,
   ExporterView,
   FormerSetting,
+  InstanceSize,
   InstanceSpec,
   InstanceView,
   LiveSeries,
@@ -264,6 +265,11 @@ export class AgentClient {
     const path = instancePath(id, '/cpu-limit');
     const call: Call = { method: 'PUT', path, body: { limit }, deadlineMs: quickMs };
     return (await this.#call<{ limit: CpuLimit | null }>(call, options)).limit;
+  }
+
+  /** Replaces the size with which the instance starts. A server that is down although it should run is started. */
+  async setSize(id: InstanceId, body: InstanceSize, options?: CallOptions): Promise<void> {
+    await this.#call({ method: 'PUT', path: instancePath(id, '/size'), body, deadlineMs: engineMs }, options);
   }
 
   /** Lets the clients of a pooler wait before their next transactions, or go on. */

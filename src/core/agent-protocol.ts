@@ -22,6 +22,7 @@ import type { Json, JsonObject } from './json.ts';
  *   GET    /v1/instances/:id/table-file?name=&offset=  the next bytes of the file of a table, none at its end
  *   POST   /v1/instances/:id/exporter          → ExporterView: its metrics are served anew, and read once
  *   PUT    /v1/instances/:id/cpu-limit         { limit: CpuLimit | null } → { limit } as read back from the kernel
+ *   PUT    /v1/instances/:id/size              InstanceSize → {}: for the next start; a pooler uses it at once
  *   PUT    /v1/instances/:id/held              { isHeld } → {}: the clients of a pooler wait, for two minutes at most
  *   PUT    /v1/instances/:id/accounts          { sealedAccounts } → InstanceView: the accounts for data that it gets in future
  *   DELETE /v1/instances/:id                   process stopped, every directory removed; 200 also when unknown
@@ -85,6 +86,15 @@ export interface InstanceSpec {
   readonly version?: string;
   /** Account[] as encrypted JSON. */
   readonly sealedAccounts: string;
+}
+
+/** The members of a specification that a resize changes. An absent one has the default of the profile. */
+export interface InstanceSize {
+  readonly maxConnections?: number;
+  readonly bufferPoolMb?: number;
+  readonly redoMb?: number;
+  readonly sharedBuffersMb?: number;
+  readonly poolSize?: number;
 }
 
 export type InstanceState = 'creating' | 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
@@ -165,6 +175,8 @@ export interface InstanceView {
   readonly labels: Readonly<Record<string, string>>;
   /** The requested limit. If the kernel does not apply it, there is a warning. Null: no limit. */
   readonly cpuLimit: CpuLimit | null;
+  /** The size with which it starts. Agents of earlier versions do not say. */
+  readonly size?: InstanceSize;
   /** Problems that do not prevent the instance from running, e.g. a missing cgroup controller. */
   readonly warnings: readonly string[];
   /** Absent while the process is not ready, and for engines without a health check. */

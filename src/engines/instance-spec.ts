@@ -35,3 +35,12 @@ export const databaseFields = {
   profile: Type.Union([Type.Literal('normal'), Type.Literal('small')]),
   maxConnections: Type.Optional(Type.Integer({ minimum: 10, maximum: 100_000 })),
 };
+
+/** See `InstanceSize`. The specification of each engine says which members it has, and their ranges. */
+export const instanceSize = Type.Object({
+  maxConnections: Type.Optional(Type.Integer()),
+  bufferPoolMb: Type.Optional(Type.Integer()),
+  redoMb: Type.Optional(Type.Integer()),
+  sharedBuffersMb: Type.Optional(Type.Integer()),
+  poolSize: Type.Optional(Type.Integer()),
+});

@@ -13,6 +13,14 @@ export interface FormerValue {
   readonly value: string;
 }
 
+/** The settings of a running server that a resize changes. */
+export interface ServerSizes {
+  /** Sizes are in bytes. */
+  readonly values: ReadonlyMap<string, number>;
+  /** All values that were set for later starts. They override those of the agent. */
+  readonly persisted: ReadonlyMap<string, string>;
+}
+
 /**
  * Reads and changes the settings of an engine's servers for clients of the manager. Names are in lower case.
  */

@@ -47,6 +47,7 @@ import { clusterRestore } from '../backups/missions/restore/mission.ts';
 import { rotateCertificates } from '../trust/missions/rotate-certificates.ts';
 import { rotatePasswords } from '../trust/missions/rotate-passwords/mission.ts';
 import { rotateSecrets } from '../trust/missions/rotate-secrets/mission.ts';
+import { resizeCluster } from '../missions/resize-cluster/mission.ts';
 import { setClusterVariable } from '../missions/set-cluster-variable/mission.ts';
 import { setMachine } from '../missions/set-machine.ts';
 import { setPoolers } from '../missions/set-poolers.ts';
@@ -74,6 +75,7 @@ export const missions: readonly AnyMission<Services>[] = [
   failoverDrill,
   rebuildNode,
   setClusterVariable,
+  resizeCluster,
   rotatePasswords,
   rotateCertificates,
   rotateSecrets,

@@ -1,11 +1,16 @@
 import Type from 'typebox';
+import { setClients } from '../catalog/nodes/node-sizes.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
-import { colonAddress } from '../core/model.ts';
+import { clientsOf } from '../core/limits.ts';
+import { colonAddress, type ComputeNode } from '../core/model.ts';
 import { choice, hostAddress, port, text } from '../core/parameters/fields.ts';
+import { alterSystem } from '../engines/postgres/settings.ts';
+import { highestConnections, readPostgresSizes } from '../engines/postgres/sizes.ts';
 import { serverSettings } from '../engines/server-settings.ts';
 import { defineImmediateJob } from '../jobs/immediate.ts';
 import type { Services } from '../jobs/services.ts';
 import { nodeAt } from '../queries/node-at.ts';
+import { raiseConnectionLimits } from './clusters/connection-limits.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
 
@@ -56,7 +61,8 @@ export const setVariable = defineImmediateJob<Services>()({
   },
   changes: true,
   async answer(services, paras, signal) {
-    const { engine, node } = await nodeAt(services, paras, signal);
+    const found = await nodeAt(services, paras, signal);
+    const { engine, node } = found;
     const access = await services.catalog.nodeAccess(node.clusterId, signal);
     const settings = serverSettings[engine];
     const variable = paras.variable.toLowerCase();
@@ -76,6 +82,27 @@ export const setVariable = defineImmediateJob<Services>()({
         cause: error instanceof Error ? error.cause : undefined,
       });
     }
-    return { result: 'true' };
+    const isLimit = found.kind === 'compute' && variable === 'max_connections';
+    const notes = isLimit ? await followLimit(services, found.node, signal) : [];
+    return { result: 'true', ...(notes.length > 0 && { notes }) };
   },
 });
+
+/**
+ * Prepares the other limits for the max_connections that a compute node gets with its next start.
+ * @returns what could not be raised
+ */
+async function followLimit(services: Services, node: ComputeNode, signal: AbortSignal): Promise<string[]> {
+  const { catalog } = services;
+  const access = await catalog.nodeAccess(node.clusterId, signal);
+  const limit = await access.postgres(node, signal, async (session) => {
+    const highest = highestConnections(await readPostgresSizes(session));
+    await alterSystem(session, 'max_prepared_transactions', String(highest));
+    return highest;
+  });
+  await catalog.database.write((sql) => setClients(sql, node.id, clientsOf(limit)), signal);
+  const notes: string[] = [];
+  const note = (said: string): Promise<void> => Promise.resolve(void notes.push(said));
+  await raiseConnectionLimits({ services, signal, note }, node.clusterId, false);
+  return notes;
+}

@@ -6,6 +6,7 @@ import { choice, decimal, hostAddress, port } from '../core/parameters/fields.ts
 import { defineMission } from '../jobs/mission.ts';
 import { serial, type Step, type StepContext } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
+import { sameLimit, setCpuLimit } from './nodes/cpu-limit.ts';
 import { restartRetry } from './nodes/instances.ts';
 import { nodeAt, readNodeAt, type ClusterNode } from '../queries/node-at.ts';
 
@@ -130,18 +131,15 @@ interface Change {
   readonly limit: CpuLimit | null;
 }
 
-/** Sets the limit in the kernel, reads it back, and records it for consoles. */
+/** Sets the limit, and records it for consoles. */
 async function applyLimit(context: StepContext<Services>, change: Change): Promise<void> {
-  const { services, signal } = context;
   const { paras, target, limit } = change;
-  const agent = services.agents.of({ hostaddr: paras.ip, agentPort: target.agentPort });
-  const found = await agent.setCpuLimit(instanceId(target.instanceId), limit, { signal });
-  if (!sameLimit(limit, found)) {
-    throw new KlusterError(
-      'cgroup_unavailable',
-      `the kernel has ${describe(found)} for ${colonAddress(addressOf(paras))} after ${describe(limit)} was set`,
-    );
-  }
+  const node = {
+    ...addressOf(paras),
+    agentPort: target.agentPort,
+    instanceId: instanceId(target.instanceId),
+  };
+  await setCpuLimit(context, node, limit);
   await record(context, change);
 }
 
@@ -155,14 +153,3 @@ async function record({ services, signal }: StepContext<Services>, { paras, limi
     else await catalog.computeNodes.setCpuCores(sql, node.id, limit?.cores ?? 0);
   }, signal);
 }
-
-/** Relative error: the kernel stores quotas in µs and weights as integers. */
-const kernelPrecision = 0.02;
-
-function sameLimit(left: CpuLimit | null, right: CpuLimit | null): boolean {
-  if (left === null || right === null) return left === right;
-  return left.mode === right.mode && Math.abs(left.cores - right.cores) <= kernelPrecision;
-}
-
-const describe = (limit: CpuLimit | null): string =>
-  limit === null ? 'no limit' : `a ${limit.mode} of ${String(limit.cores)} cores`;

@@ -87,6 +87,7 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   variable_write: ['无法设置变量。', '检查地址、端口、变量名和值。'],
   nodes_away: ['任务需要集群的所有节点，但有些节点未在运行。', '启动、重建或删除这些节点。'],
   instance_address_unknown: ['没有集群节点使用此地址和端口。', '在拓扑图上查看节点。'],
+  resize_refused: ['节点无法以此规格运行。未做任何更改。', '选择更小的值，或为机器提供消息中所说的资源。'],
   restart_refused: [
     '节点未被更改，因为其集群的其他节点不能正常工作。',
     'kluster status 显示各节点。所有节点正常后再次启动该任务。',

@@ -18,6 +18,7 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   add_comps: '为集群添加计算节点',
   delete_shard: '从集群中删除没有表的分片',
   delete_comp: '从集群中删除计算节点',
+  resize_cluster: '更改运行中集群各节点的内存、连接数或处理器核数',
   set_poolers: '在集群的计算节点旁安装或移除连接池',
   update_instance_cgroup: '限制节点的处理器时间',
   control_instance: '启动、停止或重启节点',

@@ -1,6 +1,7 @@
 import type { InstanceView } from '../../core/agent-protocol.ts';
 import type { EngineInstance } from '../../engines/engine.ts';
 import type { InstanceRecord } from '../instance-record.ts';
+import { sizeOf } from './instance-size.ts';
 
 /** The part of the view that comes from the record and the engine; the rest is the current state. */
 export function recordedView(
@@ -22,5 +23,6 @@ export function recordedView(
     remadeBy: remadeBy ?? null,
     labels: spec.labels,
     cpuLimit,
+    size: sizeOf(spec),
   };
 }

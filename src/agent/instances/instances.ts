@@ -5,6 +5,7 @@ import { pino, type Logger } from 'pino';
 import type {
   Account,
   AgentEvent,
+  InstanceSize,
   InstanceSpec,
   InstanceView,
   StrayProcess,
@@ -27,6 +28,7 @@ import { Engines } from './engines.ts';
 import { assertOwned, strayDirectories } from './instance-directories.ts';
 import { parseInstanceRecord, RecordStore, type InstanceRecord } from '../instance-record.ts';
 import { pin, pinOf } from './instance-version.ts';
+import { withSize } from './instance-size.ts';
 import { Instance } from './instance.ts';
 import { strayProcesses } from './stray-processes.ts';
 
@@ -245,6 +247,13 @@ export class Instances {
     const instance = await this.#respecify(id, ({ record }) => ({ ...record.spec, sealedAccounts }));
     await instance.resume();
     return instance.view();
+  }
+
+  /** Replaces the size with which the server starts. The running server is not interrupted. */
+  async setSize(id: InstanceId, size: InstanceSize): Promise<void> {
+    const { spec } = this.find(id).record;
+    const sized = withSize(spec, size);
+    if (this.#essence(sized) !== this.#essence(spec)) await (await this.#respecify(id, () => sized)).resume();
   }
 
   /** Changes the specification without an effect on the process. If it fails, the former one stays. */

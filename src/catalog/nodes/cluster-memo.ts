@@ -16,7 +16,7 @@ const memoKeys = [
   'install_proxysql',
 ] as const;
 
-/** The settings with which the cluster was created, as text. It may have further keys. */
+/** The settings with which the cluster was created or resized, as text. It may have further keys. */
 export type ClusterMemo = Readonly<Record<(typeof memoKeys)[number], string>> &
   Readonly<Record<string, string>>;
 

@@ -18,6 +18,8 @@ export function addJobTypeCommands(program: Command, context: CliContext): void 
   for (const job of context.jobs) addJobTypeCommand(program, flagName(job.jobType), job, context);
 }
 
+const shortNames: ReadonlyMap<string, string> = new Map([['resize-cluster', 'resize']]);
+
 /** Job types that also have a short name in a group. */
 const groups = [
   {
@@ -50,6 +52,8 @@ function addJobTypeCommand(parent: Command, name: string, job: JobCommand, conte
       '--idempotency-key <key>',
       'a name for this request; if you send it again with the same name, it runs only once',
     );
+  const short = shortNames.get(name);
+  if (short !== undefined) command.alias(short);
   addJobFlags(command, job);
   command.action(async () => {
     await submitJob(context, job, command);

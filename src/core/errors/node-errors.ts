@@ -1,5 +1,11 @@
 /** The part of the catalogue that is about changes of running nodes. */
 export const nodeErrors = {
+  resize_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'The nodes cannot run with this size. Nothing was changed.',
+    hint: 'Choose smaller values, or give the machines what the message names.',
+  },
   restart_refused: {
     code: 70001,
     status: 409,

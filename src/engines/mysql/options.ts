@@ -109,8 +109,6 @@ const language: MysqlOptions = {
 const protection: MysqlOptions = {
   partial_revokes: 'ON',
   local_infile: 'OFF',
-  // Each session of a compute node prepares up to 64 statements, and no more than its share of these.
-  max_prepared_stmt_count: '1048576',
   log_error_suppression_list: '',
 };
 

@@ -1,7 +1,9 @@
+import { preparedStatements } from '../../core/limits.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
 
 const defaultBufferPoolMb = { normal: 512, small: 32 } as const;
-const defaultMaxConnections = { normal: 1000, small: 200 } as const;
+export const defaultRedoMb = { normal: 1024, small: 64 } as const;
+export const defaultMaxConnections = { normal: 1000, small: 200 } as const;
 
 /**
  * For many nodes on one machine. Memory measured with MySQL 9.7.4 on x86-64 (VmRSS): 217 MiB after the start,
@@ -11,7 +13,6 @@ const defaultMaxConnections = { normal: 1000, small: 200 } as const;
  * Memory, wait and table statistics are off.
  */
 const small: Readonly<Record<string, string>> = {
-  innodb_redo_log_capacity: '64M',
   // The default uses 60 MiB more right after the start.
   innodb_log_buffer_size: '1M',
   innodb_sort_buffer_size: '256K',
@@ -74,18 +75,41 @@ const smallGroup: Readonly<Record<string, string>> = {
 export const normalApplierWorkers = 32;
 
 const normal: Readonly<Record<string, string>> = {
-  innodb_redo_log_capacity: '1G',
   replica_parallel_workers: String(normalApplierWorkers),
 };
 
+const mebibyte = 2 ** 20;
+
+interface Sized {
+  readonly profile: MysqlInstanceSpec['profile'];
+  readonly bufferPoolMb?: number | undefined;
+  readonly redoMb?: number | undefined;
+  readonly maxConnections?: number | undefined;
+}
+
+/** The variables that follow from the size of a node. Sizes are in bytes. */
+export function mysqlSizes({ profile, bufferPoolMb, redoMb, maxConnections }: Sized) {
+  const connections = maxConnections ?? defaultMaxConnections[profile];
+  return {
+    innodb_buffer_pool_size: (bufferPoolMb ?? defaultBufferPoolMb[profile]) * mebibyte,
+    innodb_redo_log_capacity: (redoMb ?? defaultRedoMb[profile]) * mebibyte,
+    max_connections: connections,
+    max_prepared_stmt_count: preparedStatements(connections),
+  };
+}
+
 /** Settings that determine the memory of a storage node. */
 export function profileOptions(spec: MysqlInstanceSpec): Readonly<Record<string, string>> {
-  const bufferPoolMb = spec.bufferPoolMb ?? defaultBufferPoolMb[spec.profile];
+  const sizes = mysqlSizes(spec);
+  const inUnits = (bytes: number): string =>
+    bytes % 2 ** 30 === 0 ? `${String(bytes / 2 ** 30)}G` : `${String(bytes / mebibyte)}M`;
   return {
     ...(spec.profile === 'small' ? small : normal),
     ...(spec.profile === 'small' && spec.groupName !== undefined ? smallGroup : {}),
-    innodb_buffer_pool_size: `${String(bufferPoolMb)}M`,
-    max_connections: String(spec.maxConnections ?? defaultMaxConnections[spec.profile]),
+    innodb_buffer_pool_size: `${String(sizes.innodb_buffer_pool_size / mebibyte)}M`,
+    innodb_redo_log_capacity: inUnits(sizes.innodb_redo_log_capacity),
+    max_connections: String(sizes.max_connections),
+    max_prepared_stmt_count: String(sizes.max_prepared_stmt_count),
   };
 }
 

@@ -13,6 +13,8 @@ export const mysqlSpec = Type.Object({
   serverId: Type.Integer({ minimum: 1, maximum: 4_294_967_295 }),
   /** In MiB; default: depends on the profile. */
   bufferPoolMb: Type.Optional(Type.Integer({ minimum: 5, maximum: 16_777_216 })),
+  /** Capacity of the redo log in MiB; default: depends on the profile. */
+  redoMb: Type.Optional(Type.Integer({ minimum: 8, maximum: 131_072 })),
   /** Name (UUID) of the replication group. Missing for a single server or semi-sync. */
   groupName: Type.Optional(Type.String({ pattern: '^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$' })),
 });

@@ -101,11 +101,17 @@ export class PgbouncerInstance implements EngineInstance {
 
   readonly useCertificate = async (signal: AbortSignal): Promise<void> => {
     const certificate = await this.#input.certificate();
-    if (certificate === null || certificate.fingerprint === this.#certificate) return;
+    if (certificate !== null && certificate.fingerprint !== this.#certificate) await this.#reload(signal);
+  };
+
+  readonly useSize = (signal: AbortSignal): Promise<void> => this.#reload(signal);
+
+  async #reload(signal: AbortSignal): Promise<void> {
+    const certificate = await this.#input.certificate();
     await this.#writeConfiguration(certificate);
     await this.#console(signal, (ask) => ask('RELOAD'));
-    this.#certificate = certificate.fingerprint;
-  };
+    this.#certificate = certificate?.fingerprint ?? null;
+  }
 
   readonly holdClients = async (isHeld: boolean, signal: AbortSignal): Promise<void> => {
     if (isHeld) this.#resumeLater(longestHoldMs);

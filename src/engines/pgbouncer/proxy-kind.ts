@@ -1,3 +1,4 @@
+import { poolSize } from '../../core/limits.ts';
 import type { ProxyKind } from '../proxy-kind.ts';
 import type { PgbouncerInstanceSpec } from './spec.ts';
 
@@ -12,7 +13,6 @@ export const pooler: ProxyKind = {
     ...common,
     engine: 'pgbouncer',
     server: { instanceId, port },
-    // The other half stays free for clients without the pooler.
-    poolSize: Math.ceil(maxConnections / 2),
+    poolSize: poolSize(maxConnections),
   }),
 };

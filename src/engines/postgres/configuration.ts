@@ -15,18 +15,33 @@ export const poolerRole = 'kluster_pooler';
 const localMap = 'kluster';
 
 const profiles = {
-  normal: { connections: 400, sharedBuffers: '128MB', workMem: '4MB', maxWal: '1GB' },
-  small: { connections: 100, sharedBuffers: '32MB', workMem: '2MB', maxWal: '128MB' },
+  normal: { connections: 400, sharedBuffersMb: 128, workMem: '4MB', maxWal: '1GB' },
+  small: { connections: 100, sharedBuffersMb: 32, workMem: '2MB', maxWal: '128MB' },
 } as const;
 
-/** The value of max_connections. */
-export const connectionLimit = ({
-  profile,
-  maxConnections,
-}: {
+const mebibyte = 2 ** 20;
+/** In MiB; the default of PostgreSQL. */
+const leastCacheMb = 4096;
+
+interface Sized {
   readonly profile: PostgresInstanceSpec['profile'];
   readonly maxConnections?: number | undefined;
-}): number => maxConnections ?? profiles[profile].connections;
+  readonly sharedBuffersMb?: number | undefined;
+}
+
+/** The settings that follow from the size of a compute node. Sizes are in bytes. */
+export function postgresSizes({ profile, maxConnections, sharedBuffersMb }: Sized) {
+  const connections = maxConnections ?? profiles[profile].connections;
+  const buffersMb = sharedBuffersMb ?? profiles[profile].sharedBuffersMb;
+  return {
+    max_connections: connections,
+    // One per session, because each may be preparing a distributed transaction.
+    max_prepared_transactions: connections,
+    shared_buffers: buffersMb * mebibyte,
+    // The usual shares of a server's memory are a quarter and three quarters.
+    effective_cache_size: Math.max(leastCacheMb, 3 * buffersMb) * mebibyte,
+  };
+}
 
 /** What the machine of a compute node has. */
 export interface PostgresEquipment {
@@ -53,7 +68,7 @@ export function postgresSettings(
   { certificate = null, hasStatements = false }: PostgresEquipment = {},
 ): PostgresSettings {
   const profile = profiles[spec.profile];
-  const connections = String(connectionLimit(spec));
+  const sizes = postgresSizes(spec);
   return {
     listen_addresses: spec.hostaddr,
     port: String(spec.port),
@@ -63,10 +78,10 @@ export function postgresSettings(
     hba_file: layout.hostAccess,
     ident_file: layout.identities,
     ...librarySettings(hasStatements),
-    max_connections: connections,
-    // One per session, because each may be preparing a distributed transaction.
-    max_prepared_transactions: connections,
-    shared_buffers: profile.sharedBuffers,
+    max_connections: String(sizes.max_connections),
+    max_prepared_transactions: String(sizes.max_prepared_transactions),
+    shared_buffers: `${String(sizes.shared_buffers / mebibyte)}MB`,
+    effective_cache_size: `${String(sizes.effective_cache_size / mebibyte)}MB`,
     work_mem: profile.workMem,
     max_wal_size: profile.maxWal,
     min_wal_size: '32MB',

@@ -6,6 +6,8 @@ export const postgresSpec = Type.Object({
   engine: Type.Literal('postgres'),
   ...instanceFields,
   ...databaseFields,
+  /** In MiB; default: depends on the profile. */
+  sharedBuffersMb: Type.Optional(Type.Integer({ minimum: 16, maximum: 1_048_576 })),
 });
 
 export type PostgresInstanceSpec = Readonly<Static<typeof postgresSpec>>;

@@ -1,3 +1,4 @@
+import { mostConnections } from '../../core/limits.ts';
 import { urlHost } from '../../core/url-host.ts';
 import { proxyDirectoryId } from '../mysql/proxy-directory.ts';
 import type { RouterInstanceSpec, RouterLayout } from './spec.ts';
@@ -55,6 +56,8 @@ export function routerConfiguration({ spec, layout, user, plugins }: Configured)
       dynamic_state: state,
       connect_timeout: String(connectSeconds),
       read_timeout: String(connectSeconds),
+      // The default is 512. The limit of the shard decides, so a resize need not restart the proxy.
+      max_total_connections: String(mostConnections),
       ...(plugins === null ? {} : { plugin_folder: plugins }),
     }),
     section('logger', { level: 'INFO' }),

@@ -19,6 +19,7 @@ import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
 import type { MetadataHost } from '../../jobs/services.ts';
 import { readPast } from '../../backups/manager/metadata/read-past.ts';
 import type { KnownServers } from '../../trust/catalog/known-servers.ts';
+import { leastMetadataConnections } from '../../core/limits.ts';
 import type { Home } from '../home.ts';
 import { keepOwnCertificate } from '../../trust/manager/metadata/own-certificate.ts';
 import {
@@ -74,8 +75,6 @@ const workshopInstance = instanceId('metadata-past');
 const managementUser = 'kluster_management';
 const monitorUser = 'kluster_monitor';
 const serverId = 1;
-/** Enough for several compute nodes with many sessions. Unused connections cost nothing. */
-const metadataConnections = 4000;
 /** Number of ports tried after the configured one. */
 const portAttempts = 100;
 
@@ -310,9 +309,7 @@ function specification(
     walLogDir: directory,
     serverId,
     profile: 'small',
-    // Each session of a compute node that has written to several shards keeps a connection for its commit
-    // decisions.
-    maxConnections: metadataConnections,
+    maxConnections: leastMetadataConnections,
     labels: { role: 'metadata' },
     sealedAccounts: seal(secret, 'agent-accounts', JSON.stringify(accounts)),
   };

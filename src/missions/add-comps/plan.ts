@@ -3,6 +3,7 @@ import { parallel, pointOfNoReturn, serial, type Group } from '../../jobs/plan.t
 import type { Services } from '../../jobs/services.ts';
 import { checkComputeNode } from '../../ha/act/check-compute-node.ts';
 import { connectStep } from '../clusters/connect-compute-node.ts';
+import { raiseConnectionLimits } from '../clusters/connection-limits.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { startComputeNode } from '../clusters/start-compute-node.ts';
@@ -11,12 +12,11 @@ import { startProxies } from '../proxies/start-proxies.ts';
 import { recordedComps, stepPaths, type AddCompsPrepared } from './prepared.ts';
 import { activate } from './steps/activate.ts';
 import { recordComps } from './steps/record-comps.ts';
-import { raiseConnectionLimits } from './steps/raise-connection-limits.ts';
 
 /**
  * 1. Start the compute nodes and record them as being created.
  * 2. Send them the topology and check that they read every shard.
- * 3. Raise the connection limits of the shards.
+ * 3. Raise the connection limits of the shards and of the metadata servers.
  * 4. Start a proxy and a pooler beside each, if the cluster has them.
  * 5. Point of no return: make the compute nodes active and send the new topology to all compute nodes.
  */
@@ -35,7 +35,13 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
       'connect the compute nodes to the shards',
       orders.map((order, index) => connectStep(order, idOf(index))),
     ),
-    raiseConnectionLimits(prepared),
+    {
+      kind: 'step',
+      key: 'connections',
+      title: 'allow more connections on the storage nodes',
+      deadlineMs: 240_000,
+      run: (context) => raiseConnectionLimits(context, clusterId(prepared.clusterId), true).then(() => null),
+    },
     ...startProxies(prepared.settings, orders),
     pointOfNoReturn,
     activate(prepared, orders),

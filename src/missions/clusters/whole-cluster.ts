@@ -1,10 +1,11 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
+import { clientLimits } from '../../catalog/nodes/node-sizes.ts';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { clusterId } from '../../core/ids.ts';
 import type { Cluster, ComputeNode, Shard } from '../../core/model.ts';
 import { completenessRule } from './in-the-making.ts';
-import { clusterSettings, type ClusterSettings } from './cluster-settings.ts';
+import { clusterSettings, withClientLimits, type ClusterSettings } from './cluster-settings.ts';
 import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** A complete cluster, with the data that jobs need to change its topology. */
@@ -36,7 +37,7 @@ export async function findWholeCluster(
   }
   return {
     cluster,
-    settings: clusterSettings(memo),
+    settings: withClientLimits(clusterSettings(memo), await clientLimits(sql, cluster.id)),
     shards: await catalog.shards.list(sql, cluster.id),
     comps: await catalog.computeNodes.list(sql, { clusterId: cluster.id }),
   };

@@ -90,6 +90,16 @@ export const createClusterParas = Type.Object({
       example: '1024',
     }),
   ),
+  shared_buffers: Type.Optional(
+    integer({
+      description: "PostgreSQL's shared_buffers of each compute node, MiB.",
+      unit: 'MiB',
+      minimum: 16,
+      maximum: 1_048_576,
+      codes: { invalid: 70_005 },
+      example: '256',
+    }),
+  ),
   rocksdb_block_cache_size_M: Type.Optional(
     integer({
       description: 'Has no effect: MySQL has no RocksDB.',

@@ -3,7 +3,7 @@ import { degradeTimeViolation } from '../degrade-time.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import { wantedMysqlProxy } from '../clusters/proxy-settings.ts';
 import type { CreateClusterParas } from './parameters.ts';
-import { internalConnections, mostConnections } from '../placing/sizing.ts';
+import { internalConnections, mostConnections } from '../../core/limits.ts';
 import { parasViolation } from '../../core/parameters/violation.ts';
 
 /** Rules between several parameters of create_cluster. */
@@ -25,7 +25,10 @@ function fullsyncForNodes(paras: CreateClusterParas): Violation | undefined {
   return parasViolation('fullsync_level', level, rule, 70_175);
 }
 
-function connectionsPerShard({ max_connections: clients, comps }: CreateClusterParas): Violation | undefined {
+export function connectionsPerShard({
+  max_connections: clients,
+  comps,
+}: Pick<CreateClusterParas, 'max_connections' | 'comps'>): Violation | undefined {
   const most = Math.floor((mostConnections - internalConnections) / comps);
   if (clients === undefined || clients <= most) return undefined;
   const rule = `must be at most ${String(most)} with ${String(comps)} compute nodes, because each shard gets connections from all of them`;

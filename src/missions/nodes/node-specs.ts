@@ -43,7 +43,7 @@ export const sealedAccounts = (
 
 export function storageSpec(services: Services, input: StorageSpecInput, port: number): MysqlInstanceSpec {
   const { place, sizing } = input;
-  const { bufferPoolMb, maxConnections } = sizing.storage;
+  const { bufferPoolMb, redoMb, maxConnections, cpuLimit } = sizing.storage;
   return {
     engine: 'mysql',
     hostaddr: place.hostaddr,
@@ -55,10 +55,11 @@ export function storageSpec(services: Services, input: StorageSpecInput, port: n
     serverId: input.serverId,
     profile: sizing.profile,
     ...(bufferPoolMb === undefined ? {} : { bufferPoolMb }),
+    ...(redoMb === undefined ? {} : { redoMb }),
     ...(maxConnections === undefined ? {} : { maxConnections }),
     ...(input.groupName === undefined ? {} : { groupName: input.groupName }),
     labels: input.labels,
-    ...(sizing.cpuLimit === undefined ? {} : { cpuLimit: sizing.cpuLimit }),
+    ...(cpuLimit === undefined ? {} : { cpuLimit }),
     sealedAccounts: sealedAccounts(services, place, input.accounts),
   };
 }
@@ -72,7 +73,7 @@ export interface ComputeSpecInput {
 
 export function computeSpec(services: Services, input: ComputeSpecInput, port: number): PostgresInstanceSpec {
   const { place, sizing, superuser } = input;
-  const { maxConnections } = sizing.compute;
+  const { sharedBuffersMb, maxConnections, cpuLimit } = sizing.compute;
   return {
     engine: 'postgres',
     hostaddr: place.hostaddr,
@@ -80,8 +81,9 @@ export function computeSpec(services: Services, input: ComputeSpecInput, port: n
     datadir: place.datadir,
     profile: sizing.profile,
     ...(maxConnections === undefined ? {} : { maxConnections }),
+    ...(sharedBuffersMb === undefined ? {} : { sharedBuffersMb }),
     labels: input.labels,
-    ...(sizing.cpuLimit === undefined ? {} : { cpuLimit: sizing.cpuLimit }),
+    ...(cpuLimit === undefined ? {} : { cpuLimit }),
     sealedAccounts: sealedAccounts(services, place, [{ purpose: 'management', ...superuser }]),
   };
 }

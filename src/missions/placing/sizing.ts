@@ -1,11 +1,25 @@
 import type { MemoryProfile } from '../../core/agent-protocol.ts';
+import {
+  clientsOf,
+  internalComputeConnections,
+  mostConnections,
+  redoForPoolMb,
+  storageConnections,
+} from '../../core/limits.ts';
 import type { CpuLimit, CpuLimitMode } from '../../core/model.ts';
+import { defaultMaxConnections, defaultRedoMb } from '../../engines/mysql/profile.ts';
+import { postgresSizes } from '../../engines/postgres/configuration.ts';
 
-/** Parameters of create_cluster that determine the size of nodes. */
+/** Parameters of create_cluster, and settings of a cluster, that determine the size of nodes. */
 export interface SizingParas {
   readonly dbcfg?: boolean;
   /** In MiB. */
   readonly innodb_size?: number;
+  /** In MiB. */
+  readonly shared_buffers?: number;
+  readonly extra_clients?: number;
+  readonly comp_cpu_cores?: number;
+  readonly comp_cpu_limit_mode?: CpuLimitMode;
   /** Maximum clients per compute node. */
   readonly max_connections?: number;
   readonly comps: number;
@@ -16,19 +30,24 @@ export interface SizingParas {
   readonly log_storage_MB?: number;
 }
 
-/** Resources of one storage node and one compute node, with their engine settings. */
+/** Resources of one storage node and one compute node, with their engine settings. Undefined: the default. */
 export interface NodeSizing {
   readonly profile: MemoryProfile;
-  readonly cpuLimit: CpuLimit | undefined;
+  /** The sessions that all compute nodes accept together. */
+  readonly clients: number;
   readonly storage: {
     readonly memoryMb: number;
     readonly diskMb: number;
+    readonly cpuLimit: CpuLimit | undefined;
     readonly bufferPoolMb: number | undefined;
+    readonly redoMb: number | undefined;
     readonly maxConnections: number | undefined;
   };
   readonly compute: {
     readonly memoryMb: number;
     readonly diskMb: number;
+    readonly cpuLimit: CpuLimit | undefined;
+    readonly sharedBuffersMb: number | undefined;
     readonly maxConnections: number | undefined;
   };
 }
@@ -50,44 +69,53 @@ const emptyComputeDiskMb = 128;
 /** In MiB; the minimum of InnoDB (manual, innodb_buffer_pool_size). */
 const smallestBufferPoolMb = 5;
 
-/** Additional connections of a storage node for the manager, replicas, clones and the agent's check. */
-export const internalConnections = 20;
+const mebibyte = 2 ** 20;
 
-/** Additional connections of a compute node for three superusers, the manager and monitoring. */
-const internalComputeConnections = 10;
+export const profileOf = ({ dbcfg }: Pick<SizingParas, 'dbcfg'>): MemoryProfile =>
+  dbcfg === true ? 'small' : 'normal';
 
-/** Maximum of MySQL (manual, max_connections). */
-export const mostConnections = 100_000;
+export const defaultClients = (profile: MemoryProfile): number =>
+  clientsOf(postgresSizes({ profile }).max_connections);
 
-/** max_connections of a storage node for this number of compute nodes with `clients` clients each. */
-export function storageConnections(clients: number, comps: number): number {
-  return clients * comps + internalConnections;
+const limitOf = (cores: number | undefined, mode: CpuLimitMode): CpuLimit | undefined =>
+  cores === undefined || cores === 0 ? undefined : { cores, mode };
+
+/** All sizes of the nodes of a cluster. Creation, resize and the jobs that add nodes use this one function. */
+export function nodeSizing(paras: SizingParas): NodeSizing {
+  const profile = profileOf(paras);
+  const { max_connections: each, shared_buffers: sharedBuffersMb, cpu_cores: cores } = paras;
+  const clients = (each ?? defaultClients(profile)) * paras.comps + (paras.extra_clients ?? 0);
+  const mode = paras.cpu_limit_mode ?? paras.cpu_limit_node ?? 'quota';
+  const defaultBuffersMb = postgresSizes({ profile }).shared_buffers / mebibyte;
+  return {
+    profile,
+    clients,
+    storage: { ...storageSizing(paras, clients), cpuLimit: limitOf(cores, mode) },
+    compute: {
+      memoryMb: computeMemory[profile] + (sharedBuffersMb ?? defaultBuffersMb) - defaultBuffersMb,
+      diskMb: emptyComputeDiskMb,
+      cpuLimit: limitOf(paras.comp_cpu_cores ?? cores, paras.comp_cpu_limit_mode ?? mode),
+      sharedBuffersMb,
+      maxConnections: each === undefined ? undefined : each + internalComputeConnections,
+    },
+  };
 }
 
-export function nodeSizing(paras: SizingParas): NodeSizing {
-  const profile: MemoryProfile = paras.dbcfg === true ? 'small' : 'normal';
+function storageSizing(paras: SizingParas, clients: number): Omit<NodeSizing['storage'], 'cpuLimit'> {
+  const profile = profileOf(paras);
   const bufferPoolMb =
     paras.innodb_size === undefined ? undefined : Math.max(smallestBufferPoolMb, paras.innodb_size);
   const memory = storageMemory[profile];
+  const redoMb = Math.max(defaultRedoMb[profile], redoForPoolMb(bufferPoolMb ?? 0));
   const declaredDiskMb = (paras.data_storage_MB ?? 0) + (paras.log_storage_MB ?? 0);
-  const { max_connections: clients, cpu_cores: cores } = paras;
+  const connections = Math.min(mostConnections, storageConnections(clients));
+  const isDefaultEnough =
+    paras.max_connections === undefined && connections <= defaultMaxConnections[profile];
   return {
-    profile,
-    cpuLimit:
-      cores === undefined
-        ? undefined
-        : { cores, mode: paras.cpu_limit_mode ?? paras.cpu_limit_node ?? 'quota' },
-    storage: {
-      memoryMb: memory.server + (bufferPoolMb ?? memory.bufferPool),
-      diskMb: Math.max(emptyNodeDiskMb[profile], declaredDiskMb),
-      bufferPoolMb,
-      // Each session of a compute node opens one connection to the shard.
-      maxConnections: clients === undefined ? undefined : storageConnections(clients, paras.comps),
-    },
-    compute: {
-      memoryMb: computeMemory[profile],
-      diskMb: emptyComputeDiskMb,
-      maxConnections: clients === undefined ? undefined : clients + internalComputeConnections,
-    },
+    memoryMb: memory.server + (bufferPoolMb ?? memory.bufferPool),
+    diskMb: Math.max(emptyNodeDiskMb[profile] + redoMb - defaultRedoMb[profile], declaredDiskMb),
+    bufferPoolMb,
+    redoMb: redoMb === defaultRedoMb[profile] ? undefined : redoMb,
+    maxConnections: isDefaultEnough ? undefined : connections,
   };
 }

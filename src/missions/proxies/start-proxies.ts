@@ -11,9 +11,9 @@ import {
 } from '../../core/ids.ts';
 import type { HostPort } from '../../core/model.ts';
 import { until } from '../../core/timing.ts';
-import { connectionLimit } from '../../engines/postgres/configuration.ts';
 import { withPostgres } from '../../engines/postgres/connection.ts';
 import { definePoolerRole } from '../../engines/postgres/pooler-role.ts';
+import { readPostgresSizes } from '../../engines/postgres/sizes.ts';
 import type { ServedComputeNode } from '../../engines/proxy-kind.ts';
 import type { KnownProxyKind } from '../../engines/proxy-kinds.ts';
 import { serveProxies } from '../../ha/act/serve-proxies.ts';
@@ -156,8 +156,9 @@ async function servedComputeNode(context: Context, order: ComputeOrder): Promise
     throw new KlusterError('metadata', `compute node ${instanceId} is not in the catalog`);
   const access = await services.catalog.nodeAccess(cluster, signal);
   await access.postgres(comp, signal, definePoolerRole);
-  const { profile, compute } = order.sizing;
-  return { instanceId, port: comp.port, maxConnections: connectionLimit({ profile, ...compute }) };
+  // set_variable may have given this node a limit of its own.
+  const { values } = await access.postgres(comp, signal, readPostgresSizes);
+  return { instanceId, port: comp.port, maxConnections: values.get('max_connections') ?? 0 };
 }
 
 /** Throws if applications cannot use the started proxy. */

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { instanceId } from '../../core/ids.ts';
+import { sleep } from '../../core/timing.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlace, instancePlaceOf, type InstancePlace } from '../nodes/removal.ts';
 
@@ -25,9 +26,17 @@ export interface Restart {
   readonly asPrimary?: 'hand over' | 'refuse';
 }
 
+/** In ms; an agent that has just found a running server calls it `starting` until it has asked it. */
+const adoptionMs = 5000;
+const pollMs = 100;
+
 export async function isRunning({ services, signal }: Context, node: RestartedNode): Promise<boolean> {
-  const { state } = await services.agents.of(node).instance(instanceId(node.instanceId), { signal });
-  return state === 'running';
+  const deadline = performance.now() + adoptionMs;
+  for (;;) {
+    const { state } = await services.agents.of(node).instance(instanceId(node.instanceId), { signal });
+    if (state !== 'starting' || performance.now() >= deadline) return state === 'running';
+    await sleep(pollMs, signal);
+  }
 }
 
 /** Returns when the server accepts sessions. */

@@ -64,6 +64,13 @@ const pauseOf = ({ shard, nodes }: ShardNow): string =>
     : `commits on ${shard.name} wait while each of its nodes restarts, because they need all replicas ` +
       `(fullsync_level ${String(shard.fullsyncLevel)}). With one more node (add_nodes) they would go on`;
 
+/** @throws KlusterError restart_refused */
+export function requireInUse(comp: ComputeNode): void {
+  if (isInUse(comp)) return;
+  const fault = `${comp.name} at ${colonAddress(comp)} is ${comp.status}`;
+  throw new KlusterError('restart_refused', `${fault}: all nodes must work for this job`);
+}
+
 /**
  * For `prepare`. A note says what clients will notice.
  * @throws KlusterError restart_refused
@@ -72,11 +79,7 @@ export async function prepareComputeRestart(
   context: Context,
   comps: readonly ComputeNode[],
 ): Promise<RestartedNode[]> {
-  const absent = comps.find((comp) => !isInUse(comp));
-  if (absent !== undefined) {
-    const fault = `${absent.name} at ${colonAddress(absent)} is ${absent.status}`;
-    throw new KlusterError('restart_refused', `${fault}: all nodes must work for this job`);
-  }
+  for (const comp of comps) requireInUse(comp);
   const which =
     comps.length === 1 ? 'the only compute node restarts' : 'the compute nodes restart one by one';
   await context.note(`${which}. Clients of poolers wait meanwhile; other clients must connect again`);

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { choice, identifier, text } from '../../core/parameters/fields.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
+import { resizePrepared } from '../resize-cluster/prepared.ts';
 import { restartedNode } from '../restarts/restart.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
@@ -60,6 +61,8 @@ export const setClusterVariablePrepared = Type.Object({
   /** In lower case. */
   variable: Type.String(),
   needsRestart: Type.Boolean(),
+  /** For a variable that is a size of the cluster; there are no groups then. */
+  resize: Type.Optional(resizePrepared),
   /** Nodes of a group are changed in sequence, in this order: the primary last. */
   groups: Type.Array(
     Type.Object({

@@ -6,6 +6,7 @@ import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { answerOf } from '../nodes/held-by-others.ts';
 import { restartRetry } from '../nodes/instances.ts';
+import { resizeSteps } from '../resize-cluster/plan.ts';
 import { nodeByNode, restartDeadlineMs, restartNode, restartStep } from '../restarts/steps.ts';
 import type { Context } from '../clusters/orders.ts';
 import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
@@ -25,7 +26,10 @@ export function setClusterVariablePlan(
   paras: SetClusterVariableParas,
   prepared: SetClusterVariablePrepared,
 ): Group<Services> {
-  return serial('set_cluster_variable', `set ${prepared.variable} in ${prepared.clusterName}`, [
+  const title = `set ${prepared.variable} in ${prepared.clusterName}`;
+  if (prepared.resize !== undefined)
+    return serial('set_cluster_variable', title, resizeSteps(prepared.resize));
+  return serial('set_cluster_variable', title, [
     parallel(
       'nodes',
       'set it on all nodes',

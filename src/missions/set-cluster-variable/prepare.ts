@@ -5,6 +5,9 @@ import type { HostPort, Shard } from '../../core/model.ts';
 import { engineOfMachine, serverSettings, type ClusterEngine } from '../../engines/server-settings.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
+import { prepareResize } from '../resize-cluster/prepare.ts';
+import { changedNodes } from '../resize-cluster/prepared.ts';
+import { asResize } from './as-resize.ts';
 import { restartedNodeOf, type RestartedNode } from '../restarts/restart.ts';
 import { prepareComputeRestart, prepareShardRestart, type ShardRestart } from '../restarts/steps.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
@@ -34,6 +37,10 @@ function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas):
     const rule = `cannot be set: ${refusal}`;
     found.push(parasViolation('variable', variable, rule, 70_109));
   }
+  if (type === 'computer' && variable.toLowerCase() === 'max_connections' && asResize(paras) === undefined) {
+    const rule = 'must be a number from 11 to 10010: a compute node keeps 10 connections for administration';
+    found.push(parasViolation('value', paras.value, rule, 70_109));
+  }
   return found;
 }
 
@@ -54,6 +61,16 @@ export async function prepareSetClusterVariable(
   const variable = paras.variable.toLowerCase();
   const wanted: Wanted = { cluster: whole.cluster.id, engine, variable };
   const common = { clusterId: whole.cluster.id, clusterName: whole.cluster.name, engine, variable };
+  const sizes = asResize(paras);
+  if (sizes !== undefined) {
+    const resize = await prepareResize(context, sizes);
+    return {
+      ...common,
+      needsRestart: changedNodes(resize).some(({ restarts }) => restarts),
+      resize,
+      groups: [],
+    };
+  }
   if (paras.machine_type === 'computer') {
     const [comp] = whole.comps;
     if (comp === undefined) throw new KlusterError('variable_write', 'the cluster has no compute node');

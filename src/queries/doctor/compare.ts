@@ -4,6 +4,7 @@ import { compareCertificates } from '../../trust/queries/doctor/compare-certific
 import { compareAgents } from './compare-agents.ts';
 import { compareCatalog } from './compare-catalog.ts';
 import { compareComp } from './compare-comps.ts';
+import { compareLimits } from './compare-limits.ts';
 import { compareShard } from './compare-shards.ts';
 import type { ClusterTrouble, Facts } from './facts.ts';
 import { finding, type Finding, type Unseen } from './findings.ts';
@@ -29,6 +30,7 @@ export function compare(facts: Facts): Comparison {
       ...compareShard(shard),
       ...compareOldTables(shard, facts.catalog.waysBack),
     ]),
+    ...compareLimits(facts, comps),
     ...comps.flatMap((comp) =>
       compareComp(
         comp,

@@ -31,6 +31,8 @@ export interface Facts {
   readonly damagedBackups: readonly DamagedBackup[];
   readonly certificateProblems: readonly CertificateProblem[];
   readonly troubles: readonly ClusterTrouble[];
+  /** max_connections of the metadata server. */
+  readonly metadataConnections?: number;
 }
 
 /** As in `kluster status` and in the console. */
@@ -100,6 +102,8 @@ export interface NodeDetails {
   readonly semiSyncClients: number;
   /** Names of tables that applications now use on another shard. */
   readonly oldTables: readonly string[];
+  /** Its max_connections. */
+  readonly connections?: number;
   /** See `ServerSettings.harmful`. */
   readonly harmfulSettings: readonly string[];
 }
@@ -119,6 +123,8 @@ export interface CompAnswer {
    */
   readonly reached: ReadonlyMap<string, string>;
   readonly missingRoles: readonly string[];
+  /** `highest`: max_connections now or after the next start. */
+  readonly limits?: Readonly<Record<'connections' | 'highest' | 'preparedTransactions', number>>;
   /** See `ServerSettings.harmful`. */
   readonly harmfulSettings: readonly string[];
   /** The schema change that this node cannot apply, with the reason; null if there is none. */

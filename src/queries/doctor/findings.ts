@@ -47,6 +47,8 @@ const remedies = {
   account_missing: 'Rebuild the node. It then gets the accounts of the copied node.',
   variable_harmful:
     'Set it back with set_cluster_variable. Open sessions may keep the value until the node restarts. If it concerns the binary logs, then create a backup.',
+  limit_out_of_step:
+    'Sessions can fail when the cluster is busy. Run kluster resize-cluster for the cluster without a size: it brings the limits in step.',
   logs_not_stored:
     'New commits cannot be restored until this is repaired. Check the backup storage and the network; the logs are then stored automatically.',
   archive_gap:

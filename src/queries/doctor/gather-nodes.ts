@@ -4,6 +4,8 @@ import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type Cluster, type ComputeNode, type StorageNode } from '../../core/model.ts';
 import { existingAccounts } from '../../engines/mysql/accounts/accounts.ts';
 import { readSemiSync } from '../../engines/mysql/replication/semi-sync.ts';
+import { connectionLimit } from '../../engines/mysql/variables/sizes.ts';
+import { highestConnections, readPostgresSizes } from '../../engines/postgres/sizes.ts';
 import { existingRoles } from '../../engines/postgres/application-role.ts';
 import { readFailingDefinition } from '../../engines/postgres/definitions.ts';
 import { readShardIdentity, readStorageRoutes } from '../../engines/postgres/shards.ts';
@@ -40,6 +42,7 @@ async function details(session: SqlSession, accounts: Accounts): Promise<NodeDet
     semiSyncClients: (await readSemiSync(session)).clients,
     harmfulSettings: await serverSettings.mysql.harmful(session),
     oldTables: await readOldTables(session),
+    connections: await connectionLimit(session),
   };
 }
 
@@ -103,9 +106,15 @@ async function answerOf(session: SqlSession, accounts: Accounts): Promise<CompAn
   for (const name of routes.keys()) {
     if (/^shard_\d+$/.test(name)) reached.set(name, await reach(session, name));
   }
+  const sizes = await readPostgresSizes(session);
   return {
     routes,
     reached,
+    limits: {
+      connections: sizes.values.get('max_connections') ?? 0,
+      highest: highestConnections(sizes),
+      preparedTransactions: sizes.values.get('max_prepared_transactions') ?? 0,
+    },
     missingRoles: lacking(accounts, ['application'], await existingRoles(session)),
     harmfulSettings: await serverSettings.postgres.harmful(session),
     failingDefinition: await readFailingDefinition(session),

@@ -1,6 +1,7 @@
 import { clusterScope } from '../../trust/catalog/credentials.ts';
 import { judgeCluster } from '../../core/health.ts';
 import { metadataShardId } from '../../core/ids.ts';
+import { connectionLimit } from '../../engines/mysql/variables/sizes.ts';
 import type { Services } from '../../jobs/services.ts';
 import { readTopology } from '../cluster-map.ts';
 import type { ClusterTrouble, Facts, ShardFacts } from './facts.ts';
@@ -51,6 +52,7 @@ export async function gather(
     failingArchives,
     damagedBackups,
     certificateProblems: services.certificates.problems,
+    metadataConnections: await catalog.database.administer(connectionLimit, signal),
     troubles: await gatherTroubles(services, signal),
   };
 }

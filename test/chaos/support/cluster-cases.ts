@@ -218,6 +218,12 @@ const operation: readonly ModelCase[] = [
     variable: 'max_locks_per_transaction',
     value: '128',
   }),
+  resize('resize_cluster', (step) => ({
+    innodb_size: String(64 + 32 * step),
+    max_connections: String(80 + step),
+  })),
+  // InnoDB gets these sizes only by a restart.
+  resize('resize_cluster:restart', (step) => ({ innodb_size: String(40 + 12 * step) })),
   {
     name: 'update_instance_cgroup',
     jobType: 'update_instance_cgroup',
@@ -240,6 +246,20 @@ function variable(name: string, what: JsonObject): ModelCase {
     jobType: 'set_cluster_variable',
     needs: ['create_cluster'],
     paras: (state) => ({ cluster_id: clusterId(state), ...what }),
+  };
+}
+
+/** Takes turns between two sizes, because a resize to the present size has no steps. */
+function resize(name: string, sizes: (step: number) => JsonObject): ModelCase {
+  let calls = 0;
+  return {
+    name,
+    jobType: 'resize_cluster',
+    needs: ['create_cluster'],
+    paras(state) {
+      calls += 1;
+      return { cluster_id: clusterId(state), ...sizes(calls % 2) };
+    },
   };
 }
 

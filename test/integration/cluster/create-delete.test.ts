@@ -198,6 +198,8 @@ describe('rbr: two shards of three nodes, two compute nodes', () => {
     expect(await read(shard.primary, 'long_query_time')).toBe('3.000000');
     expect(await write(comp, 'log_min_duration_statement', '1234')).toMatchObject({ error_code: '0' });
     expect(await read(comp, 'log_min_duration_statement')).toBe('1234ms');
+    await installation.done('resize_cluster', { cluster_id: String(cluster.id), innodb_size: '96MB' });
+    expect(Number(await read(shard.primary, 'innodb_buffer_pool_size'))).toBe(96 * 1024 * 1024);
   });
 
   it('gives consoles, replicas and compute nodes minimal rights', async () => {

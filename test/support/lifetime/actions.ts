@@ -170,6 +170,14 @@ const switchover: Action = async (life) => {
   );
 };
 
+/** Only sizes that need no restart, because the writer expects to keep its sessions. */
+const resize: Action = async (life) => {
+  await life.job('resize_cluster', {
+    cluster_id: life.cluster,
+    innodb_size: life.random.pick(['128M', '256M']),
+  });
+};
+
 const backup: Action = async (life) => {
   await life.job('manual_backup_cluster', { cluster_id: life.cluster });
 };
@@ -195,6 +203,7 @@ export const actions = {
   deleteShard,
   failover,
   switchover,
+  resize,
   backup,
 } as const satisfies Record<string, Action>;
 

@@ -10,6 +10,7 @@ import {
   status,
   withAgent,
   withCatalog,
+  withComp,
   withInstances,
   withNode,
 } from './changed-facts.ts';
@@ -33,6 +34,14 @@ describe('the doctor', () => {
   it('names every node when two are primaries', () => {
     const { findings } = compare(withNode(1, { node: { memberState: 'source' } }));
     expect(findings.map(({ what }) => what)).toContain('roles');
+  });
+
+  it('names limits that are too low for the sessions of the compute nodes', () => {
+    const facts = withComp({}, { limits: { connections: 200, highest: 3010, preparedTransactions: 100 } });
+    expect(compare({ ...facts, metadataConnections: 4000 }).findings.map(({ why }) => why)).toEqual([
+      'max_connections of the metadata server is 4000, but the 3000 sessions of the compute nodes need 6200',
+      'max_prepared_transactions is 100, but max_connections is 200',
+    ]);
   });
 
   it('reports what could not be checked', () => {

@@ -129,7 +129,9 @@ async function writeFiles(
     ...(lifetime === 'temporary' && temporaryOptions),
     ...(statements.length > 0 && { init_file: files.statements }),
   };
-  const text = `${mysqlOptionFile({ spec, layout, installation })}${optionLines(options)}`;
+  // It may run beside the node, and would allocate a large redo log a second time.
+  const { redoMb: _, ...small } = spec;
+  const text = `${mysqlOptionFile({ spec: small, layout, installation })}${optionLines(options)}`;
   await replaceFile(files.options, text, user);
   await replaceFile(files.statements, statements.map((statement) => `${statement};\n`).join(''), user);
   const { pidFile, socket } = layout;

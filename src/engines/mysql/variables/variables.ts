@@ -103,6 +103,20 @@ async function setVariable(
   ]);
 }
 
+/** Sets the value for later starts only; null removes it. */
+export async function persistForNextStart(
+  session: SqlSession,
+  name: string,
+  value: string | null,
+): Promise<void> {
+  if (value === null) await unpersistVariable(session, name);
+  else await setVariable(session, 'PERSIST_ONLY', name, { value, valueType: undefined });
+}
+
+export async function setUntilRestart(session: SqlSession, name: string, value: number): Promise<void> {
+  await setVariable(session, 'GLOBAL', name, { value: String(value), valueType: 'number' });
+}
+
 /** Undoes `persistWhenever`; `before` has the former values. */
 export async function restoreVariable(session: SqlSession, name: string, before: FormerValue): Promise<void> {
   if (before.persisted !== null) {

@@ -29,7 +29,7 @@ export function recordComps(
             path: stepPaths.computeNode(order.index),
             accounts,
             maximumConnections: settings.max_connections,
-            cpuCores: settings.cpu_cores,
+            cpuCores: order.sizing.compute.cpuLimit?.cores,
           });
           recorded.push({ id: node.id, name: node.name });
         }

@@ -4,6 +4,7 @@ import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { readClusterAccounts } from '../../nodes/accounts.ts';
 import { settledDiagnosis } from '../../nodes/settled-diagnosis.ts';
+import { raiseMetadataConnections } from '../../clusters/connection-limits.ts';
 import { proxyMemo } from '../../clusters/proxy-settings.ts';
 import { recordProxies } from '../../proxies/start-proxies.ts';
 import { registeredId, type ClusterOrder } from '../context.ts';
@@ -31,6 +32,7 @@ export function activate(order: ClusterOrder): Step<Services> {
         stepPaths.record,
         recordedCluster,
       );
+      await raiseMetadataConnections(context, cluster, order.sizing.clients);
       await catalog.database.write(async (sql) => {
         for (const instance of instances) await catalog.ports.markUsed(sql, instance);
         for (const id of storageNodeIds.flat()) {
@@ -70,6 +72,7 @@ function clusterMemo({ paras, fullsyncLevel, computerUser }: ClusterOrder): Clus
     cpu_limit_mode: paras.cpu_limit_mode ?? paras.cpu_limit_node ?? 'quota',
     computer_user: computerUser,
     innodb_size: text(paras.innodb_size),
+    ...(paras.shared_buffers !== undefined && { shared_buffers: text(paras.shared_buffers) }),
     dbcfg: paras.dbcfg === true ? '1' : '0',
     fullsync_level: String(fullsyncLevel),
     install_proxysql: '0',
