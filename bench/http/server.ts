@@ -91,6 +91,9 @@ const app = await createServer<undefined>({
   leadership: { isLeader: () => true },
   topology: {
     scrapeTargets: () => Promise.resolve([]),
+    clusterNames: () => Promise.resolve([]),
+    table: () => Promise.reject(new Error('not needed')),
+    managers: () => Promise.reject(new Error('not needed')),
     versions: () => Promise.resolve({ manager: '0', machines: [] }),
     machines: async () => [],
     clusters: async () => [],

@@ -13,5 +13,5 @@ export type {
 export type { SessionSignal } from '../core/activity/session-id.ts';
 export type { StatementOrder, StatementPeriod, StatementQuery } from '../core/activity/statement-query.ts';
 export type { CallOptions, ManagerClientOptions } from './manager-connection.ts';
-export { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
+export { KlusterError, type SqlFaultJson, type Violation } from '../core/errors/kluster-error.ts';
 export type * from '../core/api/rest-types.ts';

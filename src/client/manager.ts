@@ -1,6 +1,9 @@
 import type { SessionSignal } from '../core/activity/session-id.ts';
 import type { StatementPeriod, StatementQuery } from '../core/activity/statement-query.ts';
 import type {
+  AlarmJson,
+  AlarmListJson,
+  AlarmQuery,
   AnswerJson,
   AuditEntryJson,
   AuditVerdictJson,
@@ -19,6 +22,7 @@ import type {
   JobRequestJson,
   LiveFiguresJson,
   MachineJson,
+  ManagersJson,
   PreviewJson,
   SeriesJson,
   SessionJson,
@@ -30,6 +34,8 @@ import type {
   StatementRequestJson,
   StatementResultJson,
   StatusJson,
+  TableDefinitionJson,
+  TableNameJson,
   TokenJson,
   TokenRequestJson,
   VersionsJson,
@@ -101,7 +107,7 @@ export type SignJson =
   | { readonly type: 'look'; readonly clusters: readonly number[]; readonly sequence?: never }
   | { readonly type: 'beat'; readonly sequence?: never };
 
-function searchOf(query: Readonly<Record<string, string | number | undefined>>): string {
+function searchOf(query: Readonly<Record<string, string | number | boolean | undefined>>): string {
   const search = new URLSearchParams();
   for (const [key, value] of Object.entries(query)) {
     if (value !== undefined) search.set(key, String(value));
@@ -159,6 +165,21 @@ export class ManagerClient extends ManagerConnection {
 
   status(options: CallOptions = {}): Promise<StatusJson> {
     return this.call({ method: 'GET', path: '/status', ...options });
+  }
+
+  /** The managers and the metadata servers. */
+  managers(options: CallOptions = {}): Promise<ManagersJson> {
+    return this.call({ method: 'GET', path: '/managers', ...options });
+  }
+
+  /** Newest first. */
+  alarms(query: AlarmQuery = {}, options: CallOptions = {}): Promise<AlarmListJson> {
+    return this.call({ method: 'GET', path: `/alarms?${searchOf({ ...query })}`, ...options });
+  }
+
+  /** Marks an alarm as handled. */
+  handleAlarm(id: number, options: CallOptions = {}): Promise<AlarmJson> {
+    return this.call({ method: 'POST', path: `/alarms/${String(id)}/handle`, ...options });
   }
 
   createToken(request: TokenRequestJson, options: CallOptions = {}): Promise<NewTokenJson> {
@@ -237,6 +258,12 @@ export class ManagerClient extends ManagerConnection {
   ): Promise<void> {
     const path = `/clusters/${String(cluster)}/sessions/${encodeURIComponent(id)}/${how}`;
     await this.call({ method: 'POST', path, ...options });
+  }
+
+  /** The columns and indexes of a table. */
+  table(cluster: number, table: TableNameJson, options: CallOptions = {}): Promise<TableDefinitionJson> {
+    const path = `/clusters/${String(cluster)}/table?${searchOf({ ...table })}`;
+    return this.call({ method: 'GET', path, ...options });
   }
 
   /** Creates an invitation for a machine that will run another manager. */

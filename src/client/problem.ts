@@ -1,5 +1,5 @@
 import { errorCatalogue, type ErrorName } from '../core/errors/catalogue.ts';
-import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
+import { KlusterError, type SqlFaultJson, type Violation } from '../core/errors/kluster-error.ts';
 import { isJsonObject, type Json } from '../core/json.ts';
 
 function isErrorName(kind: unknown): kind is ErrorName {
@@ -11,6 +11,19 @@ function violationOf(value: Json): Violation | undefined {
   const { field, rule, code, value: shown } = value;
   if (typeof field !== 'string' || typeof rule !== 'string' || typeof code !== 'number') return undefined;
   return { field, rule, code, value: typeof shown === 'string' ? shown : undefined };
+}
+
+function sqlFaultOf(value: Json | undefined): SqlFaultJson | undefined {
+  if (!isJsonObject(value)) return undefined;
+  const { sqlstate, message, detail, hint, position } = value;
+  if (typeof sqlstate !== 'string' || typeof message !== 'string') return undefined;
+  return {
+    sqlstate,
+    message,
+    detail: typeof detail === 'string' ? detail : null,
+    hint: typeof hint === 'string' ? hint : null,
+    position: typeof position === 'number' ? position : null,
+  };
 }
 
 function parsed(text: string): Json | undefined {
@@ -37,6 +50,7 @@ export function problemError(url: string, status: number, text: string): Kluster
   const { kind, detail, code, violations } = problem;
   return new KlusterError(kind, typeof detail === 'string' ? detail : '', {
     ...(typeof code === 'number' ? { code } : {}),
+    sql: sqlFaultOf(problem['sql']),
     violations: (Array.isArray(violations) ? violations : [])
       .map(violationOf)
       .filter((violation) => violation !== undefined),

@@ -54,7 +54,8 @@ const hasDiskFault = ({ disk }: Pick<KnownNodeJson, 'disk'>): boolean =>
   disk !== null && ['full', 'frozen', 'failing'].includes(disk.state);
 
 /** Of a compute node or a proxy. */
-export function serverHealth(server: Pick<KnownNodeJson, 'status' | 'disk'>): Health {
+export function serverHealth(server: Pick<KnownNodeJson, 'status' | 'disk' | 'answers'>): Health {
+  if (server.answers === true) return 'degraded';
   const health = intended.get(server.status) ?? 'down';
   if (health !== 'healthy') return health;
   if (hasDiskFault(server)) return 'down';
@@ -71,7 +72,9 @@ export function storageHealth({ condition, ...node }: StorageNodeMapJson): Healt
     case 'checking':
       return 'checking';
     case 'not_replicating':
+    case 'no_primary':
       return 'degraded';
+    case 'silent':
     case 'closed':
     case 'stalled':
     case 'disk_fault':
@@ -80,6 +83,22 @@ export function storageHealth({ condition, ...node }: StorageNodeMapJson): Healt
 }
 
 const addressOf = ({ hostaddr, port }: KnownNodeJson): string => `${hostaddr}:${String(port)}`;
+
+/** Whether it is known not to work. A server whose agent is silent may well work. */
+const hasFailed = ({ status }: KnownNodeJson): boolean => isDown(status) && status !== 'unreachable';
+
+const agentText = ({ hostaddr }: KnownNodeJson): string => `the agent of ${hostaddr} does not answer`;
+
+/** Why a server does not work, in words. */
+export function faultText(server: KnownNodeJson): string {
+  const at = addressOf(server);
+  if (server.status === 'unreachable') return agentText(server);
+  if (server.status === 'starting') return `${at} is starting`;
+  if (server.pid === null) return `${at} does not run`;
+  return server.status === 'unresponsive'
+    ? `${at} runs, but does not answer`
+    : `${at} runs, but does not answer or cannot read every shard`;
+}
 
 /** What the agent of a node says about it; null if it says nothing yet. */
 function reported(node: KnownStorageNodeJson): StorageCondition | null {
@@ -106,13 +125,12 @@ function shownByNodes(nodes: readonly KnownStorageNodeJson[]): Finding | null {
     const reason = `the primary ${addressOf(primary)} was stopped by an operator: start it again`;
     return { state: 'primary_stopped', reason };
   }
-  if (primary?.status === 'inactive')
-    return { state: 'primary_unreachable', reason: `the primary ${addressOf(primary)} does not run` };
+  if (primary !== undefined && hasFailed(primary))
+    return { state: 'primary_unreachable', reason: `the primary ${faultText(primary)}` };
   const silent = nodes.find(({ status }) => status === 'unreachable');
-  if (silent !== undefined)
-    return { state: 'machine_silent', reason: `the agent of ${silent.hostaddr} does not answer` };
-  const dead = nodes.find(({ status }) => isDown(status));
-  if (dead !== undefined) return { state: 'node_unreachable', reason: `${addressOf(dead)} does not run` };
+  if (silent !== undefined) return { state: 'machine_silent', reason: agentText(silent) };
+  const dead = nodes.find(hasFailed);
+  if (dead !== undefined) return { state: 'node_unreachable', reason: faultText(dead) };
   if (primary === undefined || reported(primary) !== 'stalled') return null;
   return { state: 'primary_unheard', reason: `commits on ${addressOf(primary)} wait for acknowledgements` };
 }
@@ -136,42 +154,95 @@ function currentFinding({ state, reason, nodes }: KnownShardJson): Finding {
 /** States that concern one of the replicas. */
 const ofReplica = /^(replica|member|node)_/;
 
-/** What the node does. It is not said to work while the state of its shard says the opposite. */
-function conditionOf(node: KnownStorageNodeJson, { state }: Finding, isFaultSeen: boolean): StorageCondition {
-  const report = reported(node);
-  if (report === 'away' || report === 'stalled' || report === 'not_replicating' || report === 'disk_fault')
-    return report;
-  if (state === null) return report ?? 'checking';
-  const isOut = withoutCommits.has(state);
-  if (node.role === 'source') {
-    // The check is newer than a report that the primary is closed, as after a failover.
-    const working = report === 'closed' ? 'checking' : 'serves';
-    return isOut ? 'closed' : working;
-  }
-  const isSuspect = state !== 'healthy' && (report === null || (ofReplica.test(state) && !isFaultSeen));
-  return isOut || isSuspect ? 'checking' : (report ?? 'replicates');
+/** States in which replicas have nothing to replicate from. */
+const withoutPrimary: ReadonlySet<string> = new Set([
+  'primary_stopped',
+  'primary_unreachable',
+  'primary_lost',
+  'primary_isolated',
+  'group_down',
+  'group_unknown',
+]);
+
+/** A reason names the nodes that it is about. Events keep it, so this works for the past too. */
+const isNamed = (node: KnownNodeJson, { reason }: Finding): boolean =>
+  (reason ?? '').split(/[\s,;()]+|:(?:\s|$)/).includes(addressOf(node));
+
+interface ShardSeen extends Finding {
+  /** Whether the fault of the shard is known to be that of a certain replica. */
+  readonly isFaultSeen: boolean;
+  readonly lacksReplicas: boolean;
 }
 
-function judgeShard(shard: KnownShardJson): ShardMapJson {
+/** What the node does. It is not said to work while the state of its shard says the opposite. */
+function conditionOf(node: KnownStorageNodeJson, shard: ShardSeen): StorageCondition {
+  const { state } = shard;
+  const report = reported(node);
+  if (report === 'away' || report === 'stalled' || report === 'disk_fault') return report;
+  if (state === null) return report ?? 'checking';
+  if (node.role === 'source') {
+    if (withoutCommits.has(state)) return 'closed';
+    if (shard.lacksReplicas) return 'stalled';
+    // The check is newer than a report that the primary is closed, as after a failover.
+    return report === 'closed' ? 'checking' : 'serves';
+  }
+  return replicaCondition(node, { ...shard, state }, report);
+}
+
+function replicaCondition(
+  node: KnownNodeJson,
+  shard: ShardSeen & { readonly state: string },
+  report: StorageCondition | null,
+): StorageCondition {
+  const { state } = shard;
+  if (withoutPrimary.has(state)) return 'no_primary';
+  if (report === 'not_replicating') return report;
+  if (ofReplica.test(state)) {
+    if (isNamed(node, shard)) return state === 'node_unreachable' ? 'silent' : 'not_replicating';
+    return shard.isFaultSeen ? (report ?? 'replicates') : 'checking';
+  }
+  return report ?? (state === 'healthy' ? 'replicates' : 'checking');
+}
+
+/** Whether so many replicas are out that no commit can get its acknowledgements, even if none waits yet. */
+function tooFewReplicas({ nodes, acknowledgements }: KnownShardJson, finding: Finding): boolean {
+  const replicas = nodes.filter(({ role }) => role === 'replica');
+  const isSilent = (node: KnownNodeJson): boolean =>
+    finding.state === 'node_unreachable' && isNamed(node, finding);
+  const out = replicas.filter((node) => hasFailed(node) || node.status === 'manual_stop' || isSilent(node));
+  return out.length > 0 && replicas.length - out.length < acknowledgements;
+}
+
+function judgeShard(shard: KnownShardJson, haMode: string): ShardMapJson {
   const { nodes } = shard;
   const finding = currentFinding(shard);
-  const isMade = nodes.every(({ status }) => status === 'creating');
   const isFaultSeen = nodes.some((node) => {
     const report = reported(node);
-    return node.role === 'replica' && (report === 'away' || contradicting.has(report));
+    const isAmiss = report === 'away' || contradicting.has(report) || isNamed(node, finding);
+    return node.role === 'replica' && isAmiss;
   });
-  return {
-    ...shard,
-    ...finding,
-    health: isMade ? 'incomplete' : shardHealth(finding.state),
-    nodes: nodes.map((node) => ({ ...node, condition: conditionOf(node, finding, isFaultSeen) })),
-  };
+  const seen = { ...finding, isFaultSeen, lacksReplicas: haMode === 'rbr' && tooFewReplicas(shard, finding) };
+  const judged = nodes.map((node) => ({ ...node, condition: conditionOf(node, seen) }));
+  const isMade = nodes.every(({ status }) => status === 'creating');
+  const health = judged.some(isStalledPrimary) ? 'down' : shardHealth(finding.state);
+  return { ...shard, ...finding, health: isMade ? 'incomplete' : health, nodes: judged };
 }
 
+const isStalledPrimary = ({ role, condition }: StorageNodeMapJson): boolean =>
+  role === 'source' && condition === 'stalled';
+
 function shardTroubles(shard: ShardMapJson): readonly TroubleJson[] {
-  const { shard_name: where, health, state, reason, failover_suspended_until: until } = shard;
+  const { shard_name: where, state, reason, failover_suspended_until: until } = shard;
+  const health = shardHealth(state);
   const isAmiss = health === 'down' || health === 'degraded';
+  const blocked = {
+    health: 'down',
+    where,
+    state: 'too_few_replicas',
+    reason: 'no commit ends until enough replicas work again',
+  } as const;
   return [
+    ...(shard.health === 'down' && health !== 'down' ? [blocked] : []),
     ...(isAmiss && state !== null ? [{ health, where, state, reason: reason ?? '' }] : []),
     ...(until === null
       ? []
@@ -191,10 +262,12 @@ function serverTroubles(
   where: string,
   state: 'compute_down' | 'proxy_down',
 ): readonly TroubleJson[] {
+  if (server.answers === true)
+    return [{ health: 'degraded', where, state: 'machine_silent', reason: agentText(server) }];
   if (serverHealth(server) !== 'down') return [];
   const reason = hasDiskFault(server)
     ? `the disk of ${server.hostaddr} is ${server.disk?.state ?? ''}`
-    : `${addressOf(server)} is ${server.status}`;
+    : faultText(server);
   return [{ health: 'down', where, state, reason }];
 }
 
@@ -206,25 +279,30 @@ function lowDisk(node: KnownNodeJson): readonly TroubleJson[] {
 }
 
 function healthOf(
-  nodes: readonly KnownNodeJson[],
+  comps: readonly KnownNodeJson[],
   shards: readonly ShardMapJson[],
   [worst]: readonly TroubleJson[],
 ): Health {
+  const nodes = [...shards.flatMap((shard) => shard.nodes), ...comps];
   if (nodes.every(({ status }) => status === 'creating')) return 'incomplete';
   if (worst !== undefined) return worst.health;
+  if (comps.length > 0 && comps.every(({ status }) => status === 'manual_stop')) return 'stopped';
   return shards.some(({ health }) => health === 'checking') ? 'checking' : 'healthy';
 }
 
 /** Adds the health of a cluster and of its parts to what is known about it. */
 export function judgeCluster(cluster: KnownClusterJson): ClusterMapJson {
   const { comps, proxies } = cluster;
-  const shards = cluster.shards.map(judgeShard);
+  const shards = cluster.shards.map((shard) => judgeShard(shard, cluster.ha_mode));
   const nodes = [...shards.flatMap((shard) => shard.nodes), ...comps];
   const troubles = [
     ...shards.flatMap(shardTroubles),
     ...comps.flatMap((comp) => serverTroubles(comp, comp.comp_name, 'compute_down')),
-    ...proxies.flatMap((proxy) => serverTroubles(proxy, addressOf(proxy), 'proxy_down')),
+    // Without its agent nothing is known of a proxy. The compute node beside it stands for the machine.
+    ...proxies
+      .filter(({ status }) => status !== 'unreachable')
+      .flatMap((proxy) => serverTroubles(proxy, addressOf(proxy), 'proxy_down')),
     ...nodes.flatMap(lowDisk),
   ].toSorted((one, other) => Number(other.health === 'down') - Number(one.health === 'down'));
-  return { ...cluster, shards, troubles, health: healthOf(nodes, shards, troubles) };
+  return { ...cluster, shards, troubles, health: healthOf(comps, shards, troubles) };
 }

@@ -204,6 +204,8 @@ export interface EngineCapabilities {
    * shows that it runs.
    */
   readonly openHeartbeat?: (signal: AbortSignal) => Promise<HeartbeatSession | null>;
+  /** For a server without data: its heartbeat is slow and patient, and its disks are not checked. */
+  readonly keepsNoData?: true;
   readonly replication?: Replication;
   readonly settings?: KeptSettings;
   readonly versions?: EngineVersions;

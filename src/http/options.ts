@@ -12,6 +12,8 @@ import type { ClusterActivity } from '../queries/activity/cluster-activity.ts';
 import type { JobCount } from '../queries/count-jobs.ts';
 import type { SqlConsole } from '../queries/sql/sql-console.ts';
 import type { SeriesReader } from '../queries/series.ts';
+import type { AlarmFilter } from '../catalog/history/alarms.ts';
+import type { AlarmJson } from '../core/api/alarm-json.ts';
 import type { AuditEntry } from '../catalog/history/audit.ts';
 import type { NewToken, Token } from '../trust/catalog/tokens.ts';
 import type { AccessConfig, Caller } from './access.ts';
@@ -49,6 +51,8 @@ export interface ServerOptions<Services> {
   readonly sql?: Pick<SqlConsole, 'run' | 'end'>;
   /** Missing if nobody can see statements and sessions. */
   readonly activity?: ClusterActivity;
+  /** Missing if there are no alarms. */
+  readonly alarms?: AlarmDirectory;
   readonly events: EventDirectory;
   readonly series: Pick<SeriesReader, 'read' | 'live'>;
   /** Throws if the metadata database does not answer. */
@@ -67,6 +71,14 @@ export interface ServerOptions<Services> {
   readonly agents: AgentRegistration;
   readonly tokens: TokenDirectory;
   readonly audit: AuditLog;
+}
+
+export interface AlarmDirectory {
+  /** Newest first. */
+  list(filter: AlarmFilter, signal: AbortSignal): Promise<readonly AlarmJson[]>;
+  find(id: number): Promise<AlarmJson | undefined>;
+  /** Has no effect on an alarm that is handled already, or has ended. */
+  markHandled(id: number, by: string): Promise<void>;
 }
 
 /** Records who has requested which change. */

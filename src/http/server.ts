@@ -26,6 +26,7 @@ import { originGuard } from './origin-guard.ts';
 import { addPassingOn } from './pass-on.ts';
 import { addActivityRoutes } from './rest/activity.ts';
 import { addAgentRoutes } from './rest/agents.ts';
+import { addAlarmRoutes } from './rest/alarms.ts';
 import { addAuditRoutes } from './rest/audit.ts';
 import { OpenStreams } from './rest/event-stream.ts';
 import { addEventRoutes } from './rest/events.ts';
@@ -286,6 +287,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
         const { invitations, audit, sql, activity } = options;
         if (activity !== undefined) addActivityRoutes(rest, { ...options, activity });
         if (sql !== undefined) addSqlRoutes(rest, { server: options, console: sql });
+        if (options.alarms !== undefined) addAlarmRoutes(rest, options, options.alarms);
         if (invitations !== undefined) addManagerRoutes(rest, { invitations, audit });
       },
       { prefix: '/api/v1' },

@@ -1,11 +1,13 @@
 import type {
   ClusterJson,
+  ClusterNameJson,
   MachineJson,
+  ManagersJson,
   ScrapeTargetsJson,
   StatusJson,
   VersionsJson,
 } from '../core/api/rest-types.ts';
-import type { ClusterTablesJson } from '../core/api/tables-json.ts';
+import type { ClusterTablesJson, TableDefinitionJson, TableNameJson } from '../core/api/tables-json.ts';
 import type { FailoverJson } from '../core/api/topology-json.ts';
 
 /**
@@ -27,6 +29,14 @@ export interface TopologyDirectory {
     asked: { readonly cluster: number; readonly limit: number },
     signal: AbortSignal,
   ): Promise<ClusterTablesJson>;
+  /** @throws KlusterError cluster_not_found, no_such_resource */
+  table(
+    asked: TableNameJson & { readonly cluster: number },
+    signal: AbortSignal,
+  ): Promise<TableDefinitionJson>;
+  /** Also of deleted clusters. */
+  clusterNames(ids: readonly number[], signal: AbortSignal): Promise<readonly ClusterNameJson[]>;
+  managers(signal: AbortSignal): Promise<ManagersJson>;
   /** Addresses of all metrics endpoints. */
   scrapeTargets(signal: AbortSignal): Promise<ScrapeTargetsJson>;
   /** What runs on the machines. */

@@ -181,4 +181,6 @@ export interface ShardDiagnosis {
 export interface LastDiagnosis extends ShardDiagnosis {
   /** The recorded primary at this check. Null if there was none, or if no node was active. */
   readonly primary: StorageNodeId | null;
+  /** For each node that was asked, whether it has answered. */
+  readonly answers: ReadonlyMap<StorageNodeId, boolean>;
 }

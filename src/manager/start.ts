@@ -39,6 +39,7 @@ import { LeaderElector } from './leader-elector.ts';
 import { recordListening, recordThisProcess } from './process-file.ts';
 import { Resources } from '../system/resources.ts';
 import { catalogKey, installationSecret } from '../trust/manager/secrets.ts';
+import { alarmDirectory } from './alarms/alarm-directory.ts';
 import { auditLog } from './audit-log.ts';
 import { openKnownServers, serverAuthority } from '../trust/manager/server-authority.ts';
 import { tokenDirectory } from '../trust/manager/token-directory.ts';
@@ -222,6 +223,7 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
     }),
     sql,
     activity: clusterActivity(services),
+    alarms: alarmDirectory(services),
     topology: new LiveTopology(services, { metadataPid: () => access.pid, archives }),
     probeMetadata: async (signal) => {
       const { database } = await access.open();

@@ -22,6 +22,7 @@ import type { Services, ShardDiagnosis } from '../jobs/services.ts';
 import type { LeaderLease } from '../leadership/leader-lease.ts';
 import { knownManagers } from '../missions/raft/known-managers.ts';
 import { readTopology } from '../queries/cluster-map.ts';
+import { managementNow } from '../queries/management.ts';
 import { startAlarmMessages } from './alarms/alarm-messages.ts';
 import { startAlarms } from './alarms/alarm-watch.ts';
 import { startBackups } from '../backups/manager/start-backups.ts';
@@ -299,7 +300,8 @@ export class Term {
     startScheduledDrops(services, this.#resources);
     startRequestedMoves(services, this.#resources);
     startTableChanges(services, this.#resources);
-    startAlarms({ services, readTopology: (signal) => this.topology(signal) }, this.#resources);
+    const readManagers = (signal: AbortSignal) => managementNow(services, () => null, signal);
+    startAlarms({ services, readTopology: (signal) => this.topology(signal), readManagers }, this.#resources);
     startAlarmMessages(services, this.#resources);
     const watching = { ...this.#options, onLostLeadership };
     this.#startWatches([['watch of ways back', watchWaysBack(watching, services)]]);

@@ -21,6 +21,7 @@ import type {
 } from '../core/api/topology-json.ts';
 import type { Services } from '../jobs/services.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
+import { answeredLast, shownStatus } from './node-status.ts';
 
 type Needed = Pick<Services, 'catalog' | 'liveness' | 'shards'>;
 
@@ -63,6 +64,7 @@ function machineMap(
       total_memory_mb: first.totalMemoryMb,
       total_cpu_cores: first.totalCpuCores,
       port_range: [first.portRange.first, first.portRange.last],
+      port_ranges: rows.map(({ portRange }) => [portRange.first, portRange.last] as const),
       instances: carried.get(hostaddr)?.length ?? 0,
     };
   });
@@ -123,13 +125,13 @@ function knownShard(
 
 type AnyNode = StorageNode | ComputeNode | ProxyNode;
 
-function knownNode({ liveness }: Pick<Services, 'liveness'>, node: AnyNode): KnownNodeJson {
-  const instance = liveness.instance(node);
+function knownNode(services: Pick<Services, 'liveness' | 'shards'>, node: AnyNode): KnownNodeJson {
+  const instance = services.liveness.instance(node);
   const { hostaddr, port } = node;
   return {
     hostaddr,
     port,
-    status: statusOf(node, liveness.isOnline(hostaddr), instance),
+    ...nodeStatus(services, node),
     pid: instance?.pid ?? null,
     engine_version: instance?.engineVersion ?? null,
     datadir: instance?.datadir ?? null,
@@ -142,9 +144,22 @@ function knownNode({ liveness }: Pick<Services, 'liveness'>, node: AnyNode): Kno
   };
 }
 
-function statusOf({ status }: AnyNode, isOnline: boolean, instance: InstanceView | null): string {
-  if (!isOnline) return 'unreachable';
-  return status === 'active' && (instance === null || instance.pid === null) ? 'inactive' : status;
+/** The manager's own checks keep the catalog's status of a compute node up to date. Proxies have no such checks. */
+function answersManager(services: Pick<Services, 'shards'>, node: AnyNode): boolean | null {
+  if ('shardId' in node) return answeredLast(services, node);
+  return 'compId' in node ? null : node.status === 'active';
+}
+
+/** The status of a node as the console, `kluster status` and the metrics show it. */
+export function nodeStatus(
+  services: Pick<Services, 'liveness' | 'shards'>,
+  node: AnyNode,
+): Pick<KnownNodeJson, 'status' | 'answers'> {
+  const { liveness } = services;
+  return shownStatus(node.status, {
+    instance: liveness.isOnline(node.hostaddr) ? liveness.instance(node) : undefined,
+    answers: answersManager(services, node),
+  });
 }
 
 function standingOf(node: StorageNode, instance: InstanceView | null): KnownStorageNodeJson['standing'] {
@@ -152,12 +167,14 @@ function standingOf(node: StorageNode, instance: InstanceView | null): KnownStor
   if (standing === undefined) return null;
   // In a group there is no replication channel, and every member has each commit.
   const isMember = standing.group.some((member) => member.startsWith(`${colonAddress(node)} ONLINE`));
+  const lost = standing.group.filter((member) => member.includes(' UNREACHABLE')).length;
+  const lacksMajority = lost > 0 && lost * 2 >= standing.group.length;
   return {
     writable: !standing.superReadOnly,
     replicates: isMember || (standing.receives && standing.applies),
     acknowledges: isMember || standing.acknowledges,
     acknowledgers: standing.acknowledgers,
-    stalled: standing.stalled,
+    stalled: standing.stalled || lacksMajority,
   };
 }
 

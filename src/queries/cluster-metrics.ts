@@ -2,9 +2,16 @@ import { Gauge, type Metric } from 'prom-client';
 import type { ScheduledCluster } from '../backups/catalog/backups.ts';
 import { GatheredRead } from '../catalog/database/gathered-read.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
-import { colonAddress, type Cluster, type HostPort, type Machine } from '../core/model.ts';
+import {
+  colonAddress,
+  type Cluster,
+  type ComputeNode,
+  type Machine,
+  type StorageNode,
+} from '../core/model.ts';
 import { archiveLag, type ArchiveStates, type KnownArchive } from '../backups/ha/watch/archive-states.ts';
 import type { Services } from '../jobs/services.ts';
+import { nodeStatus } from './cluster-map.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
 
 /** In ms, for reading the catalog once. */
@@ -48,12 +55,8 @@ function shardsOf({ trees }: Facts): readonly ShardOfCluster[] {
   );
 }
 
-function upSample(
-  node: HostPort & { readonly status: string },
-  labels: Sample['labels'],
-  { liveness }: Needed,
-): Sample {
-  const isUp = node.status === 'active' && liveness.isOnline(node.hostaddr);
+function upSample(node: StorageNode | ComputeNode, labels: Sample['labels'], services: Needed): Sample {
+  const isUp = nodeStatus(services, node).status === 'active';
   return { labels: { ...labels, node: colonAddress(node) }, value: Number(isUp) };
 }
 
@@ -164,7 +167,7 @@ const metrics: readonly ClusterMetric[] = [
   },
   {
     name: 'kluster_storage_node_up',
-    help: '1 while the storage node is active and its machine answers; the role source is the primary',
+    help: '1 while the storage node and its agent answer; the role source is the primary',
     labelNames: ['cluster', 'shard', 'node', 'role'],
     samples: (facts, services) =>
       shardsOf(facts).flatMap(({ nodes, labels }) =>

@@ -1,9 +1,16 @@
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId } from '../core/ids.ts';
 import type { Shard } from '../core/model.ts';
-import type { ClusterTablesJson, ShardTablesJson, TableJson } from '../core/api/tables-json.ts';
+import type {
+  ClusterTablesJson,
+  ShardTablesJson,
+  TableDefinitionJson,
+  TableJson,
+  TableNameJson,
+} from '../core/api/tables-json.ts';
 import { readTableUse, type TableUse } from '../moves/engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../engines/postgres/sharded-tables.ts';
+import { readTableDefinition } from '../engines/postgres/table-definition.ts';
 import type { Services } from '../jobs/services.ts';
 import { answeringCompute } from './answering-compute.ts';
 import { mapParallel } from './doctor/map-parallel.ts';
@@ -92,8 +99,7 @@ export async function clusterTables(
     }),
     signal,
   );
-  if (found === undefined)
-    throw new KlusterError('cluster_not_found', `There is no cluster with id ${String(cluster)}`);
+  if (found === undefined) throw noCluster(cluster);
   const compute = await answeringCompute(services, id, signal);
   const [known, read] = await Promise.all([
     readShardedTables(compute, signal),
@@ -101,6 +107,24 @@ export async function clusterTables(
   ]);
   return combineTables(known, read, limit);
 }
+
+/** @throws KlusterError cluster_not_found, no_such_resource; engine_sql when no compute node answers */
+export async function tableDefinition(
+  services: Pick<Services, 'catalog'>,
+  { cluster, ...table }: TableNameJson & { readonly cluster: number },
+  signal: AbortSignal,
+): Promise<TableDefinitionJson> {
+  const { database, clusters } = services.catalog;
+  const id = clusterId(cluster);
+  if ((await database.read((sql) => clusters.find(sql, id), signal)) === undefined) throw noCluster(cluster);
+  const found = await readTableDefinition(await answeringCompute(services, id, signal), table, signal);
+  if (found !== undefined) return found;
+  const name = `${table.database}.${table.schema}.${table.name}`;
+  throw new KlusterError('no_such_resource', `Cluster ${String(cluster)} has no table ${name}`);
+}
+
+const noCluster = (cluster: number): KlusterError =>
+  new KlusterError('cluster_not_found', `There is no cluster with id ${String(cluster)}`);
 
 async function readUses(
   { catalog }: Pick<Services, 'catalog'>,

@@ -25,7 +25,7 @@ export function mayFail(
   const silent = managers.filter(({ status }) => status === 'offline');
   const majority = Math.floor(managers.length / 2) + 1;
   const spareManagers = managers.length - silent.length - majority;
-  const down = metadata.filter(({ pid }) => pid === null);
+  const down = metadata.filter(({ pid, status }) => pid === null || status !== 'active');
   // Every commit waits for half of the replicas.
   const spareServers = Math.ceil((metadata.length - 1) / 2) - down.length;
   const reasons = [

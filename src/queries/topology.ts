@@ -1,33 +1,34 @@
 import { whyNotRestorable, type ScheduledCluster } from '../backups/catalog/backups.ts';
+import { clusterNames } from '../catalog/history/cluster-names.ts';
 import type { NoSwitch } from '../catalog/noswitch.ts';
 import { packageVersion } from '../system/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { groupBy } from '../core/group-by.ts';
 import { judgeCluster } from '../core/health.ts';
-import { metadataShardId, shardId } from '../core/ids.ts';
+import { shardId } from '../core/ids.ts';
 import type { HostPort, Machine } from '../core/model.ts';
 import { machinesOf } from '../core/nodes-of.ts';
 import type {
   ClusterJson,
   MachineJson,
-  MetadataNodeJson,
+  ClusterNameJson,
+  ManagersJson,
   ScrapeTargetsJson,
   ShardJson,
   StatusJson,
   VersionsJson,
 } from '../core/api/rest-types.ts';
-import type { ClusterTablesJson } from '../core/api/tables-json.ts';
+import type { ClusterTablesJson, TableDefinitionJson, TableNameJson } from '../core/api/tables-json.ts';
 import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/api/topology-json.ts';
 import { called } from '../core/parameters/names.ts';
 import type { ArchiveState, ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';
 import { agentReports, type HostInstances } from './agent-reports.ts';
 import { knownCluster } from './cluster-map.ts';
-import { clusterTables } from './cluster-tables.ts';
+import { clusterTables, tableDefinition } from './cluster-tables.ts';
 import { clusterTrees, type ClusterTree } from './cluster-tree.ts';
 import { machineVersions } from './machine-versions.ts';
-import { managersNow, mayFail } from './managers-now.ts';
-import { metadataNow, type MetadataNow } from './metadata-now.ts';
+import { managementNow } from './management.ts';
 import { scrapeTargets } from './scrape-targets.ts';
 
 const shownFailovers = 50;
@@ -95,24 +96,26 @@ export class LiveTopology {
     return { manager: packageVersion(), machines: await machineVersions(this.services, machines, signal) };
   }
 
+  table(
+    asked: TableNameJson & { readonly cluster: number },
+    signal: AbortSignal,
+  ): Promise<TableDefinitionJson> {
+    return tableDefinition(this.services, asked, signal);
+  }
+
+  clusterNames(ids: readonly number[], signal: AbortSignal): Promise<readonly ClusterNameJson[]> {
+    return this.services.catalog.database.read((sql) => clusterNames(sql, ids), signal);
+  }
+
+  managers(signal: AbortSignal): Promise<ManagersJson> {
+    return managementNow(this.services, (at) => this.ownServers.metadataPid(at), signal);
+  }
+
   async status(signal: AbortSignal, only?: readonly number[]): Promise<Omit<StatusJson, 'manager'>> {
-    const [{ trees, seen }, metadata, managers] = await Promise.all([
-      this.see(signal, only),
-      metadataNow(this.services, signal),
-      managersNow(this.services),
-    ]);
+    const [{ trees, seen }, management] = await Promise.all([this.see(signal, only), this.managers(signal)]);
     const { machines, reports } = seen;
-    const diagnosis = this.services.shards.lastDiagnosis(metadataShardId);
-    const nodes = metadata.nodes.map((node) => this.metadataJson(node, reports));
     return {
-      managers,
-      may_fail: mayFail(managers, nodes),
-      metadata: {
-        mode: metadata.mode,
-        state: diagnosis?.state ?? null,
-        reason: diagnosis?.reason ?? null,
-        nodes,
-      },
+      ...management,
       machines: machineList(only === undefined ? machines : machinesOf(trees, machines), reports),
       clusters: trees.map((tree) => this.clusterJson(tree, seen)),
     };
@@ -128,32 +131,25 @@ export class LiveTopology {
     return catalog.database.read((sql) => catalog.machines.list(sql), signal);
   }
 
-  /** With replicas, agents supervise the metadata servers. They are identified by their addresses. */
-  private metadataJson(node: MetadataNow['nodes'][number], reports: Reports): MetadataNodeJson {
-    const { hostaddr, port, memberState } = node;
-    const instances = [...(reports.get(hostaddr)?.values() ?? [])];
-    const instance = instances.find((known) => known.hostaddr === hostaddr && known.port === port);
-    return { hostaddr, port, role: memberState, pid: instance?.pid ?? this.ownServers.metadataPid(node) };
-  }
-
   /** Reads what an answer about clusters needs. The agents are asked now. */
   private async see(
     signal: AbortSignal,
     only: readonly number[] | undefined,
   ): Promise<{ readonly trees: readonly ClusterTree[]; readonly seen: Seen }> {
     const { catalog } = this.services;
-    const [trees, backups, machines, suspensions] = await Promise.all([
+    const [trees, backups, machines, suspensions, users] = await Promise.all([
       this.trees(signal, only),
       catalog.database.read((sql) => catalog.backups.scheduled(sql), signal),
       this.machineRows(signal),
       catalog.database.read((sql) => catalog.noSwitches.list(sql, null), signal),
+      catalog.database.read((sql) => catalog.computeNodes.applicationUsers(sql), signal),
     ]);
     const reports = await agentReports(this.services, machines, signal);
-    return { trees, seen: { machines, reports, suspensions, backups } };
+    return { trees, seen: { machines, reports, suspensions, backups, users } };
   }
 
   /** Judged as for the console, so both show the same. */
-  private clusterJson(tree: ClusterTree, { reports, suspensions, backups }: Seen): ClusterJson {
+  private clusterJson(tree: ClusterTree, { reports, suspensions, backups, users }: Seen): ClusterJson {
     const liveness: Liveness = {
       isOnline: (hostaddr) => reports.get(hostaddr) !== undefined,
       isSilent: (hostaddr) => reports.get(hostaddr) === undefined,
@@ -169,6 +165,7 @@ export class LiveTopology {
       cluster_name,
       nick_name,
       ha_mode,
+      application_user: users.get(cluster_id) ?? null,
       health,
       troubles,
       ...(restoreError !== '' && { restore_error: restoreError }),
@@ -194,6 +191,7 @@ interface Seen {
   readonly reports: Reports;
   readonly suspensions: readonly NoSwitch[];
   readonly backups: readonly ScheduledCluster[];
+  readonly users: ReadonlyMap<number, string>;
 }
 
 const processOf = ({ hostaddr, port, status, pid, datadir }: KnownNodeJson) => ({

@@ -92,7 +92,10 @@ export class Heartbeat {
   }
 }
 
-type Opening = Pick<EngineCapabilities, 'openHeartbeat' | 'replication'>;
+type Opening = Pick<EngineCapabilities, 'openHeartbeat' | 'keepsNoData' | 'replication'>;
+
+/** No failover waits for it, and no second check confirms it. */
+const patientPace = { beatMs: 2000, deadlineMs: 3000 };
 
 /** Heartbeat and replication state of the current process of an instance. */
 export class HealthOfRuns {
@@ -117,9 +120,10 @@ export class HealthOfRuns {
 
   /** Called when a process is ready. */
   begin(): void {
-    const { openHeartbeat, replication } = this.#engine;
+    const { openHeartbeat, keepsNoData, replication } = this.#engine;
     const changed = this.#changed;
-    if (openHeartbeat !== undefined) this.#heartbeat ??= new Heartbeat({ open: openHeartbeat, changed });
+    if (openHeartbeat !== undefined)
+      this.#heartbeat ??= new Heartbeat({ open: openHeartbeat, changed, ...(keepsNoData && patientPace) });
     if (replication !== undefined) {
       this.#standing ??= new Standing({ open: (signal) => replication.openStanding(signal), changed });
     }

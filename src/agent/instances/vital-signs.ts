@@ -30,10 +30,10 @@ export class VitalSigns {
     return { ...this.#heartbeat.view, ...(disk !== null && { disk }) };
   }
 
-  /** Call it when the directories exist. Engines without a heartbeat check are ignored. */
+  /** Call it when the directories exist. Engines without a heartbeat check or without data are ignored. */
   watchDisks(): void {
     const { engine } = this.#options;
-    if (engine.openHeartbeat === undefined) return;
+    if (engine.openHeartbeat === undefined || engine.keepsNoData === true) return;
     this.#disks ??= new InstanceDisks(engine.directories, engine.user, () => {
       this.#disksChanged();
     });

@@ -1,6 +1,8 @@
 import type { AlarmLevel } from '../../core/alarm-address.ts';
-import type { JsonObject } from '../../core/json.ts';
-import { textOf, type Sql } from '../database/sql.ts';
+import type { AlarmJson, AlarmQuery } from '../../core/api/alarm-json.ts';
+import { isJsonObject, type JsonObject } from '../../core/json.ts';
+import { dateOf, oneOf } from '../database/columns.ts';
+import { firstRow, givenIds, numberOf, textOf, textOrNull, type Sql, type SqlRow } from '../database/sql.ts';
 
 /** Something that is wrong now. */
 export interface Problem {
@@ -24,6 +26,48 @@ const tellTargets = `
     FROM cluster_alarm_info AS alarm
     JOIN kluster_alarm_targets AS target ON alarm.alarm_level + 0 <= target.level + 0`;
 
+export interface AlarmFilter extends AlarmQuery {
+  readonly limit: number;
+  /** Only alarms of these clusters. */
+  readonly clusters?: readonly number[] | undefined;
+}
+
+/** The name under which the manager closes an alarm whose problem has gone. */
+const closer = 'kluster';
+
+/** Other consoles add alarms too. Those have no problem that could end, and may have any text as `job_info`. */
+const lasts = `(open_problem IS NOT NULL OR status = 'unhandled')`;
+const selectAlarms = `
+  SELECT id, alarm_type, alarm_level, status, cluster_id, shardid, job_id, occur_timestamp, handle_time, handler_name,
+         ${lasts} AS lasts, IF(JSON_VALID(job_info), job_info, JSON_OBJECT('message', job_info)) AS info
+    FROM cluster_alarm_info`;
+
+function parseAlarm(row: SqlRow): AlarmJson {
+  const info: unknown = JSON.parse(textOf(row, 'info'));
+  const told = (key: string): string | null => {
+    const value = isJsonObject(info) ? info[key] : null;
+    return typeof value === 'string' ? value : null;
+  };
+  const id = (column: string): number | null =>
+    textOrNull(row, column) === null ? null : numberOf(row, column);
+  const [ip, port, handler] = [told('ip'), told('port'), textOrNull(row, 'handler_name')];
+  const whileLasting = textOf(row, 'status') === 'unhandled' ? 'open' : 'handled';
+  return {
+    alarm_id: numberOf(row, 'id'),
+    type: textOf(row, 'alarm_type'),
+    level: oneOf(row, 'alarm_level', ['FATAL', 'ERROR', 'WARNING']),
+    state: numberOf(row, 'lasts') === 1 ? whileLasting : 'ended',
+    cluster_id: id('cluster_id'),
+    shard_id: id('shardid'),
+    job_id: id('job_id'),
+    address: ip === null || port === null ? ip : `${ip}:${port}`,
+    message: told('message') ?? '',
+    opened_at: dateOf(row, 'occur_timestamp').toISOString(),
+    handled_by: handler === closer ? null : handler,
+    closed_at: textOrNull(row, 'handle_time') === null ? null : dateOf(row, 'handle_time').toISOString(),
+  };
+}
+
 /** Alarms that consoles show and people answer (cluster_alarm_info). */
 export class Alarms {
   /**
@@ -37,7 +81,7 @@ export class Alarms {
     await sql.execute(
       `UPDATE cluster_alarm_info
           SET handle_time = IF(status = 'unhandled', NOW(6), handle_time),
-              handler_name = IF(status = 'unhandled', 'kluster', handler_name),
+              handler_name = IF(status = 'unhandled', '${closer}', handler_name),
               status = IF(status = 'unhandled', 'handled', status), open_problem = NULL
         WHERE ${gone}`,
       [keys],
@@ -48,6 +92,34 @@ export class Alarms {
       (row) => textOf(row, 'open_problem'),
     );
     for (const problem of problems.filter(({ key }) => !open.includes(key))) await this.#open(sql, problem);
+  }
+
+  /** Newest first. */
+  list(sql: Sql, { lasting, before, limit, clusters }: AlarmFilter): Promise<readonly AlarmJson[]> {
+    const wanted = [lasting, before].map((value) => (value === undefined ? null : String(Number(value))));
+    return sql.rows(
+      `${selectAlarms} WHERE (? IS NULL OR ${lasts} = ?) AND (? IS NULL OR id < ?) AND (? IS NULL OR cluster_id IN ${givenIds})
+        ORDER BY id DESC LIMIT ?`,
+      [
+        ...wanted.flatMap((value) => [value, value]),
+        ...(clusters === undefined ? [null, '[]'] : ['given', JSON.stringify(clusters)]),
+        String(limit),
+      ],
+      parseAlarm,
+    );
+  }
+
+  find(sql: Sql, id: number): Promise<AlarmJson | undefined> {
+    return firstRow(sql, `${selectAlarms} WHERE id = ?`, [String(id)], parseAlarm);
+  }
+
+  /** Has no effect on an alarm that is handled already, or has ended. */
+  async markHandled(sql: Sql, id: number, by: string): Promise<void> {
+    await sql.execute(
+      `UPDATE cluster_alarm_info SET status = 'handled', handle_time = NOW(6), handler_name = LEFT(?, 128)
+        WHERE id = ? AND status = 'unhandled'`,
+      [by, String(id)],
+    );
   }
 
   /** Deletes old closed alarms, and the log of old messages. */

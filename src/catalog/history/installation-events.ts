@@ -84,7 +84,7 @@ export class InstallationEvents {
   }
 
   /**
-   * Deletes old events, at most `limit`.
+   * Deletes old events, at most `limit`. The end of a cluster is kept: its jobs need the name.
    * @returns the number of deleted events
    */
   async forget(
@@ -92,7 +92,9 @@ export class InstallationEvents {
     { days, limit }: { readonly days: number; readonly limit: number },
   ): Promise<number> {
     const { affectedRows } = await sql.execute(
-      'DELETE FROM kluster_events WHERE at < UTC_TIMESTAMP(3) - INTERVAL ? DAY ORDER BY sequence LIMIT ?',
+      `DELETE FROM kluster_events
+        WHERE at < UTC_TIMESTAMP(3) - INTERVAL ? DAY AND NOT JSON_VALUE(event, '$.change') <=> 'gone'
+        ORDER BY sequence LIMIT ?`,
       [String(days), String(limit)],
     );
     return affectedRows;

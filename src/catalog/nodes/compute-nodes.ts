@@ -57,6 +57,14 @@ const parseNode = (row: SqlRow): ComputeNode => ({
 
 /** The PostgreSQL servers of clusters: comp_nodes, with the instance of each node. */
 export class ComputeNodes {
+  /** The role of the applications of each cluster. */
+  async applicationUsers(sql: Sql): Promise<ReadonlyMap<number, string>> {
+    const select = 'SELECT db_cluster_id, MIN(user_name) AS name FROM comp_nodes GROUP BY db_cluster_id';
+    return new Map(
+      await sql.rows(select, [], (row) => [numberOf(row, 'db_cluster_id'), textOf(row, 'name')] as const),
+    );
+  }
+
   /**
    * Adds a node with an id that no compute node has ever had. A repeated call with the same instance returns
    * the same node and changes nothing. `ClusterLogs` creates the node's partition of the commit log.

@@ -7,7 +7,7 @@ import type { OpenShardKind } from './sources.ts';
 
 const addressOf = ({ hostaddr, port }: HostPort): HostPort => ({ hostaddr, port });
 
-const recorded = ({ old, successor, ...step }: ShardStep): RecordedStep => ({
+const recorded = ({ old, successor, onset: _onset, ...step }: ShardStep): RecordedStep => ({
   ...step,
   old: addressOf(old),
   ...(successor && { successor: addressOf(successor) }),

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import type { JobJson, JobLineJson, JobSummaryJson } from '../../core/api/rest-types.ts';
+import type { JobJson, JobLineJson, JobSummaryJson, ListedJobJson } from '../../core/api/rest-types.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
@@ -19,7 +19,12 @@ function submitter({ user_name: user, submitted_by: by }: JobSummaryJson): strin
   return by === '' || by === user ? user : `${user} (${by})`;
 }
 
-const columns: readonly Column<JobSummaryJson>[] = [
+const clustersText = ({ clusters = [] }: ListedJobJson): string =>
+  clusters
+    .map(({ cluster_id: id, name, exists }) => `${name ?? String(id)}${exists ? '' : ' (deleted)'}`)
+    .join(', ');
+
+const columns: readonly Column<ListedJobJson>[] = [
   { title: 'job', value: (job) => job.job_id },
   { title: 'type', value: (job) => job.job_type },
   { title: 'status', value: (job) => job.status },
@@ -27,6 +32,7 @@ const columns: readonly Column<JobSummaryJson>[] = [
   { title: 'progress', value: (job) => `${String(Math.round(job.progress))}%` },
   { title: 'user', value: submitter },
   { title: 'submitted', value: (job) => job.submitted_at.slice(0, 19).replace('T', ' ') },
+  { title: 'cluster', value: (job) => clustersText(job) || null },
   { title: 'error', value: (job) => job.error?.message },
 ];
 

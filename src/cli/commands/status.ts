@@ -55,6 +55,7 @@ async function knownWithoutManager(context: CliContext, options: GlobalOptions):
         hostaddr,
         port,
         role: 'source',
+        status: 'unknown',
         pid: null,
       })),
     },
@@ -73,10 +74,14 @@ function describeStatus(status: StatusJson): string {
       [
         { title: 'metadata server', value: (node) => `${node.hostaddr}:${String(node.port)}` },
         { title: 'role', value: (node) => node.role },
+        { title: 'status', value: (node) => node.status },
         { title: 'pid', value: (node) => node.pid },
       ],
       metadata.nodes,
     ),
+    ...(metadata.state === null || metadata.state === 'healthy'
+      ? []
+      : [printable(`metadata: ${metadata.state}: ${metadata.reason ?? ''}`)]),
     '',
     formatTable(machineColumns, machines),
     ...clusters.flatMap((cluster) => ['', describeCluster(cluster)]),
@@ -131,6 +136,7 @@ function describeCluster(cluster: ClusterJson): string {
 function healthWords({ health, troubles }: ClusterJson): readonly string[] {
   const words = troubles.map(({ where, state, reason }) => printable(`${where}: ${state}: ${reason}`));
   if (health === 'incomplete') return ['the cluster is not complete: a job creates or deletes it', ...words];
+  if (health === 'stopped') return ['all compute nodes are stopped: no application can connect'];
   return health === 'checking' ? ['the state of the cluster is being checked'] : words;
 }
 

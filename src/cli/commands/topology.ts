@@ -25,6 +25,7 @@ const clusterColumns: readonly Column<ClusterJson>[] = [
     value: (cluster) => cluster.shards.reduce((total, shard) => total + shard.nodes.length, 0),
   },
   { title: 'comps', value: (cluster) => cluster.comps.length },
+  { title: 'health', value: (cluster) => cluster.health },
 ];
 
 /** `kluster cluster list`. */

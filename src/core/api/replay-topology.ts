@@ -38,6 +38,12 @@ const unknownNode = (hostaddr: string, port: number): Omit<KnownNodeJson, 'statu
   disk: null,
 });
 
+/** `answers` belongs to the status that the node had. */
+function withoutCheck<Node extends Omit<KnownNodeJson, 'status'>>(node: Node): Omit<Node, 'answers'> {
+  const { answers: _answers, ...rest } = node;
+  return rest;
+}
+
 const unknownMachine = (hostaddr: string): Omit<KnownMachineJson, 'status'> => ({
   hostaddr,
   roles: [],
@@ -127,7 +133,12 @@ function after(topology: Topology, event: EventBodyJson): Topology {
         status === 'gone'
           ? undefined
           : // What it did before the change is not true any more.
-            { ...(node ?? { node_id, ...unknownNode(hostaddr, port) }), standing: null, role, status };
+            {
+              ...withoutCheck(node ?? { node_id, ...unknownNode(hostaddr, port) }),
+              standing: null,
+              role,
+              status,
+            };
       return withCluster(topology, event.cluster_id, (cluster) =>
         withShard(cluster, shard, (found) => {
           const nodes = changed(found.nodes, ['node_id', node_id], change);
@@ -140,7 +151,7 @@ function after(topology: Topology, event: EventBodyJson): Topology {
       const change = (comp: ComputeNodeMapJson | undefined): ComputeNodeMapJson | undefined =>
         status === 'gone'
           ? undefined
-          : { ...(comp ?? { comp_id, comp_name, ...unknownNode(hostaddr, port) }), status };
+          : { ...withoutCheck(comp ?? { comp_id, comp_name, ...unknownNode(hostaddr, port) }), status };
       return withCluster(topology, event.cluster_id, (cluster) => ({
         ...cluster,
         comps: changed(cluster.comps, ['comp_id', comp_id], change),

@@ -2,6 +2,7 @@ import type { Json, JsonObject } from '../json.ts';
 import type { ProxyProtocol } from '../model.ts';
 import type { PlanJson } from './plan-json.ts';
 
+import type { SqlFaultJson } from '../errors/kluster-error.ts';
 import type { Role } from './roles.ts';
 import type { Health, TroubleJson } from './topology-json.ts';
 
@@ -12,6 +13,7 @@ export type * from './plan-json.ts';
 export type * from './series-json.ts';
 export type * from './tables-json.ts';
 export type * from './topology-json.ts';
+export type * from './alarm-json.ts';
 
 /** The JSON types of the REST interface /api/v1. Times are ISO 8601 in UTC. */
 export interface StepJson {
@@ -80,8 +82,22 @@ export interface JobJson extends JobSummaryJson {
   readonly attachment: JsonObject | null;
 }
 
+/** A cluster that a job or an alarm is about. The metadata cluster has the id -1. */
+export interface ClusterNameJson {
+  readonly cluster_id: number;
+  /** Its nick name, or the last one that it had; null if that is unknown. */
+  readonly name: string | null;
+  /** False after it was deleted. */
+  readonly exists: boolean;
+}
+
+export interface ListedJobJson extends JobSummaryJson {
+  /** Absent in answers of earlier versions. */
+  readonly clusters?: readonly ClusterNameJson[];
+}
+
 export interface JobListJson {
-  readonly jobs: readonly JobSummaryJson[];
+  readonly jobs: readonly ListedJobJson[];
   /** Value of `before` for the next page; null on the last page. */
   readonly next_before: number | null;
 }
@@ -253,7 +269,7 @@ export interface StorageNodeJson {
   readonly hostaddr: string;
   readonly port: number;
   readonly role: 'source' | 'replica';
-  /** creating, active, inactive or manual_stop, as in the catalog; unreachable: the agent does not answer. */
+  /** As in `KnownNodeJson`. */
   readonly status: string;
   readonly pid: number | null;
   readonly datadir: string | null;
@@ -312,6 +328,8 @@ export interface ClusterJson {
   readonly cluster_name: string;
   readonly nick_name: string;
   readonly ha_mode: string;
+  /** The role of its applications; null while it has no compute node. Absent in answers of earlier versions. */
+  readonly application_user?: string | null;
   /** As in the console. */
   readonly health: Health;
   readonly troubles: readonly TroubleJson[];
@@ -326,6 +344,8 @@ export interface MetadataNodeJson {
   readonly hostaddr: string;
   readonly port: number;
   readonly role: 'source' | 'replica';
+  /** As for a storage node; unknown: no manager answers. */
+  readonly status: string;
   readonly pid: number | null;
 }
 
@@ -350,8 +370,8 @@ export interface MayFailJson {
   readonly reasons: readonly string[];
 }
 
-export interface StatusJson {
-  readonly manager: { readonly url: string; readonly pid: number | null; readonly leader: boolean };
+/** GET /api/v1/managers: the servers that keep the installation itself running. */
+export interface ManagersJson {
   readonly managers: readonly ManagerJson[];
   readonly may_fail: MayFailJson;
   readonly metadata: {
@@ -361,6 +381,10 @@ export interface StatusJson {
     readonly reason: string | null;
     readonly nodes: readonly MetadataNodeJson[];
   };
+}
+
+export interface StatusJson extends ManagersJson {
+  readonly manager: { readonly url: string; readonly pid: number | null; readonly leader: boolean };
   readonly machines: readonly MachineJson[];
   readonly clusters: readonly ClusterJson[];
 }
@@ -382,6 +406,8 @@ export interface ProblemJson {
     readonly code: number;
   }[];
   readonly hint: string;
+  /** Only if the database has refused a statement. */
+  readonly sql?: SqlFaultJson;
   /** Id of the request in the manager's log. */
   readonly instance: string;
 }

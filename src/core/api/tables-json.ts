@@ -36,3 +36,28 @@ export interface TableJson {
   /** Why it cannot be moved to another shard; null if it can. */
   readonly immovable: string | null;
 }
+
+export interface TableNameJson {
+  readonly database: string;
+  readonly schema: string;
+  readonly name: string;
+}
+
+/** GET /api/v1/clusters/:id/table: the definition of one table or partition. */
+export interface TableDefinitionJson {
+  readonly columns: readonly {
+    readonly name: string;
+    readonly type: string;
+    readonly nullable: boolean;
+    /** Its default, or how it is generated, in SQL. */
+    readonly default: string | null;
+  }[];
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly kind: 'primary' | 'unique' | 'index';
+    /** Method, columns and condition, in SQL. */
+    readonly definition: string;
+    /** Why it does not work, or not fully; null if it does. */
+    readonly flaw: string | null;
+  }[];
+}

@@ -17,7 +17,10 @@ export interface KnownMachineJson {
   readonly state: string;
   readonly total_memory_mb: number;
   readonly total_cpu_cores: number;
+  /** Of its first role. */
   readonly port_range: readonly [number, number];
+  /** For each role. Absent in records of earlier versions. */
+  readonly port_ranges?: readonly (readonly [number, number])[];
   readonly instances: number;
 }
 
@@ -32,7 +35,9 @@ export interface TroubleJson {
   readonly health: 'degraded' | 'down';
   /** A shard, a compute node, or the address of a node. */
   readonly where: string;
-  /** A state of a shard, or machine_silent, disk_low, failover_suspended, compute_down or proxy_down. */
+  /**
+   * A state of a shard, or machine_silent, too_few_replicas, disk_low, failover_suspended, compute_down or proxy_down.
+   */
   readonly state: string;
   /** The reason in one sentence. */
   readonly reason: string;
@@ -56,7 +61,10 @@ export interface StorageNodeMapJson extends KnownStorageNodeJson {
   readonly condition: StorageCondition;
 }
 
-/** What a storage node does for its shard. `away`: it does not run, see `status`. */
+/**
+ * What a storage node does for its shard. `away`: see `status`. `silent`: it does not answer the manager, although its
+ * agent reports no fault. `no_primary`: a replica that waits for a primary.
+ */
 export type StorageCondition =
   | 'serves'
   | 'closed'
@@ -65,6 +73,8 @@ export type StorageCondition =
   | 'replicates'
   | 'not_replicating'
   | 'disk_fault'
+  | 'no_primary'
+  | 'silent'
   | 'checking'
   | 'away';
 
@@ -100,8 +110,13 @@ export interface KnownShardJson {
 export interface KnownNodeJson {
   readonly hostaddr: string;
   readonly port: number;
-  /** creating, active, inactive or manual_stop, as in the catalog; unreachable: the agent does not answer. */
+  /**
+   * creating, active, inactive or manual_stop, as in the catalog. starting: it does not accept connections yet.
+   * unresponsive: its process exists, but does not answer. unreachable: the agent does not answer.
+   */
   readonly status: string;
+  /** Only with the status `unreachable`: the server itself has answered the last check of the manager. */
+  readonly answers?: true;
   readonly pid: number | null;
   readonly engine_version: string | null;
   readonly datadir: string | null;
@@ -144,12 +159,39 @@ export interface ProxyMapJson extends KnownNodeJson {
   readonly comp_id: number;
 }
 
+/** Why a primary was replaced. `elected`: its group has chosen another one for an unknown reason. */
+export const failoverCauses = [
+  'process_ended',
+  'server_hangs',
+  'machine_silent',
+  'cut_off',
+  'disk_full',
+  'disk_fault',
+  'isolated',
+  'elected',
+] as const;
+export type FailoverCause = (typeof failoverCauses)[number];
+
 /** A change of a shard's primary or of its number of acknowledgements, with the recorded steps. */
 export interface FailoverJson {
   readonly task: string;
   readonly shard_id: number;
+  /** Null if the shard was deleted. */
+  readonly shard_name: string | null;
   /** auto, manual, degrade */
   readonly switch_type: string;
+  /** The failure before the first step. Null for planned changes, and for failovers of earlier versions. */
+  readonly failure: {
+    readonly cause: FailoverCause;
+    /** What the manager saw, in one sentence. */
+    readonly reason: string;
+    /** An estimate: when the primary stopped working. */
+    readonly at: string;
+    /** When the manager decided to replace it. */
+    readonly detected_at: string;
+  } | null;
+  /** How long the shard took no writes; after a failure an estimate. Null if this is unknown. */
+  readonly outage_ms: number | null;
   /** `ip_port` of the former primary. */
   readonly from: string | null;
   readonly to: string | null;

@@ -12,11 +12,22 @@ export interface Violation {
   readonly code: number;
 }
 
+/** An error that PostgreSQL has found in a statement. */
+export interface SqlFaultJson {
+  readonly sqlstate: string;
+  readonly message: string;
+  readonly detail: string | null;
+  readonly hint: string | null;
+  /** The character of the statement at which it was found; the first one is 1. */
+  readonly position: number | null;
+}
+
 interface KlusterErrorOptions {
   readonly cause?: unknown;
   readonly violations?: readonly Violation[];
   /** Replaces the code of the catalogue entry, because the API has separate numbers for many rules. */
   readonly code?: number;
+  readonly sql?: SqlFaultJson | undefined;
 }
 
 /** The only type of error that users see: an entry of the catalogue with a message. */
@@ -25,12 +36,15 @@ export class KlusterError extends Error {
   readonly kind: ErrorName;
   readonly code: number;
   readonly violations: readonly Violation[];
+  /** What PostgreSQL has said, with the kind `statement_failed`. */
+  declare readonly sql?: SqlFaultJson;
 
   constructor(kind: ErrorName, message: string, options: KlusterErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.kind = kind;
     this.code = options.code ?? errorCatalogue[kind].code;
     this.violations = options.violations ?? [];
+    if (options.sql !== undefined) this.sql = options.sql;
   }
 
   get status(): number {

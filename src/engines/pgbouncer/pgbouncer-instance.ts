@@ -3,7 +3,7 @@ import { exporterPortOffset } from '../../core/exporter-port.ts';
 import { instanceId } from '../../core/ids.ts';
 import { within } from '../../core/timing.ts';
 import { generatePassword } from '../../trust/core/seal.ts';
-import type { EngineCommand, EngineExporter, EngineInstance } from '../engine.ts';
+import type { EngineCommand, EngineExporter, EngineInstance, HeartbeatSession } from '../engine.ts';
 import type { EngineInstallation } from '../installation/engine-installation.ts';
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser } from '../../system/engine-user.ts';
@@ -49,6 +49,7 @@ export class PgbouncerInstance implements EngineInstance {
   readonly mark: string;
   /** Ends all connections, as PostgreSQL's fast shutdown does. */
   readonly stopSignal = 'SIGQUIT';
+  readonly keepsNoData = true;
   readonly exporter: EngineExporter;
   readonly #input: PgbouncerInstanceInput;
   readonly #layout: PgbouncerLayout;
@@ -150,6 +151,21 @@ export class PgbouncerInstance implements EngineInstance {
       throw error;
     }
   }
+
+  /** A new session each time, which costs little and is not logged. */
+  readonly openHeartbeat = (): Promise<HeartbeatSession> => {
+    const closed = new AbortController();
+    const beat = async (): Promise<{ readonly hearsSource: null }> => {
+      try {
+        await this.#console(closed.signal, (ask) => ask('SHOW VERSION'));
+      } catch (error) {
+        // A refusal, as when all its connections are in use, is an answer too.
+        if (!(error instanceof Error && 'severity' in error)) throw error;
+      }
+      return { hearsSource: null };
+    };
+    return Promise.resolve({ beat, close: () => closed.abort(new Error('the heartbeat has ended')) });
+  };
 
   #readFilesAgain(): void {
     for (const process of findByArgument(this.mark, this.user.uid)) sendSignal(process, 'SIGHUP');

@@ -1,7 +1,9 @@
 import { dirname, join } from 'node:path';
+import type { Connection } from 'mysql2/promise';
 import type { Account } from '../../core/agent-protocol.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { EngineCommand, EngineInstance, EngineVersions } from '../engine.ts';
+import { hasCode } from '../../core/errors/has-code.ts';
+import type { EngineCommand, EngineInstance, EngineVersions, HeartbeatSession } from '../engine.ts';
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
 import { requireVersion } from '../installation/pinned-mysql.ts';
@@ -42,6 +44,7 @@ export class RouterInstance implements EngineInstance {
     },
     refusal: () => null,
   };
+  readonly keepsNoData = true;
   readonly #input: RouterInstanceInput;
   readonly #layout: RouterLayout;
   #started: string | null = null;
@@ -111,10 +114,27 @@ export class RouterInstance implements EngineInstance {
   /** It accepts connections before it knows the primary, so only a session proves that it works. */
   async probe(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
+    (await this.#logIn()).destroy();
+  }
+
+  readonly openHeartbeat = async (): Promise<HeartbeatSession | null> => {
+    try {
+      const session = await this.#logIn();
+      return {
+        beat: () => session.ping().then(() => ({ hearsSource: null })),
+        close: () => session.destroy(),
+      };
+    } catch (error) {
+      // A refusal, as while the shard has no primary, is an answer.
+      if (hasCode(error, 'ETIMEDOUT', 'ECONNREFUSED')) throw error;
+      return null;
+    }
+  };
+
+  #logIn(): Promise<Connection> {
     const { hostaddr, port } = this.#input.spec;
     const { user, password } = this.#account;
-    const session = await logIn({ host: hostaddr, port, user, password, connectTimeout: loginMs });
-    session.destroy();
+    return logIn({ host: hostaddr, port, user, password, connectTimeout: loginMs });
   }
 
   diagnose(log: string): 'port_busy' | null {

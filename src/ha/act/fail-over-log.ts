@@ -2,7 +2,7 @@ import type { StorageNode } from '../../core/model.ts';
 import type { RepairContext } from './repair-context.ts';
 import type { ShardStep } from '../../catalog/shard-ledger.ts';
 
-type Context = Pick<RepairContext, 'ledger' | 'shard' | 'logger'>;
+type Context = Pick<RepairContext, 'ledger' | 'shard' | 'logger' | 'onset'>;
 
 /**
  * Records the steps of one failover in order. The failover continues during the writes; only the promotion
@@ -15,6 +15,7 @@ export class FailOverLog {
   readonly #task: string;
   #successor: StorageNode | undefined;
   #writing: Promise<void> = Promise.resolve();
+  #isFirst = true;
 
   constructor(context: Context, old: StorageNode, signal: AbortSignal) {
     this.#context = context;
@@ -40,7 +41,16 @@ export class FailOverLog {
   /** Builds a step that the caller stores in the same transaction as the change it describes. */
   step(step: string, text: string): ShardStep {
     const successor = this.#successor;
-    return { task: this.#task, step, text, old: this.#old, ...(successor && { successor }) };
+    const onset = this.#isFirst ? this.#context.onset : undefined;
+    this.#isFirst = false;
+    return {
+      task: this.#task,
+      step,
+      text,
+      old: this.#old,
+      ...(successor && { successor }),
+      ...(onset && { onset }),
+    };
   }
 
   /**

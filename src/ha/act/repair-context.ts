@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import type { FailureOnset } from '../../catalog/failovers.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { JobSubmission } from '../../jobs/directory.ts';
 import type { AgentClients } from '../../client/agent.ts';
@@ -15,4 +16,6 @@ export interface RepairContext extends ShardContext {
   readonly canRebuild: boolean;
   /** Lets tests kill the manager at each step of a failover. */
   readonly faultPoint: FaultPoint;
+  /** For the history, if the action replaces the primary. */
+  readonly onset?: FailureOnset;
 }

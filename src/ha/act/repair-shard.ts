@@ -1,4 +1,4 @@
-import type { StorageNode } from '../../core/model.ts';
+import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { startChannel } from '../../engines/mysql/replication/channel.ts';
 import {
   bootstrapGroup,
@@ -11,6 +11,7 @@ import { commitEmptyTransaction } from '../../engines/mysql/replication/semi-syn
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
+import { FailOverLog } from './fail-over-log.ts';
 import { failOver } from './fail-over.ts';
 import { killServer } from './fence.ts';
 import { follow } from './follow.ts';
@@ -64,8 +65,18 @@ export async function repairShard(
       await context.ledger.requireLeadership(signal);
       return access.mysql(action.node, signal, bootstrapAgain, usualLimits);
     case 'record_primary':
-      return context.ledger.setPrimary(action.node, {}, signal);
+      return recordElected(context, action.node, signal);
   }
+}
+
+/** A group elects its primary itself, so the history of this failover has one step. */
+function recordElected(context: RepairContext, node: StorageNode, signal: AbortSignal): Promise<void> {
+  const old = context.nodes.find(({ memberState }) => memberState === 'source');
+  if (old === undefined) return context.ledger.setPrimary(node, {}, signal);
+  const log = new FailOverLog(context, old, signal);
+  log.chosen(node);
+  const step = log.step('elect', `the group has elected ${colonAddress(node)}, which accepts writes`);
+  return context.ledger.setPrimary(node, { step }, signal);
 }
 
 /**

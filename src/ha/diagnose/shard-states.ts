@@ -136,7 +136,10 @@ export const shardStates = {
     meaning: 'the disk of a replica does not respond, or refuses writes',
     action: 'none: it is used again when a write succeeds',
   },
-  node_unreachable: { meaning: 'a replica does not answer', action: 'none: its agent restarts it' },
+  node_unreachable: {
+    meaning: 'a replica does not answer',
+    action: 'none: its agent restarts it if it has ended',
+  },
   healthy: { meaning: 'none of the above', action: 'none' },
 } as const satisfies Record<string, StateDescription>;
 

@@ -32,7 +32,7 @@ export function unreachableNode(shard: ShardObservation): Diagnosis | null {
   if (silent.length === 0) return null;
   return {
     state: 'node_unreachable',
-    reason: `no answer from ${addresses(silent)}; their agents restart them`,
+    reason: `no answer from ${addresses(silent)}; agents restart a server that has ended, but not one that hangs`,
     action: null,
   };
 }

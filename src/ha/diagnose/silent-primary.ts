@@ -39,7 +39,7 @@ const words: Readonly<Record<ProcessWord, string>> = {
   unheard: 'nor does its agent',
 };
 
-function processWord({ agent }: NodeObservation): ProcessWord {
+export function processWord({ agent }: NodeObservation): ProcessWord {
   if (agent === null || agent.silentMs > freshReportMs || agent.instance === null) return 'unheard';
   const { pid, state, health } = agent.instance;
   if (pid === null || state === 'starting') return 'ended';
@@ -57,7 +57,8 @@ export function silentPrimary(shard: ShardObservation, primary: NodeObservation)
     reason: `${silence}; ${why}`,
     action: null,
   });
-  if (shard.haMode === 'no_rep') return wait('its agent restarts it');
+  if (shard.haMode === 'no_rep')
+    return wait(word === 'ended' ? 'its agent restarts it' : 'there is no replica that could take over');
   const replicas = shard.nodes.filter(({ node }) => node.id !== primary.node.id);
   const present = answered(replicas);
   // If a commit needs k acknowledgements, any n-k+1 of n replicas include one that acknowledged it.

@@ -12,6 +12,7 @@ import type { LastDiagnosis, ShardDiagnosis, ShardGate } from '../../jobs/servic
 import { AddressBook } from './address-book.ts';
 import { diagnose } from '../diagnose/diagnose.ts';
 import type { Diagnosis, ShardAction } from '../diagnose/diagnosis.ts';
+import { failureOnset } from '../diagnose/onset.ts';
 import { outageStates, type ShardState } from '../diagnose/shard-states.ts';
 import { SourceContacts } from '../observe/contact.ts';
 import { freeLagging } from '../act/free-applier.ts';
@@ -84,6 +85,8 @@ interface Watched {
   nodes: readonly StorageNode[];
   /** The recorded primary at the last check; null if no node was active. */
   primary: StorageNodeId | null;
+  /** Which nodes have answered the last check. */
+  answers: LastDiagnosis['answers'];
   diagnosis: LastDiagnosis | null;
   /** Start of the first failed check since the shard could commit; null: it can. */
   outSince: number | null;
@@ -196,6 +199,7 @@ export class ShardWatch implements ShardGate {
       relayLosses: new RelayLosses(),
       nodes: [],
       primary: null,
+      answers: new Map(),
       diagnosis: null,
       outSince: null,
     };
@@ -230,22 +234,31 @@ export class ShardWatch implements ShardGate {
     const faultPoint = this.#faultPoint;
     const lookedAt = performance.now();
     const record = await this.#read(watched, signal);
-    if (record === 'creating') return null;
-    if (record === 'not_serving') return notServing;
+    if (typeof record === 'string') {
+      watched.answers = new Map();
+      return record === 'creating' ? null : notServing;
+    }
     const observation = await observeShard(record, { ...watched, witnesses: this.#witnesses }, signal);
     freePlace();
     const diagnosis = diagnose(observation);
+    watched.answers = new Map(
+      observation.nodes.map(({ node, answer, busy }) => [node.id, answer !== null || busy]),
+    );
     this.#measureOutage(watched, { cluster: record.cluster.name, state: diagnosis.state, lookedAt });
     const { catalog, agents, submit, logger } = this.#options;
     const ledger = this.#kind.ledger(record.shard);
     const { canRebuild } = this.#kind;
     const context = { ...record, catalog, ledger, agents, submit, canRebuild, faultPoint, logger };
+    const clock = { now: Date.now(), outageMs: performance.now() - (watched.outSince ?? lookedAt) };
     await watched.relayLosses.review(context, observation.nodes, signal);
     if (diagnosis.rebuild !== undefined) await repairShard(context, diagnosis.rebuild, signal);
     if (diagnosis.action !== null) {
       // Reported before the action runs: if the action hangs, its reason must be known.
       this.#report(watched, diagnosis);
-      await this.#repair(watched, context, diagnosis.action, signal);
+      const history = isPrimaryChange(diagnosis.action) && {
+        onset: failureOnset(observation, diagnosis, clock),
+      };
+      await this.#repair(watched, { ...context, ...history }, diagnosis.action, signal);
     } else {
       await freeLagging(context, observation.nodes, signal);
     }
@@ -310,14 +323,15 @@ export class ShardWatch implements ShardGate {
   #report(watched: Watched, diagnosis: Diagnosis): void {
     const { name, clusterId } = watched.shard;
     const before = watched.diagnosis;
-    watched.diagnosis = { ...diagnosis, primary: watched.primary };
+    watched.diagnosis = { ...diagnosis, primary: watched.primary, answers: watched.answers };
     if (diagnosis.state !== before?.state) {
       this.#options.logger.info({ shard: name, cluster: clusterId, ...diagnosis }, diagnosis.reason);
       // A healthy state is reported only after a fault, not for every shard at the start of the manager.
-      if (before !== null || diagnosis.state !== 'healthy')
+      if (diagnosis.state !== 'healthy' || (before !== null && diagnosis !== notServing))
         this.#options.onDiagnosis?.(watched.shard, diagnosis);
     }
-    if (diagnosis.state !== before?.state || watched.primary !== before.primary)
+    const isAnswerNew = [...watched.answers].some(([id, answers]) => answers !== before?.answers.get(id));
+    if (diagnosis.state !== before?.state || watched.primary !== before.primary || isAnswerNew)
       this.#options.onNewResult?.();
   }
 }

@@ -6,6 +6,7 @@ import type {
   PreviewJson,
   StepJson,
 } from '../../core/api/rest-types.ts';
+import { idKindOf } from '../../core/parameters/references.ts';
 import type { JobEventBase, JobPreview } from '../../jobs/directory.ts';
 import type { JobView, StepView } from '../../jobs/mission.ts';
 import type { StepWork } from '../../jobs/plan.ts';
@@ -48,6 +49,24 @@ export function jobSummaryJson(view: JobView): JobSummaryJson {
     progress: view.progress,
     error: view.error,
   };
+}
+
+/**
+ * The clusters that a job is about. Those of its submission lack a cluster that the job creates, the metadata cluster,
+ * and all clusters of jobs of earlier versions.
+ */
+export function clustersOfJob(
+  { clusters, paras }: JobView,
+  attachment: () => JsonObject | null,
+): readonly number[] {
+  if (clusters !== null && clusters.length > 0) return clusters;
+  const idsIn = (values: JsonObject | null): readonly number[] =>
+    Object.entries(values ?? {})
+      .filter(([name]) => idKindOf(name) === 'cluster')
+      .map(([, value]) => Number(value))
+      .filter((id) => Number.isSafeInteger(id) && id !== 0);
+  const named = idsIn(paras);
+  return [...new Set(named.length > 0 ? named : idsIn(attachment()))];
 }
 
 function waitingJson(waiting: JobView['waitingFor']): JobJson['waiting_for'] {

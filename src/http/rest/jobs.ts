@@ -3,7 +3,14 @@ import Type from 'typebox';
 import { jobId, type JobId } from '../../core/ids.ts';
 import type { Json } from '../../core/json.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { AnswerJson, JobJson, JobListJson, JobLogJson, PreviewJson } from '../../core/api/rest-types.ts';
+import type {
+  AnswerJson,
+  JobJson,
+  ListedJobJson,
+  JobListJson,
+  JobLogJson,
+  PreviewJson,
+} from '../../core/api/rest-types.ts';
 import type { JobView } from '../../jobs/mission.ts';
 import { attachmentOf } from '../attachment.ts';
 import { audited, auditedJob } from '../audited.ts';
@@ -19,7 +26,7 @@ import { requestOrigin } from '../request-origin.ts';
 import { requireRole, requireRoleFor } from '../roles.ts';
 import { permittedParas } from '../typed-input.ts';
 import { streamEvents, type OpenStreams, type ServerSentEvent } from './event-stream.ts';
-import { jobEventJson, jobJson, jobSummaryJson, previewJson } from './job-json.ts';
+import { clustersOfJob, jobEventJson, jobJson, jobSummaryJson, previewJson } from './job-json.ts';
 import { restError } from './problem.ts';
 import * as schemas from './schemas.ts';
 
@@ -142,6 +149,7 @@ class JobRoutes<Services> {
 
   async list(
     request: FastifyRequest<{ Querystring: Type.Static<typeof schemas.jobListQuery> }>,
+    reply: FastifyReply,
   ): Promise<JobListJson> {
     const { limit, before, status, job_type: jobType, lock, cluster } = request.query;
     const { clusters } = request.caller;
@@ -156,9 +164,22 @@ class JobRoutes<Services> {
     });
     const last = views.at(-1);
     return {
-      jobs: views.map(jobSummaryJson),
+      jobs: await this.listed(views, callerGone(reply)),
       next_before: last === undefined || views.length < limit ? null : last.id,
     };
+  }
+
+  private async listed(views: readonly JobView[], signal: AbortSignal): Promise<readonly ListedJobJson[]> {
+    const { topology, logger } = this.server;
+    const jobs = views.map((view) => ({
+      view,
+      ids: clustersOfJob(view, () => attachmentOf(view, this.jobTypes, logger)),
+    }));
+    const names = await topology.clusterNames([...new Set(jobs.flatMap(({ ids }) => ids))], signal);
+    return jobs.map(({ view, ids }) => ({
+      ...jobSummaryJson(view),
+      clusters: ids.flatMap((id) => names.find(({ cluster_id: known }) => known === id) ?? []),
+    }));
   }
 
   async one(request: FastifyRequest<{ Params: IdParams }>): Promise<JobJson> {
@@ -271,7 +292,7 @@ export function addJobRoutes<Services>(app: FastifyInstance, options: JobRoutesO
         response: { 200: schemas.jobList, ...errors },
       },
     },
-    (request) => routes.list(request),
+    (request, reply) => routes.list(request, reply),
   );
   app.get<{ Params: IdParams }>(
     '/jobs/:id',

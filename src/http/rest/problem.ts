@@ -68,6 +68,7 @@ function problemOf(error: KlusterError, requestId: string): ProblemJson {
       code,
     })),
     hint: error.hint,
+    ...(error.sql !== undefined && { sql: error.sql }),
     instance: requestId,
   };
 }

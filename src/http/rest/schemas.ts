@@ -2,6 +2,7 @@ import Type from 'typebox';
 import type { JsonObject } from '../../core/json.ts';
 import { proxyProtocols, type ProxyProtocol } from '../../core/model.ts';
 import { roles, type Role } from '../../core/api/roles.ts';
+import { failoverCauses } from '../../core/api/topology-json.ts';
 import { metadataKeyword } from '../../core/parameters/fields.ts';
 import { clusterInRoute } from '../typed-input.ts';
 
@@ -126,8 +127,14 @@ export const job = Type.Object({
   attachment: nullable(Type.Object({}, { additionalProperties: true })),
 });
 
+const clusterName = Type.Object({
+  cluster_id: Type.Integer({ description: '-1: the metadata cluster' }),
+  name: nullable(Type.String()),
+  exists: Type.Boolean(),
+});
+
 export const jobList = Type.Object({
-  jobs: Type.Array(Type.Object(summaryMembers)),
+  jobs: Type.Array(Type.Object({ ...summaryMembers, clusters: Type.Array(clusterName) })),
   next_before: nullable(Type.Integer()),
 });
 
@@ -168,6 +175,15 @@ const problem = Type.Object({
     }),
   ),
   hint: Type.String(),
+  sql: Type.Optional(
+    Type.Object({
+      sqlstate: Type.String(),
+      message: Type.String(),
+      detail: nullable(Type.String()),
+      hint: nullable(Type.String()),
+      position: nullable(Type.Integer()),
+    }),
+  ),
   instance: Type.String(),
 });
 
@@ -269,6 +285,7 @@ export const cluster = Type.Object({
   cluster_name: Type.String(),
   nick_name: Type.String(),
   ha_mode: Type.String(),
+  application_user: nullable(Type.String()),
   health: Type.Unsafe<string>({
     type: 'string',
     enum: ['healthy', 'incomplete', 'stopped', 'checking', 'degraded', 'down'],
@@ -339,7 +356,17 @@ export const cluster = Type.Object({
 export const failover = Type.Object({
   task: Type.String(),
   shard_id: Type.Integer(),
+  shard_name: nullable(Type.String()),
   switch_type: Type.Unsafe<string>({ type: 'string', enum: ['auto', 'manual', 'degrade'] }),
+  failure: nullable(
+    Type.Object({
+      cause: Type.Unsafe<string>({ type: 'string', enum: [...failoverCauses] }),
+      reason: Type.String(),
+      at: Type.String({ format: 'date-time', description: 'an estimate: when the primary stopped working' }),
+      detected_at: isoTime,
+    }),
+  ),
+  outage_ms: nullable(Type.Number({ description: 'time without writes; after a failure an estimate' })),
   from: nullable(Type.String()),
   to: nullable(Type.String()),
   steps: Type.Array(Type.Object({ at: Type.String(), step: Type.String(), text: Type.String() })),
@@ -352,8 +379,7 @@ export const scrapeTargets = Type.Array(
   }),
 );
 
-export const status = Type.Object({
-  manager: Type.Object({ url: Type.String(), pid: nullable(Type.Integer()), leader: Type.Boolean() }),
+export const managers = Type.Object({
   managers: Type.Array(
     Type.Object({ hostaddr: Type.String(), port: Type.Integer(), role, status: Type.String() }),
   ),
@@ -363,9 +389,20 @@ export const status = Type.Object({
     state: nullable(Type.String()),
     reason: nullable(Type.String()),
     nodes: Type.Array(
-      Type.Object({ hostaddr: Type.String(), port: Type.Integer(), role, pid: nullable(Type.Integer()) }),
+      Type.Object({
+        hostaddr: Type.String(),
+        port: Type.Integer(),
+        role,
+        status: Type.String(),
+        pid: nullable(Type.Integer()),
+      }),
     ),
   }),
+});
+
+export const status = Type.Object({
+  manager: Type.Object({ url: Type.String(), pid: nullable(Type.Integer()), leader: Type.Boolean() }),
+  ...managers.properties,
   machines: Type.Array(machine),
   clusters: Type.Array(cluster),
 });

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import type { ClusterTablesJson } from '../../core/api/tables-json.ts';
+import type { ClusterTablesJson, TableDefinitionJson } from '../../core/api/tables-json.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import type { ServerOptions } from '../options.ts';
@@ -46,12 +46,34 @@ const clusterTables = Type.Object({
   complete: Type.Boolean({ description: 'false if there are more tables' }),
 });
 
+const sqlName = Type.String({ minLength: 1, maxLength: 63, pattern: String.raw`^[^\u0000]*$` });
+const tableQuery = Type.Object({ database: sqlName, schema: sqlName, name: sqlName });
+
+const tableDefinition = Type.Object({
+  columns: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      type: Type.String(),
+      nullable: Type.Boolean(),
+      default: nullable(Type.String()),
+    }),
+  ),
+  indexes: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      kind: Type.Unsafe<string>({ type: 'string', enum: ['primary', 'unique', 'index'] }),
+      definition: Type.String(),
+      flaw: nullable(Type.String({ description: 'why it does not work, or not fully' })),
+    }),
+  ),
+});
+
 interface TablesRoute {
   readonly Params: Type.Static<typeof params>;
   readonly Querystring: Type.Static<typeof querystring>;
 }
 
-/** `/clusters/:id/tables` */
+/** `/clusters/:id/tables`, `/clusters/:id/table` */
 export function addTableRoutes<Services>(
   app: FastifyInstance,
   { topology }: Pick<ServerOptions<Services>, 'topology'>,
@@ -71,6 +93,23 @@ export function addTableRoutes<Services>(
     async ({ caller, params: { id }, query: { limit } }, reply): Promise<ClusterTablesJson> => {
       if (!maySee(caller, [id])) throw hiddenCluster(caller, `there is no other cluster ${String(id)}`);
       return topology.tables({ cluster: id, limit }, callerGone(reply));
+    },
+  );
+  app.get<{ Params: TablesRoute['Params']; Querystring: Type.Static<typeof tableQuery> }>(
+    '/clusters/:id/table',
+    {
+      config: { clusterTokens: true },
+      schema: {
+        tags: ['topology'],
+        summary: 'The columns and indexes of a table',
+        params,
+        querystring: tableQuery,
+        response: { 200: tableDefinition, ...errors },
+      },
+    },
+    async ({ caller, params: { id }, query }, reply): Promise<TableDefinitionJson> => {
+      if (!maySee(caller, [id])) throw hiddenCluster(caller, `there is no other cluster ${String(id)}`);
+      return topology.table({ ...query, cluster: id }, callerGone(reply));
     },
   );
 }

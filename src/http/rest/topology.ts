@@ -24,6 +24,7 @@ export function addTopologyRoutes<Services>(app: FastifyInstance, server: Server
   const { topology, leadership, config } = server;
   const scheme = config.certificate === undefined ? 'http' : 'https';
   addVersionRoute(app, server);
+  addManagersRoute(app, server);
   app.get(
     '/machines',
     {
@@ -115,5 +116,23 @@ function addVersionRoute<Services>(
       },
     },
     (_request, reply) => topology.versions(callerGone(reply)),
+  );
+}
+
+function addManagersRoute<Services>(
+  app: FastifyInstance,
+  { topology }: Pick<ServerOptions<Services>, 'topology'>,
+): void {
+  app.get(
+    '/managers',
+    {
+      config: { clusterTokens: true },
+      schema: {
+        tags,
+        summary: 'The managers and the metadata servers, and how many of their machines may fail',
+        response: { 200: schemas.managers, ...errors },
+      },
+    },
+    (_request, reply) => topology.managers(callerGone(reply)),
   );
 }

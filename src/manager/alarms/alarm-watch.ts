@@ -1,11 +1,12 @@
 import type { Problem } from '../../catalog/history/alarms.ts';
 import { withDeadline } from '../../core/abort.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
+import type { ManagersJson } from '../../core/api/rest-types.ts';
 import type { Services } from '../../jobs/services.ts';
 import { failedJobs } from '../../queries/failed-jobs.ts';
 import type { Resources } from '../../system/resources.ts';
 import { repeatInTerm } from '../repeat-in-term.ts';
-import { problemOfJob, problemOfWayBack, problemsOf } from './problems.ts';
+import { problemOfJob, problemOfWayBack, problemsOf, problemsOfManagement } from './problems.ts';
 
 const intervalMs = 10_000;
 const deadlineMs = 10_000;
@@ -25,10 +26,14 @@ export class LastingProblems {
 export interface AlarmSource {
   readonly services: Pick<Services, 'catalog' | 'logger'>;
   readonly readTopology: (signal: AbortSignal) => Promise<Topology>;
+  readonly readManagers: (signal: AbortSignal) => Promise<ManagersJson>;
 }
 
 /** Opens and closes alarms as problems come and go. */
-export function startAlarms({ services, readTopology }: AlarmSource, resources: Resources): void {
+export function startAlarms(
+  { services, readTopology, readManagers }: AlarmSource,
+  resources: Resources,
+): void {
   const { catalog } = services;
   const lasting = new LastingProblems();
   let stored: string | undefined;
@@ -37,8 +42,9 @@ export function startAlarms({ services, readTopology }: AlarmSource, resources: 
       async (sql) => ({ failed: await failedJobs(sql), ways: await catalog.waysBack.list(sql) }),
       bounded,
     );
+    const [topology, managers] = await Promise.all([readTopology(bounded), readManagers(bounded)]);
     const problems = [
-      ...lasting.after(problemsOf(await readTopology(bounded))),
+      ...lasting.after([...problemsOf(topology), ...problemsOfManagement(managers)]),
       ...failed.map((job) => problemOfJob(job)),
       ...ways.filter(({ status }) => status === 'failed').map((way) => problemOfWayBack(way)),
     ];

@@ -1,60 +1,114 @@
 import type { Problem } from '../../catalog/history/alarms.ts';
 import type { Later } from '../../catalog/later-work.ts';
-import { isDown } from '../../core/health.ts';
+import { faultText, isDown, judgeCluster } from '../../core/health.ts';
+import type { AlarmType } from '../../core/api/alarm-json.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
-import type { KnownClusterJson } from '../../core/api/topology-json.ts';
+import type { ManagersJson } from '../../core/api/rest-types.ts';
+import type { KnownClusterJson, KnownNodeJson } from '../../core/api/topology-json.ts';
+import { colonAddress, type HostPort } from '../../core/model.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
 
-function problemsOfCluster(cluster: KnownClusterJson, silent: ReadonlySet<string>): readonly Problem[] {
+interface Lasting extends Problem {
+  readonly type: AlarmType;
+}
+
+const nowhere = { clusterId: null, shardId: null, computeNodeId: null } as const;
+
+const serverInfo = ({ hostaddr, port }: HostPort, message: string) => ({
+  ip: hostaddr,
+  port: String(port),
+  message,
+});
+
+/** Faults of shards whose nodes all run, such as a full disk or broken replication. */
+function problemsOfShards(cluster: KnownClusterJson): readonly Lasting[] {
   const { cluster_id: clusterId } = cluster;
-  // A machine that does not answer is one problem, not one for each of its nodes.
-  const isAmiss = ({ hostaddr, status }: { readonly hostaddr: string; readonly status: string }): boolean =>
-    !silent.has(hostaddr) && isDown(status);
-  const storage = cluster.shards.flatMap(({ shard_id: shardId, reason, nodes }) =>
-    nodes.filter(isAmiss).map(({ node_id: id, hostaddr, port, role, status }): Problem => ({
-      key: `storage:${String(id)}`,
-      type: 'storage_node_exception',
-      level: role === 'source' ? 'FATAL' : 'ERROR',
+  return judgeCluster(cluster).shards.flatMap(({ shard_id: shardId, health, state, reason, nodes }) => {
+    const isAmiss = (health === 'down' || health === 'degraded') && state !== 'primary_stopped';
+    if (!isAmiss || reason === null || state === 'healthy' || nodes.some(({ status }) => isDown(status)))
+      return [];
+    const info = { cluster_id: String(clusterId), shard_id: String(shardId), message: reason };
+    const level = health === 'down' ? 'FATAL' : 'ERROR';
+    return {
+      ...nowhere,
+      key: `shard:${String(shardId)}`,
+      type: 'shard_exception',
+      level,
       clusterId,
       shardId,
-      computeNodeId: null,
-      info: {
-        cluster_id: String(clusterId),
-        shard_id: String(shardId),
-        ip: hostaddr,
-        port: String(port),
-        message: reason ?? `the node is ${status}`,
-      },
+      info,
+    };
+  });
+}
+
+function problemsOfCluster(cluster: KnownClusterJson, silent: ReadonlySet<string>): readonly Lasting[] {
+  const { cluster_id: clusterId } = cluster;
+  const named = { cluster_id: String(clusterId) };
+  // A machine that does not answer is one problem, not one for each of its nodes.
+  const isAmiss = ({ hostaddr, status }: KnownNodeJson): boolean => !silent.has(hostaddr) && isDown(status);
+  const storage = cluster.shards.flatMap(({ shard_id: shardId, reason, nodes }) =>
+    nodes.filter(isAmiss).map((node): Lasting => ({
+      ...nowhere,
+      key: `storage:${String(node.node_id)}`,
+      type: 'storage_node_exception',
+      level: node.role === 'source' ? 'FATAL' : 'ERROR',
+      clusterId,
+      shardId,
+      info: { ...named, shard_id: String(shardId), ...serverInfo(node, reason ?? faultText(node)) },
     })),
   );
-  const compute = cluster.comps.filter(isAmiss).map(({ comp_id: id, hostaddr, port, status }): Problem => ({
-    key: `compute:${String(id)}`,
+  const compute = cluster.comps.filter(isAmiss).map((comp): Lasting => ({
+    ...nowhere,
+    key: `compute:${String(comp.comp_id)}`,
     type: 'comp_node_exception',
     level: 'ERROR',
     clusterId,
-    shardId: null,
-    computeNodeId: id,
-    info: {
-      cluster_id: String(clusterId),
-      ip: hostaddr,
-      port: String(port),
-      message: `the compute node is ${status}`,
-    },
+    computeNodeId: comp.comp_id,
+    info: { ...named, ...serverInfo(comp, faultText(comp)) },
   }));
-  return [...storage, ...compute];
+  const proxies = cluster.proxies.filter(isAmiss).map((proxy): Lasting => ({
+    ...nowhere,
+    key: `proxy:${String(proxy.comp_id)}:${String(proxy.port)}`,
+    type: 'proxy_exception',
+    level: 'ERROR',
+    clusterId,
+    computeNodeId: proxy.comp_id,
+    info: { ...named, ...serverInfo(proxy, faultText(proxy)) },
+  }));
+  return [...storage, ...compute, ...proxies, ...problemsOfShards(cluster)];
+}
+
+/** Managers and metadata servers that are missing. Each makes the next failure an outage. */
+export function problemsOfManagement({ managers, metadata }: ManagersJson): readonly Problem[] {
+  const { state, reason } = metadata;
+  const problem = { ...nowhere, level: 'ERROR' } as const;
+  const silent = managers
+    .filter(({ status }) => status === 'offline')
+    .map((manager): Lasting => ({
+      ...problem,
+      key: `manager:${colonAddress(manager)}`.slice(0, 200),
+      type: 'manager_offline',
+      info: serverInfo(manager, 'the manager does not answer'),
+    }));
+  if (state === null || state === 'healthy') return silent;
+  const ofMetadata: Lasting = {
+    ...problem,
+    key: 'metadata',
+    type: 'metadata_exception',
+    info: { message: reason ?? state },
+  };
+  return [...silent, ofMetadata];
 }
 
 /** Finds the problems that people should handle. */
 export function problemsOf({ machines, clusters }: Topology): readonly Problem[] {
   const silent = machines.filter(({ status }) => status === 'offline').map(({ hostaddr }) => hostaddr);
   return [
-    ...silent.map((hostaddr): Problem => ({
+    ...silent.map((hostaddr): Lasting => ({
       key: `machine:${hostaddr}`,
       type: 'machine_offline',
       level: 'FATAL',
-      clusterId: null,
-      shardId: null,
-      computeNodeId: null,
+      ...nowhere,
       info: { ip: hostaddr, message: 'the agent of the machine does not answer' },
     })),
     ...clusters.flatMap((cluster) => problemsOfCluster(cluster, new Set(silent))),

@@ -19,7 +19,7 @@ export const createClusterParas = Type.Object({
   ),
   ha_mode: choice(haModes, {
     description:
-      'How shards replicate. no_rep: a single server; rbr: semi-synchronous replication; mgr: group replication.',
+      'How shards replicate. no_rep: a single server; rbr: semi-synchronous, commits wait for replicas; mgr: a group that elects its primary.',
     codes: { invalid: 70_071 },
     example: 'rbr',
   }),

@@ -109,13 +109,16 @@ export class ConsoleSession {
 /** An error that the server has found in the statement; undefined for others. */
 function statementError(thrown: unknown): KlusterError | undefined {
   if (!(thrown instanceof Error) || !('severity' in thrown) || !('code' in thrown)) return undefined;
-  const more = (name: 'detail' | 'hint' | 'position', label: string): string => {
+  const field = (name: 'detail' | 'hint' | 'position'): string | null => {
     const value: unknown = Reflect.get(thrown, name);
-    return typeof value === 'string' && value !== '' ? ` ${label}: ${value}` : '';
+    return typeof value === 'string' && value !== '' ? value : null;
   };
-  const where = more('position', 'At character');
+  const [detail, hint, at] = [field('detail'), field('hint'), field('position')];
+  const more = (label: string, value: string | null): string => (value === null ? '' : ` ${label}: ${value}`);
+  const [sqlstate, { message }] = [String(thrown.code), thrown];
   return new KlusterError(
     'statement_failed',
-    `${String(thrown.code)}: ${thrown.message}.${more('detail', 'Detail')}${more('hint', 'Hint')}${where}`,
+    `${sqlstate}: ${message}.${more('Detail', detail)}${more('Hint', hint)}${more('At character', at)}`,
+    { sql: { sqlstate, message, detail, hint, position: at === null ? null : Number(at) } },
   );
 }

@@ -97,8 +97,11 @@ export class SqlConsole {
       // PostgreSQL accepts nothing but the end of the transaction after an error.
       this.#open.delete(id);
       session.close();
-      const { kind } = toKlusterError(error);
-      throw new KlusterError(kind, `${errorText(error)} The transaction was rolled back.`, { cause: error });
+      const { kind, sql } = toKlusterError(error);
+      throw new KlusterError(kind, `${errorText(error)} The transaction was rolled back.`, {
+        cause: error,
+        sql,
+      });
     }
   }
 

@@ -105,6 +105,9 @@ beforeAll(async () => {
     leadership: { isLeader: () => true },
     topology: {
       scrapeTargets: () => Promise.resolve([]),
+      clusterNames: () => Promise.resolve([]),
+      table: () => Promise.reject(new Error('not needed')),
+      managers: () => Promise.reject(new Error('not needed')),
       versions: () => Promise.resolve({ manager: '0', machines: [] }),
       machines: async () => [],
       clusters: async () => [],

@@ -96,6 +96,9 @@ describe('closing', () => {
     const own = await startTestServer({
       topology: {
         scrapeTargets: () => Promise.resolve([]),
+        clusterNames: () => Promise.resolve([]),
+        table: () => Promise.reject(new Error('not needed')),
+        managers: () => Promise.reject(new Error('not needed')),
         versions: () => Promise.resolve({ manager: '0', machines: [] }),
         machines: async () => {
           await held;

@@ -71,9 +71,18 @@ export interface TestServer {
 
 export const agentSecret = 'the secret of a test installation';
 
+const noManagers = {
+  managers: [],
+  may_fail: { machines: 0, reasons: [] },
+  metadata: { mode: 'no_rep', state: null, reason: null, nodes: [] },
+};
+
 /** An installation without clusters. */
 export const topologyStub: TopologyDirectory = {
   scrapeTargets: () => Promise.resolve([]),
+  clusterNames: () => Promise.resolve([]),
+  table: () => Promise.reject(new Error('not needed')),
+  managers: async () => noManagers,
   versions: () => Promise.resolve({ manager: '0', machines: [] }),
   machines: async () => [{ hostaddr: '10.0.0.1', roles: ['storage'], status: 'online' }],
   clusters: async () => [],
@@ -83,9 +92,7 @@ export const topologyStub: TopologyDirectory = {
   failovers: async () => [],
   tables: async () => ({ shards: [], tables: [], complete: true }),
   status: async () => ({
-    managers: [],
-    may_fail: { machines: 0, reasons: [] },
-    metadata: { mode: 'no_rep', state: null, reason: null, nodes: [] },
+    ...noManagers,
     machines: [],
     clusters: [],
   }),
@@ -109,6 +116,7 @@ export async function startTestServer(change: Partial<ServerOptions<unknown>> = 
     probeMetadata: async () => {
       if (!state.metadataUp) throw new KlusterError('metadata', 'connection refused');
     },
+    alarms: { list: async () => [], find: async () => undefined, markHandled: async () => undefined },
     events: noEvents,
     series: noSeries,
     clustersNamed: async () => [],

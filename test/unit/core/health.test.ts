@@ -104,10 +104,10 @@ describe('the health of a cluster', () => {
       'down',
       ['primary_unreachable'],
       'primary_unreachable',
-      ['away', 'checking'],
+      ['away', 'no_primary'],
     ]);
     expect(judged('healthy', [node(1, { status: 'manual_stop' })])[2]).toBe('primary_stopped');
-    expect(judged('healthy', [node(1), node(2, { status: 'inactive' })]).slice(0, 3)).toEqual([
+    expect(judged('healthy', [node(1), node(2, { status: 'inactive' }), node(3)]).slice(0, 3)).toEqual([
       'degraded',
       ['node_unreachable'],
       'node_unreachable',
@@ -125,7 +125,7 @@ describe('the health of a cluster', () => {
       'down',
       ['primary_lost'],
       'primary_lost',
-      ['closed', 'checking'],
+      ['closed', 'no_primary'],
     ]);
     expect(judged('replica_broken', [node(1), replica])[3]).toEqual(['serves', 'checking']);
     const broken = node(3, { standing: { ...standing, replicates: false } });
@@ -134,6 +134,50 @@ describe('the health of a cluster', () => {
       'in_step',
       'not_replicating',
     ]);
+  });
+
+  it('blames only the replica that is frozen, or that the check names', () => {
+    const frozen = (id: number) => node(id, { status: 'unresponsive', standing: null });
+    expect(judged('node_unreachable', [node(1), frozen(2), node(3)])).toEqual([
+      'degraded',
+      ['node_unreachable'],
+      'node_unreachable',
+      ['serves', 'away', 'in_step'],
+    ]);
+    // As in the history, which has no reports of agents.
+    expect(judged('node_unreachable', [node(1), frozen(2), node(3, { standing: null })])[3]).toEqual([
+      'serves',
+      'away',
+      'replicates',
+    ]);
+    const conditions = (state: string, reason: string) => {
+      const known = cluster(state, [node(1), node(2), node(21)]);
+      const shards = known.shards.map((shard) => ({ ...shard, reason }));
+      return judgeCluster({ ...known, shards }).shards[0]?.nodes.map(({ condition }) => condition);
+    };
+    expect(conditions('node_unreachable', 'no answer from 10.0.0.1:21; x')).toEqual([
+      'serves',
+      'in_step',
+      'silent',
+    ]);
+    expect(conditions('replica_cut_off', '10.0.0.1:2: x')).toEqual(['serves', 'not_replicating', 'in_step']);
+  });
+
+  it('is down when too few replicas are left to acknowledge a commit', () => {
+    const nodes = [node(1), node(2, { status: 'unresponsive' }), node(3, { status: 'manual_stop' })];
+    expect(judged('node_unreachable', nodes)).toEqual([
+      'down',
+      ['too_few_replicas', 'node_unreachable'],
+      'node_unreachable',
+      ['stalled', 'away', 'away'],
+    ]);
+  });
+
+  it('is not down only because an agent is, and not healthy when all compute nodes are stopped', () => {
+    const alone = { ...comp('unreachable'), answers: true } as const;
+    expect(judged('healthy', [node(1)], [alone]).slice(0, 2)).toEqual(['degraded', ['machine_silent']]);
+    expect(judged('healthy', [node(1)], [comp('unreachable')])[0]).toBe('down');
+    expect(judged('healthy', [node(1)], [comp('manual_stop')])[0]).toBe('stopped');
   });
 
   it('does not repeat reports from before a failover', () => {
@@ -148,7 +192,15 @@ describe('the health of a cluster', () => {
   });
 
   it('never contradicts itself, whatever was reported', () => {
-    const status = fc.constantFrom('active', 'active', 'inactive', 'creating', 'manual_stop', 'unreachable');
+    const status = fc.constantFrom(
+      'active',
+      'active',
+      'inactive',
+      'creating',
+      'manual_stop',
+      'unreachable',
+      'unresponsive',
+    );
     const seen = fc.record({
       writable: fc.boolean(),
       replicates: fc.boolean(),

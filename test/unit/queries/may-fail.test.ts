@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ManagerJson, MetadataNodeJson } from '../../../src/core/api/rest-types.ts';
 import { mayFail } from '../../../src/queries/managers-now.ts';
 
-/** `+` is up, `-` is down. */
+/** `+` is up, `-` is down, `?` is frozen. */
 const managers = (states: string): ManagerJson[] =>
   states.split('').map((state, index) => ({
     hostaddr: `10.0.0.${String(index + 1)}`,
@@ -16,7 +16,8 @@ const servers = (states: string): MetadataNodeJson[] =>
     hostaddr: `10.0.0.${String(index + 1)}`,
     port: 35_003,
     role: index === 0 ? 'source' : 'replica',
-    pid: state === '+' ? 1 : null,
+    status: state === '+' ? 'active' : 'unresponsive',
+    pid: state === '-' ? null : 1,
   }));
 
 it.each([
@@ -26,6 +27,7 @@ it.each([
   ['+++', '+++', 1, ''],
   ['++-', '+++', 0, 'the manager 10.0.0.3:35001 does not answer'],
   ['+++', '++-', 0, 'the metadata server 10.0.0.3:35003 is down'],
+  ['+++', '++?', 0, 'the metadata server 10.0.0.3:35003 is down'],
   ['+++++', '+++', 1, ''],
   ['+++++', '+++++', 2, ''],
 ])('of managers %s and metadata servers %s %i may fail', (ofManagers, ofServers, machines, reasons) => {
