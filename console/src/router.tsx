@@ -90,15 +90,31 @@ const machinesRoute = createRoute({
   component: lazyRouteComponent(() => import('./screens/machines.tsx'), 'Machines'),
 });
 
+/** Of a list with several pages. */
+function listSearch(given: Given): { readonly show?: string; readonly before?: number } {
+  const show = textOf(given['show']);
+  const before = Number(given['before']);
+  return { ...(show !== undefined && { show }), ...(before > 0 && { before }) };
+}
+
 const historyRoute = createRoute({
   getParentRoute: () => rootRoute,
   path: '/history',
   component: lazyRouteComponent(() => import('./screens/history.tsx'), 'History'),
-  validateSearch: (given: Given): { readonly show?: string; readonly before?: number } => {
-    const show = textOf(given['show']);
-    const before = Number(given['before']);
-    return { ...(show !== undefined && { show }), ...(before > 0 && { before }) };
-  },
+  validateSearch: listSearch,
+});
+
+const alarmsRoute = createRoute({
+  getParentRoute: () => rootRoute,
+  path: '/alarms',
+  component: lazyRouteComponent(() => import('./screens/alarms.tsx'), 'Alarms'),
+  validateSearch: listSearch,
+});
+
+const managersRoute = createRoute({
+  getParentRoute: () => rootRoute,
+  path: '/managers',
+  component: lazyRouteComponent(() => import('./screens/managers.tsx'), 'Managers'),
 });
 
 /** Without quotes and escapes, because people read and type these URLs. */
@@ -124,6 +140,8 @@ export const router = createRouter({
     orderRoute,
     machinesRoute,
     historyRoute,
+    alarmsRoute,
+    managersRoute,
   ]),
 });
 

@@ -64,12 +64,12 @@ it('a new user creates a cluster and sees a preview before', async () => {
   await browser.picture(page, 'start');
   await page.getByRole('link', { name: 'Create a cluster' }).click();
   await page.getByText('More parameters').click();
-  await page.getByRole('combobox', { name: /^dbcfg/ }).selectOption('1');
+  await page.getByRole('combobox', { name: /^Small memory/ }).selectOption('1');
   await page.getByRole('heading', { name: 'What will happen' }).waitFor();
   await main(page).getByText(network).first().waitFor();
   await browser.picture(page, 'order');
   await page.getByRole('button', { name: 'Start', exact: true }).click();
-  await page.getByRole('heading', { name: 'create cluster' }).waitFor();
+  await page.getByRole('heading', { name: 'Steps' }).waitFor();
   await main(page).getByText('runs', { exact: false }).first().waitFor();
   await browser.picture(page, 'job-running');
   await page.getByRole('navigation').getByText('not complete yet').waitFor();
@@ -110,6 +110,9 @@ it('the open map shows a lost primary and the new one, and the failover can be r
   await page.getByRole('button', { name: 'Play' }).click();
   await page.getByRole('button', { name: 'Pause' }).click();
   await main(page).getByText(addressOf(lost)).first().waitFor();
+  expect(await page.locator('.replay-facts').innerText()).toMatch(
+    /shard_1.*process of the primary has ended.*about \d/s,
+  );
   await browser.picture(page, 'replay');
   await page.context().close();
 });

@@ -60,10 +60,23 @@ export class TestBrowser {
   }
 
   /** Saves a screenshot in the directory KLUSTER_SCREENSHOTS, if it is set. */
-  async picture(page: Page, name: string): Promise<void> {
+  async picture(page: Page, name: string, fullPage = false): Promise<void> {
     if (this.#pictures === undefined) return;
     await mkdir(this.#pictures, { recursive: true });
-    await page.screenshot({ path: join(this.#pictures, `${name}.png`) });
+    await page.screenshot({ path: join(this.#pictures, `${name}.png`), fullPage });
+  }
+
+  /** Texts that do not fit into their boxes on the map, and a page that is wider than the window. */
+  async overflows(page: Page): Promise<readonly string[]> {
+    return page.evaluate(`[
+      ...[...document.querySelectorAll('.map foreignObject')].flatMap((box) => {
+        const lines = [...box.children];
+        const height = lines.reduce((sum, line) => sum + line.offsetHeight, 0);
+        const isCut = height > box.height.baseVal.value || lines.some((line) => line.scrollWidth > line.clientWidth);
+        return isCut ? [box.textContent] : [];
+      }),
+      ...(document.documentElement.scrollWidth > window.innerWidth ? ['the page is too wide'] : []),
+    ]`);
   }
 
   /** Accessibility problems of the page (WCAG 2.2 A and AA). */

@@ -95,6 +95,13 @@ export const backupsQuery = (cluster: number) =>
       return {
         backups: backups.map(backupOf),
         definitions: definitions.map(definitionOf),
+        /** What prevents a restore to the present. */
+        faults: [
+          ...(fault === undefined ? [] : [fault]),
+          ...shards.flatMap(({ shard_name: name, archive }) =>
+            archive === null || archive.error === '' ? [] : [`${name}: ${archive.error}`],
+          ),
+        ],
         /** In ms since 1970; null while nothing is archived, or the backup is known to be of no use. */
         until: Number.isNaN(until) || ends.length === 0 || fault !== undefined ? null : until,
       };

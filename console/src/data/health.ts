@@ -1,5 +1,12 @@
 import { storageHealth } from '../../../src/core/health.ts';
-import type { Health, StorageNodeMapJson, TroubleJson } from '../../../src/client/index.ts';
+import type {
+  ClusterMapJson,
+  Health,
+  KnownNodeJson,
+  StorageNodeMapJson,
+  TroubleJson,
+} from '../../../src/client/index.ts';
+import { noForm, plainText } from '../../../src/core/titles/plain-words.ts';
 import type { Words } from '../words/en.ts';
 import type { Tone } from './tone.ts';
 
@@ -27,8 +34,29 @@ export function statusText(status: string, words: Words): string {
   return known[status] ?? status;
 }
 
-export const conditionText = ({ condition, status }: StorageNodeMapJson, words: Words): string =>
-  condition === 'away' ? statusText(status, words) : words.conditions[condition];
+export function serverText(
+  { status, answers, pid }: Pick<KnownNodeJson, 'status' | 'answers' | 'pid'>,
+  words: Words,
+): string {
+  if (answers === true) return words.status.unsupervised;
+  return status === 'inactive' && pid !== null ? words.status.not_serving : statusText(status, words);
+}
+
+export const conditionText = (node: StorageNodeMapJson, words: Words): string =>
+  node.condition === 'away' ? serverText(node, words) : words.conditions[node.condition];
+
+/** A reason of the manager, which is in English, as a sentence. */
+export const reasonText = (reason: string): string =>
+  plainText(reason, noForm, 'en').replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
+
+/** A cluster counts as down as soon as one way into it is. */
+export function clusterHealthText({ health, troubles, counts }: ClusterMapJson, words: Words): string {
+  const down = troubles.filter((trouble) => trouble.health === 'down').map(({ state }) => state);
+  const hasWayIn = down.filter((state) => state === 'compute_down').length < counts.comps;
+  const isPartial =
+    health === 'down' && hasWayIn && down.every((state) => /^(compute|proxy)_down$/.test(state));
+  return isPartial ? words.health.partial : words.health[health];
+}
 
 export function troubleText({ where, state, reason }: TroubleJson, words: Words): string {
   const { overview } = words;
@@ -36,12 +64,12 @@ export function troubleText({ where, state, reason }: TroubleJson, words: Words)
     case 'disk_low':
       return overview.full(where);
     case 'compute_down':
-      return overview.compDown(where);
+      return `${overview.compDown(where)} ${reasonText(reason)}`;
     case 'proxy_down':
       return overview.proxyDown(where);
     case 'failover_suspended':
       return `${where}: ${overview.suspended}`;
     default:
-      return `${where}: ${stateText(state, words)}. ${reason}`;
+      return words.event.shard(where, stateText(state, words), reasonText(reason));
   }
 }

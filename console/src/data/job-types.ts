@@ -1,8 +1,9 @@
-import { idKindOf } from '../../../src/core/parameters/references.ts';
+import { idKindOf, type IdKind } from '../../../src/core/parameters/references.ts';
+import type { Form } from '../../../src/core/titles/plain-words.ts';
 import { client } from './client.ts';
 
 /** A parameter, read from its schema in /api/openapi.json. So new job types need no code here. */
-export interface Parameter {
+export interface Parameter extends Form {
   readonly name: string;
   readonly description: string;
   readonly required: boolean;
@@ -10,11 +11,14 @@ export interface Parameter {
   readonly input:
     | { readonly kind: 'text' | 'flag' | 'list' | 'json' }
     | { readonly kind: 'number'; readonly minimum?: number; readonly maximum?: number }
+    /** An object that exists. `metadata`, `all`: the cluster may also be that of the metadata, or all of them. */
+    | { readonly kind: 'reference'; readonly to: IdKind; readonly metadata: boolean; readonly all: boolean }
     | { readonly kind: 'choice'; readonly words: readonly string[] };
   readonly example: string;
 }
 
 export interface JobType {
+  readonly form: Form;
   readonly name: string;
   readonly summary: string;
   /** `job`: has steps and can be previewed. `change` and `question` answer at once. */
@@ -31,8 +35,12 @@ const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? val
 const numberOr = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);
 
 function inputOf(name: string, schema: Members): Parameter['input'] {
+  const [to, marks] = [idKindOf(name), members(schema['x-kluster'])];
+  const all = schema['type'] === 'string';
+  if (to !== undefined && marks['alsoDeleted'] !== true)
+    return { kind: 'reference', to, all, metadata: all || schema['minimum'] === -1 };
   // Browsers allow only digits in a field for numbers, but these may be a name or have a unit.
-  if (idKindOf(name) !== undefined || 'unit' in members(schema['x-kluster'])) return { kind: 'text' };
+  if (to !== undefined || 'unit' in marks) return { kind: 'text' };
   const words = list(schema['enum']).map(String);
   if (words.length > 0) return { kind: 'choice', words };
   switch (schema['type']) {
@@ -64,9 +72,11 @@ function jobTypeOf(name: string, schema: Members): JobType | undefined {
   if (kind !== 'job' && kind !== 'change' && kind !== 'question') return undefined;
   const paras = members(members(schema['properties'])['paras']);
   const required = new Set(list(paras['required']));
+  const form = { type: name, names: Object.keys(members(paras['properties'])) };
   const parameters = Object.entries(members(paras['properties'])).map(([parameter, value]): Parameter => {
     const described = members(value);
     return {
+      ...form,
       name: parameter,
       description: text(described['description']),
       required: required.has(parameter),
@@ -77,7 +87,7 @@ function jobTypeOf(name: string, schema: Members): JobType | undefined {
   });
   // The rest of the description is about the data format.
   const [summary = name] = text(schema['description']).split('. Numbers and yes/no');
-  return { name, summary, kind, parameters };
+  return { name, form, summary, kind, parameters };
 }
 
 /** All job types of this manager, by name. */

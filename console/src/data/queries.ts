@@ -1,15 +1,16 @@
 import { keepPreviousData, queryOptions } from '@tanstack/react-query';
-import type { EventJson } from '../../../src/client/index.ts';
+import type { AlarmQuery, EventJson } from '../../../src/client/index.ts';
 import { client } from './client.ts';
 import { readJobTypes } from './job-types.ts';
 
-/** The data of the pages. Events tell when they must be read again (`live.tsx`), so nothing is polled. */
+/** The data of the pages. Events tell when they must be read again (`live.tsx`). */
 export const keys = {
   topology: ['topology'],
   jobs: ['jobs'],
   job: (id: number) => ['job', id],
   history: ['history'],
   failovers: ['failovers'],
+  alarms: ['alarms'],
 } as const;
 
 /**
@@ -110,3 +111,22 @@ export const databasesQuery = (cluster: number) =>
       return rows.flatMap(([name]) => name ?? []);
     },
   });
+
+/** In ms; alarms, managers and metadata servers have no events. */
+const pollMs = 5000;
+
+export const alarmsQuery = (filter: AlarmQuery) =>
+  queryOptions({
+    queryKey: [...keys.alarms, filter],
+    queryFn: ({ signal }) => client.alarms(filter, { signal }),
+    refetchInterval: pollMs,
+  });
+
+export const lastingAlarmsQuery = alarmsQuery({ lasting: true, limit: 500 });
+
+export const managersQuery = queryOptions({
+  queryKey: ['managers'],
+  queryFn: ({ signal }) => client.managers({ signal }),
+  refetchInterval: pollMs,
+  staleTime: 0,
+});

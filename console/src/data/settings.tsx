@@ -1,8 +1,17 @@
-import { createContext, useContext, useEffect, useMemo, useState, type ReactNode } from 'react';
+import {
+  createContext,
+  startTransition,
+  use,
+  useContext,
+  useEffect,
+  useMemo,
+  useState,
+  type ReactNode,
+} from 'react';
 import { en, type Words } from '../words/en.ts';
-import { zh } from '../words/zh.ts';
 
-export const languages = { en, zh } as const;
+/** Each in its own words. */
+export const languages = { en: 'English', zh: '中文' } as const;
 export type Language = keyof typeof languages;
 export type Theme = 'system' | 'light' | 'dark';
 export type Zone = 'local' | 'utc';
@@ -37,10 +46,15 @@ function stored(): Settings {
   }
 }
 
+let chinese: Promise<Words> | undefined;
+/** Loaded only for its readers, because it is a tenth of the first page. */
+const loadChinese = (): Promise<Words> => (chinese ??= import('../words/zh.ts').then(({ zh }) => zh));
+
 const Context = createContext<SettingsContext | null>(null);
 
 export function SettingsProvider({ children }: { readonly children: ReactNode }) {
   const [settings, setSettings] = useState(stored);
+  const words = settings.language === 'zh' ? use(loadChinese()) : en;
   useEffect(() => {
     document.documentElement.lang = settings.language;
     document.documentElement.dataset['theme'] = settings.theme;
@@ -49,10 +63,10 @@ export function SettingsProvider({ children }: { readonly children: ReactNode })
   const value = useMemo<SettingsContext>(
     () => ({
       ...settings,
-      words: languages[settings.language],
-      change: (changes) => setSettings((before) => ({ ...before, ...changes })),
+      words,
+      change: (changes) => startTransition(() => setSettings((before) => ({ ...before, ...changes }))),
     }),
-    [settings],
+    [settings, words],
   );
   return <Context value={value}>{children}</Context>;
 }

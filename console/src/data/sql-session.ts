@@ -4,7 +4,8 @@ import { client } from './client.ts';
 
 export type SqlOutcome =
   | { readonly result: StatementResultJson }
-  | { readonly error: unknown }
+  /** `statement` is null for the end of a transaction. `isRolledBack`: a transaction with changes has ended by it. */
+  | { readonly error: unknown; readonly statement: string | null; readonly isRolledBack: boolean }
   | { readonly ended: 'commit' | 'rollback' };
 
 export interface SqlSession {
@@ -43,7 +44,11 @@ export function useSqlSession(cluster: number): SqlSession {
         setOutcome({ result });
         setTransaction(result.transaction);
       } catch (error) {
-        setOutcome(asked.signal.aborted ? null : { error });
+        setOutcome(
+          asked.signal.aborted
+            ? null
+            : { error, statement, isRolledBack: start.write || transaction !== null },
+        );
         setTransaction(null);
       } finally {
         setRunning(null);
@@ -55,7 +60,7 @@ export function useSqlSession(cluster: number): SqlSession {
       setOutcome(null);
       await client.endTransaction(transaction.id, how).then(
         () => setOutcome({ ended: how }),
-        (error: unknown) => setOutcome({ error }),
+        (error: unknown) => setOutcome({ error, statement: null, isRolledBack: false }),
       );
     },
   };

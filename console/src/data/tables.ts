@@ -40,6 +40,13 @@ export const tablesQuery = (cluster: number) => {
   });
 };
 
+export const tableDefinitionQuery = (cluster: number, { database, schema, name }: TableJson) =>
+  queryOptions({
+    queryKey: ['table', cluster, database, schema, name],
+    queryFn: ({ signal }) => client.table(cluster, { database, schema, name }, { signal }),
+    staleTime: 0,
+  });
+
 /** Rows per second. Null while it is unknown, also after a restart of the server, which counts from 0 again. */
 function rateOf({ counted, before }: ReadTables, key: string): number | null {
   const [now, then] = [counted.accesses.get(key), before?.accesses.get(key)];

@@ -2,12 +2,13 @@ import type { Tone } from '../data/tone.ts';
 import { useLayoutEffect, useRef, useState, type KeyboardEvent } from 'react';
 import type {
   ClusterMapJson,
+  ComputeNodeMapJson,
   KnownNodeJson,
   ShardMapJson,
   StorageNodeMapJson,
 } from '../../../src/client/index.ts';
 import { serverHealth, storageHealth } from '../../../src/core/health.ts';
-import { conditionText, stateText, statusText, storageTone, toneOf } from '../data/health.ts';
+import { conditionText, serverText, stateText, storageTone, toneOf } from '../data/health.ts';
 import { addressOf, type LiveFigures } from '../data/live-figures.ts';
 import { useWords } from '../data/settings.tsx';
 import { MarkAt } from '../parts/mark.tsx';
@@ -24,6 +25,8 @@ interface MapProps {
 }
 
 const noFigures: LiveFigures = new Map();
+/** A map that is too wide shrinks, but only while it can be read. Then it is scrolled. */
+const smallestScale = 0.75;
 
 /** The map of a cluster: compute nodes, shards, storage nodes, and the connections between them. */
 export function ClusterMap({ cluster, chosen, onChoose, live = noFigures }: MapProps) {
@@ -38,11 +41,13 @@ export function ClusterMap({ cluster, chosen, onChoose, live = noFigures }: MapP
     return () => observer.disconnect();
   }, []);
   const plan = layOut(cluster, width);
+  const scale = Math.max(smallestScale, Math.min(1, width / plan.width));
   return (
     <div className="map" ref={frame}>
       <svg
-        width={plan.width}
-        height={plan.height}
+        width={Math.floor(plan.width * scale)}
+        height={Math.floor(plan.height * scale)}
+        viewBox={`0 0 ${String(plan.width)} ${String(plan.height)}`}
         role="group"
         aria-label={`${words.map.title}: ${cluster.nick_name}`}
       >
@@ -54,10 +59,9 @@ export function ClusterMap({ cluster, chosen, onChoose, live = noFigures }: MapP
               key={comp.comp_id}
               box={box}
               kind="comp"
-              tone={toneOf(serverHealth(comp))}
+              {...computeLook(comp, cluster, words)}
               title={comp.comp_name}
               address={`${comp.hostaddr}:${String(comp.port)}`}
-              detail={statusText(comp.status, words)}
               now={serverHealth(comp) === 'down' ? undefined : rateText(comp, live, words)}
               isChosen={chosen === `c${String(comp.comp_id)}`}
               onChoose={() => onChoose(`c${String(comp.comp_id)}`)}
@@ -101,12 +105,47 @@ function Routes({ plan, cluster }: { readonly plan: MapPlan; readonly cluster: C
   return <path className="route" d={lines.join('')} />;
 }
 
-function acknowledgementText(shard: ShardMapJson, mode: string, words: Words): string {
-  if (mode === 'mgr') return words.map.group;
-  if (shard.acknowledgements_wanted === 0 || shard.nodes.length < 2) return words.map.noAcknowledgement;
-  const primary = shard.nodes.find(({ role }) => role === 'source');
-  const given = primary?.standing?.acknowledgers ?? shard.acknowledgements;
-  return words.map.acknowledged(given, shard.nodes.length - 1);
+/** Proxies and poolers have no boxes, so their compute node shows their faults. */
+function computeLook(
+  comp: ComputeNodeMapJson,
+  { proxies }: ClusterMapJson,
+  words: Words,
+): Pick<NodeBoxProps, 'tone' | 'detail'> {
+  const health = serverHealth(comp);
+  const failed = proxies.find((proxy) => proxy.comp_id === comp.comp_id && serverHealth(proxy) === 'down');
+  if (health !== 'healthy' || failed === undefined)
+    return { tone: toneOf(health), detail: serverText(comp, words) };
+  return { tone: 'warn', detail: words.map.proxyFails(failed.kind ?? 'proxy') };
+}
+
+/** During an update, each node shows how far it is. */
+const versionIfMixed = (
+  { engine_version: own }: KnownNodeJson,
+  all: readonly KnownNodeJson[],
+): readonly string[] =>
+  own !== null && all.some(({ engine_version: other }) => other !== null && other !== own) ? [own] : [];
+
+/** Whether replication to a replica runs. Without its agent that is not known. */
+function lineOf({ condition, status, answers }: StorageNodeMapJson): 'runs' | 'broken' | 'unknown' {
+  if (condition === 'in_step' || condition === 'replicates') return 'runs';
+  return condition === 'checking' || status === 'creating' || answers === true ? 'unknown' : 'broken';
+}
+
+/** Counts the replicas themselves: a primary still counts a frozen one, whose connection stays open. */
+function copiesText(
+  { nodes, acknowledgements }: ShardMapJson,
+  mode: string,
+  words: Words,
+): readonly string[] {
+  if (nodes.length < 2) return [words.map.noAcknowledgement];
+  const replicas = nodes.filter(({ role }) => role === 'replica');
+  if (replicas.some((replica) => lineOf(replica) === 'unknown' || replica.condition === 'no_primary'))
+    return [];
+  // The history does not keep who acknowledged.
+  if (replicas.some(({ condition, standing }) => condition === 'replicates' && standing === null)) return [];
+  const inStep = replicas.filter(({ condition }) => condition === 'in_step').length;
+  if (mode === 'mgr') return [words.map.group(inStep + 1, nodes.length)];
+  return [acknowledgements === 0 ? words.map.notWaiting : words.map.acknowledged(inStep, replicas.length)];
 }
 
 /** Transactions in the last second. */
@@ -131,34 +170,31 @@ interface ShardBoxProps extends Pick<MapProps, 'chosen' | 'onChoose'> {
 
 function ShardBox({ place, mode, chosen, onChoose, live }: ShardBoxProps) {
   const words = useWords();
-  const { shard, nodes, x, y, width, height } = place;
+  const { shard, nodes, x, y, width, height, head } = place;
   const tone = toneOf(shard.health);
   const primary = shard.nodes.find(({ role }) => role === 'source');
   const source = primary === undefined ? undefined : nodes.get(primary.node_id);
-  const state = shard.state === null ? words.health[shard.health] : stateText(shard.state, words);
-  const isTold = tone === 'good' || (tone === 'warn' && width > 380);
+  const known = shard.state === 'healthy' && tone === 'bad' ? 'too_few_replicas' : shard.state;
+  const state = known === null ? words.health[shard.health] : stateText(known, words);
+  const isTold = tone === 'good' || (tone === 'warn' && shard.nodes.length > 2);
+  const told = [state, ...(isTold ? copiesText(shard, mode, words) : [])].join(' · ');
   return (
     <g>
       <rect x={x} y={y} width={width} height={height} rx="10" className={`shard ${tone}`} />
       <MarkAt tone={tone} x={x + 12} y={y + 9} />
-      <text x={x + 34} y={y + 22} className="shard-name">
-        {shard.shard_name}
-        <tspan dx="8" className="shard-state">
-          {isTold ? `${state} · ${acknowledgementText(shard, mode, words)}` : state}
-        </tspan>
-      </text>
+      <foreignObject x={x + 12} y={y + 7} width={width - 24} height={head - 9}>
+        <div className="shard-name">{shard.shard_name}</div>
+        <div className="shard-state" title={told}>
+          {told}
+        </div>
+      </foreignObject>
       {source !== undefined &&
         shard.nodes
           .filter(({ role }) => role === 'replica')
           .map((replica) => {
             const target = nodes.get(replica.node_id);
             return target === undefined ? null : (
-              <Replication
-                key={replica.node_id}
-                from={source}
-                to={target}
-                runs={replica.condition === 'in_step' || replica.condition === 'replicates'}
-              />
+              <Replication key={replica.node_id} from={source} to={target} line={lineOf(replica)} />
             );
           })}
       {shard.nodes.map((node) => {
@@ -172,7 +208,10 @@ function ShardBox({ place, mode, chosen, onChoose, live }: ShardBoxProps) {
             tone={storageTone(node)}
             title={node.role === 'source' ? words.map.primary : words.map.replica}
             address={`${node.hostaddr}:${String(node.port)}`}
-            detail={conditionText(node, words)}
+            detail={[
+              conditionText(node, words),
+              ...(storageTone(node) === 'good' ? versionIfMixed(node, shard.nodes) : []),
+            ].join(' · ')}
             now={storageHealth(node) === 'healthy' ? figureOf(node, live, words) : undefined}
             isChosen={chosen === key}
             onChoose={() => onChoose(key)}
@@ -183,13 +222,13 @@ function ShardBox({ place, mode, chosen, onChoose, live }: ShardBoxProps) {
   );
 }
 
-function Replication({ from, to, runs }: { readonly from: Box; readonly to: Box; readonly runs: boolean }) {
+function Replication({ from, to, line }: { readonly from: Box; readonly to: Box; readonly line: string }) {
   const [x1, y1] = [from.x + from.width / 2, from.y + from.height];
   const [x2, y2] = [to.x + to.width / 2, to.y];
   const middle = (y1 + y2) / 2;
   return (
     <path
-      className={runs ? 'replication' : 'replication broken'}
+      className={`replication ${line}`}
       d={`M${String(x1)} ${String(y1)}C${String(x1)} ${String(middle)} ${String(x2)} ${String(middle)} ${String(x2)} ${String(y2)}`}
     />
   );
@@ -228,15 +267,11 @@ function NodeBox({ box, kind, tone, title, address, detail, now, isChosen, onCho
       >
         <rect width={box.width} height={box.height} rx="8" />
         <MarkAt tone={tone} x={box.width - 26} y={9} />
-        <text x="12" y="21" className="node-title">
-          {`${title} `}
-        </text>
-        <text x="12" y="39" className="node-address">
-          {`${address} `}
-        </text>
-        <text x="12" y="56" className="node-detail">
-          {`${detail} `}
-        </text>
+        <foreignObject x="12" y="6" width={box.width - 22} height={box.height - 10}>
+          <div className="node-title">{`${title} `}</div>
+          <div className="node-address" title={address}>{`${address} `}</div>
+          <div className="node-detail">{`${detail} `}</div>
+        </foreignObject>
       </g>
       {/* Not a part of the button, whose name must not change every second. */}
       {now !== undefined && (

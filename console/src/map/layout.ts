@@ -9,6 +9,8 @@ export interface Box {
 
 export interface ShardPlace extends Box {
   readonly shard: ShardMapJson;
+  /** Height of its name and state. */
+  readonly head: number;
   /** By node id. */
   readonly nodes: ReadonlyMap<number, Box>;
 }
@@ -23,9 +25,29 @@ export interface MapPlan {
   readonly trunkX: number;
 }
 
-const node = { width: 158, height: 66, gap: 12 } as const;
+interface NodeSize {
+  readonly width: number;
+  readonly height: number;
+  readonly gap: number;
+}
+
+/** In px; of a character of an address. */
+const characterWidth = 7.3;
+
+/** Wide enough for the longest address, except for very long host names. */
+function nodeSize({ comps, shards }: ClusterMapJson): NodeSize {
+  const nodes = [...comps, ...shards.flatMap((shard) => shard.nodes)];
+  const longest = Math.max(0, ...nodes.map(({ hostaddr, port }) => `${hostaddr}:${String(port)}`.length));
+  return {
+    width: Math.min(300, Math.max(172, Math.ceil(longest * characterWidth) + 26)),
+    height: 66,
+    gap: 12,
+  };
+}
+
 const shardPadding = 12;
-const shardHead = 34;
+/** Room for the name and for the state, which needs more lines above a single column of nodes. */
+const shardHead = ({ nodes }: ShardMapJson): number => (nodes.length > 2 ? 54 : 84);
 const replicaDrop = 46;
 const shardGap = 18;
 const busRoom = 34;
@@ -33,21 +55,22 @@ const margin = 12;
 const trunk = 16;
 
 /** The primary is above its replicas, which are side by side. */
-function shardSize({ nodes }: ShardMapJson): { readonly width: number; readonly height: number } {
+function shardSize(shard: ShardMapJson, node: NodeSize): { readonly width: number; readonly height: number } {
+  const { nodes } = shard;
   const replicas = Math.max(1, nodes.filter(({ role }) => role === 'replica').length);
   const hasReplicas = nodes.length > 1;
   return {
     width: replicas * node.width + (replicas - 1) * node.gap + 2 * shardPadding,
-    height: shardHead + node.height + (hasReplicas ? replicaDrop + node.height : 0) + shardPadding,
+    height: shardHead(shard) + node.height + (hasReplicas ? replicaDrop + node.height : 0) + shardPadding,
   };
 }
 
-function placeShard(shard: ShardMapJson, x: number, y: number): ShardPlace {
-  const size = shardSize(shard);
+function placeShard(shard: ShardMapJson, [x, y]: readonly [number, number], node: NodeSize): ShardPlace {
+  const size = shardSize(shard, node);
   const nodes = new Map<number, Box>();
   const primary = shard.nodes.find(({ role }) => role === 'source');
   const others = shard.nodes.filter((one) => one !== primary);
-  const top = y + shardHead;
+  const top = y + shardHead(shard);
   if (primary !== undefined)
     nodes.set(primary.node_id, {
       x: x + (size.width - node.width) / 2,
@@ -63,12 +86,14 @@ function placeShard(shard: ShardMapJson, x: number, y: number): ShardPlace {
       width: node.width,
       height: node.height,
     });
-  return { ...size, x, y, shard, nodes };
+  return { ...size, x, y, shard, nodes, head: shardHead(shard) };
 }
 
 /** Compute nodes are at the top, then a line, then the shards in as many rows as necessary. */
-export function layOut({ comps, shards }: ClusterMapJson, available: number): MapPlan {
-  const widest = Math.max(...shards.map((shard) => shardSize(shard).width), node.width);
+export function layOut(cluster: ClusterMapJson, available: number): MapPlan {
+  const { comps, shards } = cluster;
+  const node = nodeSize(cluster);
+  const widest = Math.max(...shards.map((shard) => shardSize(shard, node).width), node.width);
   const width = Math.max(available, widest + 2 * margin + trunk);
   const inner = width - 2 * margin - trunk;
   const perRow = Math.max(1, Math.floor((inner + node.gap) / (node.width + node.gap)));
@@ -88,13 +113,13 @@ export function layOut({ comps, shards }: ClusterMapJson, available: number): Ma
   let y = margin + compRows * (node.height + node.gap) - node.gap;
   const placed: ShardPlace[] = [];
   const buses: { y: number; from: number; to: number }[] = [];
-  for (const row of rowsOf(shards, inner)) {
+  for (const row of rowsOf(shards, inner, node)) {
     const busY = y + busRoom / 2 + 4;
     y += busRoom + 8;
-    const total = row.reduce((sum, shard) => sum + shardSize(shard).width + shardGap, -shardGap);
+    const total = row.reduce((sum, shard) => sum + shardSize(shard, node).width + shardGap, -shardGap);
     let x = margin + trunk + (inner - total) / 2;
     const inRow = row.map((shard) => {
-      const place = placeShard(shard, x, y);
+      const place = placeShard(shard, [x, y], node);
       x += place.width + shardGap;
       return place;
     });
@@ -106,11 +131,15 @@ export function layOut({ comps, shards }: ClusterMapJson, available: number): Ma
   return { width, height: y + margin, comps: compPlaces, shards: placed, buses, trunkX: margin + 4 };
 }
 
-function rowsOf(shards: readonly ShardMapJson[], available: number): readonly (readonly ShardMapJson[])[] {
+function rowsOf(
+  shards: readonly ShardMapJson[],
+  available: number,
+  node: NodeSize,
+): readonly (readonly ShardMapJson[])[] {
   const rows: ShardMapJson[][] = [];
   let left = 0;
   for (const shard of shards) {
-    const { width } = shardSize(shard);
+    const { width } = shardSize(shard, node);
     const row = rows.at(-1);
     if (row === undefined || width > left) {
       rows.push([shard]);

@@ -27,7 +27,7 @@ export function CopyLine({ text, label }: { readonly text: string; readonly labe
   return (
     <div className="copy-line">
       {label !== undefined && <span className="copy-label">{label}</span>}
-      <pre tabIndex={0}>{text}</pre>
+      <pre>{text}</pre>
       <button
         type="button"
         className="small"

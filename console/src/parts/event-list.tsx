@@ -1,9 +1,11 @@
 import type { Tone } from '../data/tone.ts';
 import { Link } from '@tanstack/react-router';
 import type { EventJson } from '../../../src/client/index.ts';
-import { stateText, statusText } from '../data/health.ts';
+import { serverHealth, shardHealth } from '../../../src/core/health.ts';
+import { reasonText, stateText, statusText, toneOf as healthTone } from '../data/health.ts';
 import { useWords } from '../data/settings.tsx';
 import type { Words } from '../words/en.ts';
+import { ClusterOfId } from './cluster-name.tsx';
 import { jobTone } from './job-line.tsx';
 import { Mark } from './mark.tsx';
 import { Time } from './time.tsx';
@@ -11,15 +13,14 @@ import { Time } from './time.tsx';
 function toneOf(event: EventJson): Tone {
   switch (event.type) {
     case 'shard':
-      return event.state === 'healthy' ? 'good' : 'warn';
+      return healthTone(shardHealth(event.state));
     case 'node':
     case 'comp':
-      return (
-        ({ active: 'good', creating: 'info', unreachable: 'bad', inactive: 'bad' }[event.status] as Tone) ??
-        'idle'
-      );
+      return event.status === 'gone'
+        ? 'idle'
+        : healthTone(serverHealth({ status: event.status, disk: null }));
     case 'machine':
-      return event.status === 'online' ? 'good' : 'bad';
+      return ({ online: 'good', offline: 'bad', gone: 'idle' } as const)[event.status];
     case 'job':
       return jobTone(event);
     case 'step':
@@ -34,7 +35,7 @@ function eventText(event: EventJson, words: Words): string {
     case 'cluster':
       return words.event[event.change](event.nick_name);
     case 'shard':
-      return words.event.shard(event.shard_name, stateText(event.state, words), event.reason);
+      return words.event.shard(event.shard_name, stateText(event.state, words), reasonText(event.reason));
     case 'node':
       return words.event.node(
         address,
@@ -51,7 +52,7 @@ function eventText(event: EventJson, words: Words): string {
       const state = event.phase === 'ended' ? states[event.status] : phases[event.phase];
       return words.event.job(
         event.job_id,
-        event.job_type,
+        words.jobTitle(event.job_type),
         `${state ?? event.phase}${event.error === null ? '' : `: ${event.error}`}`,
       );
     }
@@ -62,8 +63,19 @@ function eventText(event: EventJson, words: Words): string {
   }
 }
 
-export function EventList({ events }: { readonly events: readonly EventJson[] }) {
+interface EventListProps {
+  readonly events: readonly EventJson[];
+  /** For events of several clusters. */
+  readonly namesClusters?: boolean;
+}
+
+export function EventList({ events, namesClusters = false }: EventListProps) {
   const words = useWords();
+  const names = new Map(
+    events
+      .toReversed()
+      .flatMap((event) => (event.type === 'cluster' ? [[event.cluster_id, event.nick_name]] : [])),
+  );
   return (
     <ol className="events">
       {events.map((event) => (
@@ -71,6 +83,15 @@ export function EventList({ events }: { readonly events: readonly EventJson[] })
           <Mark tone={toneOf(event)} size={14} />
           <Time at={event.at} />
           <span className="event-text">
+            {namesClusters &&
+              event.type !== 'cluster' &&
+              event.cluster_id !== null &&
+              event.cluster_id > 0 && (
+                <>
+                  <ClusterOfId id={event.cluster_id} former={names.get(event.cluster_id)} />
+                  {' · '}
+                </>
+              )}
             {'job_id' in event ? (
               <Link to="/jobs/$job" params={{ job: String(event.job_id) }}>
                 {eventText(event, words)}

@@ -1,22 +1,24 @@
 import { Link } from '@tanstack/react-router';
-import type { JobSummaryJson } from '../../../src/client/index.ts';
+import type { ListedJobJson } from '../../../src/client/index.ts';
 import { useWords } from '../data/settings.tsx';
+import { ClusterNames } from './cluster-name.tsx';
 import { jobTone } from './job-line.tsx';
 import { Mark } from './mark.tsx';
 import { durationText, Time } from './time.tsx';
 
-export function JobTable({ jobs }: { readonly jobs: readonly JobSummaryJson[] }) {
+export function JobTable({ jobs }: { readonly jobs: readonly ListedJobJson[] }) {
   const words = useWords();
   const states: Readonly<Record<string, string>> = words.job.states;
   if (jobs.length === 0) return <p className="quiet">{words.job.none}</p>;
   return (
-    <div className="card table-card">
+    <div className="card table-card jobs">
       <table>
         <thead>
           <tr>
             <th>{words.job.type}</th>
+            <th>{words.job.cluster}</th>
             <th>{words.job.state}</th>
-            <th>{words.job.took}</th>
+            <th className="number">{words.job.took}</th>
             <th>{words.job.who}</th>
             <th>{words.job.began}</th>
           </tr>
@@ -26,9 +28,12 @@ export function JobTable({ jobs }: { readonly jobs: readonly JobSummaryJson[] })
             <tr key={job.job_id}>
               <td>
                 <Link to="/jobs/$job" params={{ job: String(job.job_id) }}>
-                  {job.job_type}
+                  {words.jobTitle(job.job_type)}
                 </Link>{' '}
-                <span className="quiet">{job.job_id}</span>
+                <span className="quiet">#{job.job_id}</span>
+              </td>
+              <td>
+                <ClusterNames clusters={job.clusters} />
               </td>
               <td>
                 <span className="with-mark">

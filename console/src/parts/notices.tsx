@@ -1,7 +1,9 @@
 import type { Tone } from '../data/tone.ts';
 import type { ReactNode } from 'react';
 import { KlusterError } from '../../../src/client/index.ts';
-import { useWords } from '../data/settings.tsx';
+import { noForm, plainText, type Form } from '../../../src/core/titles/plain-words.ts';
+import { violationText } from '../data/refusals.ts';
+import { useSettings, useWords } from '../data/settings.tsx';
 import { Mark } from './mark.tsx';
 
 export function Notice({ tone, children }: { readonly tone: Tone; readonly children: ReactNode }) {
@@ -13,9 +15,17 @@ export function Notice({ tone, children }: { readonly tone: Tone; readonly child
   );
 }
 
+interface ProblemProps {
+  readonly error: unknown;
+  /** Default: that something could not be read. */
+  readonly title?: string;
+  /** Of the request that was refused. */
+  readonly form?: Form;
+}
+
 /** An error with all violated rules and a hint. */
-export function Problem({ error, title }: { readonly error: unknown; readonly title?: string }) {
-  const words = useWords();
+export function Problem({ error, title, form = noForm }: ProblemProps) {
+  const { words, language } = useSettings();
   const known = error instanceof KlusterError ? error : undefined;
   const message = error instanceof Error ? error.message : String(error);
   const violations = known?.violations ?? [];
@@ -24,13 +34,13 @@ export function Problem({ error, title }: { readonly error: unknown; readonly ti
     <Notice tone="bad">
       <strong>{title ?? words.common.failed}</strong>
       {meaning !== null && <p>{meaning}</p>}
-      {violations.length === 0 && <p>{message}</p>}
+      {violations.length === 0 && <p>{form === noForm ? message : plainText(message, form, language)}</p>}
       {violations.length > 0 && (
         <ul>
-          {violations.map(({ field, value, rule }) => (
-            <li key={`${field} ${rule}`}>
-              <code>{field.replace(/^paras\./, '')}</code> {rule}
-              {value === undefined ? '' : ` (${value})`}
+          {violations.map((violation) => (
+            <li key={`${violation.field} ${violation.rule}`}>
+              {violationText(violation, form, language)}
+              {violation.value === undefined ? '' : ` (${violation.value})`}
             </li>
           ))}
         </ul>

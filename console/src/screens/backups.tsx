@@ -35,37 +35,50 @@ export function Backups({ cluster }: { readonly cluster: ClusterMapJson }) {
     },
   });
   if (data === undefined) return error === null ? <Loading /> : <Problem error={error} />;
-  const { backups, definitions, until } = data;
+  const { backups, definitions, until, faults } = data;
   const begin = Math.min(...backups.map(({ takenAt }) => Date.parse(takenAt)));
   const paras = { cluster_id: String(id) };
   return (
-    <>
-      {backups.length > 0 && (until === null || until <= begin) && (
+    <div className="stack">
+      {faults.length > 0 && (
+        <Notice tone="bad">
+          <strong>{words.backups.broken}</strong>
+          {faults.map((fault) => (
+            <p key={fault}>{fault}</p>
+          ))}
+        </Notice>
+      )}
+      {backups.length > 0 && faults.length === 0 && (until === null || until <= begin) && (
         <Notice tone="info">{words.backups.soon}</Notice>
       )}
       {backups.length > 0 && until !== null && until > begin && (
-        <Restore cluster={id} begin={begin} end={until} definitions={definitions} />
+        <Restore cluster={id} begin={begin} end={until - (until % 1000)} definitions={definitions} />
       )}
       <section className="card">
         <h2>{words.backups.title}</h2>
         {backups.length === 0 ? (
           <p className="quiet">{words.backups.none}</p>
         ) : (
-          <BackupTable backups={backups} />
+          // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- to scroll it with the keyboard
+          <div className="table-card" tabIndex={0} role="region" aria-label={words.backups.title}>
+            <BackupTable backups={backups} />
+          </div>
         )}
-        <ActionButton
-          action={{ type: 'manual_backup_cluster', title: words.actions.manual_backup_cluster, paras }}
-        />
-        <Link
-          className="button"
-          to="/do/$type"
-          params={{ type: 'create_backup_storage' }}
-          search={{ name: '', stype: 'LOCAL', path: '' }}
-        >
-          {words.backups.register}
-        </Link>
+        <div className="buttons below">
+          <ActionButton
+            action={{ type: 'manual_backup_cluster', title: words.actions.manual_backup_cluster, paras }}
+          />
+          <Link
+            className="button"
+            to="/do/$type"
+            params={{ type: 'create_backup_storage' }}
+            search={{ name: '', stype: 'LOCAL', path: '' }}
+          >
+            {words.backups.register}
+          </Link>
+        </div>
       </section>
-    </>
+    </div>
   );
 }
 
@@ -79,7 +92,9 @@ interface RestoreProps {
 
 function Restore({ cluster, begin, end, definitions }: RestoreProps) {
   const words = useWords();
-  const [moment, setMoment] = useState(end);
+  // Until somebody chooses, the moment moves on with the end.
+  const [chosen, setMoment] = useState<number | null>(null);
+  const moment = chosen ?? end;
   const [lost, setLost] = useState<Definition | null>(null);
   const within = definitions.filter((one) => momentBefore(one) >= begin && momentBefore(one) <= end);
   const source = { src_cluster_id: String(cluster) };
@@ -96,16 +111,13 @@ function Restore({ cluster, begin, end, definitions }: RestoreProps) {
         max={end}
         step={1000}
         value={moment}
+        aria-valuetext={`${time} UTC`}
         onChange={(event) => {
           setMoment(Number(event.target.value));
           setLost(null);
         }}
       />
-      <p>
-        <strong>
-          <Time at={new Date(moment).toISOString()} />
-        </strong>
-      </p>
+      <Moments begin={begin} end={end} moment={moment} />
       <div className="buttons">
         <Link
           className="button primary"
@@ -155,6 +167,29 @@ function Restore({ cluster, begin, end, definitions }: RestoreProps) {
   );
 }
 
+/** The ends of the slider, and its position. */
+function Moments({ begin, end, moment }: Readonly<Record<'begin' | 'end' | 'moment', number>>) {
+  const { backups: words } = useWords();
+  return (
+    <>
+      <div className="range-ends">
+        <span>
+          {words.earliest} <Time at={new Date(begin).toISOString()} />
+        </span>
+        <span>
+          {words.latest} <Time at={new Date(end).toISOString()} />
+        </span>
+      </div>
+      <p className="chosen-moment">
+        {words.moment}{' '}
+        <strong>
+          <Time at={new Date(moment).toISOString()} />
+        </strong>
+      </p>
+    </>
+  );
+}
+
 function BackupTable({ backups }: { readonly backups: readonly Backup[] }) {
   const words = useWords();
   return (
@@ -176,8 +211,9 @@ function BackupTable({ backups }: { readonly backups: readonly Backup[] }) {
             <td>{storage}</td>
             <td className="number">{megabytes}</td>
             <td>
+              {damage !== '' && <span className="reason">{damage}</span>}
               {verifiedAt === null ? (
-                damage || words.backups.notVerified
+                damage === '' && words.backups.notVerified
               ) : (
                 <>
                   <Time at={verifiedAt} /> ({durationText(Number(restoreSeconds) * 1000, words)})

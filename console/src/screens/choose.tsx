@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState } from 'react';
+import { plainText } from '../../../src/core/titles/plain-words.ts';
 import type { JobType } from '../data/job-types.ts';
 import { jobTypesQuery } from '../data/queries.ts';
-import { useWords } from '../data/settings.tsx';
+import { useSettings } from '../data/settings.tsx';
 import { Loading, Problem } from '../parts/notices.tsx';
 
 const groups = ['cluster', 'node', 'machine', 'backup', 'other', 'look'] as const;
@@ -13,20 +14,20 @@ type Group = (typeof groups)[number];
 function groupOf({ name, kind }: JobType): Group {
   if (kind === 'question') return 'look';
   if (/machine/.test(name)) return 'machine';
-  if (/backup|restore|table|partition|expand/.test(name)) return 'backup';
+  if (/backup|coldback|restore|table|partition|expand|move|cutover|indexes/.test(name)) return 'backup';
   if (/node|instance|switch|variable|comp$|comps$|degrade/.test(name)) return 'node';
   return /cluster|shard/.test(name) ? 'cluster' : 'other';
 }
 
 /** All job types of this manager. */
 export function Choose() {
-  const words = useWords();
+  const { words, language } = useSettings();
   const { data, error } = useQuery(jobTypesQuery);
   const [text, setText] = useState('');
   if (data === undefined) return error === null ? <Loading /> : <Problem error={error} />;
   const wanted = text.toLowerCase();
   const types = [...data.values()].filter(({ name, summary }) =>
-    `${name.replaceAll('_', ' ')} ${name} ${words.jobType(name, summary)}`.toLowerCase().includes(wanted),
+    `${words.jobTitle(name)} ${name} ${words.jobType(name, summary)}`.toLowerCase().includes(wanted),
   );
   return (
     <section className="page">
@@ -44,10 +45,10 @@ export function Choose() {
           <section key={group}>
             <h2>{words.order.groups[group]}</h2>
             <div className="choices">
-              {members.map(({ name, summary }) => (
+              {members.map(({ name, summary, form }) => (
                 <Link key={name} to="/do/$type" params={{ type: name }} className="choice">
-                  <strong>{name.replaceAll('_', ' ')}</strong>
-                  <span>{words.jobType(name, summary)}</span>
+                  <strong>{words.jobTitle(name)}</strong>
+                  <span>{plainText(words.jobType(name, summary), form, language)}</span>
                 </Link>
               ))}
             </div>

@@ -27,7 +27,11 @@ export function ClusterActions({ cluster }: { readonly cluster: ClusterMapJson }
       paras: { cluster_id, shard_id: String(one.shard_id), nodes: '1' },
     })),
     { type: 'manual_backup_cluster', title: actions.manual_backup_cluster, paras: { cluster_id } },
-    { type: 'set_noswitch', title: actions.set_noswitch, paras: { cluster_id } },
+    { type: 'resize_cluster', title: actions.resize_cluster, paras: { cluster_id }, needsInput: true },
+    { type: 'update_cluster', title: actions.update_cluster, paras: { cluster_id }, needsInput: true },
+    cluster.shards.some(({ failover_suspended_until: until }) => until !== null)
+      ? { type: 'del_noswitch', title: actions.del_noswitch, paras: { cluster_id } }
+      : { type: 'set_noswitch', title: actions.set_noswitch, paras: { cluster_id } },
     drill(cluster, actions.failover_drill),
     { type: 'rename_cluster', title: actions.rename_cluster, paras: { cluster_id } },
     { type: 'delete_cluster', title: actions.delete_cluster, paras: { cluster_id }, destroys: true },

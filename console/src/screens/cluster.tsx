@@ -3,7 +3,7 @@ import { getRouteApi, Link } from '@tanstack/react-router';
 import { lazy, Suspense, useCallback } from 'react';
 import type { ClusterMapJson } from '../../../src/client/index.ts';
 import type { StatementSearch } from '../data/activity.ts';
-import { toneOf, troubleText } from '../data/health.ts';
+import { clusterHealthText, toneOf, troubleText } from '../data/health.ts';
 import { liveFiguresQuery } from '../data/live-figures.ts';
 import { pastClusterQuery } from '../data/queries.ts';
 import type { Span } from '../data/series.ts';
@@ -57,6 +57,15 @@ export interface ClusterSearch extends StatementSearch {
   readonly hours?: Span;
 }
 
+/** Such as `MySQL 8.4.2, 9.7.4` during an update. */
+function engines({ shards, comps }: ClusterMapJson): readonly string[] {
+  const nodes = { MySQL: shards.flatMap((shard) => shard.nodes), PostgreSQL: comps };
+  return Object.entries(nodes).flatMap(([engine, servers]) => {
+    const versions = new Set(servers.flatMap(({ engine_version: version }) => version ?? []));
+    return versions.size === 0 ? [] : `${engine} ${[...versions].join(', ')}`;
+  });
+}
+
 export function ClusterScreen() {
   const words = useWords();
   const { cluster: id } = clusterRoute.useParams();
@@ -87,7 +96,12 @@ export function ClusterScreen() {
             {cluster.nick_name || cluster.cluster_name}
           </h1>
           <p className="quiet">
-            {cluster.cluster_name} · {cluster.ha_mode} · {words.health[cluster.health]}
+            {[
+              cluster.cluster_name,
+              words.choice('ha_mode', cluster.ha_mode),
+              ...engines(cluster),
+              clusterHealthText(cluster, words),
+            ].join(' · ')}
           </p>
         </div>
       </header>

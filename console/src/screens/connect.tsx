@@ -1,4 +1,5 @@
 import type { ClusterMapJson } from '../../../src/client/index.ts';
+import { useApplicationUser } from '../data/application-user.ts';
 import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';
 import { CopyLine } from '../parts/copy.tsx';
@@ -6,6 +7,7 @@ import { CopyLine } from '../parts/copy.tsx';
 /** Connection strings for applications. Every compute node gives access to the whole cluster. */
 export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
   const words = useWords();
+  const user = useApplicationUser(cluster.cluster_id);
   const comp = cluster.comps.find(({ status }) => status === 'active') ?? cluster.comps[0];
   if (comp === undefined) return <p className="quiet">{words.map.noCompute}</p>;
   const { hostaddr } = comp;
@@ -13,14 +15,14 @@ export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
   const name = clusterWord(cluster);
   const lines = [
     ['psql', `psql "$(kluster url --cluster ${name} --application)"`],
-    ['JDBC', `jdbc:postgresql://${hostaddr}:${port}/postgres?user=abc&password=…`],
+    ['JDBC', `jdbc:postgresql://${hostaddr}:${port}/postgres?user=${user}&password=…`],
     [
       'Python',
-      `psycopg.connect(host="${hostaddr}", port=${port}, user="abc", password="…", dbname="postgres")`,
+      `psycopg.connect(host="${hostaddr}", port=${port}, user="${user}", password="…", dbname="postgres")`,
     ],
     [
       'Node.js',
-      `new pg.Client({ host: '${hostaddr}', port: ${port}, user: 'abc', password: '…', database: 'postgres' })`,
+      `new pg.Client({ host: '${hostaddr}', port: ${port}, user: '${user}', password: '…', database: 'postgres' })`,
     ],
   ] as const;
   const pooler = cluster.proxies.find(({ protocol }) => protocol === 'postgres')?.kind;
@@ -31,13 +33,10 @@ export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
         <CopyLine key={label} label={label} text={text} />
       ))}
       {pooler !== undefined && (
-        <CopyLine
-          label={words.map.proxy(pooler, 'PostgreSQL')}
-          text={`kluster url --cluster ${name} --${pooler}`}
-        />
+        <CopyLine label={words.map.pooler} text={`kluster url --cluster ${name} --${pooler}`} />
       )}
       {proxy !== undefined && (
-        <CopyLine label="MySQL" text={`mysql -h ${proxy.hostaddr} -P ${String(proxy.port)} -u abc -p`} />
+        <CopyLine label="MySQL" text={`mysql -h ${proxy.hostaddr} -P ${String(proxy.port)} -u ${user} -p`} />
       )}
       <p className="quiet">{words.cluster.password}</p>
       <CopyLine text={`kluster url --cluster ${name} --application`} />

@@ -186,7 +186,7 @@ function useNotes(
       const at = Date.parse(job.started_at ?? job.submitted_at);
       const text = (
         <Link to="/jobs/$job" params={{ job: String(job.job_id) }}>
-          {words.job.title(job.job_id)}: {job.job_type}
+          {words.job.title(job.job_id)}: {words.jobTitle(job.job_type)}
         </Link>
       );
       return [{ key: `job ${String(job.job_id)}`, from: at, to: at, tone: jobTone(job), isGap: false, text }];

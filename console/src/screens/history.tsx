@@ -50,7 +50,7 @@ export function History() {
       {data !== undefined && data.length === 0 && <p className="quiet">{words.history.none}</p>}
       {data !== undefined && data.length > 0 && (
         <div className="card">
-          <EventList events={data} />
+          <EventList events={data} namesClusters />
         </div>
       )}
       {oldest !== undefined && data?.length === pageLength && (

@@ -2,12 +2,14 @@ import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import type { JobErrorJson, JobJson, PlanJson } from '../../../src/client/index.ts';
 import { client } from '../data/client.ts';
-import { jobQuery, keys, sessionQuery } from '../data/queries.ts';
+import { jobQuery, jobsQuery, keys, sessionQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
+import { ClusterNames } from '../parts/cluster-name.tsx';
 import { jobTone } from '../parts/job-line.tsx';
 import { Mark } from '../parts/mark.tsx';
 import { Loading, Notice, Problem } from '../parts/notices.tsx';
 import { JobLog } from '../parts/job-log.tsx';
+import { JobParameters } from '../parts/job-parameters.tsx';
 import { PlanTree } from '../parts/plan-tree.tsx';
 import { durationText, Time, useNow } from '../parts/time.tsx';
 
@@ -46,11 +48,12 @@ function JobPage({ job }: { readonly job: JobJson }) {
         <div>
           <h1>
             <Mark tone={jobTone(job)} size={22} />
-            {job.job_type.replaceAll('_', ' ')}
+            {words.jobTitle(job.job_type)}
           </h1>
           <p className="quiet">
             {words.job.title(job.job_id)} · {isRunning ? phases[job.phase] : states[job.status]} ·{' '}
             {durationText(Math.max(0, to - from), words)} · {job.user_name} · <Time at={job.submitted_at} />
+            <JobClusters id={job.job_id} />
             {job.retry_of !== null && (
               <>
                 {' · '}
@@ -68,7 +71,7 @@ function JobPage({ job }: { readonly job: JobJson }) {
       {job.waiting_for.map(({ lock, job_id: holder }) => (
         <Notice key={lock} tone="info">
           <Link to="/jobs/$job" params={{ job: String(holder) }}>
-            {words.job.waitsFor(lock, holder)}
+            {words.job.waitsFor(holder)}
           </Link>
         </Notice>
       ))}
@@ -98,9 +101,21 @@ function JobPage({ job }: { readonly job: JobJson }) {
       </section>
       <details className="card">
         <summary>{words.job.parameters}</summary>
-        <pre>{JSON.stringify(job.paras, null, 2)}</pre>
+        <JobParameters job={job} />
       </details>
     </section>
+  );
+}
+
+/** Only the list of jobs has the names of their clusters. */
+function JobClusters({ id }: { readonly id: number }) {
+  const clusters = useQuery(jobsQuery({ before: id + 1, limit: 1 })).data?.jobs[0]?.clusters ?? [];
+  if (clusters.length === 0) return null;
+  return (
+    <>
+      {' · '}
+      <ClusterNames clusters={clusters} />
+    </>
   );
 }
 
@@ -159,7 +174,7 @@ function JobButtons({ job }: { readonly job: JobJson }) {
           {words.job.retry}
         </button>
       )}
-      {problem !== null && <Problem error={problem} />}
+      {problem !== null && <Problem error={problem} title={words.job.notPossible} />}
     </div>
   );
 }

@@ -38,7 +38,7 @@ export function Jobs() {
         ))}
       </nav>
       {error !== null && <Problem error={error} />}
-      {data === undefined ? <Loading /> : <JobTable jobs={data.jobs} />}
+      {data === undefined ? error === null && <Loading /> : <JobTable jobs={data.jobs} />}
       {data !== undefined && data.next_before !== null && (
         <Link to="/jobs" search={{ ...search, before: data.next_before }} className="button">
           {words.job.older}

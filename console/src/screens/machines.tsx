@@ -37,7 +37,7 @@ export function Machines() {
 function MachineTable({ machines }: { readonly machines: readonly KnownMachineJson[] }) {
   const { machines: words } = useWords();
   return (
-    <div className="card table-card">
+    <div className="card table-card machines">
       <table>
         <thead>
           <tr>
@@ -47,7 +47,7 @@ function MachineTable({ machines }: { readonly machines: readonly KnownMachineJs
             <th className="number">{words.instances}</th>
             <th className="number">{words.memory}</th>
             <th className="number">{words.cores}</th>
-            <th>{words.ports}</th>
+            <th className="number">{words.ports}</th>
             <th />
           </tr>
         </thead>
@@ -83,10 +83,17 @@ function MachineRow({ machine }: { readonly machine: KnownMachineJson }) {
       <td className="number">{machine.instances}</td>
       <td className="number">{Math.round(machine.total_memory_mb / 1024)} GB</td>
       <td className="number">{machine.total_cpu_cores}</td>
-      <td className="number">{machine.port_range.join('–')}</td>
+      <td className="number">
+        {(machine.port_ranges ?? [machine.port_range]).map((range) => (
+          <div key={range[0]}>{range.join('–')}</div>
+        ))}
+      </td>
       <td className="row-actions">
-        <Link to="/do/$type" params={{ type: 'set_machine' }} search={{ hostaddr }}>
+        <Link to="/do/$type" params={{ type: 'update_machine' }} search={{ hostaddr }}>
           {words.edit}
+        </Link>
+        <Link to="/do/$type" params={{ type: 'set_machine' }} search={{ hostaddr }}>
+          {words.allow}
         </Link>
         <Link to="/do/$type" params={{ type: 'delete_machine' }} search={{ hostaddr }}>
           {words.remove}

@@ -7,7 +7,8 @@ import type {
   StorageNodeMapJson,
 } from '../../../src/client/index.ts';
 import { serverHealth } from '../../../src/core/health.ts';
-import { conditionText, statusText, storageTone, toneOf } from '../data/health.ts';
+import { useApplicationUser } from '../data/application-user.ts';
+import { conditionText, serverText, storageTone, toneOf } from '../data/health.ts';
 import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';
 import { ActionButton, type Action } from '../parts/action-button.tsx';
@@ -133,6 +134,7 @@ function ComputePanel({
   readonly comp: ComputeNodeMapJson;
 }) {
   const words = useWords();
+  const user = useApplicationUser(cluster.cluster_id);
   const proxies = cluster.proxies.filter(({ comp_id: id }) => id === comp.comp_id);
   const remove: Action = {
     type: 'delete_comp',
@@ -146,33 +148,33 @@ function ComputePanel({
         <Mark tone={toneOf(serverHealth(comp))} />
         {words.map.computeNode} {comp.comp_name}
       </h2>
-      <Facts node={comp} state={statusText(comp.status, words)} />
+      <Facts node={comp} state={serverText(comp, words)} />
       <h3>{words.node.connect}</h3>
-      <CopyLine text={`psql -h ${comp.hostaddr} -p ${String(comp.port)} -U abc postgres`} />
+      <CopyLine text={`psql -h ${comp.hostaddr} -p ${String(comp.port)} -U ${user} postgres`} />
       <h3>{words.node.actions}</h3>
       <Actions actions={[...controlActions(comp, words), remove]} />
       {proxies.map((proxy) => (
-        <Proxy key={proxy.port} proxy={proxy} />
+        <Proxy key={proxy.port} proxy={proxy} user={user} />
       ))}
     </aside>
   );
 }
 
-function Proxy({ proxy }: { readonly proxy: ProxyMapJson }) {
+function Proxy({ proxy, user }: { readonly proxy: ProxyMapJson; readonly user: string }) {
   const words = useWords();
   const { hostaddr, port, kind = 'proxy', protocol = 'mysql' } = proxy;
   const clients = {
-    mysql: { title: 'MySQL', command: `mysql -h ${hostaddr} -P ${String(port)} -u abc -p` },
-    postgres: { title: 'PostgreSQL', command: `psql -h ${hostaddr} -p ${String(port)} -U abc postgres` },
+    mysql: { title: 'MySQL', command: `mysql -h ${hostaddr} -P ${String(port)} -u ${user} -p` },
+    postgres: { title: 'PostgreSQL', command: `psql -h ${hostaddr} -p ${String(port)} -U ${user} postgres` },
   };
   const { title, command } = clients[protocol];
   return (
     <>
-      <h3>
+      <h3 className="marked">
         <Mark tone={toneOf(serverHealth(proxy))} />
         {words.map.proxy(kind, title)}
       </h3>
-      <Facts node={proxy} state={statusText(proxy.status, words)} />
+      <Facts node={proxy} state={serverText(proxy, words)} />
       <CopyLine text={command} />
       <Actions actions={controlActions(proxy, words)} />
     </>

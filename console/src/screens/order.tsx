@@ -2,12 +2,13 @@ import { getRouteApi } from '@tanstack/react-router';
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useDeferredValue, useEffect, useState, type FormEvent } from 'react';
 import type { AnswerJson, PreviewJson } from '../../../src/client/index.ts';
+import { plainText, type Form } from '../../../src/core/titles/plain-words.ts';
 import { client } from '../data/client.ts';
-import type { JobType } from '../data/job-types.ts';
+import type { JobType, Parameter } from '../data/job-types.ts';
 import { previewQuery } from '../data/preview.ts';
 import { jobTypesQuery, keys } from '../data/queries.ts';
 import { commandLine, curlLine, parasOf, type Values } from '../data/request.ts';
-import { useWords } from '../data/settings.tsx';
+import { useSettings, useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
 import { CopyLine } from '../parts/copy.tsx';
 import { Loading, Notice, Problem } from '../parts/notices.tsx';
@@ -47,8 +48,10 @@ function useSettled(values: Values): Values {
   return useDeferredValue(settled);
 }
 
+const onlyForOldClients = /^(Has no effect|The old name of)/;
+
 function OrderForm({ type, given }: { readonly type: JobType; readonly given: Values }) {
-  const words = useWords();
+  const { words, language } = useSettings();
   const [values, setValues] = useState(given);
   const settled = useSettled(values);
   const paras = parasOf(type, settled);
@@ -69,11 +72,21 @@ function OrderForm({ type, given }: { readonly type: JobType; readonly given: Va
         void navigate({ to: '/jobs/$job', params: { job: String(reply.job_id) }, search: {} });
     },
   });
-  const change = (name: string, value: string): void => setValues({ ...values, [name]: value });
+  const field = (parameter: Parameter) => (
+    <ParameterField
+      key={parameter.name}
+      parameter={parameter}
+      value={values[parameter.name] ?? ''}
+      cluster={values['cluster_id'] ?? ''}
+      onChange={(value) => setValues({ ...values, [parameter.name]: value })}
+    />
+  );
   // Other optional parameters are folded away.
   const isShown = (name: string, required: boolean): boolean => required || name in given;
   const shown = type.parameters.filter(({ name, required }) => isShown(name, required));
-  const others = type.parameters.filter(({ name, required }) => !isShown(name, required));
+  const others = type.parameters.filter(
+    ({ name, required, description }) => !isShown(name, required) && !onlyForOldClients.test(description),
+  );
   const start = (event: FormEvent): void => {
     event.preventDefault();
     submit.mutate();
@@ -81,43 +94,33 @@ function OrderForm({ type, given }: { readonly type: JobType; readonly given: Va
   return (
     <section className="page wide">
       <header>
-        <h1>{type.name.replaceAll('_', ' ')}</h1>
-        <p className="lead">{words.jobType(type.name, type.summary)}</p>
+        <h1>{words.jobTitle(type.name)}</h1>
+        <p className="lead">{plainText(words.jobType(type.name, type.summary), type.form, language)}</p>
       </header>
       <form className="order" onSubmit={start}>
         <ClusterList />
         <div className="card">
-          {shown.map((parameter) => (
-            <ParameterField
-              key={parameter.name}
-              parameter={parameter}
-              value={values[parameter.name] ?? ''}
-              onChange={(value) => change(parameter.name, value)}
-            />
-          ))}
+          {shown.map(field)}
           {others.length > 0 && (
-            <details open={shown.length === 0}>
+            <details open={shown.every(({ input }) => input.kind === 'reference')}>
               <summary>{words.order.more}</summary>
-              {others.map((parameter) => (
-                <ParameterField
-                  key={parameter.name}
-                  parameter={parameter}
-                  value={values[parameter.name] ?? ''}
-                  onChange={(value) => change(parameter.name, value)}
-                />
-              ))}
+              {others.map(field)}
             </details>
           )}
         </div>
         <div className="card order-preview" aria-live="polite">
-          {type.kind !== 'question' && isComplete && <Preview preview={preview.data} error={preview.error} />}
+          {type.kind !== 'question' && isComplete && (
+            <Preview form={type.form} preview={preview.data} error={preview.error} />
+          )}
           <Starting
             type={type}
             values={values}
             isPossible={isComplete && preview.error === null}
             isPending={submit.isPending}
           />
-          {submit.error !== null && <Problem error={submit.error} title={words.order.refused} />}
+          {submit.error !== null && (
+            <Problem error={submit.error} title={words.order.refused} form={type.form} />
+          )}
           {submit.data !== undefined && !('job_id' in submit.data) && <Answer answer={submit.data} />}
           <h3>{words.order.same}</h3>
           <CopyLine text={commandLine(type, paras)} />
@@ -128,9 +131,17 @@ function OrderForm({ type, given }: { readonly type: JobType; readonly given: Va
   );
 }
 
-function Preview({ preview, error }: { readonly preview: PreviewJson | undefined; readonly error: unknown }) {
+function Preview({
+  form,
+  preview,
+  error,
+}: {
+  readonly form: Form;
+  readonly preview: PreviewJson | undefined;
+  readonly error: unknown;
+}) {
   const words = useWords();
-  if (error !== null) return <Problem error={error} title={words.order.refused} />;
+  if (error !== null) return <Problem error={error} title={words.order.refused} form={form} />;
   if (preview === undefined) return <Loading />;
   const { plan, notes, waiting_for: waiting, expected_seconds: seconds } = preview;
   return (
@@ -141,7 +152,7 @@ function Preview({ preview, error }: { readonly preview: PreviewJson | undefined
       )}
       {waiting.map(({ lock, job_id: job }) => (
         <Notice key={lock} tone="info">
-          {words.job.waitsFor(lock, job)}
+          {words.job.waitsFor(job)}
         </Notice>
       ))}
       {notes.map((note) => (
@@ -164,7 +175,7 @@ function useNameToType({ name }: JobType, values: Values): string | null {
     ({ cluster_id: id, cluster_name: own }) =>
       String(id) === values['cluster_id'] || own === values['cluster_name'],
   );
-  return cluster?.nick_name || (values['cluster_name'] ?? name);
+  return cluster?.nick_name || (values['cluster_name'] ?? values['name'] ?? name.split('_')[0] ?? name);
 }
 
 interface StartingProps {

@@ -3,11 +3,13 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import type { ClusterMapJson, KnownMachineJson } from '../../../src/client/index.ts';
 import { toneOf, troubleText } from '../data/health.ts';
-import { historyQuery, jobsQuery } from '../data/queries.ts';
+import { historyQuery, jobsQuery, lastingAlarmsQuery, managersQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
+import { AlarmList } from '../parts/alarm-list.tsx';
 import { EventList } from '../parts/event-list.tsx';
 import { JobLine } from '../parts/job-line.tsx';
+import { ManagerSummary } from '../parts/manager-summary.tsx';
 import { Mark } from '../parts/mark.tsx';
 import { Loading, Problem } from '../parts/notices.tsx';
 import type { Words } from '../words/en.ts';
@@ -48,9 +50,11 @@ export function Overview() {
         </Link>
       </header>
       <Clusters sorted={sorted} />
+      <OpenAlarms />
       <div className="columns">
         <RunningJobs />
         <MachineSummary machines={data.machines} />
+        <Management />
       </div>
       <Recent />
     </section>
@@ -123,9 +127,39 @@ function ClusterTile({ cluster, tone }: { readonly cluster: ClusterMapJson; read
         <li>{words.overview.shards(shards)}</li>
         <li>{words.overview.nodes(nodes)}</li>
         <li>{words.overview.comps(comps)}</li>
-        <li>{cluster.ha_mode}</li>
+        <li>{words.choice('ha_mode', cluster.ha_mode)}</li>
       </ul>
     </Link>
+  );
+}
+
+function OpenAlarms() {
+  const words = useWords();
+  const open = useQuery(lastingAlarmsQuery).data?.alarms.filter(({ state }) => state === 'open') ?? [];
+  if (open.length === 0) return null;
+  return (
+    <section className="card">
+      <h2>
+        <Link to="/alarms">{words.alarms.title}</Link>
+      </h2>
+      <AlarmList alarms={open.slice(0, shownTroubles)} />
+      {open.length > shownTroubles && (
+        <Link to="/alarms">{words.overview.more(open.length - shownTroubles)}</Link>
+      )}
+    </section>
+  );
+}
+
+function Management() {
+  const words = useWords();
+  const { data, error } = useQuery(managersQuery);
+  return (
+    <section className="card">
+      <h2>
+        <Link to="/managers">{words.managers.both}</Link>
+      </h2>
+      {error === null ? data !== undefined && <ManagerSummary found={data} /> : <Problem error={error} />}
+    </section>
   );
 }
 
@@ -167,14 +201,16 @@ function MachineSummary({ machines }: { readonly machines: readonly KnownMachine
 
 function Recent() {
   const words = useWords();
-  const { data } = useQuery(historyQuery({ limit: 8, types: ['shard', 'node', 'machine', 'cluster'] }));
+  const { data } = useQuery(
+    historyQuery({ limit: 8, types: ['shard', 'node', 'comp', 'machine', 'cluster'] }),
+  );
   if (data === undefined || data.length === 0) return null;
   return (
     <section className="card">
       <h2>
         <Link to="/history">{words.overview.recent}</Link>
       </h2>
-      <EventList events={data} />
+      <EventList events={data} namesClusters />
     </section>
   );
 }

@@ -5,11 +5,10 @@ import { databasesQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { useSqlSession, type SqlOutcome } from '../data/sql-session.ts';
 import { rememberedStatements, rememberStatement } from '../data/statements.ts';
-import { Notice, Problem } from '../parts/notices.tsx';
 import { OpenTransaction } from '../parts/open-transaction.tsx';
 import { ResultTable } from '../parts/result-table.tsx';
 import { SqlEditor } from '../parts/sql-editor.tsx';
-import type { Words } from '../words/en.ts';
+import { SqlFault } from '../parts/sql-fault.tsx';
 
 /** Runs SQL statements on a compute node. Changes are kept only after a second click. */
 export function Sql({ cluster }: { readonly cluster: ClusterMapJson }) {
@@ -77,20 +76,7 @@ function Outcome({ outcome }: { readonly outcome: SqlOutcome }) {
   if ('result' in outcome) return <ResultTable result={outcome.result} />;
   if ('ended' in outcome)
     return <p role="status">{outcome.ended === 'commit' ? sql.committed : sql.rolledBack}</p>;
-  const advice = adviceFor(outcome.error, sql);
-  return (
-    <>
-      {advice !== null && <Notice tone="info">{advice}</Notice>}
-      <Problem error={outcome.error} />
-    </>
-  );
-}
-
-/** For the two errors that this page causes and that psql does not have. */
-function adviceFor(error: unknown, { readOnly, oneOnly }: Words['sql']): string | null {
-  const message = error instanceof Error ? error.message : '';
-  if (message.startsWith('25006')) return readOnly;
-  return message.includes('multiple commands') ? oneOnly : null;
+  return <SqlFault outcome={outcome} />;
 }
 
 interface StartOptions {

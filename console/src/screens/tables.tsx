@@ -1,10 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
 import type { TableJson } from '../../../src/client/index.ts';
 import { useSettings } from '../data/settings.tsx';
 import { shardRate, tableKey, tableRate, tablesQuery, type ReadTables } from '../data/tables.ts';
 import { valueText } from '../parts/chart-scale.ts';
 import { MoveMenu } from '../parts/move-menu.tsx';
 import { Loading, Notice, Problem } from '../parts/notices.tsx';
+import { TableDefinition } from '../parts/table-definition.tsx';
 
 /** The tables of a cluster, the largest first, and the sums of its shards. */
 export function Tables({ cluster }: { readonly cluster: number }) {
@@ -13,12 +15,12 @@ export function Tables({ cluster }: { readonly cluster: number }) {
   if (data === undefined) return error === null ? <Loading /> : <Problem error={error} />;
   return (
     <>
+      {error !== null && <Problem error={error} />}
       <ShardSums found={data} />
       {data.shards.length === 1 && <p className="quiet">{words.tables.oneShard}</p>}
-      {data.tables.length === 0 ? (
+      {data.tables.length > 0 && <TableList cluster={cluster} found={data} />}
+      {data.tables.length === 0 && data.shards.every((shard) => shard.error === null) && (
         <p className="quiet">{words.tables.none}</p>
-      ) : (
-        <TableList cluster={cluster} found={data} />
       )}
       {!data.complete && <p className="quiet">{words.tables.first(data.tables.length)}</p>}
     </>
@@ -92,25 +94,42 @@ function TableRow({
   const { database, schema, name, partition_of: parents } = table;
   const rate = tableRate(found, table);
   const [parent] = parents;
+  const [isOpen, setOpen] = useState(false);
   return (
-    <tr>
-      <td>
-        {database}.{schema}.<strong>{name}</strong>
-        {parent !== undefined && <span className="quiet"> {words.tables.partitionOf(parent)}</span>}
-      </td>
-      <td>{found.shards.find(({ shard_id: id }) => id === table.shard_id)?.shard_name}</td>
-      <td className="number">{valueText(table.bytes, 'bytes', language)}</td>
-      <td className="number">{valueText(table.rows, 'count', language)}</td>
-      <td className="number">{rate === null ? '…' : valueText(rate, 'count', language)}</td>
-      {found.shards.length > 1 && (
-        <td className="row-actions">
-          <MoveMenu
-            cluster={cluster}
-            table={table}
-            targets={found.shards.filter(({ shard_id: id }) => id !== table.shard_id)}
-          />
+    <>
+      <tr>
+        <td>
+          <button
+            type="button"
+            className="disclosure"
+            aria-expanded={isOpen}
+            onClick={() => setOpen(!isOpen)}
+          >
+            {database}.{schema}.<strong>{name}</strong>
+          </button>
+          {parent !== undefined && <span className="quiet"> {words.tables.partitionOf(parent)}</span>}
         </td>
+        <td>{found.shards.find(({ shard_id: id }) => id === table.shard_id)?.shard_name}</td>
+        <td className="number">{valueText(table.bytes, 'bytes', language)}</td>
+        <td className="number">{valueText(table.rows, 'count', language)}</td>
+        <td className="number">{rate === null ? '…' : valueText(rate, 'count', language)}</td>
+        {found.shards.length > 1 && (
+          <td className="row-actions">
+            <MoveMenu
+              cluster={cluster}
+              table={table}
+              targets={found.shards.filter(({ shard_id: id }) => id !== table.shard_id)}
+            />
+          </td>
+        )}
+      </tr>
+      {isOpen && (
+        <tr>
+          <td colSpan={found.shards.length > 1 ? 6 : 5}>
+            <TableDefinition cluster={cluster} table={table} />
+          </td>
+        </tr>
       )}
-    </tr>
+    </>
   );
 }

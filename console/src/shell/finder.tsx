@@ -3,8 +3,10 @@ import { useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
 import { useEffect, useState, type KeyboardEvent } from 'react';
 import type { TopologyJson } from '../../../src/client/index.ts';
+import { statusText } from '../data/health.ts';
 import { jobTypesQuery, everythingQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
+import type { Words } from '../words/en.ts';
 
 interface Found {
   readonly key: string;
@@ -15,7 +17,7 @@ interface Found {
 
 const mostShown = 12;
 
-function places({ clusters, machines }: TopologyJson): readonly Found[] {
+function places({ clusters, machines }: TopologyJson, words: Words): readonly Found[] {
   return [
     ...clusters.flatMap((cluster) => {
       const name = cluster.nick_name || cluster.cluster_name;
@@ -39,7 +41,7 @@ function places({ clusters, machines }: TopologyJson): readonly Found[] {
     ...machines.map(({ hostaddr, status }) => ({
       key: `m${hostaddr}`,
       title: hostaddr,
-      detail: status,
+      detail: statusText(status, words),
       href: '/machines',
     })),
   ];
@@ -84,7 +86,7 @@ function Search({ onChosen }: { readonly onChosen: () => void }) {
   const [chosen, setChosen] = useState(0);
   const actions = [...(jobTypes.data?.values() ?? [])].map(({ name, summary }): Found => ({
     key: name,
-    title: name.replaceAll('_', ' '),
+    title: words.jobTitle(name),
     detail: words.jobType(name, summary),
     href: `/do/${name}`,
   }));
@@ -95,9 +97,9 @@ function Search({ onChosen }: { readonly onChosen: () => void }) {
     .toLowerCase()
     .split(/\s+/)
     .filter((part) => part !== '');
-  const found = [...jobs, ...(topology.data === undefined ? [] : places(topology.data)), ...actions]
+  const found = [...jobs, ...(topology.data === undefined ? [] : places(topology.data, words)), ...actions]
     .filter(({ key, title, detail }) => {
-      const all = `${title} ${detail}`.toLowerCase();
+      const all = `${title} ${detail} ${key}`.toLowerCase();
       return key === 'job' || parts.every((part) => all.includes(part));
     })
     .slice(0, mostShown);

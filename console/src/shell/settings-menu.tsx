@@ -32,7 +32,7 @@ export function SettingsMenu() {
               label={shell.language}
               value={language}
               values={languageNames}
-              text={(name) => languages[name].language}
+              text={(name) => languages[name]}
               onChange={(chosen) => change({ language: chosen })}
             />
             <Choice

@@ -1,7 +1,7 @@
 import { Link, Outlet, useRouterState } from '@tanstack/react-router';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { toneOf } from '../data/health.ts';
+import { clusterHealthText, toneOf } from '../data/health.ts';
 import { LiveProvider } from '../data/live.tsx';
 import { sessionQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
@@ -9,6 +9,7 @@ import { needsSignIn } from '../data/signed-in.ts';
 import { useTopology } from '../data/topology.ts';
 import { Mark } from '../parts/mark.tsx';
 import { SignIn } from '../screens/sign-in.tsx';
+import { AlarmBadge } from './alarm-badge.tsx';
 import { ConnectionBanner, ConnectionMark } from './connection.tsx';
 import { Finder } from './finder.tsx';
 import { SettingsMenu } from './settings-menu.tsx';
@@ -56,6 +57,7 @@ function Frame() {
           Kluster
         </Link>
         <Finder />
+        <AlarmBadge />
         <ConnectionMark />
         <SettingsMenu />
       </header>
@@ -76,8 +78,10 @@ function Navigation({ isOpen, onChosen }: { readonly isOpen: boolean; readonly o
       <Link to="/" activeOptions={{ exact: true }}>
         {words.nav.overview}
       </Link>
+      <Link to="/alarms">{words.alarms.title}</Link>
       <Link to="/jobs">{words.nav.jobs}</Link>
       <Link to="/machines">{words.nav.machines}</Link>
+      <Link to="/managers">{words.managers.title}</Link>
       <Link to="/history">{words.nav.history}</Link>
       <Link to="/do">{words.nav.order}</Link>
       {data !== undefined && data.clusters.length > 0 && <h2>{words.nav.clusters}</h2>}
@@ -90,7 +94,7 @@ function Navigation({ isOpen, onChosen }: { readonly isOpen: boolean; readonly o
           >
             <Mark tone={toneOf(cluster.health)} size={14} />
             <span>{cluster.nick_name || cluster.cluster_name}</span>
-            <span className="hidden">{words.health[cluster.health]}</span>
+            <span className="hidden">{clusterHealthText(cluster, words)}</span>
           </Link>
         ))}
       </div>

@@ -1,11 +1,14 @@
 import { enActivity } from './en-activity.ts';
+import { choiceTitle } from '../../../src/core/titles/choices.ts';
+import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
+import { enFaults } from './en-faults.ts';
 import { enData } from './en-data.ts';
 
 /** All texts of the console in English. The compiler checks that the other languages have the same ones. */
 export const en = {
   ...enActivity,
   ...enData,
-  language: 'English',
+  ...enFaults,
   nav: {
     overview: 'Overview',
     jobs: 'Jobs',
@@ -45,7 +48,7 @@ export const en = {
     allWell: 'All clusters are healthy.',
     trouble: (count: number) =>
       count === 1 ? 'One cluster needs attention.' : `${String(count)} clusters need attention.`,
-    settling: 'Some clusters are being created or checked.',
+    settling: 'Some clusters are stopped, or being created or checked.',
     shards: (count: number) => (count === 1 ? '1 shard' : `${String(count)} shards`),
     nodes: (count: number) => (count === 1 ? '1 storage node' : `${String(count)} storage nodes`),
     comps: (count: number) => (count === 1 ? '1 compute node' : `${String(count)} compute nodes`),
@@ -58,7 +61,7 @@ export const en = {
     newCluster: 'New cluster',
     full: (address: string) => `The disk of ${address} is running out of room.`,
     compDown: (name: string) => `Compute node ${name} does not serve.`,
-    proxyDown: (address: string) => `The proxy ${address} does not serve.`,
+    proxyDown: (address: string) => `The proxy or pooler ${address} does not serve.`,
     suspended: 'Automatic failover is suspended.',
   },
   start: {
@@ -73,8 +76,7 @@ export const en = {
     clusterText: 'One shard with three copies, and one compute node that speaks PostgreSQL.',
     makeCluster: 'Create a cluster',
     connect: 'Connect',
-    connectText:
-      'Ready lines for psql, JDBC, Python and Node.js appear here and on the page of each cluster.',
+    connectText: 'The page of each cluster has ready lines for psql, JDBC, Python and Node.js.',
   },
   map: {
     title: 'Map',
@@ -83,18 +85,21 @@ export const en = {
     primary: 'primary',
     replica: 'replica',
     computeNode: 'compute node',
+    pooler: 'Pooler',
     proxy: (kind: string, clients: string) =>
       `${kind.slice(0, 1).toUpperCase()}${kind.slice(1)} for ${clients} clients`,
     acknowledged: (given: number, wanted: number) => `${String(given)} of ${String(wanted)} acknowledge`,
+    proxyFails: (kind: string) => `its ${kind} has failed`,
     noAcknowledgement: 'one copy only',
-    group: 'group replication',
+    group: (members: number, all: number) => `${String(members)} of ${String(all)} in the group`,
+    notWaiting: 'commits wait for no replica',
     choose: 'Choose a node to see more and to change it.',
     gone: (name: string) => `There is no cluster ${name} any more.`,
     goneHint: 'History tells when it was deleted, and by which job.',
     legend:
-      'A line between nodes is replication; a broken line does not run. The number at a replica is its lag.',
+      'Lines between nodes are replication: solid runs, dashed does not run, dotted is not known. The number at a replica is its lag.',
     rate: (count: number) => `${String(count)} tx/s`,
-    time: 'Time',
+    time: 'Earlier states of the map',
     earlier: 'Earlier',
     later: 'Later',
     now: 'Now',
@@ -107,6 +112,7 @@ export const en = {
     checking: 'being checked',
     degraded: 'needs attention',
     down: 'does not work',
+    partial: 'works only in part',
   },
   conditions: {
     serves: 'serves',
@@ -116,6 +122,8 @@ export const en = {
     replicates: 'replicates',
     not_replicating: 'does not replicate',
     disk_fault: 'has disk trouble',
+    no_primary: 'waits for a primary',
+    silent: 'does not answer',
     checking: 'is being checked',
   },
   status: {
@@ -124,6 +132,10 @@ export const en = {
     creating: 'is being made',
     manual_stop: 'was stopped',
     unreachable: 'machine is silent',
+    unsupervised: 'works, agent is silent',
+    unresponsive: 'does not answer',
+    not_serving: 'does not serve',
+    starting: 'is starting',
     gone: 'was deleted',
     online: 'answers',
     offline: 'is silent',
@@ -166,7 +178,10 @@ export const en = {
     rename_cluster: 'Rename',
     delete_cluster: 'Delete the cluster',
     set_noswitch: 'Suspend automatic failover',
+    del_noswitch: 'Allow automatic failover again',
     failover_drill: 'Test a failover',
+    resize_cluster: 'Change memory, connections or CPU',
+    update_cluster: 'Update MySQL or PostgreSQL',
     checking: 'Checking whether this is possible …',
   },
   cluster: {
@@ -183,23 +198,15 @@ export const en = {
     sql: 'SQL',
     password: 'The password is printed by:',
   },
-  failover: {
-    none: 'No primary of this cluster was ever replaced.',
-    took: (milliseconds: number) => `${String(milliseconds)} ms`,
-    types: { auto: 'Failover', manual: 'Planned switch', degrade: 'Acknowledgements changed' },
-    from: 'former primary',
-    to: 'new primary',
-    play: 'Play',
-    pause: 'Pause',
-    speed: 'Speed',
-    position: 'Moment',
-    steps: 'What was done',
-    lead: 'Each line was recorded when it happened. Play it again, slower if you like.',
-  },
   job: {
     title: (id: number) => `Job ${String(id)}`,
     list: 'Jobs',
-    type: 'Type',
+    type: 'Job',
+    cluster: 'Cluster',
+    metadata: 'metadata servers',
+    numbered: (id: number) => `cluster ${String(id)}`,
+    deleted: (name: string) => `${name} (deleted)`,
+    notPossible: 'This was not possible',
     state: 'State',
     progress: 'Progress',
     who: 'Who',
@@ -211,7 +218,7 @@ export const en = {
     notCancellable: 'It cannot be cancelled any more.',
     retry: 'Try again',
     retryOf: (id: number) => `repeats job ${String(id)}`,
-    waitsFor: (lock: string, id: number) => `Waits for job ${String(id)}, which holds ${lock}.`,
+    waitsFor: (id: number) => `Waits for job ${String(id)}, which changes the same objects.`,
     parallel: 'side by side',
     pointOfNoReturn: 'after this point, an error no longer undoes the job',
     noPlan: 'Its steps are being planned.',
@@ -252,6 +259,8 @@ export const en = {
     done: 'Done.',
     ask: 'Ask',
     unset: 'not given',
+    allClusters: 'all clusters',
+    clusterFirst: 'Choose a cluster first',
     yes: 'yes',
     no: 'no',
     json: 'as JSON',
@@ -278,6 +287,7 @@ export const en = {
     add: 'Add a machine',
     remove: 'Remove',
     edit: 'Change',
+    allow: 'New nodes',
     role: { storage: 'storage', computer: 'compute' },
     set: { running: 'takes new nodes', idle: 'takes no new nodes', dead: 'given up' },
     none: 'No machine is registered.',
@@ -323,7 +333,7 @@ export const en = {
     primary_degraded: 'commits wait for fewer replicas',
     group_forked: 'a node leads a group of its own',
     group_down: 'the group does not run',
-    group_unknown: 'the group is not understood',
+    group_unknown: 'the state of the group is unknown',
     member_down: 'a node is not in its group',
     replica_errant: 'a node has transactions of its own',
     replica_astray: 'a replica follows the wrong server',
@@ -336,8 +346,11 @@ export const en = {
     node_full: 'the disk of a node is full',
     node_frozen: 'the disk of a node does not answer',
     node_unreachable: 'a node does not answer',
-    machine_silent: 'a machine does not answer',
+    machine_silent: 'the agent of a machine does not answer',
+    too_few_replicas: 'commits wait for replicas',
   } satisfies Record<string, string>,
+  jobTitle: (type: string): string => jobTypeTitle(type, 'en'),
+  choice: (parameter: string, value: string): string => choiceTitle(parameter, value, 'en'),
   /** `summary`: the manager's description in English. */
   jobType: (_name: string, summary: string): string => summary,
   /** Meaning and hint for an error in this language; null if the manager's own text can be used. */
