@@ -32,6 +32,8 @@ import { SeriesRecorder } from './series/recorder.ts';
 import { addSeriesRoutes } from './series/routes.ts';
 import { TlsServer, type ServerIdentity } from '../trust/system/tls-server.ts';
 import { addVaultRoutes } from '../backups/agent/vault-routes.ts';
+import { addDiagnosticsRoutes } from './diagnostics/routes.ts';
+import type { HomeFiles } from './diagnostics/local-files.ts';
 
 export interface AgentOptions {
   /** The address on which the agent and all its engines listen. */
@@ -44,6 +46,8 @@ export interface AgentOptions {
    * surrounding white space is ignored.
    */
   readonly secretFile: string;
+  /** Its files are part of diagnostics. */
+  readonly home?: HomeFiles;
   readonly templateDirectory?: string;
   /** Directories of the engines by name. Default: the usual places. */
   readonly engineDirectories?: Readonly<Record<string, string>>;
@@ -188,6 +192,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     addOperationRoutes(server, operations);
     addMetricRoutes(server, { instances, access, machine, hostaddr, stateDirectory });
     addSeriesRoutes(server, { recorder, live: new LiveFigures(instances) });
+    addDiagnosticsRoutes(server, options);
     address = { hostaddr, port: await listen(server, address) };
   } catch (error) {
     await release();

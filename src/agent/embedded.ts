@@ -17,6 +17,9 @@ import { ServerRoutine } from './server-routine.ts';
 export { withPastServer, type PastServer } from '../backups/agent/operations/past-server.ts';
 export { defineOperation } from './operations/operation.ts';
 
+// For diagnostics, which must also work while no agent runs.
+export { localFiles } from './diagnostics/local-files.ts';
+
 export type LocalServers = Pick<
   Instances,
   'create' | 'find' | 'letGo' | 'list' | 'recordOf' | 'remove' | 'startAt' | 'subscribe'

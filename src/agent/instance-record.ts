@@ -65,6 +65,8 @@ export function parseInstanceRecord(value: unknown): InstanceRecord {
 
 const extension = '.json';
 
+export const recordDirectory = (stateDirectory: string): string => join(stateDirectory, 'instances');
+
 /** Stores one file per instance: `<directory>/<id>.json`. */
 export class RecordStore {
   readonly #directory: string;
@@ -101,17 +103,17 @@ export class RecordStore {
     const leftovers = names.filter((name) => name.endsWith('.tmp'));
     for (const name of leftovers) await rm(join(this.#directory, name), { force: true });
     const files = names.filter((name) => name.endsWith(extension));
-    return Promise.all(files.map((name) => this.#read(join(this.#directory, name))));
+    return Promise.all(files.map((name) => readRecord(join(this.#directory, name))));
   }
+}
 
-  async #read(path: string): Promise<InstanceRecord> {
-    const text = await readFile(path, 'utf8');
-    try {
-      return parseInstanceRecord(JSON.parse(text));
-    } catch (error) {
-      throw new KlusterError('internal', `${path} is not a record of an instance: ${errorText(error)}`, {
-        cause: error,
-      });
-    }
+export async function readRecord(path: string): Promise<InstanceRecord> {
+  const text = await readFile(path, 'utf8');
+  try {
+    return parseInstanceRecord(JSON.parse(text));
+  } catch (error) {
+    throw new KlusterError('internal', `${path} is not a record of an instance: ${errorText(error)}`, {
+      cause: error,
+    });
   }
 }

@@ -53,6 +53,7 @@ export interface AgentOptions {
   readonly port: number;
   readonly stateDirectory: string;
   readonly secretFile: string;
+  readonly home: Home;
   /** Directories of the engines, by engine name. */
   readonly engineDirectories: Readonly<Record<string, string>>;
   /** Called at the first request of a manager that has the key of managers (`machine-keys.ts`). */

@@ -22,6 +22,7 @@ import type {
   TokenRequestJson,
   VersionsJson,
 } from '../core/api/rest-types.ts';
+import type { DiagnosticsQuery } from '../core/api/diagnostics-json.ts';
 
 export interface JobListQuery {
   readonly limit?: number;
@@ -51,6 +52,10 @@ export interface ManagerApi {
   watch(id: number, options?: { readonly signal?: AbortSignal }): AsyncIterable<JobEventJson>;
   signInCode(): Promise<SignInCodeJson>;
   status(): Promise<StatusJson>;
+  diagnostics(
+    query: DiagnosticsQuery,
+    options: { readonly signal: AbortSignal },
+  ): Promise<ReadableStream<Uint8Array>>;
   machines(): Promise<readonly MachineJson[]>;
   versions(): Promise<VersionsJson>;
   clusters(): Promise<readonly ClusterJson[]>;

@@ -7,6 +7,7 @@ import { addCompletionCommand } from './commands/completion.ts';
 import { addConnectCommand } from './commands/connect.ts';
 import { addConsoleCommand } from './commands/console.ts';
 import { addPrepareXpanelCommand } from './commands/prepare-xpanel.ts';
+import { addDiagnosticsCommand } from './commands/diagnostics.ts';
 import { addDoctorCommand } from './commands/doctor.ts';
 import { addDownCommand } from './commands/down.ts';
 import { addDumpCommand } from './commands/dump.ts';
@@ -79,6 +80,7 @@ ${exitCodeHelp}`,
   addPrepareXpanelCommand(program, context);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
+  addDiagnosticsCommand(program, context);
   addStatementsCommand(program, context);
   addSessionsCommands(program, context);
   addVersionCommand(program, context);

@@ -36,6 +36,7 @@ import { tablePass, type TablePass } from '../trust/core/table-pass.ts';
 import { AgentConnection, type AgentClientOptions } from './agent-connection.ts';
 import { readEvents } from './agent-events.ts';
 import { withReport } from './call-text.ts';
+import type { FileContent, FileRequest, MachineFile } from '../core/diagnostics/machine-files.ts';
 
 export interface ReportedAgentOptions extends AgentClientOptions {
   /** Takes a line about each change on the machine. */
@@ -299,6 +300,15 @@ export class AgentClient {
   async liveSeries(of: readonly string[], options?: CallOptions): Promise<readonly LiveSeries[]> {
     const call: Call = { method: 'POST', path: '/v1/series/live', body: { of }, deadlineMs: quickMs };
     return (await this.#call<{ series: readonly LiveSeries[] }>(call, options)).series;
+  }
+
+  async diagnosticFiles(options?: CallOptions): Promise<readonly MachineFile[]> {
+    const call: Call = { method: 'GET', path: '/v1/diagnostics', deadlineMs: quickMs };
+    return (await this.#call<{ files: readonly MachineFile[] }>(call, options)).files;
+  }
+
+  async diagnosticFile(body: FileRequest, options?: CallOptions): Promise<FileContent> {
+    return this.#call({ method: 'POST', path: '/v1/diagnostics/file', body, deadlineMs: fileMs }, options);
   }
 
   /** The ports that are in use. */

@@ -112,9 +112,7 @@ export class ManagerConnection {
     try {
       const headers = after === undefined ? {} : { 'last-event-id': String(after) };
       const response = await this.fetch({ method: 'GET', path, headers }, silence.signal);
-      if (!response.ok) throw problemError(this.url, response.status, await response.text());
-      if (response.body === null) throw this.unreachable('the event stream is empty');
-      const body = response.body.pipeThrough(
+      const body = (await this.bodyOf(response)).pipeThrough(
         new TransformStream<Uint8Array, Uint8Array>({
           transform(chunk, controller) {
             clearTimeout(timer);
@@ -138,17 +136,33 @@ export class ManagerConnection {
     }
   }
 
-  protected async call<Result>(call: Call): Promise<Result> {
-    return withDeadline(this.deadlineMs, call.signal, async (signal) => {
-      const response = await this.fetch(call, signal);
+  protected call<Result>(call: Call): Promise<Result> {
+    return this.answered(call, async (response) => {
       const text = await response.text().catch((error: unknown) => {
         throw this.unreachable(errorText(error));
       });
       if (!response.ok) throw problemError(this.url, response.status, text);
       return JSON.parse(text) as Result;
-    }).catch((error: unknown) => {
+    });
+  }
+
+  /** The deadline and the signal hold until the answer begins. */
+  protected download(call: Call): Promise<ReadableStream<Uint8Array>> {
+    return this.answered(call, (response) => this.bodyOf(response));
+  }
+
+  private async answered<Result>(call: Call, read: (response: Response) => Promise<Result>): Promise<Result> {
+    return withDeadline(this.deadlineMs, call.signal, async (signal) =>
+      read(await this.fetch(call, signal)),
+    ).catch((error: unknown) => {
       throw isDeadlineError(error) ? this.unreachable(errorText(error)) : error;
     });
+  }
+
+  private async bodyOf(response: Response): Promise<ReadableStream<Uint8Array>> {
+    if (!response.ok) throw problemError(this.url, response.status, await response.text());
+    if (response.body === null) throw this.unreachable('its answer is empty');
+    return response.body;
   }
 
   /**

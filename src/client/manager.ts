@@ -41,6 +41,7 @@ import type {
   VersionsJson,
 } from '../core/api/rest-types.ts';
 import { ManagerConnection, type Call, type CallOptions } from './manager-connection.ts';
+import type { DiagnosticsQuery } from '../core/api/diagnostics-json.ts';
 
 export interface SubmitOptions extends CallOptions {
   /** A repeated request with the same key returns the same job. */
@@ -203,6 +204,11 @@ export class ManagerClient extends ManagerConnection {
 
   auditVerdict(options: CallOptions = {}): Promise<AuditVerdictJson> {
     return this.call({ method: 'GET', path: '/audit/verdict', ...options });
+  }
+
+  /** A .tar.gz of logs, settings and findings. The deadline holds until it begins. */
+  diagnostics(query: DiagnosticsQuery = {}, options: CallOptions = {}): Promise<ReadableStream<Uint8Array>> {
+    return this.download({ method: 'GET', path: `/diagnostics?${searchOf({ ...query })}`, ...options });
   }
 
   async machines(options: CallOptions = {}): Promise<readonly MachineJson[]> {

@@ -40,6 +40,8 @@ import type { Json, JsonObject } from './json.ts';
  *   DELETE /v1/operations/:key                 ends and forgets it; 200 also when unknown
  *   POST   /v1/series                          SeriesRequest → { series: RecordedSeries[] }: figures of the last 24 hours
  *   POST   /v1/series/live                     { of: string[] } → { series: LiveSeries[] }: figures of the last second
+ *   GET    /v1/diagnostics                     → { files: MachineFile[] }: the logs and settings of the machine and its instances
+ *   POST   /v1/diagnostics/file                FileRequest → FileContent: one of them, without secrets
  *   GET    /v1/events                          newline-delimited JSON of AgentEvent, a heartbeat every 500 ms
  *
  * Other machines use TLS (`agent-tls.ts`). Every request but /v1/health is signed (`request-signature.ts`) and carries

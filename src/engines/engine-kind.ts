@@ -9,6 +9,8 @@ import type { CertificateFiles } from '../trust/engines/machine-certificate.ts';
 import type { Installed } from './installed.ts';
 import type { ProxyKind } from './proxy-kind.ts';
 import type { TemplateStore } from './template.ts';
+import type { LogFormat } from '../core/diagnostics/log-entries.ts';
+import type { SettingsFormat } from '../core/diagnostics/shown-settings.ts';
 
 /** Data for creating an instance of any engine. */
 export interface InstanceInput<Spec = InstanceSpec> {
@@ -33,6 +35,13 @@ export interface LocalEngine<Spec = InstanceSpec> {
   instance(input: InstanceInput<Spec>): EngineInstance;
 }
 
+/** The files of an instance that go into diagnostics. */
+interface InstanceFiles {
+  readonly log: string;
+  readonly logFormat: LogFormat;
+  readonly settings: readonly { readonly path: string; readonly format: SettingsFormat }[];
+}
+
 interface EngineDefinition<Schema extends TSchema> {
   readonly name: string;
   /** The official name of the product. */
@@ -47,6 +56,7 @@ interface EngineDefinition<Schema extends TSchema> {
   readonly spec: Schema;
   /** The base directories of an instance, by field name. */
   directories(spec: Static<Schema>): Readonly<Record<string, string>>;
+  files(id: InstanceId, spec: Static<Schema>): InstanceFiles;
   /** The settings of the same instance with another port. */
   atPort(spec: Static<Schema>, port: number): InstanceSpec;
   /** Does not search for an installation yet. */
@@ -59,9 +69,10 @@ interface EngineDefinition<Schema extends TSchema> {
  */
 export interface EngineKind extends Omit<
   EngineDefinition<TUnsafe<InstanceSpec>>,
-  'directories' | 'atPort' | 'open'
+  'directories' | 'files' | 'atPort' | 'open'
 > {
   directories(spec: InstanceSpec): Readonly<Record<string, string>>;
+  files(id: InstanceId, spec: InstanceSpec): InstanceFiles;
   atPort(spec: InstanceSpec, port: number): InstanceSpec;
   open(where: FindOptions): LocalEngine;
 }
@@ -72,6 +83,7 @@ export function defineEngine<Schema extends TSchema>(definition: EngineDefinitio
     ...definition,
     spec: Type.Unsafe<InstanceSpec>(definition.spec),
     directories: (spec) => definition.directories(own(spec)),
+    files: (id, spec) => definition.files(id, own(spec)),
     atPort: (spec, port) => definition.atPort(own(spec), port),
     open(where) {
       const local = definition.open(where);

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import type { SecureContext } from 'node:tls';
 import type { FastifyBaseLogger } from 'fastify';
 import type { Metric } from 'prom-client';
@@ -20,6 +21,7 @@ import type { AccessConfig, Caller } from './access.ts';
 import type { EventDirectory } from './event-directory.ts';
 import type { Leadership, ManagerInvitations, OtherManagers } from './leadership.ts';
 import type { TopologyDirectory } from './topology.ts';
+import type { DiagnosticsRequest } from '../core/api/diagnostics-json.ts';
 
 /** The certificate of the API with its key. It can change while the server runs. */
 export interface ServerCertificate {
@@ -55,6 +57,11 @@ export interface ServerOptions<Services> {
   readonly alarms?: AlarmDirectory;
   readonly events: EventDirectory;
   readonly series: Pick<SeriesReader, 'read' | 'live'>;
+  /**
+   * Begins an archive of logs, settings and findings.
+   * @throws KlusterError cluster_not_found
+   */
+  readonly diagnostics?: (request: DiagnosticsRequest) => Promise<Readable>;
   /** Throws if the metadata database does not answer. */
   readonly probeMetadata: (signal: AbortSignal) => Promise<void>;
   /**

@@ -28,6 +28,7 @@ import { addActivityRoutes } from './rest/activity.ts';
 import { addAgentRoutes } from './rest/agents.ts';
 import { addAlarmRoutes } from './rest/alarms.ts';
 import { addAuditRoutes } from './rest/audit.ts';
+import { addDiagnosticsRoute } from './rest/diagnostics.ts';
 import { OpenStreams } from './rest/event-stream.ts';
 import { addEventRoutes } from './rest/events.ts';
 import { addJobRoutes } from './rest/jobs.ts';
@@ -284,6 +285,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
         addSessionRoutes(rest, callers);
         addTokenRoutes(rest, options);
         addAuditRoutes(rest, options);
+        addDiagnosticsRoute(rest, options);
         const { invitations, audit, sql, activity } = options;
         if (activity !== undefined) addActivityRoutes(rest, { ...options, activity });
         if (sql !== undefined) addSqlRoutes(rest, { server: options, console: sql });

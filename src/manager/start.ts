@@ -25,6 +25,7 @@ import { clusterActivity } from '../queries/activity/cluster-activity.ts';
 import { SqlConsole } from '../queries/sql/sql-console.ts';
 import { SeriesReader } from '../queries/series.ts';
 import { LiveTopology } from '../queries/topology.ts';
+import { managerDiagnostics } from './diagnostics/manager-diagnostics.ts';
 import { Peers } from './peers.ts';
 import { ensureHome, homeAt, type Home } from './home.ts';
 import { ApiCertificate } from '../trust/manager/api-certificate.ts';
@@ -199,15 +200,21 @@ interface Parts {
 async function serve({ home, config, logger, resources }: Assembly, parts: Parts): Promise<string> {
   const { elector, peers, access, archives, services, reading, certificate, machines, metrics } = parts;
   const sql = new SqlConsole(services);
-  const server = await createServer<Services>({
+  const sources = {
+    services,
     jobs: newestJobs(elector),
+    events: newestEvents(elector),
+    activity: clusterActivity(services),
+    topology: new LiveTopology(services, { metadataPid: () => access.pid, archives }),
+  };
+  const server = await createServer<Services>({
+    ...sources,
+    diagnostics: managerDiagnostics({ ...sources, home, hostaddr: config.hostaddr }),
     missions,
     immediateJobs,
-    services,
     config: { access: { ...config, ownerUid: (await stat(home.directory)).uid }, certificate },
     logger,
     leadership: elector,
-    events: newestEvents(elector),
     series: new SeriesReader(services),
     others: peers,
     invitations: new Invitations({
@@ -222,9 +229,7 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
         services.catalog.database.write((sql) => services.catalog.knownKeys.forget(sql, hostaddr)),
     }),
     sql,
-    activity: clusterActivity(services),
     alarms: alarmDirectory(services),
-    topology: new LiveTopology(services, { metadataPid: () => access.pid, archives }),
     probeMetadata: async (signal) => {
       const { database } = await access.open();
       await database.read((sql) => services.catalog.metadataNodes.mode(sql), signal);

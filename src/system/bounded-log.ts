@@ -31,6 +31,12 @@ const dayMs = 86_400_000;
 
 const part = (log: string, number: number): string => `${log}.${String(number)}`;
 
+/** The paths of a log and of its older parts, newest first. */
+export const logParts = (log: string): readonly string[] => [
+  log,
+  ...Array.from({ length: usualBounds.parts }, (_, index) => part(log, index + 1)),
+];
+
 /**
  * Shortens a log while processes keep it open and write to it. The older lines are copied to `<log>.1`, then
  * cut from the start of the file. On ext4 and XFS no line is lost. On other file systems the file can only be

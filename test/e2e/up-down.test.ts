@@ -16,6 +16,7 @@ import type { StatusJson } from '../../src/core/api/rest-types.ts';
 import { ensureHome, homeAt } from '../../src/manager/home.ts';
 import { readHomeConfig, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
 import { kluster, status, succeeds } from '../support/command-line.ts';
+import { diagnostics, leaks, secretsOf } from '../support/api/diagnostics-archive.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';
 import { recordFileOf } from '../../src/manager/process-file.ts';
@@ -199,6 +200,15 @@ describe('kluster up and down', () => {
       manager: number,
       machines: [{ hostaddr, agent: number, mysql: number, postgres: number, extension: digest }],
     });
+  });
+
+  test('diagnostics has the logs of all servers and no secret, with and without the manager', async () => {
+    const home = homeAt(first);
+    const secrets = await secretsOf(home);
+    for (const archive of [await diagnostics(home), await diagnostics(home, '--local')]) {
+      expect(archive.texts(/(?:manager|agent|postgres|error)\.log$/)).toHaveLength(7);
+      expect(leaks(archive, secrets)).toEqual([]);
+    }
   });
 
   test('/metrics shows which nodes work', async () => {

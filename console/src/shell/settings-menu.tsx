@@ -49,6 +49,11 @@ export function SettingsMenu() {
               text={(name) => shell.zones[name]}
               onChange={(chosen) => change({ zone: chosen })}
             />
+            {session.data?.role === 'admin' && (
+              <a href="/api/v1/diagnostics" download>
+                {shell.diagnostics}
+              </a>
+            )}
             {session.data !== undefined && session.data.ends_at !== null && (
               <button type="button" onClick={signOut}>
                 {shell.signOut} ({session.data.user_name})

@@ -27,6 +27,7 @@ export const en = {
     zones: { local: 'of this computer', utc: 'UTC' },
     settings: 'Settings',
     signOut: 'Sign out',
+    diagnostics: 'Download diagnostics',
     live: 'Live',
     connecting: 'Connecting …',
     lost: (seconds: number) =>

@@ -31,6 +31,7 @@ export const zh: Words = {
     zones: { local: '本机时区', utc: 'UTC' },
     settings: '设置',
     signOut: '退出登录',
+    diagnostics: '下载诊断包',
     live: '实时',
     connecting: '正在连接……',
     lost: (seconds) => `与管理器的连接已中断 ${String(seconds)} 秒，显示的内容可能已过时。正在重试……`,

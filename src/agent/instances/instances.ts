@@ -26,7 +26,12 @@ import { detectCgroup } from '../cgroup/detect.ts';
 import { tokened, type CgroupDriver } from '../cgroup/driver.ts';
 import { Engines } from './engines.ts';
 import { assertOwned, strayDirectories } from './instance-directories.ts';
-import { parseInstanceRecord, RecordStore, type InstanceRecord } from '../instance-record.ts';
+import {
+  parseInstanceRecord,
+  recordDirectory,
+  RecordStore,
+  type InstanceRecord,
+} from '../instance-record.ts';
 import { pin, pinOf } from './instance-version.ts';
 import { withSize } from './instance-size.ts';
 import { Instance } from './instance.ts';
@@ -102,7 +107,7 @@ export class Instances {
       await chmod(templates, 0o711);
       const certificateDirectory = join(stateDirectory, 'certificate');
       const engines = await Engines.open({ ...options, templateDirectory: templates, certificateDirectory });
-      const store = await RecordStore.open(join(stateDirectory, 'instances'));
+      const store = await RecordStore.open(recordDirectory(stateDirectory));
       const instances = new Instances({ options, engines, store, lock, logger });
       await instances.#resume(await readableRecords(store, options));
       return instances;

@@ -70,6 +70,7 @@ async function runAgent(context: CliContext, options: AgentCommandOptions): Prom
         port,
         stateDirectory: home.agentDirectory,
         secretFile: home.secretFile,
+        home,
         engineDirectories: config === undefined ? {} : engineDirectories(config),
         onManager: () => {
           if (installationSecret !== undefined) void giveUpSecret(context.terminal, home, keys);

@@ -5,6 +5,8 @@ import { installationToRun, notInstalled } from '../installation/pinned-mysql.ts
 import { Installed } from '../installed.ts';
 import { MysqlInstance } from './mysql-instance.ts';
 import { mysqlSpec } from './spec.ts';
+import { mysqlLayout } from './layout.ts';
+import { persistedFile } from './variables/persisted-variables.ts';
 
 export const mysqlEngine = defineEngine({
   name: 'mysql',
@@ -12,6 +14,14 @@ export const mysqlEngine = defineEngine({
   systemUser: storageUser,
   spec: mysqlSpec,
   directories: ({ datadir, logdir, walLogDir }) => ({ datadir, logdir, walLogDir }),
+  files(id, spec) {
+    const { errorLog, optionFile, data } = mysqlLayout(id, spec);
+    const settings = [
+      { path: optionFile, format: 'generated' },
+      { path: persistedFile(data), format: 'persisted' },
+    ] as const;
+    return { log: errorLog, logFormat: 'mysql', settings };
+  },
   atPort: (spec, port) => ({
     ...spec,
     port,

@@ -4,7 +4,7 @@ import { postgresEngine } from '../postgres/engine.ts';
 import { findPgbouncer } from './installation.ts';
 import { pooler } from './proxy-kind.ts';
 import { PgbouncerInstance } from './pgbouncer-instance.ts';
-import { pgbouncerSpec } from './spec.ts';
+import { pgbouncerLayout, pgbouncerSpec } from './spec.ts';
 
 export const pgbouncerEngine = defineEngine({
   name: 'pgbouncer',
@@ -15,6 +15,10 @@ export const pgbouncerEngine = defineEngine({
   proxy: pooler,
   spec: pgbouncerSpec,
   directories: ({ datadir }) => ({ datadir }),
+  files(id, { datadir }) {
+    const { log, configuration } = pgbouncerLayout(id, datadir);
+    return { log, logFormat: 'lines', settings: [{ path: configuration, format: 'generated' }] };
+  },
   atPort: (spec, port) => ({ ...spec, port }),
   open(where) {
     const installed = new Installed(() => findPgbouncer(where));

@@ -3,7 +3,7 @@ import type { FormerSetting } from '../../core/agent-protocol.ts';
 import { readPlainFile } from '../../system/plain-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 
-const fileName = 'postgresql.auto.conf';
+export const alteredFile = (dataDirectory: string): string => join(dataDirectory, 'postgresql.auto.conf');
 
 /** The content of the ALTER SYSTEM file with one setting set back. The server writes one line per setting. */
 export function withFormerLine(text: string, { name, value }: FormerSetting): string {
@@ -19,6 +19,6 @@ const quoted = (value: string): string => `'${value.replaceAll(/['\\]/g, '$&$&')
 
 /** Resets a setting while the server is down. */
 export async function restoreAltered(dataDirectory: string, former: FormerSetting): Promise<void> {
-  const path = join(dataDirectory, fileName);
+  const path = alteredFile(dataDirectory);
   await replaceFile(path, withFormerLine((await readPlainFile(path)) ?? '', former));
 }

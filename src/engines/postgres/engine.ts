@@ -9,6 +9,8 @@ import { findComputePostgres, installedExtension } from '../installation/postgre
 import { majorOf } from '../installation/postgres-installation.ts';
 import { PostgresInstance } from './postgres-instance.ts';
 import { postgresSpec } from './spec.ts';
+import { alteredFile } from './altered-settings.ts';
+import { postgresLayout } from './layout.ts';
 
 export const postgresEngine = defineEngine({
   name: 'postgres',
@@ -16,6 +18,14 @@ export const postgresEngine = defineEngine({
   systemUser: 'kluster-compute',
   spec: postgresSpec,
   directories: ({ datadir }) => ({ datadir }),
+  files(id, spec) {
+    const { log, configuration, data } = postgresLayout(id, spec);
+    const settings = [
+      { path: configuration, format: 'generated' },
+      { path: alteredFile(data), format: 'altered' },
+    ] as const;
+    return { log, logFormat: 'postgres', settings };
+  },
   atPort: (spec, port) => ({ ...spec, port }),
   open(where) {
     const installed = new Installed(

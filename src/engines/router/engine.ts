@@ -11,7 +11,7 @@ import { Installed } from '../installed.ts';
 import type { ProxyKind } from '../proxy-kind.ts';
 import { storageUser } from '../../system/engine-user.ts';
 import { RouterInstance } from './router-instance.ts';
-import { routerSpec, type RouterInstanceSpec } from './spec.ts';
+import { routerLayout, routerSpec, type RouterInstanceSpec } from './spec.ts';
 
 const mysqlProxy: ProxyKind = {
   name: 'proxy',
@@ -56,6 +56,10 @@ export const routerEngine = defineEngine({
   proxy: mysqlProxy,
   spec: routerSpec,
   directories: ({ datadir }) => ({ datadir }),
+  files(id, { datadir }) {
+    const { log, configuration } = routerLayout(id, datadir);
+    return { log, logFormat: 'lines', settings: [{ path: configuration, format: 'generated' }] };
+  },
   atPort: (spec, port) => ({ ...spec, port }),
   open(where) {
     const installed = new Installed(

@@ -90,6 +90,13 @@ export class Credentials {
     };
   }
 
+  /** The accounts of all scopes. */
+  all(sql: Sql): Promise<readonly Credential[]> {
+    return sql.rows('SELECT scope, purpose, user_name, sealed_password FROM kluster_credentials', [], (row) =>
+      this.opened(row),
+    );
+  }
+
   /** Like `list`, in its own transaction. */
   read(scope: string, signal?: AbortSignal): Promise<ReadonlyMap<string, Credential>> {
     return this.database.read((sql) => this.list(sql, scope), signal);

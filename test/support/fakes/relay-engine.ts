@@ -66,6 +66,7 @@ export const relayEngine = defineEngine({
   },
   spec: relaySpec,
   directories: ({ datadir }) => ({ datadir }),
+  files: (id, { datadir }) => ({ log: join(datadir, id, 'relay.log'), logFormat: 'lines', settings: [] }),
   atPort: (spec, port) => ({ ...spec, port }),
   open: () => ({
     installed: new Installed(() =>

@@ -75,6 +75,7 @@ function managerShowing(states: readonly JobJson[]): ManagerApi {
     status: unused,
     machines: unused,
     versions: unused,
+    diagnostics: unused,
     clusters: unused,
     cluster: unused,
     statements: unused,

@@ -15,7 +15,7 @@ const neverPersisted: ReadonlySet<string> = new Set([
   'offline_mode',
 ]);
 
-const fileName = 'mysqld-auto.cnf';
+export const persistedFile = (dataDirectory: string): string => join(dataDirectory, 'mysqld-auto.cnf');
 
 /**
  * Removes the settings above; the file has variables in sections (MySQL manual, "Persisted System
@@ -70,7 +70,7 @@ export async function persistWhileDown(
   const entry = { Value: value, Metadata: { Host: '', User: 'kluster_agent', Timestamp: Date.now() * 1000 } };
   await changePersisted(dataDirectory, (persisted) => {
     const others = without(persisted, new Set([formerName]));
-    if (!isJsonObject(others)) throw new TypeError(`${join(dataDirectory, fileName)} has no sections`);
+    if (!isJsonObject(others)) throw new TypeError(`${persistedFile(dataDirectory)} has no sections`);
     const section = others['mysql_dynamic_variables'] ?? null;
     return {
       ...others,
@@ -80,7 +80,7 @@ export async function persistWhileDown(
 }
 
 async function changePersisted(dataDirectory: string, change: (persisted: Json) => Json): Promise<void> {
-  const path = join(dataDirectory, fileName);
+  const path = persistedFile(dataDirectory);
   const persisted = await readPersisted(path);
   const kept = change(persisted);
   if (JSON.stringify(kept) !== JSON.stringify(persisted)) await replaceFile(path, JSON.stringify(kept));
@@ -94,7 +94,7 @@ async function readPersisted(path: string): Promise<Json> {
 
 /** The value that SET PERSIST has stored for a variable, as text; undefined if there is none. */
 export async function persistedValue(dataDirectory: string, name: string): Promise<string | undefined> {
-  return valueIn(await readPersisted(join(dataDirectory, fileName)), name);
+  return valueIn(await readPersisted(persistedFile(dataDirectory)), name);
 }
 
 function valueIn(persisted: Json, name: string): string | undefined {
