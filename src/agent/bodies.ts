@@ -30,6 +30,7 @@ export const RestartBody = Type.Object({
   mode: Type.Optional(EndMode),
 });
 export const RemakeBody = Type.Object({ ...RestartBody.properties, version: Type.Optional(versionNumber) });
+export const MoveBody = Type.Object({ port: portNumber });
 export const VersionBody = Type.Object({ version: versionNumber });
 const gtidSet = Type.String({ maxLength: 100_000, pattern: String.raw`^[0-9a-zA-Z_:,\s-]*$` });
 export const SaveTransactionsBody = Type.Object({

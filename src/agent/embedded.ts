@@ -12,6 +12,7 @@ import { operationKinds } from './operations/kinds.ts';
 import type { OperationKind } from './operations/operation.ts';
 import { Operations } from './operations/operations.ts';
 import { ServerRoutine } from './server-routine.ts';
+import type { AgentDescription } from '../core/agent-protocol.ts';
 
 // For operations that need the catalog, which is above the agent.
 export { withPastServer, type PastServer } from '../backups/agent/operations/past-server.ts';
@@ -28,6 +29,7 @@ export type LocalServers = Pick<
 export interface EmbeddedAgent {
   readonly servers: LocalServers;
   readonly certificate: Instances['engines']['certificate'];
+  engines(): Promise<AgentDescription['engines']>;
   /** Returns when all servers that answer use the installed certificate. */
   useCertificate(): Promise<void>;
   /** Call it once, when the servers run: interrupted operations continue at once. */
@@ -46,6 +48,7 @@ export async function embedAgent(
   return {
     servers: instances,
     certificate: instances.engines.certificate,
+    engines: () => instances.engines.versions(),
     useCertificate: () => watch.check(),
     async openOperations(moreKinds) {
       const operations = await Operations.open({

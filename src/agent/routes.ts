@@ -9,6 +9,7 @@ import {
   CpuLimitRequest,
   FormerSettingBody,
   HeldBody,
+  MoveBody,
   RemakeBody,
   RestartBody,
   SaveTransactionsBody,
@@ -119,6 +120,9 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
         throw new KlusterError('bad_request', `${params.id} has no file ${query.name ?? ''}`);
       return reply.type('application/octet-stream').send(piece);
     },
+  );
+  server.post<WithId>('/v1/instances/:id/move', async ({ params, body }) =>
+    instances.startAt(idOf(params), parseBody(MoveBody, body).port),
   );
   server.put<WithId>('/v1/instances/:id/accounts', async ({ params, body }) =>
     instances.setAccounts(idOf(params), parseBody(AccountsBody, body).sealedAccounts),

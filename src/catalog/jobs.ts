@@ -289,13 +289,14 @@ export async function jobsOfTypeUnderLock(
 
 /**
  * Whether a repair that needs the lock would wait, or is under way already. A move lets repairs run while it waits for its
- * cutover, also before the jobs that wait for the move.
+ * cutover, also before the jobs that wait for the move. So does an update in its steps that wait.
  */
 export async function isLockedForRepairs(sql: Sql, lock: string): Promise<boolean> {
   const jobs = await sql.rows(
     `SELECT job.phase <> 'queued' OR job.job_type = 'rebuild_node' AS goes_first,
             EXISTS (SELECT 1 FROM kluster_job_steps AS step WHERE step.job_id = job.job_id
-                       AND step.path = 'move_tables/switch' AND step.state = 'running') AS is_switching
+                       AND (step.path = 'move_tables/switch' OR step.path LIKE 'update_cluster%/wait%')
+                       AND step.state = 'running') AS is_switching
        FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id WHERE held.lock_name = ?`,
     [lock],
     (row) => ({

@@ -1,6 +1,6 @@
 import type { TSchema, Static } from 'typebox';
 import Value from 'typebox/value';
-import { clusterId, jobId, type ClusterId, type JobId } from '../core/ids.ts';
+import { clusterId, jobId, metadataClusterId, type ClusterId, type JobId } from '../core/ids.ts';
 import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
 
 export type LaterStatus = 'not_started' | 'ongoing' | 'done' | 'failed';
@@ -40,7 +40,8 @@ export class LaterWork<Schema extends TSchema> {
     if (there.length > 0) return;
     await sql.execute(
       `INSERT INTO cluster_scheduler_jobs (job_id, cluster_id, job_type, memo, job_info) VALUES (?, ?, ?, ?, ?)`,
-      [job, cluster, this.#kind, memo, JSON.stringify(info)],
+      // The public column is unsigned.
+      [job, cluster === metadataClusterId ? null : cluster, this.#kind, memo, JSON.stringify(info)],
     );
   }
 
@@ -75,7 +76,7 @@ export class LaterWork<Schema extends TSchema> {
   #parse(row: SqlRow): Later<Static<Schema>> {
     return {
       job: jobId(numberOf(row, 'job_id')),
-      clusterId: clusterId(numberOf(row, 'cluster_id')),
+      clusterId: row['cluster_id'] === null ? metadataClusterId : clusterId(numberOf(row, 'cluster_id')),
       status: statusOf(textOf(row, 'status')),
       info: Value.Parse(this.#schema, JSON.parse(textOf(row, 'job_info'))),
     };

@@ -174,6 +174,12 @@ export class AgentClient {
     return this.#call({ method: 'POST', path, body: {}, deadlineMs: engineMs }, options);
   }
 
+  /** Starts a stopped instance on another port, which it keeps. */
+  async startAt(id: InstanceId, port: number, options?: CallOptions): Promise<InstanceView> {
+    const path = instancePath(id, '/move');
+    return this.#call({ method: 'POST', path, body: { port }, deadlineMs: engineMs }, options);
+  }
+
   async stop(id: InstanceId, mode: StopRequest['mode'], options?: CallOptions): Promise<InstanceView> {
     const body: StopRequest = { mode };
     const path = instancePath(id, '/stop');

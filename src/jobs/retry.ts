@@ -8,7 +8,8 @@ import type { RetryPolicy } from './plan.ts';
 export const defaultRetry: RetryPolicy = { attempts: 3, firstDelayMs: 300, maximumDelayMs: 5_000 };
 
 /**
- * For steps after the point of no return, where giving up would leave incomplete work. Any error is retried.
+ * For steps after the point of no return, where giving up would leave incomplete work. Any error is retried,
+ * except the one with which an update gives up.
  * The delays add up to seven to nine minutes: long enough for the restart of a machine or a failover, and
  * short enough for a useful error.
  */
@@ -16,7 +17,7 @@ export const forwardOnlyRetry: RetryPolicy = {
   attempts: 30,
   firstDelayMs: 500,
   maximumDelayMs: 30_000,
-  isPassing: () => true,
+  isPassing: (error) => !(error instanceof KlusterError && error.kind === 'update_stopped'),
 };
 
 /**

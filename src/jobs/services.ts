@@ -3,7 +3,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { Credential } from '../trust/catalog/credentials.ts';
 import type { OperationHost } from '../client/agent-operation.ts';
 import type { AgentClients } from '../client/agent.ts';
-import type { InstanceView } from '../core/agent-protocol.ts';
+import type { AgentDescription, InstanceView } from '../core/agent-protocol.ts';
 import type { InstanceId, JobId, ShardId, StorageNodeId } from '../core/ids.ts';
 import type { JsonObject } from '../core/json.ts';
 import type { AgentPlace, HostPort, StorageNode } from '../core/model.ts';
@@ -148,6 +148,13 @@ export interface MetadataHost {
   instanceRecord(): Promise<JsonObject | null>;
   /** Ends the manager's own supervision, because an agent has taken over the server. */
   letGo(): Promise<void>;
+  /** The server, and the engines of its machine. */
+  server(): Promise<{ readonly view: InstanceView; readonly engines: AgentDescription['engines'] }>;
+  /**
+   * Restarts the server with this version of MySQL, unless it runs it already.
+   * @throws KlusterError instance_start_failed, after an attempt to start the former version again
+   */
+  changeVersion(version: string): Promise<void>;
   /** Gives the server a certificate of the present authority. */
   renewCertificate(signal: AbortSignal): Promise<void>;
 }

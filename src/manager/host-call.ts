@@ -22,6 +22,8 @@ const hostCall = Type.Union([
   Type.Object({ does: Type.Literal('record') }),
   Type.Object({ does: Type.Literal('let go') }),
   Type.Object({ does: Type.Literal('renew certificate') }),
+  Type.Object({ does: Type.Literal('describe') }),
+  Type.Object({ does: Type.Literal('change version'), version: Type.String() }),
 ]);
 export type HostCall = Type.Static<typeof hostCall>;
 
@@ -29,7 +31,7 @@ export type HostCall = Type.Static<typeof hostCall>;
 export async function serveHost(
   host: MetadataHost,
   body: unknown,
-): Promise<OperationView | JsonObject | string | null> {
+): Promise<OperationView | JsonObject | Awaited<ReturnType<MetadataHost['server']>> | string | null> {
   if (!Value.Check(hostCall, body))
     throw new KlusterError('bad_request', 'managers do not know this request');
   switch (body.does) {
@@ -46,6 +48,11 @@ export async function serveHost(
       return host.instanceRecord();
     case 'let go':
       await host.letGo();
+      return null;
+    case 'describe':
+      return host.server();
+    case 'change version':
+      await host.changeVersion(body.version);
       return null;
     case 'renew certificate':
       await host.renewCertificate(AbortSignal.timeout(renewalMs));

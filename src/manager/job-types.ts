@@ -56,6 +56,7 @@ import { setVariable } from '../missions/set-variable.ts';
 import { logicalBackup } from '../backups/missions/logical/logical-backup.ts';
 import { logicalRestore } from '../backups/missions/logical/logical-restore.ts';
 import { splitShard } from '../moves/missions/split-shard/mission.ts';
+import { updateCluster } from '../missions/update-cluster/mission.ts';
 import { updateInstanceCgroup } from '../missions/update-instance-cgroup.ts';
 import { updateMachine } from '../missions/update-machine.ts';
 import { updateShardDegradeConf } from '../missions/update-shard-degrade-conf.ts';
@@ -76,6 +77,7 @@ export const missions: readonly AnyMission<Services>[] = [
   rebuildNode,
   setClusterVariable,
   resizeCluster,
+  updateCluster,
   rotatePasswords,
   rotateCertificates,
   rotateSecrets,

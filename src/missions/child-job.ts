@@ -1,5 +1,6 @@
 import { findIdempotentJob } from '../catalog/jobs.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import type { JobView } from '../jobs/mission.ts';
 import type { Step, StepContext } from '../jobs/plan.ts';
@@ -48,13 +49,17 @@ export function childJob({ jobType, paras, result, undo, ...step }: ChildJob): S
 /** A step submits at most one job of each type, so the type makes the key unique. */
 const keyOf = ({ jobId, path }: Context, jobType: string): string => `job${String(jobId)}:${path}:${jobType}`;
 
-/** @throws KlusterError with the error of the other job */
-export async function runJob(context: Context, jobType: string, paras: JsonObject): Promise<JobView> {
-  const { jobs } = context.services;
+/** Submits a job once for this step. */
+export function submitJob(context: Context, jobType: string, paras: JsonObject): Promise<JobId> {
   const request = { job_type: jobType, user_name: userName, paras };
   const idempotencyKey = keyOf(context, jobType);
-  const id = await jobs.submit({ jobType, paras, request, userName, idempotencyKey });
-  const job = await jobs.waitFor(id, context.signal);
+  return context.services.jobs.submit({ jobType, paras, request, userName, idempotencyKey });
+}
+
+/** @throws KlusterError with the error of the other job */
+export async function runJob(context: Context, jobType: string, paras: JsonObject): Promise<JobView> {
+  const id = await submitJob(context, jobType, paras);
+  const job = await context.services.jobs.waitFor(id, context.signal);
   if (job.status === 'done') return job;
   const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
   throw new KlusterError(isErrorName(job.error?.kind) ? job.error.kind : 'agent_refused', message);

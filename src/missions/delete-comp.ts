@@ -114,19 +114,28 @@ async function prepareDeleteComp(
  * 4. Send the new topology to the other compute nodes.
  */
 function deleteCompPlan(prepared: DeleteCompPrepared): Group<Services> {
-  const what = `${prepared.comp.name} of ${prepared.clusterName}`;
-  const { proxy, proxies = proxy === undefined ? [] : [proxy] } = prepared;
-  return serial('delete_comp', `delete ${what}`, [
+  return serial('delete_comp', `delete ${prepared.comp.name} of ${prepared.clusterName}`, [
     pointOfNoReturn,
-    withdraw(prepared),
-    ...[...proxies, prepared.place].map((place) => removalStep(place, what)),
-    endBranches(prepared),
-    forget(prepared),
+    ...deleteCompSteps(prepared),
     updateComputeNodes(prepared.others),
   ]);
 }
 
-function withdraw({ clusterId: cluster, comp }: DeleteCompPrepared): Step<Services> {
+type Deletion = Omit<DeleteCompPrepared, 'others'>;
+
+/** Steps 1 to 3. */
+export function deleteCompSteps(deletion: Deletion): readonly Step<Services>[] {
+  const what = `${deletion.comp.name} of ${deletion.clusterName}`;
+  const { proxy, proxies = proxy === undefined ? [] : [proxy] } = deletion;
+  return [
+    withdraw(deletion),
+    ...[...proxies, deletion.place].map((place) => removalStep(place, what)),
+    endBranches(deletion),
+    forget(deletion),
+  ];
+}
+
+function withdraw({ clusterId: cluster, comp }: Deletion): Step<Services> {
   return catalogStep({
     key: 'withdraw',
     title: `mark ${comp.name} as deleted`,
@@ -139,7 +148,7 @@ function withdraw({ clusterId: cluster, comp }: DeleteCompPrepared): Step<Servic
 }
 
 /** Must run before the partition with the node's decisions is deleted. */
-function endBranches({ clusterId: cluster, comp }: DeleteCompPrepared): Step<Services> {
+function endBranches({ clusterId: cluster, comp }: Deletion): Step<Services> {
   return {
     kind: 'step',
     key: 'end_transactions',
@@ -155,7 +164,7 @@ function endBranches({ clusterId: cluster, comp }: DeleteCompPrepared): Step<Ser
   };
 }
 
-function forget({ clusterId: cluster, clusterName, comp }: DeleteCompPrepared): Step<Services> {
+function forget({ clusterId: cluster, clusterName, comp }: Deletion): Step<Services> {
   return {
     kind: 'step',
     key: 'forget',

@@ -231,7 +231,7 @@ export class Instances {
   }
 
   /**
-   * Moves a stopped server to another port, because another program uses its own one. If the server runs
+   * Moves a stopped server to another port, for example because another program uses its own one. If the server runs
    * after all, it keeps its port.
    */
   async startAt(id: InstanceId, port: number): Promise<InstanceView> {

@@ -50,6 +50,16 @@ export class ClusterLogs {
     );
   }
 
+  /** Id of the newest entry of the definitions log. */
+  async lastDefinition(sql: Sql, clusterName: string): Promise<number> {
+    const [id = 0] = await sql.rows(
+      `SELECT id FROM ${quoteIdentifier(definitionLogTable(clusterName))} ORDER BY id DESC LIMIT 1`,
+      [],
+      (row) => numberOf(row, 'id'),
+    );
+    return id;
+  }
+
   /** Whether the cluster has definitions besides the default ones. */
   async hasDefinitions(sql: Sql, clusterName: string): Promise<boolean> {
     const found = await sql.rows(

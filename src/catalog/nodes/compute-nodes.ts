@@ -140,6 +140,11 @@ export class ComputeNodes {
     await sql.execute('UPDATE comp_nodes SET status = ? WHERE id = ?', [status, id]);
   }
 
+  async setPort(sql: Sql, node: Pick<ComputeNode, 'id' | 'clusterId'>, port: number): Promise<void> {
+    await sql.execute('UPDATE comp_nodes SET port = ? WHERE id = ?', [port, node.id]);
+    await topologyChanged(sql, node.clusterId);
+  }
+
   /** Limits the CPU cores of a node; 0: no limit. */
   async setCpuCores(sql: Sql, id: ComputeNodeId, cores: number): Promise<void> {
     await sql.execute('UPDATE comp_nodes SET cpu_cores = ? WHERE id = ?', [Math.ceil(cores), id]);

@@ -109,6 +109,13 @@ export class Ports {
     await this.change(sql, owner, 'DELETE FROM kluster_ports WHERE owner = ?');
   }
 
+  /** Gives the ports of an instance to its successor, which gives up its own. Has no effect the second time. */
+  async handOver(sql: Sql, owner: string, successor: string): Promise<void> {
+    if ((await this.find(sql, owner)) === undefined) return;
+    await this.release(sql, successor);
+    await sql.execute('UPDATE kluster_ports SET owner = ? WHERE owner = ?', [successor, owner]);
+  }
+
   async find(sql: Sql, owner: string): Promise<PortReservation | undefined> {
     const [reservation] = await sql.rows(
       'SELECT * FROM kluster_ports WHERE owner = ?',

@@ -18,4 +18,16 @@ export const nodeErrors = {
     meaning: 'The primary was not replaced. It continues to work.',
     hint: 'Read the reason in the message. `kluster status` shows the nodes of the shard.',
   },
+  update_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'The cluster cannot be updated as it is. Nothing was changed.',
+    hint: 'Remove the causes that the message names, and start update_cluster again.',
+  },
+  update_stopped: {
+    code: 70001,
+    status: 500,
+    meaning: 'An update has stopped at a node that does not work. Before the first switchover it is undone.',
+    hint: '`kluster status` shows the nodes. When all of them work, start update_cluster again: it continues with the nodes that have another version.',
+  },
 } as const;

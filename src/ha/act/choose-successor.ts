@@ -1,6 +1,8 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, sameAddress, type HaMode, type StorageNode } from '../../core/model.ts';
+import { isSameSeries } from '../../core/versions/mysql-versions.ts';
+import { compareVersions } from '../../core/versions/version-order.ts';
 import type { NodeCheck } from '../observe/observe-node.ts';
 import type { NodeAnswer } from '../observe/shard-observation.ts';
 import type { Fenced } from './fence.ts';
@@ -13,6 +15,8 @@ export interface Candidates {
   readonly others: readonly NodeCheck[];
   /** Whether the agent of the node's machine answers; used to explain why the node itself does not answer. */
   isOnline(node: StorageNode): boolean;
+  /** Its version of MySQL; undefined if it is unknown. */
+  versionOf?(node: StorageNode): string | undefined;
 }
 
 const refusal = (code: number, message: string): KlusterError =>
@@ -47,7 +51,13 @@ export function chooseSuccessor(candidates: Candidates, assigned: StorageNode | 
         `also after a switchover: ${reasons(candidates)}`,
     );
   }
-  return assigned ?? mostAdvanced(fit).node;
+  return assigned ?? mostAdvanced(ofOldestSeries(fit, ({ node }) => candidates.versionOf?.(node))).node;
+}
+
+/** MySQL supports no replica that is older than its source, and an update can be undone only below an old primary. */
+function ofOldestSeries<Node>(nodes: readonly Node[], versionOf: (node: Node) => string | undefined): readonly Node[] {
+  const [oldest] = nodes.flatMap((node) => versionOf(node) ?? []).toSorted(compareVersions);
+  return nodes.filter((node) => oldest === undefined || isSameSeries(versionOf(node) ?? oldest, oldest));
 }
 
 function requireFit(candidates: Candidates, assigned: StorageNode): void {
@@ -141,10 +151,11 @@ export function safeSuccessor(fenced: readonly Fenced[], quorum: number, fitness
   throw new KlusterError('engine_sql', `no replica has the transactions of all others: ${sets.join('; ')}`);
 }
 
-/** Prefers fit nodes, and among these a node that has a source. */
+/** Prefers fit nodes, among these a node that has a source, and then the oldest version. */
 function superset(fenced: readonly Fenced[], { fit, required }: Fitness): Fenced | undefined {
   const candidates = fenced.filter(({ gtids }) => fenced.every((other) => gtids.contains(other.gtids)));
   const able = candidates.filter(({ node }) => fit.some(({ id }) => id === node.id));
   const chosen = able.length > 0 || required ? able : candidates;
-  return chosen.find(({ follows }) => follows) ?? chosen[0];
+  const following = chosen.filter(({ follows }) => follows);
+  return ofOldestSeries(following.length > 0 ? following : chosen, ({ version }) => version)[0];
 }

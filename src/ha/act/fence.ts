@@ -8,6 +8,7 @@ import { pause, whenAborted } from '../../core/timing.ts';
 import { readChannel, stopReceiver } from '../../engines/mysql/replication/channel.ts';
 import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { readRelayLoss } from '../../engines/mysql/replication/relay-loss.ts';
+import { serverVersion } from '../../engines/mysql/server-version.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { RepairContext } from './repair-context.ts';
 
@@ -19,6 +20,8 @@ export interface Fenced {
   readonly isComplete: boolean;
   /** False if it has no source; then it has acknowledged nothing from this primary. */
   readonly follows: boolean;
+  /** Its version of MySQL. */
+  readonly version: string;
 }
 
 interface Fence {
@@ -91,7 +94,8 @@ function fenceReplica(access: NodeAccess, node: StorageNode, signal: AbortSignal
     if (follows) await stopReceiver(session);
     const isComplete = !follows || (await readRelayLoss(session)) === null;
     const executed = GtidSet.parse(await executedGtids(session));
-    return { node, follows, isComplete, gtids: executed.union(GtidSet.parse(await receivedGtids(session))) };
+    const gtids = executed.union(GtidSet.parse(await receivedGtids(session)));
+    return { node, follows, isComplete, gtids, version: await serverVersion(session) };
   };
   return access.mysql(node, signal, stop);
 }

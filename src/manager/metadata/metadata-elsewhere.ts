@@ -13,6 +13,8 @@ import { readMetadataCredentials } from '../../trust/manager/secrets.ts';
 const quickMs = 10_000;
 /** In ms; includes the time to create a server and to stop it again. */
 const workshopMs = 180_000;
+/** In ms; for a restart with a new version, and another one with the former version. */
+const restartMs = 600_000;
 
 /** Access to a metadata server that another manager runs. */
 export async function metadataElsewhere({
@@ -57,6 +59,10 @@ export async function metadataElsewhere({
       },
       workshop: async () => instanceId(await ask<string>({ does: 'workshop' }, workshopMs)),
       instanceRecord: () => ask<JsonObject | null>({ does: 'record' }),
+      server: () => ask({ does: 'describe' }),
+      changeVersion: async (version) => {
+        await ask<null>({ does: 'change version', version }, restartMs);
+      },
       renewCertificate: async () => {
         await ask<null>({ does: 'renew certificate' });
       },

@@ -35,6 +35,7 @@ import {
   type MetadataCredentials,
 } from '../../trust/manager/secrets.ts';
 import { withStartRetries } from '../start-retries.ts';
+import { changeVersion } from './change-version.ts';
 
 /**
  * The only mysqld with the metadata of a standalone installation. The manager creates and supervises it
@@ -123,6 +124,8 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
         workshop: () => workshop(instances, { options, management }),
         instanceRecord: () => Promise.resolve(instances.recordOf(metadataInstance)),
         letGo: () => instances.letGo(metadataInstance),
+        server: async () => ({ view: instances.find(metadataInstance).view(), engines: await agent.engines() }),
+        changeVersion: (version) => changeVersion(instances.find(metadataInstance), version),
         renewCertificate: (signal) => certificate.renew(signal),
       },
       pid: () => instances.list()[0]?.pid ?? null,

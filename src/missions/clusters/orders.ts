@@ -36,6 +36,8 @@ export interface ComputeOrder {
   readonly clusterName: string;
   readonly sizing: NodeSizing;
   readonly place: ComputePlace;
+  /** Major version of PostgreSQL. Default: the newest one of the machine. */
+  readonly version?: string;
   /** Number among the compute nodes of the job, from 1. */
   readonly index: number;
   clusterOf(context: Context): ClusterId;

@@ -46,6 +46,8 @@ export const manualSwitchPrepared = Type.Object({
   shardName: Type.String(),
   old: node,
   target: node,
+  /** For an update: the primary of a group leaves it, because the other members are newer. */
+  isLeaving: Type.Optional(Type.Boolean()),
 });
 
 export type ManualSwitchPrepared = Type.Static<typeof manualSwitchPrepared>;

@@ -5,6 +5,7 @@ import { colonAddress, type Shard, type StorageNode } from '../../core/model.ts'
 import { catchUp } from '../../ha/act/catch-up.ts';
 import { readShardContext, type ShardContext } from '../../ha/act/shard-context.ts';
 import type { ShardStep } from '../../catalog/shard-ledger.ts';
+import { leaveAsPrimary } from '../../ha/act/leave-as-primary.ts';
 import { switchGroup } from '../../ha/act/switch-group.ts';
 import { switchOver } from '../../ha/act/switch-over.ts';
 import { pointOfNoReturn, serial, type Group, type Step, type StepContext } from '../../jobs/plan.ts';
@@ -139,7 +140,8 @@ async function switchNow(step: StepContext<Services>, prepared: ManualSwitchPrep
     return context.ledger.addStep(row, step.signal);
   };
   await record('begin', `requested: ${colonAddress(target)} becomes the primary; it has caught up`);
-  const switching = context.cluster.haMode === 'mgr' ? switchGroup : switchOver;
+  const inGroup = prepared.isLeaving === true ? leaveAsPrimary : switchGroup;
+  const switching = context.cluster.haMode === 'mgr' ? inGroup : switchOver;
   try {
     const { pauseMs, phases, unfinished } = await namingDisconnected(step, (told) =>
       switching({ context, old, target, at: step.faultPoint, told }, step.signal),

@@ -126,6 +126,7 @@ export async function chooseTarget(
       primary,
       others,
       isOnline: ({ hostaddr }) => services.liveness.isOnline(hostaddr),
+      versionOf: (node) => services.liveness.instance(node)?.engineVersion,
     },
     assigned,
   );

@@ -57,7 +57,7 @@ export async function fill(
   await copyVariables(context, now, target, wanted);
 }
 
-async function serve(context: Context, now: ShardNow, target: NodePlace): Promise<void> {
+export async function serve(context: Context, now: ShardNow, target: NodePlace): Promise<void> {
   const { signal } = context;
   if (now.cluster.haMode === 'mgr') {
     await joinShardGroup(now, target, signal);

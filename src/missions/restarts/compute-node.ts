@@ -27,12 +27,7 @@ export async function restartComputeNode(
   restart: Restart,
 ): Promise<void> {
   const { services, signal } = context;
-  const { database, proxies } = services.catalog;
-  const all = await database.read((sql) => proxies.list(sql, cluster), signal);
-  const poolers = all.filter(
-    ({ compId, protocol, status }) =>
-      compId === node.nodeId && protocol === 'postgres' && status === 'active',
-  );
+  const poolers = await poolersOf(context, cluster, node);
   const runs = await isRunning(context, node);
   const isDone = runs && (await restart.isDone?.(context)) === true;
   try {
@@ -43,6 +38,19 @@ export async function restartComputeNode(
   } finally {
     await holdClients({ ...context, signal: AbortSignal.timeout(cleanUpMs) }, poolers, false);
   }
+}
+
+/** For a node that is deleted next. Its pooler goes on holding its clients. */
+export async function drainComputeNode(context: Context, cluster: ClusterId, node: RestartedNode): Promise<void> {
+  await drain(context, cluster, node, await poolersOf(context, cluster, node));
+}
+
+async function poolersOf({ services, signal }: Context, cluster: ClusterId, node: RestartedNode): Promise<readonly ProxyNode[]> {
+  const { database, proxies } = services.catalog;
+  const all = await database.read((sql) => proxies.list(sql, cluster), signal);
+  return all.filter(
+    ({ compId, protocol, status }) => compId === node.nodeId && protocol === 'postgres' && status === 'active',
+  );
 }
 
 /** The node is recorded as stopped meanwhile, so that the health checks do not report it. */

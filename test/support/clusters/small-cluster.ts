@@ -195,6 +195,8 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
       workshop: () => Promise.resolve(instanceId('metadata')),
       instanceRecord: () => Promise.resolve(null),
       letGo: () => Promise.resolve(),
+      server: notHere,
+      changeVersion: notHere,
       renewCertificate: () => Promise.resolve(),
     },
     certificates: {

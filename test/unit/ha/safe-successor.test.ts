@@ -10,6 +10,7 @@ const fenced = (index: number, gtids: string, follows = true): Fenced => ({
   gtids: GtidSet.parse(gtids),
   follows,
   isComplete: true,
+  version: '9.7.4',
 });
 
 const everybody = [2, 3, 4].map(node);
@@ -32,6 +33,12 @@ describe('the successor of a lost primary', () => {
     expect(prove(all, 2, { fit: [node(3), node(4)], required: true }).successor.node).toEqual(node(3));
     expect(() => prove(all, 2, { fit: [node(4)], required: true })).toThrow('no replica');
     expect(prove(all, 2, { fit: [node(4)], required: false }).successor.node).toEqual(node(2));
+  });
+
+  it('has the oldest version, unless only a newer node has all transactions', () => {
+    const older = (gtids: string): Fenced => ({ ...fenced(3, gtids), version: '8.4.2' });
+    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-9`)], 2).successor.node).toEqual(node(3));
+    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-8`)], 2).successor.node).toEqual(node(2));
   });
 
   it('is preferably a replica of the lost primary', () => {

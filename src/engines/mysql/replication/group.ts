@@ -174,3 +174,13 @@ export async function electPrimary(session: SqlSession, uuid: string, seconds: n
     `SELECT group_replication_set_as_primary(${quoteText(uuid)}, ${String(Math.trunc(seconds))}) AS result`,
   );
 }
+
+/**
+ * Of the members with the oldest version, an election chooses the one with the highest weight (0 to 100).
+ * @returns the former weight
+ */
+export async function setElectionWeight(session: SqlSession, weight: number): Promise<number> {
+  const [row] = await session.rows('SELECT @@GLOBAL.group_replication_member_weight AS weight');
+  await session.execute('SET GLOBAL group_replication_member_weight = CAST(? AS UNSIGNED)', [weight]);
+  return row === undefined ? weight : numberOf(row, 'weight');
+}

@@ -1,6 +1,6 @@
 import { sleep } from '../../../core/timing.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { isDue } from './cutover.ts';
+import { cutoverTime, isDue } from './cutover.ts';
 import { awaitSmallLag } from './follow-changes.ts';
 import { calmMs, mayPass, unfollow } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
@@ -36,7 +36,7 @@ export async function awaitCutover(context: Context, move: Move): Promise<void> 
 async function whyNotNow(context: Context, move: Move): Promise<string | null> {
   if (await isPaused(context)) return pausedNote;
   const rule = await cutoverOf(context, move);
-  return isDue(rule, new Date()) ? null : `the copies are complete; applications are switched ${when(rule)}`;
+  return isDue(rule, new Date()) ? null : `the copies are complete; applications are switched ${cutoverTime(rule)}`;
 }
 
 /** Ends a wait that somebody has asked for with `set_cutover` or `pause_move`. */
@@ -51,6 +51,3 @@ async function cutoverOf({ services, signal }: Context, { job, prepared }: Move)
   const changed = await database.read((sql) => cutovers.find(sql, job), signal);
   return changed?.info.cutover ?? prepared.cutover ?? 'automatic';
 }
-
-const when = (rule: string): string =>
-  rule === 'manual' ? 'when set_cutover says so' : `between ${rule.replace('-', ' and ')} UTC`;

@@ -3,10 +3,9 @@ import { text } from '../../../core/parameters/fields.ts';
 const time = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const code = 70_027;
 
-/** When applications may be switched to the other shard. */
-export const cutover = text({
-  description:
-    'When applications are switched to the other shard: automatic (as soon as the copies are complete), manual (after set_cutover), or daily between two times in UTC. Until then the copies get every change, and other jobs of the cluster wait, also its backups.',
+/** When a job may do the step that applications notice. */
+export const cutoverField = (description: string) => text({
+ description,
   form: 'word or window',
   maxLength: 11,
   pattern: `^(automatic|manual|${time}-${time})$`,
@@ -14,6 +13,13 @@ export const cutover = text({
   codes: { missing: code, invalid: code },
   example: 'automatic',
 });
+
+/** When applications may be switched to the other shard. */
+export const cutover = cutoverField('When applications are switched to the other shard: automatic (as soon as the copies are complete), manual (after set_cutover), or daily between two times in UTC. Until then the copies get every change, and other jobs of the cluster wait, also its backups.');
+
+/** The end of a sentence, for a `cutover` that is not automatic. */
+export const cutoverTime = (rule: string): string =>
+  rule === 'manual' ? 'when set_cutover says so' : `between ${rule.replace('-', ' and ')} UTC`;
 
 /** @param rule a valid `cutover` */
 export function isDue(rule: string, at: Date): boolean {

@@ -7,9 +7,10 @@ import { clusterId, jobId, type ClusterId, type JobId } from '../../../core/ids.
 import { identifier } from '../../../core/parameters/fields.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
 import { stepPaths } from './prepared.ts';
+import { parasError } from '../../../core/parameters/violation.ts';
 
 const code = 70_027;
-const codes = { missing: code, invalid: code };
+export const codes = { missing: code, invalid: code };
 
 /** The parameters that name a running move. */
 export const runningMoveFields = {
@@ -46,4 +47,20 @@ export async function requireRunningMove(
       code,
     },
   ]);
+}
+
+/**
+ * An update waits before its switchovers as a move does. Undefined if the job is no update of this cluster.
+ * @throws KlusterError invalid_parameters if it no longer waits
+ */
+export async function findWaitingUpdate(
+  sql: Sql,
+  { cluster_id: cluster, move_id: id }: { readonly cluster_id: number; readonly move_id: number },
+): Promise<{ readonly job: JobId; readonly clusterId: ClusterId } | undefined> {
+  const [job] = await loadJobs(sql, [jobId(id)]);
+  if (job?.jobType !== 'update_cluster' || Number(job.paras['cluster_id']) !== cluster) return undefined;
+  const hasWaited = job.steps.some(({ path, state }) => path.endsWith('/wait_cutover') && state === 'done');
+  if ((job.phase === 'queued' || job.phase === 'forward') && !hasWaited)
+    return { job: job.id, clusterId: clusterId(cluster) };
+  throw parasError('move_id', id, 'must be an update that has not begun to switch primaries', code);
 }

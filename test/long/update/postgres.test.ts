@@ -1,0 +1,60 @@
+import { mkdir, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { isNewestPostgresUsed, newerPostgres } from '../../../scripts/setup/newer-postgres.ts';
+import {
+  enginesDirectory,
+  findPostgres,
+  type PostgresInstallation,
+} from '../../../src/engines/installation/installation.ts';
+import { majorOf } from '../../../src/engines/installation/postgres-installation.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+import { AuditedTransfers, rowsAt } from '../../support/update/audited-transfers.ts';
+import { UpdateGround, updateMs } from '../../support/update/update-ground.ts';
+
+vi.setConfig({ testTimeout: updateMs, hookTimeout: updateMs });
+
+/** The agent always finds the system's own versions, so the newer version must be in another directory. */
+describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL', () => {
+  let ground: UpdateGround;
+  let newer: PostgresInstallation;
+  let install: (postgres: PostgresInstallation) => Promise<void>;
+
+  beforeAll(async () => {
+    const older = await findPostgres();
+    newer = await newerPostgres();
+    const engines = join(await scratchDirectory(), 'engines');
+    const places = join(engines, 'postgres', 'usr/lib/postgresql');
+    await mkdir(places, { recursive: true });
+    for (const name of ['mysql', 'pgbouncer', 'test-tools'])
+      await symlink(join(enginesDirectory(), name), join(engines, name));
+    install = (postgres) => symlink(postgres.directory, join(places, String(majorOf(postgres))));
+    await install(older);
+    process.env['KLUSTER_ENGINES'] = engines;
+    ground = await UpdateGround.start('127.0.146');
+  });
+  afterAll(() => ground.installation.close());
+
+  test('new compute nodes take over the addresses, poolers and settings', async () => {
+    const id = await ground.createCluster({ ha_mode: 'no_rep', nodes: '1', comps: '2', install_pooler: '1' });
+    const setting = { machine_type: 'computer', variable: 'max_locks_per_transaction', value: '99' };
+    await ground.done('set_cluster_variable', { cluster_id: id, ...setting });
+    const before = await ground.cluster(id);
+    const transfers = await AuditedTransfers.open(before);
+    await install(newer);
+    await ground.installNewer();
+    await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
+
+    const after = await ground.cluster(id);
+    const addresses = ({ comps, proxies }: typeof before) =>
+      [...comps, ...proxies].map(({ hostaddr, port, status }) => ({ hostaddr, port, status }));
+    expect(addresses(after)).toEqual(addresses(before));
+    const query = `SELECT split_part(current_setting('server_version'), ' ', 1) AS version,
+                          current_setting('max_locks_per_transaction') AS locks`;
+    for (const at of addresses(before))
+      expect(await rowsAt(at, query)).toEqual([{ version: newer.version, locks: '99' }]);
+    await ground.expectAll(id, ground.newer);
+    await ground.expectHealthy();
+    expect((await ground.done('update_cluster', { cluster_id: id })).notes.join()).toContain('nothing to do');
+  });
+});
