@@ -29,6 +29,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
   shards: async (options) => (await import('./shards.ts')).benchShards(options),
   tpch: async (options) => (await import('./distributed.ts')).benchTpch(options),
+  update: async (options) => (await import('./update.ts')).benchUpdate(options),
 };
 
 const tpcc: Bench = async (options) => (await import('./distributed.ts')).benchTpcc(options);

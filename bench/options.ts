@@ -12,7 +12,7 @@ export interface BenchOptions {
   readonly rows: number | undefined;
   /** The parts of `everyday` to run: statements by their titles, `inserts` and `growth`; or the queries of `tpch`. Default: all. */
   readonly only: RegExp | undefined;
-  /** HA mode of the shards for `failover` (default: both in sequence) and `archive` (default: rbr). */
+  /** HA mode of the shards for `failover` and `update` (default: both in sequence) and `archive` (default: rbr). */
   readonly haMode: 'rbr' | 'mgr' | undefined;
   /** Scale factor of `tpch`; default: 0.1. */
   readonly scale: number | undefined;

@@ -26,6 +26,8 @@ interface BenchMachines {
   /** The network namespace of a machine; missing: all machines are in the namespace of this process. */
   readonly namespaceOf?: (machine: string) => string | undefined;
   readonly failover?: HomeConfig['failover'];
+  /** Where agents search for MySQL. */
+  readonly mysqlDirectory?: string;
 }
 
 /**
@@ -73,6 +75,8 @@ export class BenchInstallation {
       await ensureHome(agentHome);
       await copyFile(home.secretFile, agentHome.secretFile);
       await shareTemplates(agentHome);
+      if (at.mysqlDirectory !== undefined)
+        await writeHomeConfig(agentHome, { ...config, hostaddr, mysqlDirectory: at.mysqlDirectory });
       await startKluster(['agent', '--home', agentHome.directory, '--hostaddr', hostaddr, '--manager', url], {
         healthUrl: `http://${hostaddr}:${String(agentPort)}/v1/health`,
         logFile: agentHome.agentLog,

@@ -12,7 +12,8 @@ export interface Upgrade {
   readonly to: string;
 }
 
-const crosses = ({ from, to }: Upgrade, series: string): boolean => !isAtLeast(from, series) && isAtLeast(to, series);
+const crosses = ({ from, to }: Upgrade, series: string): boolean =>
+  !isAtLeast(from, series) && isAtLeast(to, series);
 
 const since = (lists: Readonly<Record<string, readonly string[]>>, upgrade: Upgrade): readonly string[] =>
   Object.entries(lists).flatMap(([series, names]) => (crosses(upgrade, series) ? names : []));
@@ -78,7 +79,8 @@ export function refusedIn(body: string, upgrade: Upgrade): readonly string[] {
 /** Accounts that could not log in, and definitions that the new version would refuse. */
 export async function definitionObstacles(session: SqlSession, upgrade: Upgrade): Promise<readonly string[]> {
   const plugins = since(removedPlugins, upgrade);
-  if ([removedPlugins, removedFunctions, reservedWords].every((lists) => since(lists, upgrade).length === 0)) return [];
+  if ([removedPlugins, removedFunctions, reservedWords].every((lists) => since(lists, upgrade).length === 0))
+    return [];
   const accounts = await session.rows("SELECT CONCAT(user, '@', host) AS name, plugin FROM mysql.user");
   const definitions = await session.rows(definitionsQuery);
   return [

@@ -55,7 +55,10 @@ export function chooseSuccessor(candidates: Candidates, assigned: StorageNode | 
 }
 
 /** MySQL supports no replica that is older than its source, and an update can be undone only below an old primary. */
-function ofOldestSeries<Node>(nodes: readonly Node[], versionOf: (node: Node) => string | undefined): readonly Node[] {
+function ofOldestSeries<Node>(
+  nodes: readonly Node[],
+  versionOf: (node: Node) => string | undefined,
+): readonly Node[] {
   const [oldest] = nodes.flatMap((node) => versionOf(node) ?? []).toSorted(compareVersions);
   return nodes.filter((node) => oldest === undefined || isSameSeries(versionOf(node) ?? oldest, oldest));
 }

@@ -66,14 +66,22 @@ async function elected(
   member: SqlSession,
   signal: AbortSignal,
 ): Promise<{ readonly node: StorageNode; readonly uuid: string }> {
-  for (const deadline = performance.now() + electionMs; performance.now() < deadline; await sleep(pollMs, signal)) {
+  for (
+    const deadline = performance.now() + electionMs;
+    performance.now() < deadline;
+    await sleep(pollMs, signal)
+  ) {
     const primary = (await groupMembers(member)).find((one) => one.primary && !sameAddress(one, old));
     const node = context.nodes.find((one) => primary !== undefined && sameAddress(one, primary));
     if (primary !== undefined && node !== undefined) return { node, uuid: primary.serverUuid };
   }
-  throw new KlusterError('switchover_refused', `the group has elected no primary after ${colonAddress(old)}`, {
-    code: 70_035,
-  });
+  throw new KlusterError(
+    'switchover_refused',
+    `the group has elected no primary after ${colonAddress(old)}`,
+    {
+      code: 70_035,
+    },
+  );
 }
 
 /** The group opens its new primary when this one has applied all commits of the old one. */

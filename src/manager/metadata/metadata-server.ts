@@ -124,7 +124,10 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
         workshop: () => workshop(instances, { options, management }),
         instanceRecord: () => Promise.resolve(instances.recordOf(metadataInstance)),
         letGo: () => instances.letGo(metadataInstance),
-        server: async () => ({ view: instances.find(metadataInstance).view(), engines: await agent.engines() }),
+        server: async () => ({
+          view: instances.find(metadataInstance).view(),
+          engines: await agent.engines(),
+        }),
         changeVersion: (version) => changeVersion(instances.find(metadataInstance), version),
         renewCertificate: (signal) => certificate.renew(signal),
       },

@@ -34,7 +34,11 @@ export function connectStep(
  * Creates the application's role on a new compute node, sends it the topology, and checks that it can read
  * from every shard. Can be repeated.
  */
-export async function connectComputeNode(services: Services, id: ComputeNodeId, signal: AbortSignal): Promise<void> {
+export async function connectComputeNode(
+  services: Services,
+  id: ComputeNodeId,
+  signal: AbortSignal,
+): Promise<void> {
   const { catalog } = services;
   const { topology, at, access } = await catalog.database.read(
     (sql) => catalog.topologies.wanted(sql, id),

@@ -33,22 +33,25 @@ export function startComputeNode(order: ComputeOrder): Step<Services> {
 /** Can be repeated. */
 export async function startComputeInstance(context: Context, order: ComputeOrder): Promise<InstanceView> {
   const { place, sizing, version } = order;
-      const { services, signal } = context;
-      const cluster = order.clusterOf(context);
-      const { compute_superuser: superuser } = await readClusterAccounts(services, cluster, signal);
-      const instanceId = order.instanceOf(cluster);
-      const labels = { cluster: order.clusterName, role: 'compute' };
-      const view = await startInstance(
-        services,
-        {
-          instanceId,
-          hostaddr: place.hostaddr,
-          agentPort: place.agentPort,
-          machineType: 'computer',
-          spec: (port) => ({ ...computeSpec(services, { place, sizing, labels, superuser }, port), ...(version !== undefined && { version }) }),
-        },
-        signal,
-      );
-      for (const warning of view.warnings) await context.note(`${place.hostaddr}: ${warning}`);
-return view;
+  const { services, signal } = context;
+  const cluster = order.clusterOf(context);
+  const { compute_superuser: superuser } = await readClusterAccounts(services, cluster, signal);
+  const instanceId = order.instanceOf(cluster);
+  const labels = { cluster: order.clusterName, role: 'compute' };
+  const view = await startInstance(
+    services,
+    {
+      instanceId,
+      hostaddr: place.hostaddr,
+      agentPort: place.agentPort,
+      machineType: 'computer',
+      spec: (port) => ({
+        ...computeSpec(services, { place, sizing, labels, superuser }, port),
+        ...(version !== undefined && { version }),
+      }),
+    },
+    signal,
+  );
+  for (const warning of view.warnings) await context.note(`${place.hostaddr}: ${warning}`);
+  return view;
 }

@@ -27,7 +27,8 @@ import { startedInstance } from '../placing/places.ts';
 import type { Credential } from '../../trust/catalog/credentials.ts';
 
 /** A proxy belongs to a compute node, and its instance has the name of this node. */
-export const proxyOf = ({ name }: Pick<KnownProxyKind, 'name'>, comp: string): InstanceId => instanceId(`${comp}-${name}`);
+export const proxyOf = ({ name }: Pick<KnownProxyKind, 'name'>, comp: string): InstanceId =>
+  instanceId(`${comp}-${name}`);
 
 const stepKey = ({ name }: KnownProxyKind, { index }: ComputeOrder): string => `${name}_${String(index)}`;
 

@@ -41,15 +41,24 @@ export async function restartComputeNode(
 }
 
 /** For a node that is deleted next. Its pooler goes on holding its clients. */
-export async function drainComputeNode(context: Context, cluster: ClusterId, node: RestartedNode): Promise<void> {
+export async function drainComputeNode(
+  context: Context,
+  cluster: ClusterId,
+  node: RestartedNode,
+): Promise<void> {
   await drain(context, cluster, node, await poolersOf(context, cluster, node));
 }
 
-async function poolersOf({ services, signal }: Context, cluster: ClusterId, node: RestartedNode): Promise<readonly ProxyNode[]> {
+async function poolersOf(
+  { services, signal }: Context,
+  cluster: ClusterId,
+  node: RestartedNode,
+): Promise<readonly ProxyNode[]> {
   const { database, proxies } = services.catalog;
   const all = await database.read((sql) => proxies.list(sql, cluster), signal);
   return all.filter(
-    ({ compId, protocol, status }) => compId === node.nodeId && protocol === 'postgres' && status === 'active',
+    ({ compId, protocol, status }) =>
+      compId === node.nodeId && protocol === 'postgres' && status === 'active',
   );
 }
 

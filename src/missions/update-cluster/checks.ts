@@ -14,7 +14,8 @@ const mostShown = 20;
 export function diskObstacles({ disk, ...server }: InstanceView): readonly string[] {
   const at = colonAddress(server);
   if (disk === undefined) return [];
-  if (disk.state === 'frozen' || disk.state === 'failing') return [`the disk of ${at} does not accept writes`];
+  if (disk.state === 'frozen' || disk.state === 'failing')
+    return [`the disk of ${at} does not accept writes`];
   if (disk.availableMb === null || disk.availableMb >= neededDiskMb) return [];
   return [`${at} has ${String(disk.availableMb)} MiB of free disk space, and needs ${String(neededDiskMb)}`];
 }

@@ -48,7 +48,8 @@ export function chooseMysql(servers: readonly VersionedServer[], wanted: string)
   const chosen = everywhere.find((version) => refusal(version) === undefined);
   if (chosen !== undefined) return chosen;
   const [unsupported] = everywhere;
-  if (unsupported !== undefined) throw new KlusterError('update_refused', refusal(unsupported) ?? unsupported);
+  if (unsupported !== undefined)
+    throw new KlusterError('update_refused', refusal(unsupported) ?? unsupported);
   const missing = wanted === newest ? running : (fitting[0] ?? wanted);
   throw notInstalled(`MySQL ${missing}`, lacking(missing), installCommand(missing));
 }
@@ -79,7 +80,9 @@ export function choosePostgres(comps: readonly VersionedServer[], wanted: string
 export function unusedVersion(servers: readonly VersionedServer[], chosen: string): string | null {
   const best = newestOf(servers.flatMap(({ installed }) => installed));
   if (best === undefined || isAtLeast(chosen, best)) return null;
-  const lacking = new Set(servers.filter(({ installed }) => !installed.includes(best)).map((one) => one.hostaddr));
+  const lacking = new Set(
+    servers.filter(({ installed }) => !installed.includes(best)).map((one) => one.hostaddr),
+  );
   return lacking.size > 0
     ? `${best} is not used, because it is not installed on ${[...lacking].join(', ')}`
     : `${best} needs another update after this one`;

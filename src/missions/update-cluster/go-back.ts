@@ -28,7 +28,9 @@ export async function goBack(context: Context, shard: ShardId, update: StorageUp
 async function goOn(context: Context, id: ShardId, { to, ...node }: StorageUpdate): Promise<void> {
   const shard = await surveyShard(context, id);
   const { name } = shard.now.shard;
-  await context.note(`${colonAddress(node)} does not go back, because the primary of ${name} has MySQL ${to}`);
+  await context.note(
+    `${colonAddress(node)} does not go back, because the primary of ${name} has MySQL ${to}`,
+  );
   if ((await faultBeforeUpdate(shard, to, context.signal)) === null) await updateReplicas(context, id, to);
 }
 
@@ -39,14 +41,22 @@ async function goesBackInPlace(context: Context, shard: ShardId, node: StorageUp
     await runVersion(context, shard, node, node.from);
     return true;
   } catch (error) {
-    if (context.signal.aborted || !hasKind(error, 'instance_start_failed', 'version_mismatch', 'step_deadline'))
+    if (
+      context.signal.aborted ||
+      !hasKind(error, 'instance_start_failed', 'version_mismatch', 'step_deadline')
+    )
       throw error;
     return false;
   }
 }
 
 /** As rebuild_node does, and with the same proof that other nodes have what this one has acknowledged. */
-async function copyAgain(context: Context, shard: ShardId, node: StorageNode, version: string): Promise<void> {
+async function copyAgain(
+  context: Context,
+  shard: ShardId,
+  node: StorageNode,
+  version: string,
+): Promise<void> {
   const { services, signal, jobId } = context;
   const key = `job${String(jobId)}-back${String(node.id)}`;
   const read = () => readShard(services, shard, signal);
@@ -65,8 +75,14 @@ async function copyAgain(context: Context, shard: ShardId, node: StorageNode, ve
   context.faultPoint('undo-taken-out');
   await services.agents.of(node).remake(instanceId(node.instanceId), key, { signal, version });
   const { now, nodes } = await surveyShard(context, shard);
-  const except = nodes.filter((other) => other.node.id === node.id || changeRefusal(other.version, version) !== null);
-  const source = await chooseSource(now, { except, allowPrimary: true, maximumDelay: defaultReplicaDelay }, signal);
+  const except = nodes.filter(
+    (other) => other.node.id === node.id || changeRefusal(other.version, version) !== null,
+  );
+  const source = await chooseSource(
+    now,
+    { except, allowPrimary: true, maximumDelay: defaultReplicaDelay },
+    signal,
+  );
   await fill(context, now, node, { source, variables });
   await serve(context, await read(), node);
 }

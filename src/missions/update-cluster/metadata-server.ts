@@ -1,7 +1,11 @@
 import type { InstanceView } from '../../core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { withMysql } from '../../engines/mysql/session/connection.ts';
-import { definitionObstacles, variableObstacles, type Upgrade } from '../../engines/mysql/upgrade-obstacles.ts';
+import {
+  definitionObstacles,
+  variableObstacles,
+  type Upgrade,
+} from '../../engines/mysql/upgrade-obstacles.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';

@@ -25,7 +25,13 @@ export interface NewComputeNode {
   readonly successor: Successor;
 }
 
-export function orderOf({ clusterId: cluster, clusterName, settings, old, successor }: NewComputeNode): ComputeOrder {
+export function orderOf({
+  clusterId: cluster,
+  clusterName,
+  settings,
+  old,
+  successor,
+}: NewComputeNode): ComputeOrder {
   return {
     clusterName,
     // The number of compute nodes matters only for storage nodes.
@@ -38,9 +44,15 @@ export function orderOf({ clusterId: cluster, clusterName, settings, old, succes
   };
 }
 
-export function findRecord({ services, signal }: Context, made: NewComputeNode): Promise<ComputeNode | undefined> {
+export function findRecord(
+  { services, signal }: Context,
+  made: NewComputeNode,
+): Promise<ComputeNode | undefined> {
   const { database, computeNodes } = services.catalog;
-  return database.read((sql) => computeNodes.findByInstance(sql, instanceId(made.successor.instanceId)), signal);
+  return database.read(
+    (sql) => computeNodes.findByInstance(sql, instanceId(made.successor.instanceId)),
+    signal,
+  );
 }
 
 /**
@@ -106,7 +118,9 @@ async function copySettings(context: Context, made: NewComputeNode, at: HostPort
     for (const [name, value] of settings) {
       await alterSystem(session, name, value).catch((error: unknown) => {
         if (!hasKind(error, 'variable_write')) throw error;
-        return context.note(`the setting ${name} of ${old.name} is dropped: PostgreSQL ${old.to} does not have it`);
+        return context.note(
+          `the setting ${name} of ${old.name} is dropped: PostgreSQL ${old.to} does not have it`,
+        );
       });
     }
   });

@@ -22,14 +22,21 @@ const root = 'update_cluster';
  * 3. For each shard: switch over, and update the former primary at once, because it is older than its source.
  * 4. Update the proxies and the compute nodes.
  */
-export function updateClusterPlan(paras: UpdateClusterParas, prepared: UpdateClusterPrepared): Group<Services> {
+export function updateClusterPlan(
+  paras: UpdateClusterParas,
+  prepared: UpdateClusterPrepared,
+): Group<Services> {
   const { clusterId, clusterName, shards, metadataServer, proxies, comps } = prepared;
   const [tried] = comps.flatMap((comp) => replacementOf(prepared, comp) ?? []);
   const hasWork = shards.length + proxies.length + comps.length > 0 || metadataServer !== undefined;
   if (!hasWork) return serial(root, `update ${clusterName}`, []);
   return serial(root, `update ${clusterName}`, [
     ...(tried !== undefined && shards.length > 0 ? [trialStep(tried)] : []),
-    ...group('replicas', 'update the replicas', shards.filter(({ replicas }) => replicas.length > 0).map(replicaSteps)),
+    ...group(
+      'replicas',
+      'update the replicas',
+      shards.filter(({ replicas }) => replicas.length > 0).map(replicaSteps),
+    ),
     cutoverStep(paras, prepared),
     ...(shards.length === 0 ? [pointOfNoReturn] : []),
     ...group(
@@ -51,26 +58,35 @@ export function updateClusterPlan(paras: UpdateClusterParas, prepared: UpdateClu
   ]);
 }
 
-const group = (key: string, title: string, steps: readonly PlanNode<Services>[]): readonly Group<Services>[] =>
-  steps.length === 0 ? [] : [serial(key, title, steps)];
+const group = (
+  key: string,
+  title: string,
+  steps: readonly PlanNode<Services>[],
+): readonly Group<Services>[] => (steps.length === 0 ? [] : [serial(key, title, steps)]);
 
 function replacementOf(
   { clusterId, clusterName, settings }: UpdateClusterPrepared,
   old: ComputeUpdate,
 ): NewComputeNode | undefined {
   const { successor } = old;
-  return successor === null || settings === undefined ? undefined : { clusterId, clusterName, settings, old, successor };
+  return successor === null || settings === undefined
+    ? undefined
+    : { clusterId, clusterName, settings, old, successor };
 }
 
 /** A backup during the wait copies an updated replica, so the old version needs a new one after an undo. */
-function cutoverStep({ cutover = 'automatic' }: UpdateClusterParas, prepared: UpdateClusterPrepared): Step<Services> {
+function cutoverStep(
+  { cutover = 'automatic' }: UpdateClusterParas,
+  prepared: UpdateClusterPrepared,
+): Step<Services> {
   const { clusterId, shards, backupStorage } = prepared;
   const wait = waitForCutover(shards, cutover);
   return {
     ...wait,
     async undo(context, output) {
       await wait.undo?.(context, output);
-      if (backupStorage !== undefined && cutover !== 'automatic') await requestBackup(context, clusterId, backupStorage);
+      if (backupStorage !== undefined && cutover !== 'automatic')
+        await requestBackup(context, clusterId, backupStorage);
     },
   };
 }
@@ -91,7 +107,8 @@ async function requestBackup(context: Context, cluster: number, storage: string)
     const job = await submitJob(context, 'manual_backup_cluster', { cluster_id: String(cluster), storage });
     await context.note(`job ${String(job)} makes a backup after this job`);
   } catch (error) {
-    const isRefused = error instanceof KlusterError && ['backup_under_way', 'no_backup_storage'].includes(error.kind);
+    const isRefused =
+      error instanceof KlusterError && ['backup_under_way', 'no_backup_storage'].includes(error.kind);
     if (!isRefused) throw error;
     await context.note(`no further backup is requested: ${error.message}`);
   }

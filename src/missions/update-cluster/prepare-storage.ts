@@ -35,7 +35,9 @@ export function faultBeforeUpdate(
   signal: AbortSignal,
 ): Promise<string | null> {
   const isSwitched = nodes.some(({ node, version }) => node.id === now.primary.id && version === to);
-  const needed = nodes.filter(({ version, view }) => !isSwitched || version === to || view.state !== 'running');
+  const needed = nodes.filter(
+    ({ version, view }) => !isSwitched || version === to || view.state !== 'running',
+  );
   return faultAmong(
     now,
     needed.map(({ node }) => node),

@@ -76,7 +76,8 @@ async function ofCluster(context: Context, paras: UpdateClusterParas): Promise<E
   if (postgres !== undefined) {
     const surveyed = { comps: await survey(context, comps), proxies };
     const updates = await computeUpdates(context, surveyed, postgres);
-    const alone = comps.length === 1 ? ['the cluster has one compute node, and cannot be used while it restarts'] : [];
+    const alone =
+      comps.length === 1 ? ['the cluster has one compute node, and cannot be used while it restarts'] : [];
     if (updates.length > 0)
       compute = { changes: { comps: updates }, obstacles: computeObstacles(surveyed), pauses: alone };
   }
@@ -113,7 +114,11 @@ async function ofMetadata(context: Context, paras: UpdateClusterParas): Promise<
   return { named, parts: [findings] };
 }
 
-async function mysqlFor(context: Context, servers: readonly VersionedServer[], wanted: string): Promise<string> {
+async function mysqlFor(
+  context: Context,
+  servers: readonly VersionedServer[],
+  wanted: string,
+): Promise<string> {
   const chosen = chooseMysql(servers, wanted);
   const unused = wanted === newest ? unusedVersion(servers, chosen) : null;
   if (unused !== null) await context.note(`MySQL ${unused}`);
@@ -150,7 +155,10 @@ async function ofMysql(context: Context, servers: MysqlServers, wanted: string):
       // A proxy serves all servers that are not newer than itself.
       ...lacking
         .filter(({ version }) => !isAtLeast(version, seriesOf(to)))
-        .map(({ hostaddr }) => `MySQL Router ${to} is not installed on ${hostaddr}: run \`${installCommand(to)}\` there`),
+        .map(
+          ({ hostaddr }) =>
+            `MySQL Router ${to} is not installed on ${hostaddr}: run \`${installCommand(to)}\` there`,
+        ),
     ],
     pauses: outdated.flatMap((shard) => pauseOf(shard, to) ?? []),
   };
@@ -180,13 +188,19 @@ async function backupAfter(
 
 /** For the preview. */
 function summaryOf({ shards, metadataServer, proxies, comps }: UpdateClusterPrepared): readonly string[] {
-  const nodes = shards.flatMap(({ replicas, primary }) => (primary === null ? replicas : [...replicas, primary]));
+  const nodes = shards.flatMap(({ replicas, primary }) =>
+    primary === null ? replicas : [...replicas, primary],
+  );
   const replaced = comps.filter(({ successor }) => successor !== null);
   const restarted = comps.filter(({ successor }) => successor === null);
   const lines = [
     changeOf('MySQL', metadataServer === undefined ? nodes : [metadataServer], ''),
     changeOf('MySQL Router', proxies, '. Clients of each proxy must connect again'),
-    changeOf('PostgreSQL', restarted, '. Clients of poolers wait during each restart; other clients must connect again'),
+    changeOf(
+      'PostgreSQL',
+      restarted,
+      '. Clients of poolers wait during each restart; other clients must connect again',
+    ),
     changeOf(
       'PostgreSQL',
       replaced,
@@ -203,6 +217,9 @@ function changeOf(
 ): readonly string[] {
   if (changes.length === 0) return [];
   const all = (side: 'from' | 'to'): string => [...new Set(changes.map((change) => change[side]))].join(', ');
-  const what = all('from') === all('to') ? `${all('to')} gets the installed extension` : `${all('from')} → ${all('to')}`;
-  return [`${engine} ${what} on ${String(changes.length)} ${changes.length === 1 ? 'node' : 'nodes'}${effect}`];
+  const what =
+    all('from') === all('to') ? `${all('to')} gets the installed extension` : `${all('from')} → ${all('to')}`;
+  return [
+    `${engine} ${what} on ${String(changes.length)} ${changes.length === 1 ? 'node' : 'nodes'}${effect}`,
+  ];
 }

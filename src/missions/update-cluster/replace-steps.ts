@@ -29,7 +29,10 @@ const definitionsMs = 24 * 3_600_000;
 
 /** Shows that the new version accepts the definitions and settings, while the update of the shards can still be undone. */
 export function trialStep(model: NewComputeNode): Step<Services> {
-  const made = { ...model, successor: { ...model.successor, instanceId: `${model.successor.instanceId}-trial` } };
+  const made = {
+    ...model,
+    successor: { ...model.successor, instanceId: `${model.successor.instanceId}-trial` },
+  };
   return {
     kind: 'step',
     key: 'try_postgres',

@@ -56,7 +56,10 @@ function replicaStep(shard: ShardUpdate, node: StorageUpdate): Step<Services> {
 }
 
 /** @param afterSwitch the point of no return, for the first shard */
-export function primarySteps(shard: ShardUpdate, afterSwitch: readonly PlanNode<Services>[]): Group<Services> {
+export function primarySteps(
+  shard: ShardUpdate,
+  afterSwitch: readonly PlanNode<Services>[],
+): Group<Services> {
   const { name, to, primary } = shard;
   const id = shardId(shard.shardId);
   const switchStep: Step<Services> = {
@@ -75,7 +78,8 @@ export function primarySteps(shard: ShardUpdate, afterSwitch: readonly PlanNode<
     weight: 10,
     async run(context) {
       const now = await readShard(context.services, id, context.signal);
-      if (now.nodes.length === 1 && now.primary.id === primary?.nodeId) await updateStorageNode(context, id, primary);
+      if (now.nodes.length === 1 && now.primary.id === primary?.nodeId)
+        await updateStorageNode(context, id, primary);
       else {
         // Only after a failover to the former primary is there something to switch.
         await switchOver(context, id, to);

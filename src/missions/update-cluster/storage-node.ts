@@ -54,7 +54,8 @@ export async function runVersion(
     await restart();
   } catch (error) {
     // The agent answers before a long start has ended.
-    const isLate = hasKind(error, 'instance_start_failed') && (await afterStart(context, node)).state === 'running';
+    const isLate =
+      hasKind(error, 'instance_start_failed') && (await afterStart(context, node)).state === 'running';
     if (!isLate) throw error;
     await restart();
   }
@@ -64,11 +65,21 @@ export async function runVersion(
  * Gives a replica, or the only node of a shard, the new version.
  * @throws KlusterError update_stopped if it does not come back
  */
-export async function updateStorageNode(context: Context, shard: ShardId, node: StorageUpdate): Promise<void> {
+export async function updateStorageNode(
+  context: Context,
+  shard: ShardId,
+  node: StorageUpdate,
+): Promise<void> {
   try {
     await runVersion(context, shard, node, node.to);
   } catch (error) {
-    const isLost = hasKind(error, 'instance_start_failed', 'step_deadline', 'engine_missing', 'version_mismatch');
+    const isLost = hasKind(
+      error,
+      'instance_start_failed',
+      'step_deadline',
+      'engine_missing',
+      'version_mismatch',
+    );
     if (!isLost || context.signal.aborted) throw error;
     const remedy = (await startFormer(context, shard, node))
       ? `It runs ${node.from} again`
@@ -99,7 +110,9 @@ async function startFormer(context: Context, shard: ShardId, node: StorageUpdate
     return true;
   } catch (error) {
     if (!hasKind(error, 'instance_start_failed', 'engine_missing', 'version_mismatch')) throw error;
-    await context.note(`${colonAddress(node)} does not start with MySQL ${node.from} either: ${errorText(error)}`);
+    await context.note(
+      `${colonAddress(node)} does not start with MySQL ${node.from} either: ${errorText(error)}`,
+    );
     return false;
   }
 }

@@ -28,7 +28,9 @@ export function versionsFor(view: InstanceView, engines: AgentDescription['engin
       `the agent of ${view.hostaddr} is of an earlier version of Kluster: update it first`,
     );
   }
-  const usable = engine.installed.filter(({ extension }) => view.engine !== 'postgres' || extension !== undefined);
+  const usable = engine.installed.filter(
+    ({ extension }) => view.engine !== 'postgres' || extension !== undefined,
+  );
   return usable.map(({ version }) => version);
 }
 
@@ -48,7 +50,14 @@ export function survey<Node extends InstancePlace>(
     nodes.map(async (node) => {
       const [view, { engines }] = await Promise.all([viewOf(context, node), about(node)]);
       const { hostaddr, port } = node;
-      return { node, view, hostaddr, port, version: view.engineVersion, installed: versionsFor(view, engines) };
+      return {
+        node,
+        view,
+        hostaddr,
+        port,
+        version: view.engineVersion,
+        installed: versionsFor(view, engines),
+      };
     }),
   );
 }
@@ -62,4 +71,3 @@ export async function surveyShard(context: Context, id: ShardId): Promise<Survey
   const now = await readShard(context.services, id, context.signal);
   return { now, nodes: await survey(context, now.nodes) };
 }
-

@@ -68,7 +68,11 @@ export function waitForCutover(shards: readonly ShardUpdate[], requested: string
   };
 }
 
-async function awaitCutover(context: Context, shards: readonly ShardUpdate[], requested: string): Promise<void> {
+async function awaitCutover(
+  context: Context,
+  shards: readonly ShardUpdate[],
+  requested: string,
+): Promise<void> {
   const { services, signal, jobId } = context;
   const { database, cutovers } = services.catalog;
   let noted: string | null = null;
@@ -77,7 +81,8 @@ async function awaitCutover(context: Context, shards: readonly ShardUpdate[], re
     const mayGoOn = isDue(rule, new Date());
     const [repair] = context.allowRepairs(!mayGoOn);
     if (mayGoOn && repair === undefined) return;
-    if (!mayGoOn && noted !== rule) await context.note(`the update goes on ${cutoverTime(rule)}; a cancel undoes it`);
+    if (!mayGoOn && noted !== rule)
+      await context.note(`the update goes on ${cutoverTime(rule)}; a cancel undoes it`);
     noted = rule;
     if (repair !== undefined || performance.now() - looked < rolesMs) continue;
     for (const shard of shards) await followFailover(context, shard);
@@ -94,7 +99,8 @@ async function followFailover(context: Context, { shardId: id, to }: ShardUpdate
     if (outdated.length === 0 || outdated.some(({ node }) => node.id === shard.now.primary.id)) return;
     // A node with transactions of its own gets the new version by its rebuild.
     if (context.services.shards.lastDiagnosis(shardId(id))?.state === 'replica_errant') return;
-    if ((await faultBeforeUpdate(shard, to, signal)) !== null || context.allowRepairs(false).length > 0) return;
+    if ((await faultBeforeUpdate(shard, to, signal)) !== null || context.allowRepairs(false).length > 0)
+      return;
     await updateReplicas(context, shardId(id), to);
   } catch (error) {
     // A machine that is down for an hour must not undo the update.

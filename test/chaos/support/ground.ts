@@ -18,6 +18,8 @@ import { missionCases, sweepMachines } from './mission-cases.ts';
 import { Random } from './random.ts';
 import { StepKiller } from './step-killer.ts';
 import { struck } from './strike.ts';
+import { installOlderMysql } from '../../../scripts/setup/older-mysql.ts';
+import { mysqlChoice, olderMysql, oldestMysql } from '../../support/update/mysql-versions.ts';
 
 /** In each round the job passes at least one more fault point. No job has as many points where it fails. */
 const maximumRounds = 40;
@@ -67,7 +69,7 @@ export class Ground {
     this.#killer = new StepKiller(installation, this.#random);
   }
 
-  static async prepare(options: GroundOptions, index: number): Promise<Ground> {
+  static async prepare(options: GroundOptions, index: number, part: MissionCase['part']): Promise<Ground> {
     const { directory, network, seed, portBlock } = options;
     const own = join(directory, String(index));
     await mkdir(own);
@@ -76,6 +78,7 @@ export class Ground {
       network,
       metadataOnMachine,
       machines: sweepMachines,
+      ...(part === 'updates' && { mysql: await twoPatchReleases() }),
       ...(portBlock === undefined ? {} : { portBlock }),
     };
     return new Ground(await ProcessInstallation.start(own, layout), seed);
@@ -264,4 +267,9 @@ function expectEnd(job: JobJson, { mission, way, victim }: Attempt, kills: numbe
   if (left.length > 0 || job.error?.message.includes('Not undone') === true) {
     throw new Error(`it was not undone: ${text(job)}`);
   }
+}
+
+async function twoPatchReleases(): Promise<string> {
+  await installOlderMysql();
+  return (await mysqlChoice([await oldestMysql(), await olderMysql()])).directory;
 }

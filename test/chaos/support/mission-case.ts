@@ -25,7 +25,7 @@ export interface SweepJob {
 }
 
 /** Cases of the same part share an installation. Cases of different parts are independent. */
-export type SweepPart = 'machines' | 'rbr' | 'mgr' | 'proxies' | 'metadata';
+export type SweepPart = 'machines' | 'rbr' | 'mgr' | 'proxies' | 'metadata' | 'updates';
 
 export interface ClusterShape {
   readonly shards: number;

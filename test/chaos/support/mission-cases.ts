@@ -4,6 +4,7 @@ import { machineCases } from './machine-cases.ts';
 import { metadataCases } from './metadata-cases.ts';
 import type { MissionCase } from './mission-case.ts';
 import { proxyCases } from './proxy-cases.ts';
+import { updateCases } from './update-cases.ts';
 
 /** Number of machines for a sweep; the last one has no nodes at first. */
 export const sweepMachines = 4;
@@ -19,4 +20,5 @@ export const missionCases: readonly MissionCase[] = [
   ...clusterCases('mgr'),
   ...proxyCases,
   ...metadataCases,
+  ...updateCases,
 ];

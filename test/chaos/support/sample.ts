@@ -15,8 +15,9 @@ const fewSteps = new Set(missionCases.filter(({ part }) => part === 'machines').
 function sampledAttempts(seed: number): readonly Attempt[] {
   const random = new Random(seed);
   const always = new Set(['create_cluster', 'delete_cluster']);
-  // Cases of the metadata cluster leave servers that other cases do not expect. Proxies need a cluster of their own.
-  const apart = new Set<SweepPart>(['metadata', 'proxies']);
+  // Cases of the metadata cluster leave servers that other cases do not expect. Proxies need a cluster of their own,
+  // and updates other versions of MySQL.
+  const apart = new Set<SweepPart>(['metadata', 'proxies', 'updates']);
   const others = missionCases.filter(({ name, part }) => !always.has(name) && !apart.has(part));
   const chosen = new Set([
     ...always,

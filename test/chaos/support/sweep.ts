@@ -23,10 +23,12 @@ export interface SweepResult {
   readonly failures: readonly string[];
 }
 
-/** The replicas of the metadata server stay, so the next cases need a new installation. */
-function isAfterMetadata({ attempts }: SweepOptions, index: number): boolean {
+/** The replicas of the metadata server stay, and updates have other versions of MySQL. */
+function needsNewGround({ attempts }: SweepOptions, index: number): boolean {
   const [former, next] = attempts.slice(Math.max(0, index - 1), index + 1).map(({ mission }) => mission.part);
-  return former === 'metadata' && next !== undefined && next !== former;
+  return (
+    next !== undefined && next !== former && (former === 'metadata' || [former, next].includes('updates'))
+  );
 }
 
 async function ended(ground: Ground | null): Promise<null> {
@@ -53,10 +55,10 @@ export async function sweep(options: SweepOptions): Promise<SweepResult> {
       begun += 1;
       const began = performance.now();
       const seconds = (): string => `${((performance.now() - began) / 1000).toFixed(0)} s`;
-      if (isAfterMetadata(options, index)) ground = await ended(ground);
+      if (needsNewGround(options, index)) ground = await ended(ground);
       const what = `${attempt.mission.name}, ${attempt.way}, killing ${attempt.victim}s`;
       try {
-        ground ??= await Ground.prepare(options, index);
+        ground ??= await Ground.prepare(options, index, attempt.mission.part);
         const outcome = await ground.run(attempt, index);
         kills += outcome.kills;
         const { status, error } = outcome.job;

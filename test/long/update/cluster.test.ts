@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { scratchDirectory } from '../../support/scratch.ts';
+import { ownDirectory } from '../../support/scratch.ts';
 import { AuditedTransfers, contentAt } from '../../support/update/audited-transfers.ts';
 import { UpdateGround, updateMs } from '../../support/update/update-ground.ts';
 
@@ -26,7 +26,7 @@ beforeAll(async () => {
   ground = await UpdateGround.start('127.0.141');
   id = await ground.createCluster({ ha_mode: 'rbr', shards: '2', comps: '2' });
   transfers = await AuditedTransfers.open(await ground.cluster(id));
-  const path = join(await scratchDirectory(), 'backups');
+  const path = join(await ownDirectory(), 'backups');
   await ground.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
   await transfers.during(() => ground.done('manual_backup_cluster', { cluster_id: id, urgent: '1' }));
   await noteMoment();

@@ -10,7 +10,10 @@ let ids: Readonly<Record<'killed' | 'failing', string>>;
 
 beforeAll(async () => {
   ground = await UpdateGround.start('127.0.143');
-  ids = { killed: await ground.createCluster({ ha_mode: 'rbr' }), failing: await ground.createCluster({ ha_mode: 'rbr' }) };
+  ids = {
+    killed: await ground.createCluster({ ha_mode: 'rbr' }),
+    failing: await ground.createCluster({ ha_mode: 'rbr' }),
+  };
   await ground.installNewer();
 });
 
@@ -23,7 +26,8 @@ test('the update goes on when agents and managers are killed', async () => {
   const job = await transfers.during(async () => {
     const started = await installation.submit('update_cluster', { cluster_id: id });
     // An agent dies while its server upgrades the data.
-    const agents = async () => (await ground.cluster(id)).shards[0]?.nodes.filter(({ status }) => status === 'manual_stop');
+    const agents = async () =>
+      (await ground.cluster(id)).shards[0]?.nodes.filter(({ status }) => status === 'manual_stop');
     await expect.poll(agents, { timeout: 60_000 }).toHaveLength(1);
     for (const { hostaddr } of (await agents()) ?? []) {
       await installation.killAgent(hostaddr);
@@ -31,11 +35,17 @@ test('the update goes on when agents and managers are killed', async () => {
     }
     await installation.killManager();
     const faults = { mode: 'kill-everywhere', file: join(installation.home.directory, 'fault-points') };
-    const isOver = () => installation.client.job(started).then(({ phase }) => phase === 'ended', () => false);
+    const isOver = () =>
+      installation.client.job(started).then(
+        ({ phase }) => phase === 'ended',
+        () => false,
+      );
     let kills = 0;
     for (; !(await isOver()); kills += 1) {
       await installation.startManager(faults);
-      await expect.poll(async () => !installation.managerRuns || (await isOver()), { timeout: updateMs }).toBe(true);
+      await expect
+        .poll(async () => !installation.managerRuns || (await isOver()), { timeout: updateMs })
+        .toBe(true);
     }
     expect(kills).toBeGreaterThan(10);
     await installation.killManager();

@@ -27,15 +27,18 @@ test('a group gets a newer primary when the old one leaves it', async () => {
   await ground.done('delete_cluster', { cluster_id: id });
 });
 
-test.each(['no_rep', 'two nodes'] as const)('a shard without a spare node needs consent: %s', async (kind) => {
-  const id = ids[kind];
-  const transfers = await AuditedTransfers.open(await ground.cluster(id));
-  expect((await ground.run('update_cluster', { cluster_id: id })).error?.message).toContain('allow_pause');
-  await ground.expectAll(id, ground.older);
-  await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
-  await ground.expectAll(id, ground.newer);
-  await ground.done('delete_cluster', { cluster_id: id });
-});
+test.each(['no_rep', 'two nodes'] as const)(
+  'a shard without a spare node needs consent: %s',
+  async (kind) => {
+    const id = ids[kind];
+    const transfers = await AuditedTransfers.open(await ground.cluster(id));
+    expect((await ground.run('update_cluster', { cluster_id: id })).error?.message).toContain('allow_pause');
+    await ground.expectAll(id, ground.older);
+    await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
+    await ground.expectAll(id, ground.newer);
+    await ground.done('delete_cluster', { cluster_id: id });
+  },
+);
 
 test('so does the only metadata server', async () => {
   expect((await ground.run('update_cluster', { cluster_id: '-1' })).error?.message).toContain('allow_pause');

@@ -9,7 +9,10 @@ let id: string;
 let transfers: AuditedTransfers;
 
 /** MySQL 9.7 does not come up on data with this table. */
-const poison = ['CREATE DATABASE poison', 'CREATE TABLE poison.t (a int PRIMARY KEY, h char(32) AS (md5(a)))'];
+const poison = [
+  'CREATE DATABASE poison',
+  'CREATE TABLE poison.t (a int PRIMARY KEY, h char(32) AS (md5(a)))',
+];
 
 async function onPrimary(statements: readonly string[]): Promise<void> {
   await ground.onNode(id, await ground.primary(id), async (session) => {
@@ -64,7 +67,11 @@ test('a former primary that does not come back is rebuilt with the new version',
     expect(error?.message).toMatch(/has not come back.*rebuild_node/);
     expect(await ground.versions(id)).toEqual([[newer, newer, 'down']]);
     const shard = String((await ground.cluster(id)).shards[0]?.shard_id);
-    await ground.done('rebuild_node', { cluster_id: id, shard_id: shard, rb_nodes: [{ hostaddr, port: String(port) }] });
+    await ground.done('rebuild_node', {
+      cluster_id: id,
+      shard_id: shard,
+      rb_nodes: [{ hostaddr, port: String(port) }],
+    });
   });
   await ground.expectAll(id, newer);
 });

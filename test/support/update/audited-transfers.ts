@@ -51,7 +51,10 @@ export class AuditedTransfers {
   }
 
   static async open({ comps, shards, proxies }: ClusterJson): Promise<AuditedTransfers> {
-    const transfers = new AuditedTransfers([...comps, ...proxies.filter(({ protocol }) => protocol === 'postgres')]);
+    const transfers = new AuditedTransfers([
+      ...comps,
+      ...proxies.filter(({ protocol }) => protocol === 'postgres'),
+    ]);
     for (const [ledger, balances, shard] of [
       ['sent', 'payers', shards[0]],
       ['received', 'payees', shards.at(-1)],
@@ -59,7 +62,10 @@ export class AuditedTransfers {
       const place = `WITH (shard = ${String(shard?.shard_id)})`;
       await rowsAt(transfers.address, `CREATE TABLE ${ledger} (id text PRIMARY KEY) ${place}`);
       await rowsAt(transfers.address, `CREATE TABLE ${balances} (id int PRIMARY KEY, balance int) ${place}`);
-      await rowsAt(transfers.address, `INSERT INTO ${balances} SELECT generate_series(1, ${String(accounts)}), 0`);
+      await rowsAt(
+        transfers.address,
+        `INSERT INTO ${balances} SELECT generate_series(1, ${String(accounts)}), 0`,
+      );
     }
     return transfers;
   }
@@ -104,9 +110,9 @@ export class AuditedTransfers {
 
   async #write(at: HostPort): Promise<void> {
     const pool = poolAt(at);
-    for (let round = 0; this.#goesOn; round += 1) {
+    while (this.#goesOn) {
       const id = randomUUID();
-      const account = String(1 + (round % accounts));
+      const account = String(1 + (this.acknowledged.length % accounts));
       try {
         await pool.query(
           `UPDATE payers SET balance = balance - 1 WHERE id = ${account}; INSERT INTO sent VALUES ('${id}');

@@ -85,7 +85,11 @@ export class UpdateGround {
     await this.installation.client.submit({ job_type: 'set_cutover', paras });
   }
 
-  async onNode<T>(id: string, { hostaddr, port }: HostPort, work: (session: SqlSession) => Promise<T>): Promise<T> {
+  async onNode<T>(
+    id: string,
+    { hostaddr, port }: HostPort,
+    work: (session: SqlSession) => Promise<T>,
+  ): Promise<T> {
     const { home } = this.installation;
     const account =
       id === '-1'

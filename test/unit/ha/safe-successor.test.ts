@@ -37,8 +37,12 @@ describe('the successor of a lost primary', () => {
 
   it('has the oldest version, unless only a newer node has all transactions', () => {
     const older = (gtids: string): Fenced => ({ ...fenced(3, gtids), version: '8.4.2' });
-    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-9`)], 2).successor.node).toEqual(node(3));
-    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-8`)], 2).successor.node).toEqual(node(2));
+    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-9`)], 2).successor.node).toEqual(
+      node(3),
+    );
+    expect(safeSuccessor([fenced(2, `${uuid}:1-9`), older(`${uuid}:1-8`)], 2).successor.node).toEqual(
+      node(2),
+    );
   });
 
   it('is preferably a replica of the lost primary', () => {

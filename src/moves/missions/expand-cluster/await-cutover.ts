@@ -36,7 +36,9 @@ export async function awaitCutover(context: Context, move: Move): Promise<void> 
 async function whyNotNow(context: Context, move: Move): Promise<string | null> {
   if (await isPaused(context)) return pausedNote;
   const rule = await cutoverOf(context, move);
-  return isDue(rule, new Date()) ? null : `the copies are complete; applications are switched ${cutoverTime(rule)}`;
+  return isDue(rule, new Date())
+    ? null
+    : `the copies are complete; applications are switched ${cutoverTime(rule)}`;
 }
 
 /** Ends a wait that somebody has asked for with `set_cutover` or `pause_move`. */
