@@ -1,6 +1,6 @@
 import { instanceId, storageNodeId, type ShardId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
-import { changeRefusal } from '../../core/versions/mysql-versions.ts';
+import { changeRefusal, cloneRefusal } from '../../core/versions/mysql-versions.ts';
 import type { Context } from '../clusters/orders.ts';
 import { chooseSource } from '../nodes/clone-source.ts';
 import { secureErrant } from '../nodes/errant-transactions.ts';
@@ -75,9 +75,7 @@ async function copyAgain(
   context.faultPoint('undo-taken-out');
   await services.agents.of(node).remake(instanceId(node.instanceId), key, { signal, version });
   const { now, nodes } = await surveyShard(context, shard);
-  const except = nodes.filter(
-    (other) => other.node.id === node.id || changeRefusal(other.version, version) !== null,
-  );
+  const except = nodes.flatMap((other) => other.node.id === node.id || cloneRefusal(other.version, version) !== null ? [other.node] : []);
   const source = await chooseSource(
     now,
     { except, allowPrimary: true, maximumDelay: defaultReplicaDelay },

@@ -133,13 +133,13 @@ interface MysqlServers {
 
 async function ofMysql(context: Context, servers: MysqlServers, wanted: string): Promise<Findings> {
   const surveyed = await Promise.all(servers.shards.map((id) => surveyShard(context, id)));
-  const nodes = surveyed.flatMap((shard) => shard.nodes);
+  const nodes = await survey(context, surveyed.flatMap(({ now }) => now.nodes));
   if (nodes.length === 0) throw new KlusterError('update_refused', 'the cluster has no storage node');
   const to = await mysqlFor(context, nodes, wanted);
   const outdated = surveyed.filter((shard) => shardUpdateOf(shard, to) !== null);
   // A node that an earlier update has left down stops this one too.
   const checked = outdated.length > 0 ? surveyed : [];
-  const routers = (await survey(context, servers.routers)).filter(({ version }) => version !== to);
+  const routers = (await survey(context, servers.routers)).filter(({ version }) => !isAtLeast(version, to));
   const lacking = routers.filter(({ installed }) => !installed.includes(to));
   const changes = nodes.map(({ version }) => ({ from: version, to }));
   return {

@@ -64,10 +64,15 @@ export function survey<Node extends InstancePlace>(
 
 export interface SurveyedShard {
   readonly now: ShardNow;
-  readonly nodes: readonly Surveyed<StorageNode>[];
+  readonly nodes: readonly Pick<Surveyed<StorageNode>, 'node' | 'view' | 'version'>[];
 }
 
+/** The present roles and versions. Cheaper than `survey`, for which agents search their machines. */
 export async function surveyShard(context: Context, id: ShardId): Promise<SurveyedShard> {
   const now = await readShard(context.services, id, context.signal);
-  return { now, nodes: await survey(context, now.nodes) };
+  const nodes = now.nodes.map(async (node) => {
+    const view = await viewOf(context, node);
+    return { node, view, version: view.engineVersion };
+  });
+  return { now, nodes: await Promise.all(nodes) };
 }

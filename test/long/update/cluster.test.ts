@@ -28,8 +28,6 @@ beforeAll(async () => {
   transfers = await AuditedTransfers.open(await ground.cluster(id));
   const path = join(await ownDirectory(), 'backups');
   await ground.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
-  await transfers.during(() => ground.done('manual_backup_cluster', { cluster_id: id, urgent: '1' }));
-  await noteMoment();
 });
 
 afterAll(() => ground.installation.close());
@@ -64,6 +62,11 @@ test('the checks name everything that the new version would refuse', async () =>
   await run("XA ROLLBACK 'forgotten'", 'DROP DATABASE old', 'RESET PERSIST temptable_use_mmap');
   const summary = `MySQL ${ground.older} → ${ground.newer} on 6 nodes`;
   await expect.poll(async () => (await preview()).notes, { timeout: 60_000 }).toEqual([summary]);
+});
+
+test('the old version makes a backup', async () => {
+  await transfers.during(() => ground.done('manual_backup_cluster', { cluster_id: id, urgent: '1' }));
+  await noteMoment();
 });
 
 test('two shards get the new version while money moves between them', async () => {

@@ -5,14 +5,14 @@ import { UpdateGround, updateMs } from '../../support/update/update-ground.ts';
 vi.setConfig({ testTimeout: updateMs, hookTimeout: updateMs });
 
 let ground: UpdateGround;
-let ids: Readonly<Record<'mgr' | 'no_rep' | 'two nodes', string>>;
+let ids: Readonly<Record<'mgr' | 'no_rep' | 'fullsync_level 2', string>>;
 
 beforeAll(async () => {
   ground = await UpdateGround.start('127.0.144');
   ids = {
     mgr: await ground.createCluster({ ha_mode: 'mgr' }),
     no_rep: await ground.createCluster({ ha_mode: 'no_rep', nodes: '1' }),
-    'two nodes': await ground.createCluster({ ha_mode: 'rbr', nodes: '2' }),
+    'fullsync_level 2': await ground.createCluster({ ha_mode: 'rbr', fullsync_level: '2' }),
   };
   await ground.installNewer();
 });
@@ -27,7 +27,7 @@ test('a group gets a newer primary when the old one leaves it', async () => {
   await ground.done('delete_cluster', { cluster_id: id });
 });
 
-test.each(['no_rep', 'two nodes'] as const)(
+test.each(['no_rep', 'fullsync_level 2'] as const)(
   'a shard without a spare node needs consent: %s',
   async (kind) => {
     const id = ids[kind];
