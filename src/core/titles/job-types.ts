@@ -49,7 +49,7 @@ export const jobTypeTitles: Readonly<Record<string, Title>> = {
   move_back: ['Move tables back', '把表移回原分片'],
   rebalance: ['Balance the shards', '平衡分片'],
   split_shard: ['Split a shard', '拆分分片'],
-  set_cutover: ['Set when a move switches over', '设置表移动的切换时间'],
+  set_cutover: ['Set when a job switches over', '设置任务的切换时间'],
   pause_move: ['Pause a move', '暂停表移动'],
   resume_move: ['Resume a move', '继续表移动'],
   raft_mission: ['Add, remove or switch managers', '添加、移除或切换管理器'],

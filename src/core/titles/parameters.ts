@@ -170,6 +170,18 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   ],
   pv_limit: ['Speed limit of the copy', '复制限速', '单位 MiB/s。默认：不限速。'],
   move_id: ['Job of the move', '表移动的任务编号', ''],
+  'set_cutover.move_id': ['Job that waits', '等待中的任务编号', '表移动或更新的任务。'],
+  'update_cluster.mysql_version': [
+    'Version of MySQL',
+    'MySQL 版本',
+    '版本号、其前几位数字，或 newest（最新）。两个版本都不填时，使用所有机器都有的最新版本。',
+  ],
+  postgres_version: [
+    'Version of PostgreSQL',
+    'PostgreSQL 版本',
+    '版本号、主版本号，或 newest（最新）。只填一个版本时，另一个引擎保持不变。',
+  ],
+  allow_pause: ['Accept pauses', '允许暂停服务', '也重启没有其他节点可以代替的节点。应用在此期间会等待或出错。默认：否。'],
   by: ['Balance by', '平衡依据', '默认：大小。'],
   dry_run: ['Only show the result', '只显示结果', '不做任何更改。默认：否。'],
   task_type: ['What to do', '操作', ''],

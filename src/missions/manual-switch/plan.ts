@@ -130,7 +130,8 @@ async function switchNow(step: StepContext<Services>, prepared: ManualSwitchPrep
   const record = (name: string, text: string, errorCode?: number): Promise<void> => {
     const row: ShardStep = {
       switchType: 'manual',
-      task: `job-${String(step.jobId)}`,
+      // One job may switch several shards.
+      task: `job-${String(step.jobId)}-shard-${String(prepared.shardId)}`,
       step: name,
       text,
       old,

@@ -87,7 +87,7 @@ async function start(context: Context, made: NewComputeNode): Promise<Pick<Compu
   const cluster = clusterId(made.clusterId);
   // The node may have got a limit of its own.
   const { cpuLimit } = await viewOf(context, made.old);
-  const sizing = { ...order.sizing, cpuLimit: cpuLimit ?? undefined };
+  const sizing = { ...order.sizing, compute: { ...order.sizing.compute, cpuLimit: cpuLimit ?? undefined } };
   const { instanceId: id, hostaddr, port } = await startComputeInstance(context, { ...order, sizing });
   await copySettings(context, made, { hostaddr, port });
   const { application } = await readClusterAccounts(services, cluster, signal);
