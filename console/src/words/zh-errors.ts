@@ -88,7 +88,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   nodes_away: ['任务需要集群的所有节点，但有些节点未在运行。', '启动、重建或删除这些节点。'],
   instance_address_unknown: ['没有集群节点使用此地址和端口。', '在拓扑图上查看节点。'],
   resize_refused: ['节点无法以此规格运行。未做任何更改。', '选择更小的值，或为机器提供消息中所说的资源。'],
-  update_refused: ['集群目前无法更新。未作任何更改。', '请排除消息中列出的原因，然后重新启动 update_cluster。'],
+  update_refused: [
+    '集群目前无法更新。未作任何更改。',
+    '请排除消息中列出的原因，然后重新启动 update_cluster。',
+  ],
   update_stopped: [
     '更新在一个无法工作的节点处停止。若尚未进行第一次主从切换，更新会被撤销。',
     'kluster status 显示各节点。所有节点正常后，请重新启动 update_cluster：它会继续更新版本不同的节点。',

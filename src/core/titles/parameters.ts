@@ -181,7 +181,11 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
     'PostgreSQL 版本',
     '版本号、主版本号，或 newest（最新）。只填一个版本时，另一个引擎保持不变。',
   ],
-  allow_pause: ['Accept pauses', '允许暂停服务', '也重启没有其他节点可以代替的节点。应用在此期间会等待或出错。默认：否。'],
+  allow_pause: [
+    'Accept pauses',
+    '允许暂停服务',
+    '也重启没有其他节点可以代替的节点。应用在此期间会等待或出错。默认：否。',
+  ],
   by: ['Balance by', '平衡依据', '默认：大小。'],
   dry_run: ['Only show the result', '只显示结果', '不做任何更改。默认：否。'],
   task_type: ['What to do', '操作', ''],

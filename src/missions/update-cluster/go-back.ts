@@ -75,7 +75,9 @@ async function copyAgain(
   context.faultPoint('undo-taken-out');
   await services.agents.of(node).remake(instanceId(node.instanceId), key, { signal, version });
   const { now, nodes } = await surveyShard(context, shard);
-  const except = nodes.flatMap((other) => other.node.id === node.id || cloneRefusal(other.version, version) !== null ? [other.node] : []);
+  const except = nodes.flatMap((other) =>
+    other.node.id === node.id || cloneRefusal(other.version, version) !== null ? [other.node] : [],
+  );
   const source = await chooseSource(
     now,
     { except, allowPrimary: true, maximumDelay: defaultReplicaDelay },

@@ -133,7 +133,10 @@ interface MysqlServers {
 
 async function ofMysql(context: Context, servers: MysqlServers, wanted: string): Promise<Findings> {
   const surveyed = await Promise.all(servers.shards.map((id) => surveyShard(context, id)));
-  const nodes = await survey(context, surveyed.flatMap(({ now }) => now.nodes));
+  const nodes = await survey(
+    context,
+    surveyed.flatMap(({ now }) => now.nodes),
+  );
   if (nodes.length === 0) throw new KlusterError('update_refused', 'the cluster has no storage node');
   const to = await mysqlFor(context, nodes, wanted);
   const outdated = surveyed.filter((shard) => shardUpdateOf(shard, to) !== null);
