@@ -94,13 +94,13 @@ const prepare = (branch: string, id: number): readonly string[] => [
 ];
 
 /** Replays the logs on the image, like a restore. */
-async function replay(until: number | null): Promise<void> {
+async function replay(until: number | null, portionBytes = 1): Promise<void> {
   const store = new LogStore(place);
   await on('image', async (session) => {
     const from = GtidSet.parse(await executedGtids(session));
     const plan = planReplay(await store.history(never), { from, until });
     expect(plan).toMatchObject({ gap: null, abandoned: GtidSet.empty });
-    for (const steps of portionsOf(plan.steps, 1)) {
+    for (const steps of portionsOf(plan.steps, portionBytes)) {
       const logs = join(await scratchDirectory(), 'logs');
       await mkdir(logs);
       const fetched = await fetchLogs(store, { steps, until, directory: logs }, never);
@@ -205,4 +205,15 @@ test('a replay waits for a last transaction that takes long', async () => {
     await Promise.all([replay(null), pause(12_000).then(() => holder.query('ROLLBACK'))]);
   });
   expect((await image()).rows).toContain(9);
+});
+
+test('a last log is replayed that has only the commits of compute nodes', async () => {
+  await run('second', 'INSERT INTO app.t VALUES (10)');
+  await caughtUp('first', 'second');
+  await run('first', 'FLUSH BINARY LOGS');
+  await run('second', ...prepare('one', 11).slice(0, -1), "XA COMMIT 'one' ONE PHASE");
+  await caughtUp('first', 'second');
+  await archiverOf('first').ship(never);
+  await replay(null, Infinity);
+  expect((await image()).rows).toContain(11);
 });

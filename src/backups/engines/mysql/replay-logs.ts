@@ -1,8 +1,10 @@
 import { dirname, join } from 'node:path';
+import { closingLog, formatBytes } from '../../../core/binary-log/closing-log.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { sleep } from '../../../core/timing.ts';
 import { inDirectory } from '../../../system/held-directory.ts';
+import { readPart, withPlainFile } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import { textOf, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
 import { dropForeignChannels } from '../../../engines/mysql/replication/channel.ts';
@@ -19,6 +21,13 @@ export interface LogsToReplay {
   /** The transactions in the files. */
   readonly gtids: GtidSet;
 }
+
+/**
+ * When the server opens relay logs, it deletes the last ones until it finds one with a boundary of transactions. It does not
+ * count XA COMMIT … ONE PHASE and XA PREPARE (`Log_sanitizer` in MySQL's sources), and a log of a shard may have nothing
+ * else. The announcement of a source's next file counts.
+ */
+const closingFile = 'closing.000001';
 
 const workers = 8;
 const pollMs = 100;
@@ -45,7 +54,14 @@ export async function replayLogs(
   if (row === undefined) throw new TypeError('the server has no index of relay logs');
   const index = textOf(row, 'path');
   const owner = await inDirectory(dirname(index), ({ handle }) => handle.stat());
-  await replaceFile(index, files.map((file) => `${join(directory, file)}\n`).join(''), owner);
+  const start = await withPlainFile(join(directory, first), (file) => readPart(file, 0, formatBytes));
+  if (start === null) throw failure(`${first} is missing in ${directory}`);
+  await replaceFile(join(directory, closingFile), closingLog(start), owner);
+  await replaceFile(
+    index,
+    [...files, closingFile].map((file) => `${join(directory, file)}\n`).join(''),
+    owner,
+  );
   await session.query(`SET GLOBAL replica_parallel_workers = ${String(workers)}`);
   await session.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive',
@@ -64,16 +80,20 @@ export async function replayLogs(
 
 async function untilExecuted(session: SqlSession, gtids: GtidSet, signal: AbortSignal): Promise<void> {
   let busyAt = performance.now();
+  let missing = gtids;
   while (performance.now() - busyAt < idleMs) {
     const [status] = await session.query('SHOW REPLICA STATUS');
     if (status === undefined) throw failure('the server has lost its channel');
-    if (GtidSet.parse(textOf(status, 'Executed_Gtid_Set')).contains(gtids)) return;
+    missing = gtids.subtract(GtidSet.parse(textOf(status, 'Executed_Gtid_Set')));
+    if (missing.isEmpty) return;
     if (textOf(status, 'Replica_SQL_Running') !== 'Yes') throw failure(await reasonOf(session, status));
     if (textOf(status, 'Replica_SQL_Running_State') !== idleState || (await isApplying(session)))
       busyAt = performance.now();
     await sleep(pollMs, signal);
   }
-  throw failure('the server has executed all logs, but lacks some of their transactions');
+  throw failure(
+    `the server has executed all logs, but lacks some of their transactions: ${missing.toString()}`,
+  );
 }
 
 /** The coordinator is idle as soon as it has passed the last transaction to a worker, which may need hours for it. */
