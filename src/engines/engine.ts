@@ -97,6 +97,10 @@ export interface CopyTrial<T> {
    * run beside the same data.
    */
   readonly purpose: 'test' | 'restore';
+  /** Of the engine that wrote the files. */
+  readonly version: string;
+  /** Whether the copy comes from the shard of this instance, whose version can then also apply its later logs. */
+  readonly isOwn: boolean;
   readonly work: (engine: OpenedCopy) => Promise<T>;
 }
 
@@ -147,7 +151,7 @@ export interface DataCopies {
   ): Promise<void>;
   /**
    * Runs an engine on a copy beside the data, without changing the data, and deletes everything afterwards.
-   * @throws KlusterError backup_damaged when the check finds damaged files
+   * @throws KlusterError backup_damaged when the check finds damaged files, engine_missing when no version opens them
    */
   tryOut<T>(trial: CopyTrial<T>, signal: AbortSignal): Promise<T>;
 }

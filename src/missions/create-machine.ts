@@ -7,6 +7,7 @@ import type { Services } from '../jobs/services.ts';
 import { agentAt, machineLock, machinesOf } from './machine/catalog.ts';
 import { createMachineExample, createMachineParas, type CreateMachineParas } from './machine/parameters.ts';
 import { directoryViolations, requireUsableDirectories } from './machine/directory-rules.ts';
+import { requireFittingMysql } from './machine/fitting-mysql.ts';
 import { portRangeViolations, requestedRange } from './machine/port-range.ts';
 import { measuredNumber, missingDirectories, pathList } from './machine/rules.ts';
 import { measureCapacity, measureSpace, requireEngine, type MachineDirectories } from './machine/survey.ts';
@@ -94,11 +95,14 @@ function surveyStep(paras: CreateMachineParas): Step<Services> {
     key: 'survey',
     title: `check the engine, directories and capacity of ${paras.hostaddr}`,
     deadlineMs: 20_000,
-    async run({ services, signal }) {
+    async run(context) {
+      const { services, signal } = context;
       // Asked at each attempt, because an agent that has just started may report a different port.
       const place = await agentAt(services, paras.hostaddr);
       const agent = services.agents.of(place);
-      await requireEngine(agent, paras.machine_type, signal);
+      const versions = await requireEngine(agent, paras.machine_type, signal);
+      if (paras.machine_type === 'storage')
+        await requireFittingMysql(context, { hostaddr: paras.hostaddr, mysql: versions });
       await requireUsableDirectories(agent, paras, { signal });
       const space = await measureSpace(agent, directoriesOf(paras), signal);
       const capacity = await measureCapacity(

@@ -1,6 +1,8 @@
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { Machine } from '../core/model.ts';
 import type { MachineVersionsJson } from '../core/api/rest-types.ts';
+import { installedVersions } from '../core/versions/installed-versions.ts';
+import { compareVersions } from '../core/versions/version-order.ts';
 import type { Services } from '../jobs/services.ts';
 
 /** In ms, for all agents together. */
@@ -24,6 +26,15 @@ async function versionsOf(
   const { hostaddr } = machine;
   try {
     const { version, engines } = await agents.of(machine).about({ signal, deadlineMs });
+    const instances = await agents.of(machine).instances({ signal, deadlineMs });
+    const byEngine = (versions: (name: string) => readonly string[]) =>
+      Object.fromEntries(Object.keys(engines).map((name) => [name, versions(name)]));
+    const runningOf = (name: string): readonly string[] => {
+      const running = instances.filter(({ engine, pid }) => engine === name && pid !== null);
+      return [...new Set(running.map(({ engineVersion }) => engineVersion))].toSorted((a, b) =>
+        compareVersions(b, a),
+      );
+    };
     const { mysql, postgres } = engines;
     return {
       hostaddr,
@@ -31,6 +42,8 @@ async function versionsOf(
       mysql: mysql?.version ?? null,
       postgres: postgres?.version ?? null,
       extension: postgres?.extension ?? null,
+      installed: byEngine((name) => installedVersions(engines, name)),
+      running: byEngine(runningOf),
     };
   } catch (error) {
     signal.throwIfAborted();

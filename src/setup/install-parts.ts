@@ -3,6 +3,8 @@ import type { Part } from './parts.ts';
 import { SetupError, progress } from './report.ts';
 import { interruptPrograms } from './run-program.ts';
 
+type Installable = Omit<Part, 'present'> & Partial<Pick<Part, 'present'>>;
+
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
 /**
@@ -11,7 +13,7 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
  * @returns whether all required parts are installed
  */
 export async function installParts(
-  parts: readonly Part[],
+  parts: readonly Installable[],
   { onlyMissing }: { readonly onlyMissing: boolean },
 ): Promise<boolean> {
   for (const signal of signals) process.on(signal, interruptPrograms);
@@ -27,9 +29,9 @@ export async function installParts(
   }
 }
 
-async function installPart(part: Part, onlyMissing: boolean): Promise<boolean> {
+async function installPart(part: Installable, onlyMissing: boolean): Promise<boolean> {
   try {
-    if (onlyMissing && (await part.present()).isComplete) return true;
+    if (onlyMissing && (await part.present?.())?.isComplete === true) return true;
     progress(`${part.name}: ${await part.install()}`);
     return true;
   } catch (error) {

@@ -1,6 +1,13 @@
-import { access, readdir, readlink, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { findMysql, ifInstalled, type MysqlInstallation } from '../engines/installation/installation.ts';
+import { KlusterError } from '../core/errors/kluster-error.ts';
+import { matchesVersion } from '../core/versions/version-order.ts';
+import {
+  findEachMysql,
+  findMysql,
+  ifInstalled,
+  type MysqlInstallation,
+} from '../engines/installation/installation.ts';
 import { engineMarkFile, type PrivatePrefix } from '../engines/installation/private-prefix.ts';
 import { findVersion } from '../engines/installation/engine-installation.ts';
 import { PrivateApt } from './private-apt.ts';
@@ -10,34 +17,84 @@ import { runOrFail } from './run-program.ts';
 
 /** Only this suite of Debian has MySQL 9.x; the releases have MariaDB. */
 const suite = 'sid';
-const packages = ['mysql-server-core', 'mysql-client-core', 'mysql-router'];
-const neededPrograms = ['mysqld', 'mysql', 'mysqladmin', 'mysqlbinlog', 'mysqldump', 'mysqlrouter'];
+const serverPackage = 'mysql-server-core';
+const packages = [serverPackage, 'mysql-client-core', 'mysql-router'];
+const serverPrograms = ['mysqld', 'mysql', 'mysqlbinlog', 'innochecksum'];
+const neededPrograms = [...serverPrograms, 'mysqladmin', 'mysqldump', 'mysqlrouter'];
 const neededPlugins = ['group_replication.so', 'mysql_clone.so', 'semisync_source.so', 'semisync_replica.so'];
 /** 70 MB of packages and 450 MB of files, rounded up. */
 const neededBytes = 800 * 1024 * 1024;
 
-/** The MySQL that agents use, or undefined if there is none. */
+/** The MySQL that new servers get, or undefined if there is none. */
 export const presentMysql = (): Promise<MysqlInstallation | undefined> => ifInstalled(findMysql());
 
-/** Installs MySQL into a private prefix below `engines`, unless a usable one exists. */
-export async function installMysql(engines: string): Promise<MysqlInstallation> {
-  const present = await presentMysql();
-  if (present !== undefined) return present;
+/** `any`: every usable version is enough. `offered`: the one that Debian has now. */
+type MysqlWish = 'any' | 'offered' | { readonly version: string };
+
+async function present(wish: MysqlWish): Promise<MysqlInstallation | undefined> {
+  if (wish === 'offered') return undefined;
+  return (await findEachMysql()).find(
+    ({ version }) => wish === 'any' || matchesVersion(version, wish.version),
+  );
+}
+
+/** Installs MySQL into a private prefix below `engines`, unless the machine has it. Other versions stay as they are. */
+export async function installMysql(engines: string, wish: MysqlWish): Promise<MysqlInstallation> {
+  const before = await present(wish);
+  if (before !== undefined) return before;
   return whileFilling({ engine: 'MySQL', engines, neededBytes }, async (temporary) => {
-    const meanwhile = await presentMysql();
+    const meanwhile = await present(wish);
     if (meanwhile !== undefined) return meanwhile;
-    await activate(engines, await fill(temporary));
-    return findMysql({ directory: join(engines, 'mysql') });
+    const apt = await PrivateApt.open(join(temporary, 'apt'), [suite]);
+    const version = await apt.offeredVersion(serverPackage);
+    if (version === undefined) throw incomplete(`there is no ${serverPackage}`);
+    if (typeof wish !== 'string' && !matchesVersion(version, wish.version))
+      throw notOffered(wish.version, version, engines);
+    return (await present({ version })) ?? activate(engines, await fill(apt, temporary));
   });
+}
+
+function notOffered(wanted: string, offered: string, engines: string): SetupError {
+  return new SetupError(
+    `Debian ${suite} has MySQL ${offered}, not ${wanted}`,
+    `Copy its directory from ${engines} of a machine that has it (cp -a, rsync -a), or unpack Oracle's tarball of ${wanted} below /opt. ` +
+      'Then run `kluster setup --mysql-from DIRECTORY`.',
+  );
+}
+
+/**
+ * Checks an installation that is not from Debian. MySQL Router is optional there.
+ * @throws SetupError
+ */
+export async function requireComplete(mysql: MysqlInstallation): Promise<void> {
+  const { pluginDirectory, directory } = mysql;
+  const plugins = await readdir(pluginDirectory);
+  const lacks = (program: string): boolean => {
+    try {
+      mysql.command(program, []);
+      return false;
+    } catch (error) {
+      if (error instanceof KlusterError) return true;
+      throw error;
+    }
+  };
+  const missing = [
+    ...serverPrograms.filter(lacks),
+    ...neededPlugins.filter((name) => !plugins.includes(name)),
+  ];
+  if (missing.length === 0) return;
+  throw new SetupError(
+    `MySQL in ${directory} lacks ${missing.join(', ')}`,
+    'Install its server, its client programs and its plugins.',
+  );
 }
 
 /**
  * Creates a complete prefix in a temporary directory.
  * @returns its path
  */
-async function fill(temporary: string): Promise<string> {
+async function fill(apt: PrivateApt, temporary: string): Promise<string> {
   progress(`downloading MySQL from Debian ${suite} (about 90 MB)`);
-  const apt = await PrivateApt.open(join(temporary, 'apt'), [suite]);
   await apt.download(packages);
   const prefix = await unpack(await apt.files(), temporary);
   const mark = await describe(prefix);
@@ -94,24 +151,23 @@ async function requireFiles(
 function incomplete(why: string): SetupError {
   return new SetupError(
     `the MySQL packages of Debian ${suite} are not as expected: ${why}`,
-    'Install MySQL 8.4 or newer yourself below /usr/local/mysql, and report this.',
+    'Install MySQL 8.4 or newer yourself, run `kluster setup --mysql-from DIRECTORY`, and report this.',
   );
 }
 
-/** Moves a complete prefix to its final place and updates the link `mysql`, with one rename each. */
-async function activate(engines: string, prefix: string): Promise<void> {
+/**
+ * Moves a complete prefix to its final place with one rename. The link `mysql` stays with the first version: agents of
+ * earlier versions of Kluster start every server through it.
+ */
+async function activate(engines: string, prefix: string): Promise<MysqlInstallation> {
   const { version } = await findMysql({ directory: prefix });
   const target = join(engines, `mysql-${version}`);
-  // A prefix without its mark is incomplete.
-  const complete = await access(join(target, engineMarkFile)).then(
-    () => true,
-    () => false,
-  );
-  if (!complete) {
+  const isFirst = (await presentMysql()) === undefined;
+  if ((await ifInstalled(findMysql({ directory: target }))) === undefined) {
     await rm(target, { recursive: true, force: true });
     await rename(prefix, target);
   }
-  const link = join(engines, 'mysql');
-  await pointTo(target, link, dirname(prefix));
-  progress(`installed MySQL ${version} in ${target} (${link} -> ${await readlink(link)})`);
+  if (isFirst) await pointTo(target, join(engines, 'mysql'), dirname(prefix));
+  progress(`installed MySQL ${version} in ${target}`);
+  return findMysql({ directory: target });
 }

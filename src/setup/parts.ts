@@ -5,6 +5,7 @@ import { installExtension, presentExtension } from './compute-extension.ts';
 import { makeEngineUser } from './engine-user.ts';
 import { installEtcd, presentEtcd } from './etcd.ts';
 import { installMysql, presentMysql } from './mysql.ts';
+import { registerMysql } from './mysql-versions.ts';
 import { installPgbouncer, presentPgbouncer } from './pgbouncer.ts';
 import { installPostgres, newestPresentPostgres, presentPostgres } from './postgres.ts';
 import { unpackPostgres } from './unpacked-postgres.ts';
@@ -75,11 +76,25 @@ const extension: Part = {
   install: installExtension,
 };
 
-const mysql: Part = {
+/** The options of `kluster setup`. */
+export interface SetupWish {
+  /** Unpacks PostgreSQL from Debian's packages into the engines directory, also if it exists already. */
+  readonly ownPostgres?: boolean;
+  readonly update?: boolean;
+  readonly mysql?: string;
+  readonly mysqlFrom?: string;
+}
+
+const mysql = ({ update, mysql: version, mysqlFrom }: SetupWish): Part => ({
   name: 'MySQL',
   present: async () => stateOf(await presentMysql()),
-  install: async () => describeEngine(await installMysql(enginesDirectory())),
-};
+  async install() {
+    const engines = enginesDirectory();
+    if (mysqlFrom !== undefined) return describeEngine(await registerMysql(engines, mysqlFrom));
+    const usual = update === true ? 'offered' : 'any';
+    return describeEngine(await installMysql(engines, version === undefined ? usual : { version }));
+  },
+});
 
 /** The managers of an installation elect their leader with it. */
 const etcd: Part = {
@@ -95,17 +110,13 @@ const pgbouncer: Part = {
   withoutIt: 'Only clusters with poolers need it.',
 };
 
-/**
- * All parts; `ownPostgres`: unpacks PostgreSQL from Debian's packages into the engines directory, also if it
- * exists already.
- */
-export function allParts(options: { readonly ownPostgres: boolean }): readonly Part[] {
+export function allParts(options: SetupWish): readonly Part[] {
   const withoutEtcd = 'Only an installation with several managers needs it.';
   return [
     ...users,
-    options.ownPostgres ? ownPostgres : postgres,
+    options.ownPostgres === true ? ownPostgres : postgres,
     extension,
-    mysql,
+    mysql(options),
     { ...etcd, withoutIt: withoutEtcd },
     pgbouncer,
   ];
@@ -125,7 +136,7 @@ export async function partsOfMachine(named: NamedEngines): Promise<readonly Part
     ...users,
     ...(named.postgresDirectory === undefined ? [anyPostgres] : []),
     ...(hasOtherPostgres ? [extension] : []),
-    ...(named.mysqlDirectory === undefined ? [mysql] : []),
+    ...(named.mysqlDirectory === undefined ? [mysql({})] : []),
   ];
 }
 

@@ -52,6 +52,12 @@ export class PrivateApt {
     return (await runOrFail(query, networkAdvice)).split('\n');
   }
 
+  /** The version that `download` would fetch, without Debian's revision; undefined if there is no such package. */
+  async offeredVersion(name: string): Promise<string | undefined> {
+    const printed = await runOrFail(['apt-cache', ...this.#options, 'policy', name], networkAdvice);
+    return /Candidate: (?:\d+:)?(\d+(?:\.\d+)+)/.exec(printed)?.[1];
+  }
+
   /** Downloads packages with their dependencies. */
   async download(packages: readonly string[]): Promise<void> {
     const install = ['--quiet', '--assume-yes', '--download-only', '--no-install-recommends', 'install'];
@@ -153,7 +159,7 @@ export async function mirrorOfThisMachine(): Promise<string> {
     throw new SetupError(
       where,
       'Setup brings engines from Debian only. On another system install MySQL 8.4 or newer yourself; ' +
-        'it is found in /usr, /usr/local and /usr/local/mysql.',
+        'it is found in /usr, /usr/local and /usr/local/mysql, and `kluster setup --mysql-from DIRECTORY` registers other places.',
     );
   }
   return mirror;

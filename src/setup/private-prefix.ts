@@ -33,7 +33,7 @@ export async function whileFilling<T>(
 ): Promise<T> {
   const notWritable = (cause: unknown): SetupError => {
     const advice = 'Run `kluster setup` as root, or set KLUSTER_ENGINES to a directory of yours.';
-    return new SetupError(`${engine} is missing and ${engines} cannot be written`, advice, cause);
+    return new SetupError(`${engines}, the place for ${engine}, cannot be written`, advice, cause);
   };
   try {
     await mkdir(engines, { recursive: true, mode: 0o755 });

@@ -115,6 +115,12 @@ export function findByArgument(argument: string, uid: number): readonly ProcessI
     .map(({ pid, startTime }) => ({ pid, startTime }));
 }
 
+/** Running processes of all users whose program, or loader, is below a directory. */
+export function findByPath(directory: string): readonly ProcessIdentity[] {
+  const started = everyPid().filter((pid) => processArguments(pid)[0]?.startsWith(`${directory}/`) === true);
+  return started.map((pid) => identityOf(pid)).filter((identity) => identity !== null);
+}
+
 function workingDirectory(pid: number): string | null {
   try {
     return readlinkSync(`/proc/${String(pid)}/cwd`);

@@ -132,7 +132,7 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   ],
   backup_too_new: [
     '备份来自比目标集群更新的 MySQL 版本。',
-    '更新该集群各机器上的 MySQL，或在有较新版本的机器上新建集群。',
+    '在该集群各机器上运行 kluster setup --mysql VERSION 安装较新版本，再运行 kluster update-cluster；或用该版本新建集群。',
   ],
   program_failed: ['复制表的程序因错误结束。', '消息中有其输出；排除原因后重新提交任务。'],
   tables_not_found: [

@@ -7,11 +7,18 @@ import { printJson, printLine } from '../terminal.ts';
 
 const shownDigits = 12;
 
+/** Such as `9.7.4, 8.4.2 (runs 8.4.2)`. What runs is named only if it differs from what is installed. */
+function versionsText(machine: MachineVersionsJson, engine: 'mysql' | 'postgres'): string {
+  const installed = machine.installed?.[engine]?.join(', ') ?? machine[engine] ?? '-';
+  const running = machine.running?.[engine]?.join(', ') ?? '';
+  return running === '' || running === installed ? installed : `${installed} (runs ${running})`;
+}
+
 const columns: readonly Column<MachineVersionsJson>[] = [
   { title: 'machine', value: ({ hostaddr }) => hostaddr },
   { title: 'agent', value: ({ agent }) => agent ?? 'does not answer' },
-  { title: 'mysql', value: ({ mysql }) => mysql ?? '-' },
-  { title: 'postgresql', value: ({ postgres }) => postgres ?? '-' },
+  { title: 'mysql', value: (machine) => versionsText(machine, 'mysql') },
+  { title: 'postgresql', value: (machine) => versionsText(machine, 'postgres') },
   { title: 'extension', value: ({ extension }) => extension?.slice(0, shownDigits) ?? '-' },
 ];
 

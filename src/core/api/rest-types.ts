@@ -254,6 +254,10 @@ export interface MachineVersionsJson {
   readonly postgres: string | null;
   /** A digest: equal for equal sources and versions of PostgreSQL. */
   readonly extension: string | null;
+  /** All versions by engine, the newest first; `mysql` and `postgres` are those for new nodes. */
+  readonly installed?: Readonly<Record<string, readonly string[]>>;
+  /** The versions of its running servers by engine, the newest first. */
+  readonly running?: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface MachineJson {

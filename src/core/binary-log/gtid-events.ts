@@ -9,7 +9,13 @@ export interface GtidEvent {
   readonly committedAt: number;
   /** Size of the whole transaction, including this event. */
   readonly length: number;
+  /** Of the server of the original commit, such as 80402. Undefined if it is unknown, and for GTIDs with a tag. */
+  readonly serverVersion?: number | undefined;
 }
+
+/** `8.4.2` for 80402. */
+export const serverVersionText = (version: number): string =>
+  [Math.floor(version / 10_000), Math.floor(version / 100) % 100, version % 100].join('.');
 
 export const uuidBytes = 16;
 /** The highest bit of the seven bytes means that a second time follows: that of the original server. */
@@ -45,8 +51,20 @@ function readPacked(body: Buffer, at: number): number {
   return readNumber(body, at + 1);
 }
 
+const packedBytes = (first: number): number =>
+  first < 0xfb ? 1 : first === 0xfc ? 3 : first === 0xfd ? 4 : 9;
+
+/** As with the times, the highest bit means that the value of the original server follows. */
+function readServerVersion(body: Buffer, at: number): number | undefined {
+  if (at + 4 > body.length) return undefined;
+  const own = body.readUInt32LE(at);
+  const version = own < 2 ** 31 ? own : body.readUInt32LE(at + 4);
+  // 0 and 999999 stand for an unknown and an undefined version.
+  return version === 0 || version >= 999_999 ? undefined : version;
+}
+
 /**
- * The body of an event of type 33. Sizes: flags 1, UUID 16, number 8, logical clocks 1 + 16, times, length.
+ * The body of an event of type 33. Sizes: flags 1, UUID 16, number 8, logical clocks 1 + 16, times, length, versions.
  * @throws RangeError when it ends too early
  */
 export function readGtidEvent(body: Buffer): GtidEvent {
@@ -55,11 +73,13 @@ export function readGtidEvent(body: Buffer): GtidEvent {
   const timeAt = numberAt + 8 + 1 + 16;
   const isReplicated = (body.readUInt8(timeAt + timeBytes - 1) & originalFollows) !== 0;
   const originalAt = isReplicated ? timeAt + timeBytes : timeAt;
+  const lengthAt = originalAt + timeBytes;
   return {
     source: uuidText(body, uuidAt),
     number: readNumber(body, numberAt),
     committedAt: readTime(body, originalAt),
-    length: readPacked(body, originalAt + timeBytes),
+    length: readPacked(body, lengthAt),
+    serverVersion: readServerVersion(body, lengthAt + packedBytes(body.readUInt8(lengthAt))),
   };
 }
 

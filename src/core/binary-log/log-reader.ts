@@ -137,6 +137,7 @@ export class LogReader {
         number: gtid.number,
         committedAt: gtid.committedAt,
         length: gtid.length,
+        serverVersion: gtid.serverVersion,
         offset: this.#position,
         branch: null,
       };

@@ -1,4 +1,4 @@
-import { compareVersions, isAtLeast } from './version-order.ts';
+import { compareVersions, isAtLeast, newestOf } from './version-order.ts';
 
 /**
  * Which versions of MySQL work together (MySQL manual: "Upgrade Paths", "Downgrading MySQL", "Clone Plugin Limitations",
@@ -50,6 +50,12 @@ export function versionToRun(pinned: string, installed: readonly string[]): stri
   return installed
     .filter((version) => isSameSeries(version, pinned) && isAtLeast(version, pinned))
     .toSorted(compareVersions)[0];
+}
+
+/** For a new server beside servers with `wanted`: the same version, or else the nearest one of its series. */
+export function nearestVersion(wanted: string, installed: readonly string[]): string | undefined {
+  const older = newestOf(installed.filter((version) => isSameSeries(version, wanted)));
+  return versionToRun(wanted, installed) ?? older;
 }
 
 /** If Debian does not have this version, the command explains `--mysql-from`. */

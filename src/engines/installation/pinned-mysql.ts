@@ -1,5 +1,5 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { installCommand, versionToRun } from '../../core/versions/mysql-versions.ts';
+import { installCommand, restoreRefusal, versionToRun } from '../../core/versions/mysql-versions.ts';
 import type { MysqlInstallation } from './mysql-installation.ts';
 
 /** The installation that runs an instance with this pin; undefined if none may. */
@@ -34,4 +34,20 @@ export function requireVersion(
   installed: readonly MysqlInstallation[],
 ): void {
   if (!installed.some((one) => one.version === version)) throw notInstalled(title, version, installed);
+}
+
+/**
+ * For a temporary server on a copy of data: the preferred version if it can open them, otherwise the newest one that can.
+ * @param installed the newest first
+ * @throws KlusterError engine_missing
+ */
+export function installationForCopy(
+  data: string,
+  installed: readonly MysqlInstallation[],
+  preferred: string | undefined,
+): MysqlInstallation {
+  const fitting = installed.filter(({ version }) => restoreRefusal(data, version) === null);
+  const found = (preferred === undefined ? undefined : installationToRun(preferred, fitting)) ?? fitting[0];
+  if (found === undefined) throw notInstalled('MySQL', data, installed);
+  return found;
 }

@@ -17,10 +17,10 @@ const lockSeconds = 5;
 /** ER_TABLESPACE_DISCARDED: the table was created without files, which will be imported. */
 const discarded = 1814;
 
-/** Servers with the same file format can read each other's files. */
+/** Servers of one series with the same page size can read each other's files (MySQL manual, "Importing InnoDB Tables"). */
 export async function readFileFormat(session: SqlSession): Promise<string> {
   const [row] = await session.rows(
-    "SELECT CONCAT('MySQL ', VERSION(), ' with pages of ', @@GLOBAL.innodb_page_size, ' bytes') AS format",
+    "SELECT CONCAT('MySQL ', SUBSTRING_INDEX(VERSION(), '.', 2), ' with pages of ', @@GLOBAL.innodb_page_size, ' bytes') AS format",
   );
   return row === undefined ? '' : textOf(row, 'format');
 }

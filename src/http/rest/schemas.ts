@@ -273,10 +273,20 @@ export const machine = Type.Object({
 });
 
 const text = Type.Union([Type.String(), Type.Null()]);
+const versionsByEngine = Type.Optional(Type.Record(Type.String(), Type.Array(Type.String())));
+
 export const versions = Type.Object({
   manager: Type.String({ description: 'of the leading manager' }),
   machines: Type.Array(
-    Type.Object({ hostaddr: Type.String(), agent: text, mysql: text, postgres: text, extension: text }),
+    Type.Object({
+      hostaddr: Type.String(),
+      agent: text,
+      mysql: text,
+      postgres: text,
+      extension: text,
+      installed: versionsByEngine,
+      running: versionsByEngine,
+    }),
   ),
 });
 

@@ -72,7 +72,7 @@ export interface MetadataServerOptions {
 }
 
 export const metadataInstance = instanceId('metadata');
-const workshopInstance = instanceId('metadata-past');
+export const workshopInstance = instanceId('metadata-past');
 const managementUser = 'kluster_management';
 const monitorUser = 'kluster_monitor';
 const serverId = 1;

@@ -1,3 +1,4 @@
+import { metadataVersion } from '../../catalog/database/metadata-version.ts';
 import { throwIfAny, type Violation } from '../../core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId } from '../../core/ids.ts';
 import { isLoopback } from '../../core/url-host.ts';
@@ -87,7 +88,9 @@ export async function prepareMetadataNodes(
   throwIfAny(violationsOf(found, paras));
   const name = 'metadata';
   const [nodes = []] = await placeMoreNodes(context, {
-    shards: [{ name, hosts: found.hosts }],
+    shards: [
+      { name, hosts: found.hosts, version: await services.catalog.database.read(metadataVersion, signal) },
+    ],
     nodes: paras.nodes,
     addresses: paras.storage_iplists,
     demand: metadataSizing.storage,

@@ -7,6 +7,7 @@ import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { placeMoreNodes } from '../placing/place-more-nodes.ts';
+import { shardVersion } from '../nodes/node-versions.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
@@ -93,10 +94,13 @@ export async function prepareAddNodes(context: Context, paras: AddNodesParas): P
   const existing = await catalog.readStorageNodes({ clusterId: cluster.id }, signal);
   const chosen = chosenShards(whole, paras);
   const placed = await placeMoreNodes(context, {
-    shards: chosen.map(({ id, name }) => ({
-      name,
-      hosts: existing.filter(({ shardId }) => shardId === id).map(({ hostaddr }) => hostaddr),
-    })),
+    shards: await Promise.all(
+      chosen.map(async ({ id, name }) => ({
+        name,
+        hosts: existing.filter(({ shardId }) => shardId === id).map(({ hostaddr }) => hostaddr),
+        version: await shardVersion(context, id),
+      })),
+    ),
     nodes: paras.nodes,
     addresses: paras.storage_iplists,
     demand: sizing.storage,

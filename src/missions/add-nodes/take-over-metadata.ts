@@ -5,9 +5,9 @@ import { machineKey } from '../../trust/core/machine-keys.ts';
 import { resealed } from '../../trust/core/reseal.ts';
 import { generatePassword } from '../../trust/core/seal.ts';
 import { accountStatements } from '../../engines/mysql/accounts/accounts.ts';
+import { serverVersion } from '../../engines/mysql/server-version.ts';
 import { mysqlDialect } from '../../engines/mysql/dialect.ts';
 import { quoteAccount } from '../../engines/mysql/session/quote.ts';
-import { textOf } from '../../engines/sql.ts';
 import type { Step, StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { restartRetry } from '../nodes/instances.ts';
@@ -46,8 +46,7 @@ async function takeOver({ services, signal }: StepContext<Services>): Promise<vo
     throw new KlusterError('metadata', 'this manager does not supervise the metadata server');
   const replication = { user: 'kluster_replication', password: generatePassword() };
   await catalog.database.define(async (session) => {
-    const [server] = await session.rows('SELECT VERSION() AS version');
-    const dialect = mysqlDialect(server === undefined ? '' : textOf(server, 'version'));
+    const dialect = mysqlDialect(await serverVersion(session));
     // An earlier attempt may have ended before the account's password was recorded.
     await session.query(`DROP USER IF EXISTS ${quoteAccount(replication.user, '%')}`);
     for (const statement of accountStatements({ purpose: 'replication', ...replication }, dialect))

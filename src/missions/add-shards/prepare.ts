@@ -1,9 +1,10 @@
-import { instanceName } from '../../core/ids.ts';
+import { instanceName, type ShardId } from '../../core/ids.ts';
 import { randomUUID } from 'node:crypto';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import type { Context } from '../clusters/orders.ts';
+import { versionOfShards } from '../nodes/node-versions.ts';
 import { placeNodes, type NodesToPlace } from '../placing/place-nodes.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
@@ -13,8 +14,12 @@ import type { AddShardsParas } from './parameters.ts';
 import type { AddShardsPrepared } from './prepared.ts';
 import { parasViolation } from '../../core/parameters/violation.ts';
 
-/** The request, and the size of the data that each new node gets at once, in MiB; default 0. */
-export type NewShards = AddShardsParas & { readonly dataMb?: number };
+export type NewShards = AddShardsParas & {
+  /** The size of the data that each new node gets at once, in MiB; default 0. */
+  readonly dataMb?: number;
+  /** The shard from which these data are cloned. */
+  readonly copyOf?: ShardId;
+};
 
 export function addShardsRules(paras: NewShards): ShapeRules {
   return {
@@ -33,7 +38,7 @@ export function addShardsRules(paras: NewShards): ShapeRules {
 /** Minimum for any shard. A higher `fullsync_level` needs more nodes, as for delete_node. */
 const fewestNodes = 2;
 
-function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards): NodesToPlace {
+function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards, version?: string): NodesToPlace {
   const { memoryMb, diskMb } = nodeSizing({ ...settings, comps: comps.length }).storage;
   return {
     storage: {
@@ -41,6 +46,7 @@ function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards): Node
       shards: paras.shards,
       nodesPerShard: paras.nodes,
       demand: { memoryMb, diskMb: diskMb + (paras.dataMb ?? 0) },
+      mysql: { like: version },
     },
     lackingCode: 70_128,
   };
@@ -66,7 +72,11 @@ export async function prepareAddShards(context: Context, paras: NewShards): Prom
   const whole = await requireWholeCluster(services, addShardsRules(paras), context.signal);
   const { cluster, settings, shards, comps } = whole;
   const sizing = nodeSizing({ ...settings, comps: comps.length });
-  const placed = await placeNodes(context, nodesToPlace(whole, paras));
+  const version = await versionOfShards(
+    context,
+    paras.copyOf === undefined ? shards.map(({ id }) => id) : [paras.copyOf],
+  );
+  const placed = await placeNodes(context, nodesToPlace(whole, paras, version));
   if (cluster.haMode !== 'no_rep' && paras.nodes < comfortableNodes) {
     await context.note(
       `each new shard has ${String(paras.nodes)} nodes: while one of them is down, writes wait. To avoid this, add a node with add_nodes`,

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { haModes } from '../../core/model.ts';
 import { addressList, choice, count, flag, integer, text } from '../../core/parameters/fields.ts';
+import { versionPattern } from '../../core/versions/version-order.ts';
 import { backupEncryptKey } from '../../backups/missions/backup/key-parameter.ts';
 import { degradeTime } from '../degrade-time.ts';
 import { proxyParameters } from '../clusters/proxy-settings.ts';
@@ -114,6 +115,16 @@ export const createClusterParas = Type.Object({
       description: '1: storage nodes use little memory, at most 250 MiB each. Default: 0.',
       codes: { invalid: 70_005 },
       example: '1',
+    }),
+  ),
+  mysql_version: Type.Optional(
+    text({
+      description:
+        'MySQL of the storage nodes, such as 8.4 or 9.7.4. Default: the newest version that the machines share.',
+      maxLength: 14,
+      pattern: versionPattern.source,
+      patternRule: 'must be a version such as 8.4 or 9.7.4',
+      codes: { invalid: 70_005 },
     }),
   ),
   fullsync_level: Type.Optional(

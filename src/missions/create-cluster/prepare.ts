@@ -14,6 +14,7 @@ export function nodesToPlace(paras: CreateClusterParas): NodesToPlace {
       shards: paras.shards,
       nodesPerShard: paras.nodes,
       demand: sizing.storage,
+      mysql: { asked: paras.mysql_version },
     },
     compute: { addresses: paras.computer_iplists, nodes: paras.comps, demand: sizing.compute },
   };

@@ -2,24 +2,28 @@ import type { PathSpace } from '../../core/agent-protocol.ts';
 import type { DirectoryUse, MachineSpace } from '../../catalog/nodes/machines.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { MachineType } from '../../core/model.ts';
+import { installedVersions } from '../../core/versions/installed-versions.ts';
 import type { AgentClient } from '../../client/agent.ts';
 import { engineKinds } from '../../engines/registry.ts';
 import { engineOfMachine } from '../../engines/server-settings.ts';
 
 /** Checks and measurements of a machine through its agent. */
 
-/** Checks a machine before its registration. An agent that does not answer has its own code, 70158. */
+/**
+ * Checks a machine before its registration. An agent that does not answer has its own code, 70158.
+ * @returns the installed versions of the engine
+ */
 export async function requireEngine(
   agent: AgentClient,
   machineType: MachineType,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { engines } = await agent.about({ signal }).catch((error: unknown) => {
     const silent = error instanceof KlusterError && error.kind === 'agent_unreachable';
     throw silent ? new KlusterError('agent_no_answer', error.message, { cause: error.cause }) : error;
   });
   const engine = engineOfMachine[machineType];
-  if (engines[engine] !== undefined) return;
+  if (engines[engine] !== undefined) return installedVersions(engines, engine);
   const title = engineKinds.find(({ name }) => name === engine)?.title ?? engine;
   throw new KlusterError(
     'engine_missing',

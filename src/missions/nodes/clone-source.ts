@@ -1,9 +1,11 @@
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type HostPort, sameAddress, type StorageNode } from '../../core/model.ts';
+import { isSameSeries } from '../../core/versions/mysql-versions.ts';
 import { readChannel } from '../../engines/mysql/replication/channel.ts';
 import { executedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { ownGroupState } from '../../engines/mysql/replication/group.ts';
+import { serverVersion } from '../../engines/mysql/server-version.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { numberOf } from '../../engines/sql.ts';
 import { type ShardNow } from './shard-now.ts';
@@ -21,7 +23,7 @@ export interface SourceWish {
 
 /**
  * Chooses the source of a clone: the active replica with the smallest lag that has no transactions of its own
- * and is not too far behind. Otherwise the primary, if allowed.
+ * and is not too far behind. It has the primary's series of MySQL. Otherwise the primary, if allowed.
  * @throws KlusterError no_clone_source, with the reason for each replica
  */
 export async function chooseSource(
@@ -67,6 +69,7 @@ async function judge(
   if (node.status !== 'active') return `is ${node.status}`;
   try {
     const own = await now.access.mysql(node, signal, async (session) => ({
+      version: await serverVersion(session),
       stopped: await whyStopped(session, now),
       delay: await applyDelay(session),
       gtids: GtidSet.parse(await executedGtids(session)),
@@ -76,8 +79,13 @@ async function judge(
       return `is ${String(Math.round(own.delay))} s behind, more than allow_replica_delay (${String(wish.maximumDelay)} s)`;
     }
     // Read after the replica's transactions, so that it includes everything the replica has received from it.
-    const primary = await now.access.mysql(now.primary, signal, executedGtids);
-    const errant = own.gtids.subtract(GtidSet.parse(primary));
+    const primary = await now.access.mysql(now.primary, signal, async (session) => ({
+      gtids: GtidSet.parse(await executedGtids(session)),
+      version: await serverVersion(session),
+    }));
+    if (!isSameSeries(own.version, primary.version))
+      return `has MySQL ${own.version}, and the primary has ${primary.version}`;
+    const errant = own.gtids.subtract(primary.gtids);
     return errant.isEmpty ? own.delay : `has transactions that the primary lacks: ${errant.toString()}`;
   } catch (error) {
     signal.throwIfAborted();

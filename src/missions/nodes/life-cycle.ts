@@ -1,11 +1,13 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort, type StorageNode } from '../../core/model.ts';
+import { cloneRefusal } from '../../core/versions/mysql-versions.ts';
 import type { RetryPolicy, Step, StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cloneDeadlineMs, cloneNode, startForClone } from './clone-node.ts';
 import { copyVariables, variablesOf } from './copy-variables.ts';
 import { failoverRetry, restartRetry } from './instances.ts';
 import { acknowledge, catchUpDeadlineMs, followPrimary, joinShardGroup } from './join-shard.ts';
+import { runningVersion, versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 
 /**
@@ -25,16 +27,37 @@ const fillRetry: RetryPolicy = {
   attempts: 4,
   firstDelayMs: 1000,
   maximumDelayMs: 10_000,
-  isPassing: (error) => !(error instanceof KlusterError) || error.kind !== 'no_clone_source',
+  isPassing: (error) =>
+    !(error instanceof KlusterError) || !['no_clone_source', 'version_mismatch'].includes(error.kind),
 };
 
-/** Deletes all data of a server and starts it again, once per key. */
+/** Deletes all data of a server and starts it again, once per key. `version`: of MySQL; default: as before. */
 export async function recreateInstance(
   { services, signal }: Context,
   node: NodePlace,
   key: string,
+  version?: string,
 ): Promise<void> {
-  await services.agents.of(node).remake(node.instanceId, key, { signal });
+  await services.agents
+    .of(node)
+    .remake(node.instanceId, key, { signal, ...(version !== undefined && { version }) });
+}
+
+/**
+ * The shard may have got a primary with another version since the empty server was made.
+ * @throws KlusterError version_mismatch
+ */
+async function takeSeriesOf(
+  context: Context,
+  now: ShardNow,
+  target: NodePlace,
+  source: HostPort,
+): Promise<void> {
+  const { signal, jobId } = context;
+  const donor = await runningVersion(now, signal, source);
+  if (cloneRefusal(donor, await runningVersion(now, signal, target)) === null) return;
+  const version = await versionForCopy(context, target, donor);
+  await recreateInstance(context, target, `job${String(jobId)}-${version}-${String(Date.now())}`, version);
 }
 
 export interface Filling {
@@ -52,6 +75,7 @@ export async function fill(
   { source, limitMbPerSecond = 0, variables }: Filling,
 ): Promise<void> {
   await startForClone(context, target);
+  await takeSeriesOf(context, now, target, source);
   await cloneNode(context, now, { target, source, limitMbPerSecond });
   const wanted = variables ?? (await now.access.mysql(now.primary, context.signal, variablesOf));
   await copyVariables(context, now, target, wanted);

@@ -17,6 +17,7 @@ export interface StorageSpecInput {
     readonly datadir: string;
     readonly logdir: string;
     readonly walLogDir: string;
+    readonly version?: string;
   };
   readonly sizing: NodeSizing;
   readonly serverId: number;
@@ -52,6 +53,7 @@ export function storageSpec(services: Services, input: StorageSpecInput, port: n
     datadir: place.datadir,
     logdir: place.logdir,
     walLogDir: place.walLogDir,
+    ...(place.version === undefined ? {} : { version: place.version }),
     serverId: input.serverId,
     profile: sizing.profile,
     ...(bufferPoolMb === undefined ? {} : { bufferPoolMb }),

@@ -3,6 +3,8 @@ import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import type { MachineId } from '../../core/ids.ts';
 import type { Machine, MachineType, PortRange } from '../../core/model.ts';
 import type { CandidateMachine } from '../../core/placement.ts';
+import type { VersionedMachine } from '../../core/placement/versions.ts';
+import { installedVersions } from '../../core/versions/installed-versions.ts';
 import type { HostUse } from '../../catalog/nodes/instances.ts';
 import { lowestFreePort, portStride, type PortReservation } from '../../catalog/nodes/ports.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -10,7 +12,7 @@ import { machinesToDelete } from '../machine/catalog.ts';
 import { promisedNodes, type PromisedNode } from './promised-nodes.ts';
 
 /** A machine for new nodes, with the data that the plan needs. */
-export interface Candidate extends CandidateMachine {
+export interface Candidate extends CandidateMachine, VersionedMachine {
   readonly machineId: MachineId;
   readonly agentPort: number;
   /** The directory of each kind with the most free space. */
@@ -42,29 +44,36 @@ export async function candidateMachines(
   const { known, leftOut } = await knownMachines(services, machineType, addresses, signal);
   const silent: string[] = [];
   const candidates = await Promise.all(
-    known.map(async ({ machine, withSpaces }): Promise<readonly Candidate[]> => {
-      const spaces = machine.state === 'running' ? await spaceOf(services, machine, signal) : [];
-      if (typeof spaces !== 'string') return [withSpaces(spaces)];
-      silent.push(`the agent of ${machine.hostaddr} does not answer (${spaces})`);
+    known.map(async ({ machine, withReport }): Promise<readonly Candidate[]> => {
+      const report = machine.state === 'running' ? await reportOf(services, machine, signal) : unasked;
+      if (typeof report !== 'string') return [withReport(report)];
+      silent.push(`the agent of ${machine.hostaddr} does not answer (${report})`);
       return [];
     }),
   );
   return { candidates: candidates.flat(), leftOut: [...leftOut, ...silent] };
 }
 
-/** The same from the catalog only, without asking the machines; free disk space is unknown. */
+/** The same from the catalog only, without asking the machines; free disk space and versions are unknown. */
 export async function candidatesUnasked(
   services: Services,
   machineType: MachineType,
   addresses: readonly string[] | undefined,
 ): Promise<Candidates> {
   const { known, leftOut } = await knownMachines(services, machineType, addresses);
-  return { candidates: known.map(({ withSpaces }) => withSpaces([])), leftOut };
+  return { candidates: known.map(({ withReport }) => withReport(unasked)), leftOut };
 }
+
+/** What only the agent of a machine knows. */
+interface AgentReport extends Pick<VersionedMachine, 'mysql'> {
+  readonly spaces: readonly PathSpace[];
+}
+
+const unasked: AgentReport = { spaces: [], mysql: null };
 
 interface KnownMachine {
   readonly machine: Machine;
-  readonly withSpaces: (spaces: readonly PathSpace[]) => Candidate;
+  readonly withReport: (report: AgentReport) => Candidate;
 }
 
 async function knownMachines(
@@ -92,7 +101,7 @@ async function knownMachines(
         use: use.get(machine.hostaddr),
         promised: promised.filter((node) => node.hostaddr === machine.hostaddr),
       };
-      return { machine, withSpaces: (spaces) => candidate(machine, spaces, own, taken) };
+      return { machine, withReport: (report) => candidate(machine, report, own, taken) };
     }),
     leftOut: wanted.flatMap(({ hostaddr }) => {
       const job = leaving.get(hostaddr);
@@ -101,16 +110,19 @@ async function knownMachines(
   };
 }
 
-/** Free space in the machine's directories, or why the agent does not report it. */
-async function spaceOf(
+/** The report of the machine's agent, or why there is none. */
+async function reportOf(
   services: Services,
   machine: Machine,
   signal: AbortSignal,
-): Promise<readonly PathSpace[] | string> {
+): Promise<AgentReport | string> {
   const agent = services.agents.of(machine);
   const paths = [...machine.datadir, ...machine.logdir, ...machine.walLogDir, ...machine.compDatadir];
   try {
-    return await agent.pathSpaces([...new Set(paths)], { signal, deadlineMs: spaceDeadlineMs });
+    const options = { signal, deadlineMs: spaceDeadlineMs };
+    const spaces = await agent.pathSpaces([...new Set(paths)], options);
+    if (machine.machineType !== 'storage') return { spaces, mysql: null };
+    return { spaces, mysql: installedVersions((await agent.about(options)).engines, 'mysql') };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;
@@ -120,7 +132,7 @@ async function spaceOf(
 
 function candidate(
   machine: Machine,
-  spaces: readonly PathSpace[],
+  { spaces, mysql }: AgentReport,
   reservations: readonly PortReservation[],
   { use, promised }: { readonly use: HostUse | undefined; readonly promised: readonly PromisedNode[] },
 ): Candidate {
@@ -136,6 +148,7 @@ function candidate(
     machineId: machine.id,
     hostaddr: machine.hostaddr,
     agentPort: machine.agentPort,
+    mysql,
     rackId: machine.rackId,
     state: machine.state,
     totalMemoryMb: machine.totalMemoryMb,

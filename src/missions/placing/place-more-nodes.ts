@@ -1,5 +1,6 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { place, type NodeDemand } from '../../core/placement.ts';
+import { fittingMachines } from '../../core/placement/versions.ts';
 import { candidateMachines, type Candidate } from './candidates.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -10,6 +11,8 @@ export interface GrowingShard {
   readonly name: string;
   /** Machines that already have a node of the shard. */
   readonly hosts: readonly string[];
+  /** Of MySQL on its primary. */
+  readonly version: string;
 }
 
 export interface MoreNodes {
@@ -23,7 +26,7 @@ export interface MoreNodes {
 /**
  * Chooses the machines of the new nodes for each shard. It prefers machines without a node of the shard, and
  * takes the nodes of earlier shards into account.
- * @throws KlusterError not_enough_storage_machines
+ * @throws KlusterError not_enough_storage_machines, version_mismatch
  */
 export async function placeMoreNodes(
   context: StepContext<Services>,
@@ -33,12 +36,19 @@ export async function placeMoreNodes(
   for (const reason of found.leftOut) await context.note(`a machine is not used: ${reason}`);
   let machines: readonly Candidate[] = found.candidates;
   const placed: StoragePlace[][] = [];
-  for (const { name, hosts } of shards) {
-    const others = machines.filter(({ hostaddr }) => !hosts.includes(hostaddr));
-    const attempt = (candidates: readonly Candidate[]) =>
-      place<Candidate>({ storage: { machines: candidates, groups: 1, nodesPerGroup: nodes, demand } });
-    const apart = attempt(others);
-    const chosen = apart.placed ? apart : attempt(machines);
+  const attempt = (candidates: readonly Candidate[]) =>
+    place<Candidate>({ storage: { machines: candidates, groups: 1, nodesPerGroup: nodes, demand } });
+  for (const { name, hosts, version } of shards) {
+    const others = (all: readonly Candidate[]) => all.filter(({ hostaddr }) => !hosts.includes(hostaddr));
+    const fitting = fittingMachines(machines, { like: version }, (some) => {
+      const best = [attempt(others(some)), attempt(some)].find((one) => one.placed);
+      return best === undefined
+        ? 0
+        : new Set([...hosts, ...best.groups.flat().map(({ hostaddr }) => hostaddr)]).size;
+    });
+    for (const reason of fitting.leftOut) await context.note(`a machine is not used for ${name}: ${reason}`);
+    const apart = attempt(others(fitting.machines));
+    const chosen = apart.placed ? apart : attempt(fitting.machines);
     if (!chosen.placed) {
       throw new KlusterError(
         'not_enough_storage_machines',

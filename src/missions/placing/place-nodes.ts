@@ -1,6 +1,7 @@
 import { unfinishedJobIds } from '../../catalog/jobs.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { place, type NodeDemand, type Placement } from '../../core/placement.ts';
+import { fittingMachines, type VersionNeed } from '../../core/placement/versions.ts';
 import { candidateMachines, candidatesUnasked, type Candidate, type Candidates } from './candidates.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -12,6 +13,7 @@ export interface NodesToPlace {
     readonly shards: number;
     readonly nodesPerShard: number;
     readonly demand: NodeDemand;
+    readonly mysql?: VersionNeed;
   };
   readonly compute?: {
     readonly addresses: readonly string[] | undefined;
@@ -37,13 +39,15 @@ interface Found {
 
 /**
  * Chooses the machine of each node. Warnings for the operator become notes of the job.
- * @throws KlusterError not_enough_storage_machines, not_enough_computer_machines
+ * @throws KlusterError not_enough_storage_machines, not_enough_computer_machines, version_mismatch
  */
 export async function placeNodes(context: StepContext<Services>, order: NodesToPlace): Promise<PlacedNodes> {
   const { services, signal } = context;
   const { storage, compute } = order;
   const found = {
-    storage: storage ? await candidateMachines(services, 'storage', storage.addresses, signal) : nobody,
+    storage: storage
+      ? withOneSeries(await candidateMachines(services, 'storage', storage.addresses, signal), storage)
+      : nobody,
     computer: compute ? await candidateMachines(services, 'computer', compute.addresses, signal) : nobody,
   };
   const placement = placeOn(found, order);
@@ -55,6 +59,19 @@ export async function placeNodes(context: StepContext<Services>, order: NodesToP
     shards: placement.groups.map((group) => group.map(storagePlaceOn)),
     comps: placement.computeNodes.map(computePlaceOn),
   };
+}
+
+function withOneSeries(
+  { candidates, leftOut }: Candidates,
+  { shards: groups, nodesPerShard: nodesPerGroup, demand, mysql = {} }: NonNullable<NodesToPlace['storage']>,
+): Candidates {
+  const fitting = fittingMachines(candidates, mysql, (machines) => {
+    const placement = place<Candidate>({ storage: { machines, groups, nodesPerGroup, demand } });
+    const hostsIn = (group: readonly Candidate[]): number =>
+      new Set(group.map(({ hostaddr }) => hostaddr)).size;
+    return placement.placed ? Math.min(...placement.groups.map(hostsIn)) : 0;
+  });
+  return { candidates: fitting.machines, leftOut: [...leftOut, ...fitting.leftOut] };
 }
 
 /**

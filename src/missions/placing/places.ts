@@ -13,6 +13,8 @@ export const storagePlace = Type.Object({
   datadir: Type.String(),
   logdir: Type.String(),
   walLogDir: Type.String(),
+  /** Of MySQL. Absent in jobs of earlier versions, whose nodes get the newest one. */
+  version: Type.Optional(Type.String()),
 });
 
 export const computePlace = Type.Object({ ...place.properties, datadir: Type.String() });
@@ -24,8 +26,16 @@ export type ComputePlace = Type.Static<typeof computePlace>;
 export const startedInstance = Type.Object({ instanceId: Type.String(), port: Type.Integer() });
 
 export function storagePlaceOn(machine: Candidate): StoragePlace {
-  const { hostaddr, agentPort, machineId, datadir, logdir, walLogDir } = machine;
-  return { hostaddr, agentPort, machineId, datadir, logdir, walLogDir };
+  const { hostaddr, agentPort, machineId, datadir, logdir, walLogDir, version } = machine;
+  return {
+    hostaddr,
+    agentPort,
+    machineId,
+    datadir,
+    logdir,
+    walLogDir,
+    ...(version !== undefined && { version }),
+  };
 }
 
 export function computePlaceOn(machine: Candidate): ComputePlace {

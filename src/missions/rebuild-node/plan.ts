@@ -7,6 +7,7 @@ import { secureDeadlineMs, securedTransactions, secureErrant } from '../nodes/er
 import { awaitHolders } from '../nodes/safe-removal.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { fillStep, recreateInstance, serveStep, type JoiningNode } from '../nodes/life-cycle.ts';
+import { shardVersion, versionForCopy } from '../nodes/node-versions.ts';
 import { readShard, replicaOf, type NodePlace, type ShardNow } from '../nodes/shard-now.ts';
 import { backupOldData } from './backup-step.ts';
 import { defaultReplicaDelay, type RebuildNodeParas } from './parameters.ts';
@@ -53,7 +54,7 @@ function rebuildOne(order: Order, node: RebuildingNode): Group<Services> {
     check(order, node),
     save(order, node),
     ...(backup === undefined ? [] : [backupOldData({ node, backup, clusterId, isDeleted })]),
-    clear(node),
+    clear(order, node),
     clone(order, node),
     synchronise(order, node),
   ]);
@@ -98,6 +99,13 @@ function sourceOf({ signal }: Context, { paras, except }: Order, now: ShardNow):
   return chooseSource(now, wish, signal);
 }
 
+/**
+ * The node gets the version of its shard, whatever it had before.
+ * @throws KlusterError version_mismatch
+ */
+const versionFor = async (context: Context, { prepared }: Order, node: RebuildingNode): Promise<string> =>
+  versionForCopy(context, node, await shardVersion(context, shardId(prepared.shardId)));
+
 /** Path of another step for the same node. */
 const pathOf = ({ path }: Context, step: RebuildStep): string =>
   `${path.slice(0, path.lastIndexOf('/'))}/${step}`;
@@ -115,6 +123,7 @@ function check(order: Order, node: RebuildingNode): Step<Services> {
       await context.services.agents
         .of(node)
         .instance(instanceId(node.instanceId), { signal: context.signal });
+      await versionFor(context, order, node);
       return { source: colonAddress(source) };
     },
   };
@@ -172,7 +181,7 @@ function absence({ shard, primary }: ShardNow, node: RebuildingNode): string {
   );
 }
 
-function clear(node: RebuildingNode): Step<Services> {
+function clear(order: Order, node: RebuildingNode): Step<Services> {
   return {
     kind: 'step',
     key: 'clear_old_data',
@@ -181,7 +190,12 @@ function clear(node: RebuildingNode): Step<Services> {
     deadlineMs: 400_000,
     retry: restartRetry,
     async run(context) {
-      await recreateInstance(context, placeOf(node), keyOf(context, node));
+      await recreateInstance(
+        context,
+        placeOf(node),
+        keyOf(context, node),
+        await versionFor(context, order, node),
+      );
       return null;
     },
   };

@@ -6,12 +6,14 @@ import { compareCatalog } from './compare-catalog.ts';
 import { compareComp } from './compare-comps.ts';
 import { compareLimits } from './compare-limits.ts';
 import { compareShard } from './compare-shards.ts';
+import { compareEngineVersions } from './compare-versions.ts';
 import type { ClusterTrouble, Facts } from './facts.ts';
 import { finding, type Finding, type Unseen } from './findings.ts';
 import { UnderWay } from './under-way.ts';
 
 export interface Comparison {
   readonly findings: readonly Finding[];
+  readonly notices: readonly Finding[];
   readonly unseen: readonly Unseen[];
 }
 
@@ -39,8 +41,10 @@ export function compare(facts: Facts): Comparison {
     ),
   ];
   const troubles = facts.troubles.filter(({ clusterId }) => !underWay.cluster(clusterId));
+  const versions = compareEngineVersions(facts, underWay);
   return {
-    findings: [...findings, ...compareHealth(facts, troubles, findings)],
+    findings: [...findings, ...compareHealth(facts, troubles, findings), ...versions.findings],
+    notices: versions.notices,
     unseen: facts.agents
       .filter(({ answer, obeysAnother }) => answer === null && !obeysAnother)
       .map(({ hostaddr, failure }) => ({

@@ -35,8 +35,9 @@ async function examine(
 ): Promise<Comparison & { readonly facts: Facts }> {
   const facts = await gather(services, cluster, signal);
   requireCluster(facts, cluster);
-  const { findings, unseen } = compare(facts);
-  return { facts, findings: findings.filter((finding) => concerns(finding, cluster)), unseen };
+  const { findings, notices, unseen } = compare(facts);
+  const isAsked = (finding: Finding): boolean => concerns(finding, cluster);
+  return { facts, findings: findings.filter(isAsked), notices: notices.filter(isAsked), unseen };
 }
 
 /** The answer of `doctor`; `clean` if there are no differences and everything could be checked. */
@@ -72,7 +73,7 @@ export const doctor = defineImmediateJob<Services>()({
     const report: DoctorJson = {
       clean: findings.length === 0 && unseen.length === 0,
       findings,
-      notices: indexes.notices,
+      notices: [...settled.notices, ...indexes.notices],
       not_seen: unseen,
       jobs_under_way: facts.catalog.jobs.filter(isAsked).map(({ id, jobType, phase }) => ({
         job_id: String(id),

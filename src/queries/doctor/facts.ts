@@ -10,7 +10,7 @@ import type {
 import type { RecordedInstance } from '../../catalog/nodes/instances.ts';
 import type { PendingRemoval } from '../../catalog/nodes/pending-removals.ts';
 import type { PortReservation } from '../../catalog/nodes/ports.ts';
-import type { InstanceView, Strays } from '../../core/agent-protocol.ts';
+import type { AgentDescription, InstanceView, Strays } from '../../core/agent-protocol.ts';
 import type { ClusterId, JobId } from '../../core/ids.ts';
 import type { Cluster, ComputeNode, HostPort, Machine, ProxyNode, Shard } from '../../core/model.ts';
 import type { TroubleJson } from '../../core/api/topology-json.ts';
@@ -27,6 +27,8 @@ export interface Facts {
   readonly agents: readonly AgentFacts[];
   readonly shards: readonly ShardFacts[];
   readonly comps: readonly CompFacts[];
+  /** The metadata server, if it has no replicas. Otherwise it is in `shards`. */
+  readonly singleMetadata?: { readonly hostaddr: string; readonly version: string };
   readonly failingArchives: readonly FailingArchive[];
   readonly damagedBackups: readonly DamagedBackup[];
   readonly certificateProblems: readonly CertificateProblem[];
@@ -74,7 +76,11 @@ export interface ClusterFacts {
 /** `answer` is null if the agent could not be asked; then `failure` says why. */
 export interface AgentFacts {
   readonly hostaddr: string;
-  readonly answer: { readonly instances: readonly InstanceView[]; readonly strays: Strays } | null;
+  readonly answer: {
+    readonly instances: readonly InstanceView[];
+    readonly strays: Strays;
+    readonly engines?: AgentDescription['engines'];
+  } | null;
   readonly failure: string | null;
   /** Whether it knows a newer epoch than the catalog. */
   readonly obeysAnother: boolean;

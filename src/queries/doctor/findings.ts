@@ -49,6 +49,14 @@ const remedies = {
     'Set it back with set_cluster_variable. Open sessions may keep the value until the node restarts. If it concerns the binary logs, then create a backup.',
   limit_out_of_step:
     'Sessions can fail when the cluster is busy. Run kluster resize-cluster for the cluster without a size: it brings the limits in step.',
+  series_mixed:
+    'MySQL supports this only during an update. Finish it with kluster update-cluster, or rebuild the newer replicas: they then get the version of their primary.',
+  versions_mixed: 'These versions work together. kluster update-cluster gives all nodes the same one.',
+  version_unused: 'To use it, install it on all machines of the cluster, and run kluster update-cluster.',
+  version_replaced:
+    'The server changes to the installed version at its next start. kluster update-cluster restarts the nodes one at a time.',
+  version_missing:
+    'The server cannot start again. Install this version, or a later patch release of its series.',
   logs_not_stored:
     'New commits cannot be restored until this is repaired. Check the backup storage and the network; the logs are then stored automatically.',
   archive_gap:

@@ -25,7 +25,8 @@ async function ask(
     // Unknown directories are read first, so that an instance that is created in between is not reported.
     const strays = await agent.strays(paths, options);
     const instances = await agent.instances(options);
-    return { hostaddr, answer: { instances, strays }, failure: null, obeysAnother: false };
+    const { engines } = await agent.about(options);
+    return { hostaddr, answer: { instances, strays, engines }, failure: null, obeysAnother: false };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;

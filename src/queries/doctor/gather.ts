@@ -1,4 +1,5 @@
 import { clusterScope } from '../../trust/catalog/credentials.ts';
+import { metadataVersion } from '../../catalog/database/metadata-version.ts';
 import { judgeCluster } from '../../core/health.ts';
 import { metadataShardId } from '../../core/ids.ts';
 import { connectionLimit } from '../../engines/mysql/variables/sizes.ts';
@@ -49,6 +50,7 @@ export async function gather(
     agents,
     shards: shardFacts,
     comps,
+    ...(only === undefined && metadata.length === 0 && (await gatherSingleMetadata(services, signal))),
     failingArchives,
     damagedBackups,
     certificateProblems: services.certificates.problems,
@@ -62,6 +64,17 @@ async function gatherTroubles(services: Services, signal: AbortSignal): Promise<
   return clusters.flatMap((cluster) =>
     judgeCluster(cluster).troubles.map((trouble) => ({ ...trouble, clusterId: cluster.cluster_id })),
   );
+}
+
+function gatherSingleMetadata(
+  { catalog }: Services,
+  signal: AbortSignal,
+): Promise<Pick<Facts, 'singleMetadata'>> {
+  return catalog.database.read(async (sql) => {
+    const [node] = await catalog.metadataNodes.list(sql);
+    if (node === undefined) return {};
+    return { singleMetadata: { hostaddr: node.hostaddr, version: await metadataVersion(sql) } };
+  }, signal);
 }
 
 /** The metadata cluster is checked like any shard when it has replicas. */

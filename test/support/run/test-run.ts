@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { useOtherMysql } from './other-mysql.ts';
 
 /**
  * A run of vitest. All its temporary files are in `directory`. All processes that its tests start have the
@@ -28,6 +29,7 @@ const runName = /^kluster-test-(\d+)\.[0-9a-f]+$/;
 
 /** Called once in the main process, before workers are started. */
 export function announceTestRun(): void {
+  useOtherMysql();
   process.env[directoryVariable] = join(
     tmpdir(),
     `${namePrefix}${process.pid}.${randomBytes(3).toString('hex')}`,

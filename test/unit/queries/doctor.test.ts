@@ -21,7 +21,7 @@ import { healthyFacts, view } from './healthy-facts.ts';
 
 describe('the doctor', () => {
   it('finds nothing where nothing differs', () => {
-    expect(compare(healthyFacts)).toEqual({ findings: [], unseen: [] });
+    expect(compare(healthyFacts)).toEqual({ findings: [], notices: [], unseen: [] });
   });
 
   it.each([...cases, ...archiveCases, ...certificateCases])('names %s', (_case, facts, what, where) => {
@@ -48,6 +48,7 @@ describe('the doctor', () => {
     const facts = withAgent(1, () => ({ answer: null, failure: 'connection refused' }));
     expect(compare(facts)).toEqual({
       findings: [],
+      notices: [],
       unseen: [{ where: 'machine 10.0.0.2', why: 'connection refused' }],
     });
   });

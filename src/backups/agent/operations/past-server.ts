@@ -1,9 +1,10 @@
 import type { Static } from 'typebox';
 import { copiesOf } from '../../../agent/operations/copies.ts';
 import type { OperationContext } from '../../../agent/operations/operation.ts';
+import { instanceId as parseId } from '../../../core/ids.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { BackupPlace } from '../../core/operations.ts';
-import type { ImagePlace } from '../../vault/image/image-store.ts';
+import { ImageStore, type ImagePlace } from '../../vault/image/image-store.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { fetchInProcess } from './image-process.ts';
 import { replayArchive } from './replay-archive.ts';
@@ -39,10 +40,13 @@ export function withPastServer<T>(
   const progress = (done: number, total: number): void => {
     report({ doing: 'fetching', done, total });
   };
-  return withPlace(place, (opened) =>
+  return withPlace(place, async (opened) =>
     copiesOf(instances, instanceId).tryOut(
       {
         purpose: 'restore',
+        version: (await new ImageStore(opened).manifest(image, signal)).version,
+        // A stopped instance only lends its directory, and is not updated with the servers that wrote the logs.
+        isOwn: instances.find(parseId(instanceId)).record.desired === 'running',
         fill: (directory) =>
           fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
         work: async (engine) => {

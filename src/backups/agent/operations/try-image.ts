@@ -47,7 +47,7 @@ export const tryImageOperation = defineOperation({
     const started = performance.now();
     const { datadir } = instances.find(instanceId(id)).engine;
     const found = await withBackupPlace(place, secret, async (opened) => {
-      const { bytes } = await new ImageStore(opened).manifest(image, signal);
+      const { bytes, version } = await new ImageStore(opened).manifest(image, signal);
       await requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_trial' });
       const progress = (done: number, total: number): void => {
         report({ doing: 'fetching', done, total });
@@ -58,6 +58,8 @@ export const tryImageOperation = defineOperation({
           fill: (directory) =>
             fetchInProcess({ place, secret, image, directory, isPatient: true, report: progress }, signal),
           purpose: 'test',
+          version,
+          isOwn: isOfShard === true,
           work: async (engine) => {
             const { session } = engine;
             await replayArchive(engine, { place: opened, until, report }, signal);

@@ -4,9 +4,11 @@ import type { Command } from 'commander';
 import { oldDataFolder, oldDataImage, parseOldDataName } from '../../core/old-data.ts';
 import { shellWords } from '../../../core/shell-words.ts';
 import { flushTree } from '../../../system/file-tree.ts';
-import { findMysql, type MysqlInstallation } from '../../../engines/installation/installation.ts';
+import { findEachMysql, type MysqlInstallation } from '../../../engines/installation/installation.ts';
+import { installationForCopy } from '../../../engines/installation/pinned-mysql.ts';
 import { readHomeConfig } from '../../../manager/home-config.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
+import { ImageStore } from '../../vault/image/image-store.ts';
 import { withStoredFolder } from '../stored-folder.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../../../cli/context.ts';
 import { usageError } from '../../../cli/exit.ts';
@@ -45,13 +47,15 @@ export function addFetchOldDataCommand(program: Command, context: CliContext): v
       isEncrypted: old.isEncrypted,
       folderOf: (secret: string) => oldDataFolder(secret, old),
     };
-    await withStoredFolder(home, source, signal, async (place) => {
+    const { version } = await withStoredFolder(home, source, signal, async (place) => {
       await mkdir(directory, { mode: 0o700 });
       await fetchImage(place, { id: oldDataImage, directory, report: () => undefined }, signal);
       await flushTree(directory);
+      return new ImageStore(place).manifest(oldDataImage, signal);
     });
     const { mysqlDirectory } = (await readHomeConfig(home)) ?? {};
-    const mysql = await findMysql(mysqlDirectory === undefined ? {} : { directory: mysqlDirectory });
+    const installed = await findEachMysql(mysqlDirectory === undefined ? {} : { directory: mysqlDirectory });
+    const mysql = installationForCopy(version, installed, version);
     const { file, args } = mysql.command('mysqld', readingOptions(mysql, directory));
     printLine(terminal, `The data are in ${directory}. To read them, start a server that has no network:`);
     printLine(terminal, shellWords([file, ...args]));

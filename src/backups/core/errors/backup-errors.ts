@@ -58,7 +58,7 @@ export const backupErrors = {
     code: 70516,
     status: 409,
     meaning: 'The backup was made by a newer version of MySQL than that of the cluster that gets the data.',
-    hint: 'Update MySQL on the machines of this cluster, or create a cluster on machines with the newer version.',
+    hint: 'Install the newer version with `kluster setup --mysql VERSION` on the machines of this cluster, and run `kluster update-cluster`. Or create a cluster with this version.',
   },
   program_failed: {
     code: 70516,

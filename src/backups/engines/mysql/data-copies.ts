@@ -19,6 +19,7 @@ import type {
 import { bootId } from '../../../system/process-identity.ts';
 import { copyTree, filesBelow, makeOwnDirectory, makeTree, removeTree } from '../../../system/file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../../../engines/installation/installation.ts';
+import { installationForCopy } from '../../../engines/installation/pinned-mysql.ts';
 import { readPlainFile } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import { numberOf, type SqlSession } from '../../../engines/sql.ts';
@@ -54,6 +55,9 @@ export interface MysqlCopiesInput {
   readonly user: EngineUser;
   /** @throws KlusterError engine_missing */
   installation(): Promise<MysqlInstallation>;
+  /** All versions of the machine, the newest first. */
+  installed(): Promise<readonly MysqlInstallation[]>;
+  pinned(): string | undefined;
 }
 
 const Facts = Type.Object({
@@ -174,8 +178,10 @@ export class MysqlCopies implements DataCopies {
     await this.#open(server, use, signal);
   }
 
-  async tryOut<T>({ purpose, fill, work }: CopyTrial<T>, signal: AbortSignal): Promise<T> {
+  async tryOut<T>({ purpose, version, isOwn, fill, work }: CopyTrial<T>, signal: AbortSignal): Promise<T> {
     const { layout, user } = this.#input;
+    const own = isOwn ? this.#input.pinned() : undefined;
+    const installation = installationForCopy(version, await this.#input.installed(), own);
     const isTest = purpose === 'test';
     const directory = join(layout.directories[0], isTest ? 'trial' : 'past');
     const trial = layoutBelow(directory);
@@ -188,12 +194,9 @@ export class MysqlCopies implements DataCopies {
       await makeOwnDirectory(directory, user);
       await makePlaces(trial, user);
       await makeTree(trial.data, user, 'temporary', fill);
-      if (isTest) {
-        const installation = await this.#input.installation();
-        await requireSoundPages({ installation, data: trial.data, user }, signal);
-      }
+      if (isTest) await requireSoundPages({ installation, data: trial.data, user }, signal);
       const conduct = { lifetime: 'temporary', endsInOrder: false, isPatient: isTest } as const;
-      return await this.#open(await this.#privateServer(trial, conduct), work, signal);
+      return await this.#open(await this.#privateServer(trial, conduct, installation), work, signal);
     } finally {
       await remove();
     }
@@ -223,9 +226,13 @@ export class MysqlCopies implements DataCopies {
   }
 
   /** The copy keeps its accounts, because archived logs may change them. */
-  async #privateServer(layout: MysqlLayout, conduct: Conduct): Promise<PrivateServer> {
+  async #privateServer(
+    layout: MysqlLayout,
+    conduct: Conduct,
+    other?: MysqlInstallation,
+  ): Promise<PrivateServer> {
     const { spec, user } = this.#input;
-    const installation = await this.#input.installation();
+    const installation = other ?? (await this.#input.installation());
     const login = { user: 'kluster_private', password: generatePassword() };
     const { groupName: _, ...plain } = spec;
     const statements = privateAccountStatements(login);

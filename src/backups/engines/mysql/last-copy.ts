@@ -7,6 +7,7 @@ import { replaceFile } from '../../../system/replace-file.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { unchangedBlockBytes, type UnchangedBlocks } from '../../../engines/unchanged-blocks.ts';
 import type { MysqlLayout } from '../../../engines/mysql/layout.ts';
+import { serverVersion } from '../../../engines/mysql/server-version.ts';
 import { endTracking, idleAt, readWrittenPages, startTracking, type Lsn } from './page-tracking.ts';
 import { byPath, largeTables, pageBytes, QuietTable, quietTables, stillQuiet } from './quiet-tables.ts';
 
@@ -18,6 +19,8 @@ const Remembered = Type.Object({
   copyId: Type.Union([Type.String(), Type.Null()]),
   /** See `bootId`. After a crash of the machine, a file can have new content and old times. */
   boot: Type.String(),
+  /** The version of MySQL. Another one may write its files differently, so it begins with a complete copy. */
+  server: Type.Optional(Type.String()),
   /** In ms since 1970; time of the last copy that had no unchanged blocks. */
   trustedSince: Type.Number(),
   /** The start of the page tracking after the copy, as a decimal number. */
@@ -62,7 +65,9 @@ export class LastCopy {
   async compare(onServer: OnServer, clone: () => Promise<void>): Promise<ComparedCopy> {
     const found = await this.#read();
     const boot = await bootId();
-    const last = found?.boot === boot && found.copyId !== null && !isExpired(found) ? found : null;
+    const server = await onServer(serverVersion);
+    const isComparable = found?.boot === boot && (found.server ?? server) === server;
+    const last = isComparable && found.copyId !== null && !isExpired(found) ? found : null;
     // From here on, a failure leaves no last copy: the tracking has a gap.
     await this.#write({ copyId: null, boot, trustedSince: Date.now(), trackedFrom: null, tables: [] });
     const before = await quietTables(this.#data, await onServer(largeTables));
@@ -88,7 +93,7 @@ export class LastCopy {
         const unwritten = byPath(await stillQuiet(directory, copied));
         const tables = [...quiet.values()].filter(({ path, bytes }) => unwritten.get(path)?.bytes === bytes);
         const trustedSince = base?.trustedSince ?? Date.now();
-        await this.#write({ copyId: tested.id, boot, trustedSince, trackedFrom, tables });
+        await this.#write({ copyId: tested.id, boot, server, trustedSince, trackedFrom, tables });
         return tested;
       },
     };

@@ -72,7 +72,7 @@ export async function decidedThen(
 }
 
 /**
- * Finds the position at which the logs of each shard must end.
+ * Finds the position at which the logs of each shard must end, and the versions of MySQL that wrote their last commits.
  * @param session on the metadata of a little later than the restored time, if they exist
  * @throws KlusterError restore_time_unreachable, backup_damaged
  */
@@ -81,13 +81,15 @@ export async function findCut(
   planned: PlannedCut,
   decided: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<Static<typeof Cut>> {
+): Promise<{ cut: Static<typeof Cut>; logVersions: string[] }> {
   const { wish, from } = planned;
   const tails: ShardTail[] = [];
+  const logVersions = new Set<string>();
   let isCompressed = false;
   for (const shard of planned.shards) {
     await requireArchived(session, planned, shard, signal);
-    const { steps, hasCompressed } = await tailOf(shard, from, wish, signal);
+    const { steps, hasCompressed, versions } = await tailOf(shard, from, wish, signal);
+    for (const version of versions) logVersions.add(version);
     isCompressed ||= hasCompressed;
     tails.push({ shard: shard.shard, steps, knownFrom: Math.max(from, shard.imageAt) + marginUs });
   }
@@ -99,11 +101,12 @@ export async function findCut(
   const decisions = withoutEmptyBranches({ tails, decisions: written }, ahead);
   const { ends, commits, aborts } = consistentCut({ tails, decisions, decided });
   if (isCompressed) await requireCertain(session, wish, { tails, decisions, decided }, ends.size > 0);
-  return {
+  const cut = {
     ends: [...ends].map(([shard, { gtid, committedAt }]) => ({ shard, before: gtid, at: committedAt })),
     commits: [...commits],
     aborts: [...aborts],
   };
+  return { cut, logVersions: [...logVersions] };
 }
 
 /**

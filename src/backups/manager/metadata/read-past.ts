@@ -79,7 +79,7 @@ export const readPast = defineOperation({
       await replayAhead(server, until + clockDifferenceUs, signal);
       const later = await readSequences(session, clusterId(cluster.id));
       return {
-        cut: await findCut(session, planned, decidedRecently, signal),
+        ...(await findCut(session, planned, decidedRecently, signal)),
         commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
         definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
         versions: planned.shards.map(({ version }) => version),

@@ -3,11 +3,8 @@ import Value from 'typebox/value';
 import { adoptDefinitions } from '../../catalog/adopt-definitions.ts';
 import { runOperation } from '../../../client/agent-operation.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, shardId } from '../../../core/ids.ts';
 import { endBranch } from '../../../engines/mysql/replication/xa.ts';
-import { textOf } from '../../../engines/sql.ts';
-import { restoreRefusal } from '../../../core/versions/mysql-versions.ts';
 import type { JsonObject } from '../../../core/json.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -17,8 +14,9 @@ import { restoreRetry } from './data-steps.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { Awaited } from './archive-step.ts';
+import { requireVersions } from './fitting-versions.ts';
 import { Cut, pastOfCluster } from './past-of-cluster.ts';
-import { candidatesOf, place, placementOf, type Placement } from './placement.ts';
+import { candidatesOf, place, placementOf } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
 
 const deadlineMs = 24 * 3_600_000;
@@ -80,9 +78,16 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
     deadlineMs,
     retry: restoreRetry,
     async run(context) {
-      const { cut, versions = [], used, moves = [], drops = [] } = await pastOf(context, prepared);
+      const {
+        cut,
+        versions = [],
+        logVersions = [],
+        used,
+        moves = [],
+        drops = [],
+      } = await pastOf(context, prepared);
       const placement = place(prepared, used);
-      await requireVersions(context, placement, versions);
+      await requireVersions(context, placement, { images: versions, logs: logVersions });
       for (const { shard, at } of cut.ends) {
         const name = placement.shards.find(({ image }) => image.shardId === shard)?.image.name ?? '';
         await context.note(
@@ -97,27 +102,6 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
         await operations.removeOperation(operationKey(context, purpose));
     },
   };
-}
-
-/** @throws KlusterError backup_too_new */
-async function requireVersions(
-  { services, signal }: Context,
-  { shards }: Placement,
-  versions: readonly string[],
-): Promise<void> {
-  for (const { id, name } of shards) {
-    const now = await readShard(services, shardId(id), signal);
-    const [row] = await now.access.mysql(now.primary, signal, (session) =>
-      session.rows('SELECT VERSION() AS version'),
-    );
-    const here = row === undefined ? '' : textOf(row, 'version');
-    const newer = versions.find((version) => restoreRefusal(version, here) !== null);
-    if (newer !== undefined)
-      throw new KlusterError(
-        'backup_too_new',
-        `${name} has MySQL ${here}, and the backup was made by ${newer}`,
-      );
-  }
 }
 
 /**

@@ -32,6 +32,8 @@ export const pastOfCluster = Type.Object({
   cut: Cut,
   /** Of the servers that made the images of the shards. Absent in results of earlier versions. */
   versions: Type.Optional(Type.Array(Type.String())),
+  /** Of the servers that made the last restored commits. Absent in results of earlier versions. */
+  logVersions: Type.Optional(Type.Array(Type.String())),
   /** Ids of the shards that applications used. Absent in results of earlier versions, like `moves`. */
   used: Type.Optional(Type.Array(Type.Integer())),
   moves: Type.Optional(Type.Array(PastMove)),

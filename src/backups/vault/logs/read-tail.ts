@@ -1,4 +1,5 @@
 import type { LoggedStep } from '../../core/consistent-cut.ts';
+import { serverVersionText } from '../../../core/binary-log/gtid-events.ts';
 import { LogReader } from '../../../core/binary-log/log-reader.ts';
 import { parseBranchName } from '../../../core/global-transaction.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
@@ -19,6 +20,8 @@ export interface Tail {
   readonly steps: readonly LoggedStep[];
   /** Whether some transactions are compressed. They may be prepares, which `steps` then lacks. */
   readonly hasCompressed: boolean;
+  /** Of the servers on which the transactions were first committed. */
+  readonly versions: readonly string[];
 }
 
 /**
@@ -31,6 +34,7 @@ export async function readTail(
   signal: AbortSignal,
 ): Promise<Tail> {
   let hasCompressed = false;
+  const versions = new Set<number>();
   const found: LoggedStep[] = [];
   const kept = new KeptTransactions({ until });
   for (const step of steps.flatMap((one) => laterPart(one, from))) {
@@ -44,6 +48,7 @@ export async function readTail(
         // Ignores older transactions in the same piece, because the rest of that time was not read.
         if (!kept.keeps(step, transaction) || committedAt < from) continue;
         hasCompressed ||= transaction.isCompressed === true;
+        if (transaction.serverVersion !== undefined) versions.add(transaction.serverVersion);
         if (branch === null) continue;
         const gtid = gtidText(transaction);
         // Another log may contain the same transaction.
@@ -53,7 +58,7 @@ export async function readTail(
       if (kept.isOver) break;
     }
   }
-  return { steps: found, hasCompressed };
+  return { steps: found, hasCompressed, versions: [...versions].map(serverVersionText) };
 }
 
 /**

@@ -1,6 +1,7 @@
 import { isJsonObject } from '../../../core/json.ts';
 import { mysqlDialect } from '../dialect.ts';
 import { proxySchema } from '../proxy-directory.ts';
+import { serverVersion } from '../server-version.ts';
 import { quoteAccount, quoteIdentifier } from '../session/quote.ts';
 import { copiesDatabase, oldTablesDatabase } from '../user-tables.ts';
 import { textOf, textOrNull, type SqlSession } from '../../sql.ts';
@@ -106,8 +107,7 @@ export async function keepProxyAccount(
     [login.user, anyHost, proxySchema],
   );
   if (granted.length > 0) return;
-  const [row] = await session.rows('SELECT VERSION() AS version');
-  const dialect = mysqlDialect(row === undefined ? '' : textOf(row, 'version'));
+  const dialect = mysqlDialect(await serverVersion(session));
   for (const statement of accountStatements({ purpose: 'proxy', ...login }, dialect)) {
     await session.query(statement);
   }

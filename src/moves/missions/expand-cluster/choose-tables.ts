@@ -117,13 +117,13 @@ export async function requireHealthy(
   throw violationsError([violation(field, id, rule)]);
 }
 
-/** A server can import table files only from the same version and with the same page size. */
+/** A server can import table files only from the same series and with the same page size. */
 async function requireSameFormat({ source, target }: Shards, signal: AbortSignal): Promise<void> {
   const [there, here] = await Promise.all(
     [source, target].map(({ access, primary }) => access.mysql(primary, signal, readFileFormat)),
   );
   if (there === here) return;
-  const rule = `must run what the other shard runs: ${String(there)}, not ${String(here)}`;
+  const rule = `must run what the other shard runs: ${String(there)}, not ${String(here)} (\`kluster update-cluster\` gives all shards the same version)`;
   throw violationsError([violation('dst_shard_id', target.shard.id, rule)]);
 }
 

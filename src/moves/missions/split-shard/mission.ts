@@ -94,5 +94,6 @@ function newShard(
     nodes: nodes ?? source.nodes.filter(isInUse).length,
     ...(addresses !== undefined && { storage_iplists: addresses }),
     dataMb,
+    copyOf: source.shard.id,
   };
 }

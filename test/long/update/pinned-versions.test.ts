@@ -1,17 +1,22 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { startAgent, type Agent, type AgentOptions } from '../../src/agent/agent.ts';
-import { parseInstanceRecord } from '../../src/agent/instance-record.ts';
-import type { AgentClient } from '../../src/client/agent.ts';
-import { instanceId } from '../../src/core/ids.ts';
-import { installedVersions } from '../../src/core/versions/installed-versions.ts';
-import { findMysql, type MysqlInstallation } from '../../src/engines/installation/installation.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { textOf } from '../../src/engines/sql.ts';
-import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../support/agent-fixture.ts';
-import { scratchDirectory } from '../support/scratch.ts';
-import { mysqlChoice, olderMysql, oldestMysql, type MysqlChoice } from '../support/update/mysql-versions.ts';
+import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
+import { parseInstanceRecord } from '../../../src/agent/instance-record.ts';
+import type { AgentClient } from '../../../src/client/agent.ts';
+import { instanceId } from '../../../src/core/ids.ts';
+import { installedVersions } from '../../../src/core/versions/installed-versions.ts';
+import { findMysql, type MysqlInstallation } from '../../../src/engines/installation/installation.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { textOf } from '../../../src/engines/sql.ts';
+import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+import {
+  mysqlChoice,
+  olderMysql,
+  oldestMysql,
+  type MysqlChoice,
+} from '../../support/update/mysql-versions.ts';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import {
+  fittingMachines,
+  type VersionedMachine,
+  type VersionNeed,
+} from '../../../src/core/placement/versions.ts';
+
+/** The version of each machine for a shard of three nodes; `-` if the machine is not used. */
+function chosen(installed: readonly string[], need: VersionNeed = {}): string {
+  const all = installed.map((list, index): VersionedMachine => ({
+    hostaddr: `m${String(index)}`,
+    mysql: list.split(' '),
+  }));
+  const { machines } = fittingMachines(all, need, (some) => Math.min(3, some.length));
+  return all
+    .map(({ hostaddr }) => machines.find((one) => one.hostaddr === hostaddr)?.version ?? '-')
+    .join(' ');
+}
+
+test('a new cluster gets the newest version that its machines share', () => {
+  expect(chosen(['9.7.4 8.4.2', '9.7.4 8.4.2', '9.7.4 8.4.2'])).toBe('9.7.4 9.7.4 9.7.4');
+  expect(chosen(['9.7.4 8.4.2', '9.7.4 8.4.2', '8.4.2'])).toBe('8.4.2 8.4.2 8.4.2');
+  expect(chosen(['9.7.5 9.7.4', '9.7.4', '9.7.4'])).toBe('9.7.4 9.7.4 9.7.4');
+  expect(chosen(['9.7.5', '9.7.4', '9.7.3'])).toBe('9.7.5 9.7.4 9.7.3');
+  expect(chosen(['26.7.0', '8.4.2', '8.4.2', '8.4.2'])).toBe('- 8.4.2 8.4.2 8.4.2');
+});
+
+test('a request or an existing shard decides the version', () => {
+  const both = ['9.7.4 8.4.2 8.4.0', '9.7.4 8.4.2 8.4.0', '8.4.2', '9.7.4'];
+  expect(chosen(both, { asked: '8.4' })).toBe('8.4.2 8.4.2 8.4.2 -');
+  expect(chosen(both, { like: '8.4.0' })).toBe('8.4.0 8.4.0 8.4.2 -');
+  expect(() => chosen(both, { asked: '8.4.0' })).toThrow('m2 has only MySQL 8.4.2');
+  expect(() => chosen(both, { asked: '26.7' })).toThrow('run `kluster setup --mysql 26.7` there');
+});
+
+test('nodes do not share machines only because of versions', () => {
+  expect(() => chosen(['9.7.4', '9.7.4', '8.4.2'])).toThrow(
+    'm2 has only MySQL 8.4.2: run `kluster setup --mysql 9.7.4` there',
+  );
+  expect(chosen(['9.7.4', '9.7.4'])).toBe('9.7.4 9.7.4');
+});
