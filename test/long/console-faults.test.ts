@@ -321,7 +321,8 @@ it('no page has words of the API, text that is cut off, or obstacles', async () 
   const pages = ['', 'alarms?show=past', 'jobs', 'jobs/7', 'machines', 'managers', 'history', 'do'];
   const forms = [
     'do/create_cluster?ha_mode=no_rep&shards=1&nodes=3&comps=1',
-    'do/expand_cluster?cluster_id=1',
+    'do/resize_cluster?cluster_id=1',
+    'do/update_cluster?cluster_id=1',
   ];
   const paths = [
     ...[...pages, ...forms].map((path) => `/console/${path}`),

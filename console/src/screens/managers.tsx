@@ -65,14 +65,24 @@ function Servers({ found }: { readonly found: ManagersJson }) {
           <h2>{words.metadata}</h2>
           <p className="quiet">{all.choice('ha_mode', metadata.mode)}</p>
         </div>
-        <Link
-          to="/do/$type"
-          params={{ type: 'add_nodes' }}
-          search={{ cluster_id: '-1', nodes: '2' }}
-          className="button"
-        >
-          {words.addServers}
-        </Link>
+        <div className="buttons">
+          <Link
+            to="/do/$type"
+            params={{ type: 'update_cluster' }}
+            search={{ cluster_id: '-1' }}
+            className="button"
+          >
+            {words.update}
+          </Link>
+          <Link
+            to="/do/$type"
+            params={{ type: 'add_nodes' }}
+            search={{ cluster_id: '-1', nodes: '2' }}
+            className="button"
+          >
+            {words.addServers}
+          </Link>
+        </div>
       </header>
       <ServerTable
         servers={metadata.nodes.map((node) => ({

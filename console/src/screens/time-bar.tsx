@@ -46,7 +46,7 @@ export function TimeBar({ cluster, at, onChoose }: TimeBarProps) {
   if (end === 0) return null;
   return (
     <section className="card time-bar">
-      <h2>{words.map.time}</h2>
+      <h2>{words.map.states}</h2>
       <div className="player">
         <button type="button" onClick={() => go(Math.max(0, place - 1))} disabled={place === 0}>
           {words.map.earlier}

@@ -72,6 +72,7 @@ export const enFaults = {
       count === 0
         ? 'If one of these machines fails now, jobs and failovers can stop.'
         : `Any ${String(count)} of these machines may fail.`,
+    update: 'Update MySQL',
     addServers: 'Add metadata servers',
     how: 'To add a manager, run this on the machine of a manager. Then run “kluster machine join” on the new one.',
   },

@@ -100,7 +100,8 @@ export const en = {
     legend:
       'Lines between nodes are replication: solid runs, dashed does not run, dotted is not known. The number at a replica is its lag.',
     rate: (count: number) => `${String(count)} tx/s`,
-    time: 'Earlier states of the map',
+    time: 'Time',
+    states: 'Earlier states of the map',
     earlier: 'Earlier',
     later: 'Later',
     now: 'Now',

@@ -60,6 +60,7 @@ export const zhFaults: typeof enFaults = {
       count === 0
         ? '这些机器中再有一台故障，任务和故障切换就可能停止。'
         : `这些机器中任意 ${String(count)} 台故障都不影响运行。`,
+    update: '更新 MySQL',
     addServers: '添加元数据服务器',
     how: '要添加管理器，请在管理器所在的机器上运行以下命令，然后在新机器上运行 kluster machine join。',
   },
