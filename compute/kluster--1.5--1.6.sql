@@ -29,6 +29,44 @@ COMMENT ON FUNCTION kluster.statement_totals() IS
 -- Sessions and lock waits
 --
 
+-- src/sessions/picture.h
+CREATE FUNCTION kluster.session_rows(
+	OUT session integer, OUT compute_node text, OUT pid integer, OUT database text, OUT role text, OUT application text,
+	OUT client text, OUT state text, OUT backend_start timestamptz, OUT transaction_start timestamptz, OUT query_start timestamptz,
+	OUT query text, OUT waits_for text, OUT wait_place text, OUT wait_object text, OUT wait_start timestamptz, OUT blocked_by integer[])
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'kluster_session_rows' LANGUAGE C STRICT VOLATILE ROWS 100;
+CREATE VIEW kluster.sessions AS SELECT * FROM kluster.session_rows();
+COMMENT ON VIEW kluster.sessions IS 'The sessions of clients on all compute nodes, and what they wait for.';
+GRANT SELECT ON kluster.sessions TO PUBLIC;
+
+CREATE FUNCTION kluster.local_sessions() RETURNS SETOF kluster.sessions
+	AS 'MODULE_PATHNAME', 'kluster_local_session_rows' LANGUAGE C STRICT VOLATILE ROWS 100;
+COMMENT ON FUNCTION kluster.local_sessions() IS 'The sessions of this compute node. Asks no other one.';
+
+CREATE FUNCTION kluster.lock_wait_rows(OUT depth integer, OUT kind text, OUT detail text,
+	OUT session integer, OUT compute_node text, OUT pid integer, OUT database text, OUT role text, OUT application text,
+	OUT client text, OUT state text, OUT backend_start timestamptz, OUT transaction_start timestamptz, OUT query_start timestamptz,
+	OUT query text, OUT waits_for text, OUT wait_place text, OUT wait_object text, OUT wait_start timestamptz, OUT blocked_by integer[])
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'kluster_lock_wait_rows' LANGUAGE C STRICT VOLATILE ROWS 10;
+CREATE VIEW kluster.lock_waits AS SELECT * FROM kluster.lock_wait_rows();
+COMMENT ON VIEW kluster.lock_waits IS 'Who waits for whom in the cluster. Each row is followed by those that wait for it.';
+GRANT SELECT ON kluster.lock_waits TO PUBLIC;
+
+CREATE FUNCTION kluster.cancel_session(session integer, started timestamptz DEFAULT NULL) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_cancel_session' LANGUAGE C VOLATILE;
+CREATE FUNCTION kluster.end_session(session integer, started timestamptz DEFAULT NULL) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_end_session' LANGUAGE C VOLATILE;
+
+CREATE FUNCTION kluster.pg_blocking_pids(integer) RETURNS integer[]
+	AS 'MODULE_PATHNAME', 'kluster_blocking_pids' LANGUAGE C STRICT VOLATILE PARALLEL RESTRICTED;
+CREATE FUNCTION kluster.pg_cancel_backend(integer) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_cancel_backend' LANGUAGE C STRICT VOLATILE PARALLEL RESTRICTED;
+CREATE FUNCTION kluster.pg_terminate_backend(integer, bigint) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_terminate_backend' LANGUAGE C STRICT VOLATILE PARALLEL RESTRICTED;
+ALTER FUNCTION pg_catalog.pg_blocking_pids(integer) PARALLEL RESTRICTED SUPPORT kluster.cluster_support;
+ALTER FUNCTION pg_catalog.pg_cancel_backend(integer) PARALLEL RESTRICTED SUPPORT kluster.cluster_support;
+ALTER FUNCTION pg_catalog.pg_terminate_backend(integer, bigint) PARALLEL RESTRICTED SUPPORT kluster.cluster_support;
+
 --
 -- Sizes of tables and indexes
 --

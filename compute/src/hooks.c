@@ -27,6 +27,7 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "base/wait_note.h"
 #include "cluster/locks/table_locks.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/replaced_calls.h"
@@ -446,6 +447,7 @@ after_commit(void)
 	/* Drops tables, which is possible now that the remote transactions have released them. */
 	end_definitions(true);
 	kluster_progress_end(1, true);
+	kluster_end_wait();
 	kluster_end_replica_reads();
 }
 
@@ -453,6 +455,7 @@ after_commit(void)
 static void
 at_abort(void)
 {
+	kluster_end_wait();
 	kluster_end_topology_change(false);
 	kluster_forget_deferred();
 	kluster_end_notifications(false);
@@ -556,6 +559,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	}
 	else if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
+		kluster_end_wait();
 		kluster_end_changes_level(level, false);
 		kluster_abort_deferred_level(level);
 		kluster_abort_notifications(mine);

@@ -8,8 +8,10 @@
 #include "utils/guc.h"
 
 #include "base/ddl_settings.h"
+#include "base/reporter_call.h"
 #include "base/settings.h"
 #include "base/update.h"
+#include "base/wait_note.h"
 #include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/notes.h"
@@ -73,6 +75,8 @@ _PG_init(void)
 	kluster_notes_init();
 	kluster_global_transaction_init();
 	kluster_deadlock_init();
+	kluster_wait_note_init();
+	kluster_reporter_call_init();
 	kluster_gate_init();
 	kluster_decision_queue_init();
 	kluster_silence_init();

@@ -79,6 +79,7 @@ const houses: readonly House[] = [
     root: 'compute/src',
     layers: [
       'workload',
+      'sessions',
       'definitions',
       'write',
       'constraints',

@@ -24,6 +24,7 @@ const definitionTables = {
   kluster_advisory_locks: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_notifications: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_waits: 'SELECT, INSERT, UPDATE',
+  kluster_questions: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_moving_tables: 'SELECT',
   kluster_move_requests:
     'SELECT, INSERT (token, cluster_id, source_shard, target_shard, table_name, user_name)',

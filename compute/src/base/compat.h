@@ -37,6 +37,7 @@
 #include "storage/procarray.h"
 #include "storage/sinvaladt.h"
 #include "utils/acl.h"
+#include "utils/backend_status.h"
 #include "utils/guc_tables.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -91,6 +92,17 @@ object_ownercheck(Oid catalog, Oid object, Oid role)
 										  : pg_class_ownercheck(object, role);
 }
 #endif
+
+/* An entry of this transaction's snapshot of pg_stat_activity; `index` counts from 1. */
+static inline const PgBackendStatus *
+kluster_backend_status(int index)
+{
+#if PG_VERSION_NUM >= 160000
+	return &pgstat_get_local_beentry_by_index(index)->backendStatus;
+#else
+	return &pgstat_fetch_stat_local_beentry(index)->backendStatus;
+#endif
+}
 
 /* Adds WITH ADMIN, INHERIT or SET. Earlier versions have only ADMIN. */
 static inline void

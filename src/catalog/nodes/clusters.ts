@@ -57,6 +57,7 @@ const removals = [
   'DELETE FROM kluster_all_advisory_locks WHERE cluster_id = ?',
   'DELETE FROM kluster_all_notifications WHERE cluster_id = ?',
   'DELETE FROM kluster_all_waits WHERE cluster_id = ?',
+  'DELETE FROM kluster_all_questions WHERE cluster_id = ?',
   'DELETE FROM kluster_all_statistics WHERE cluster_id = ?',
   'DELETE FROM kluster_all_table_counts WHERE cluster_id = ?',
   'DELETE FROM kluster_all_statement_slices WHERE cluster_id = ?',

@@ -51,6 +51,7 @@ const laterTables = [
   'kluster_advisory_locks',
   'kluster_notifications',
   'kluster_waits',
+  'kluster_questions',
   'kluster_moving_tables',
   'kluster_move_requests',
   'kluster_table_changes',

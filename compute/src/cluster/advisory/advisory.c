@@ -14,6 +14,7 @@
 #include "utils/timestamp.h"
 
 #include "base/compat.h"
+#include "base/wait_note.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_store.h"
@@ -203,9 +204,11 @@ claim_in_cluster(const KlusterAdvisoryLock *lock, bool waits, int64 begun)
 	for (long pause = 1; !is_granted && waits; pause = Min(2 * pause, LONGEST_PAUSE_MILLISECONDS))
 	{
 		MemoryContextReset(context);
+		kluster_note_wait(KLUSTER_FOR_CLAIM, 0, NULL);
 		pause_for(&claim, pause, begun);
 		is_granted = (kluster_needs_no_lease() || kluster_is_claim_due(&claim)) && claim_once(&claim);
 	}
+	kluster_end_wait();
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(context);
 	return is_granted;

@@ -15,6 +15,7 @@
 #include "cluster/lease/lease.h"
 #include "cluster/locks/holders.h"
 #include "remote/connections/deadlock.h"
+#include "remote/statements/metadata.h"
 #include "remote/transactions/lock_waits.h"
 #include "topology/topology.h"
 
@@ -70,17 +71,33 @@ own_transactions(void)
 	return out.data;
 }
 
-bool
-kluster_may_be_deadlocked(void)
+/* An earlier manager has not created the table. */
+static bool
+has_questions(void)
 {
+	static bool found = false;
+
+	found = found || kluster_metadata_has(KLUSTER_QUESTIONS);
+	return found;
+}
+
+KlusterWaitNews
+kluster_wait_news(void)
+{
+	const KlusterRow *row;
+
 	if (kluster_topology_if_set() == NULL)
-		return false;
+		return (KlusterWaitNews){0};
 	if (!has_others())
-		return kluster_has_local_waits() && own_transactions()[0] != '\0';
-	return kluster_has_local_waits() ||
-		   kluster_exchange(
-			   "SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " IS_RECENT
-			   " UNION ALL SELECT 1 FROM kluster_advisory_locks w WHERE " IS_LONG_CLAIM " LIMIT 1") != NIL;
+		return (KlusterWaitNews){.may_be_deadlocked = kluster_has_local_waits() && own_transactions()[0] != '\0'};
+	row = linitial(kluster_exchange(psprintf(
+		"SELECT EXISTS (SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " IS_RECENT ")"
+		" OR EXISTS (SELECT 1 FROM kluster_advisory_locks w WHERE " IS_LONG_CLAIM "), %s",
+		has_questions() ? "EXISTS (SELECT 1 FROM " KLUSTER_QUESTIONS
+						  " WHERE cluster_id = @cluster AND comp_id = @node AND " KLUSTER_IS_OPEN_QUESTION ")"
+						: "FALSE")));
+	return (KlusterWaitNews){.may_be_deadlocked = kluster_has_local_waits() || kluster_number_in(row, 0) != 0,
+							 .is_asked = kluster_number_in(row, 1) != 0};
 }
 
 /* A holder of table locks counts as the session for which it holds them. */

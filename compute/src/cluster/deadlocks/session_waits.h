@@ -22,8 +22,18 @@ typedef struct KlusterSessionWaits
 	bool is_complete;	   /* no wait was left out because it was not seen recently enough */
 } KlusterSessionWaits;
 
-/* For the messenger: should the detector of this compute node run? */
-extern bool kluster_may_be_deadlocked(void);
+/* The questions of compute nodes about sessions (sessions/peers.h), and those whose askers still wait. */
+#define KLUSTER_QUESTIONS "kluster_questions"
+#define KLUSTER_IS_OPEN_QUESTION "NOT is_taken AND asked_at > NOW(3) - INTERVAL 2 SECOND"
+
+typedef struct KlusterWaitNews
+{
+	bool may_be_deadlocked; /* the detector of this compute node should run */
+	bool is_asked;			/* its reporter should */
+} KlusterWaitNews;
+
+/* For the messenger. One round trip, and none on the only compute node. */
+extern KlusterWaitNews kluster_wait_news(void);
 
 /* Adds the waits that were seen after `since` to the graph. For a background worker outside of transactions. */
 extern KlusterSessionWaits kluster_read_session_waits(KlusterWaitGraph *graph, TimestampTz since);

@@ -11,6 +11,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/wait_note.h"
 #include "cluster/locks/answers.h"
 #include "cluster/members/members.h"
 #include "topology/topology.h"
@@ -145,9 +146,12 @@ kluster_await_answers(const KlusterLocker *locker, uint32 only, TimestampTz sinc
 			ereport(ERROR,
 					(errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
 		MemoryContextReset(round);
+		if (TimestampDifferenceExceeds(since, GetCurrentTimestamp(), ROUND_TRIP))
+			kluster_note_wait(KLUSTER_FOR_ANSWERS, 0, relation);
 		pause_after(since);
 		CHECK_FOR_INTERRUPTS();
 	}
+	kluster_end_wait();
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(round);
 	return waiting.has_all;

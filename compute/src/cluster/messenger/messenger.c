@@ -15,6 +15,7 @@
 #include "utils/timeout.h"
 
 #include "base/caught.h"
+#include "base/reporter_call.h"
 #include "base/worker.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
@@ -112,8 +113,12 @@ sweep(void)
 static void
 look_for_waits(void)
 {
-	if (kluster_may_be_deadlocked())
+	KlusterWaitNews news = kluster_wait_news();
+
+	if (news.may_be_deadlocked)
 		kluster_ask_for_deadlock_search();
+	if (news.is_asked)
+		kluster_call_reporter(true);
 }
 
 static void

@@ -14,6 +14,7 @@
 #include "utils/fmgrprotos.h"
 #include "utils/timestamp.h"
 
+#include "base/wait_note.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_shared.h"
 #include "base/shared_memory.h"
@@ -128,9 +129,13 @@ kluster_ddl_await(uint64 id, int milliseconds)
 		reached = kluster_ddl_progress().applied >= id;
 		if (reached || left <= 0)
 			break;
+		kluster_note_wait(KLUSTER_FOR_APPLIER, shared->applier, NULL);
 		(void) ConditionVariableTimedSleep(&shared->changed, Min(left, 200), PG_WAIT_EXTENSION);
 	}
 	ConditionVariableCancelSleep();
+	/* Otherwise the caller waits again, or gives up its transaction. */
+	if (reached)
+		kluster_end_wait();
 	return reached;
 }
 

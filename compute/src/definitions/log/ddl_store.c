@@ -12,6 +12,7 @@
 #include "utils/varlena.h"
 
 #include "base/caught.h"
+#include "base/wait_note.h"
 #include "remote/connection.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
@@ -102,7 +103,9 @@ lock_or_fail(const char *name)
 {
 	Question question = {.sql = psprintf("SELECT GET_LOCK(%s, %d)", kluster_literal(name), lock_seconds())};
 
+	kluster_note_wait(KLUSTER_FOR_DEFINITIONS, 0, name);
 	kluster_insist(attempt_question, &question);
+	kluster_end_wait();
 	if (kluster_number_of(question.answer) != 1)
 		ereport(
 			ERROR,
@@ -230,7 +233,10 @@ kluster_store_lock_work_of(uint64 token)
 uint64
 kluster_store_lock(void)
 {
-	return lock_or_fail(lock_name());
+	uint64 session = lock_or_fail(lock_name());
+
+	kluster_note_definitions_lock(true);
+	return session;
 }
 
 void
@@ -247,6 +253,7 @@ kluster_store_unlock(void)
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 
+	kluster_note_definitions_lock(false);
 	PG_TRY();
 	{
 		KlusterConnection *connection = kluster_metadata_connection();

@@ -17,4 +17,8 @@ extern StringInfo kluster_seal(const StringInfoData *plain);
 /* NULL if the bytes were changed, or were sealed with another password. */
 extern StringInfo kluster_unseal(const StringInfoData *sealed);
 
+/* The same with another secret instead of the password. */
+extern StringInfo kluster_seal_with(const StringInfoData *plain, const char *secret, int secret_length);
+extern StringInfo kluster_unseal_with(const StringInfoData *sealed, const char *secret, int secret_length);
+
 #endif

@@ -20,6 +20,7 @@
 
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "base/wait_note.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_place.h"
@@ -190,6 +191,8 @@ await_move(uint64 token, const char *table)
 			ereport(NOTICE, (errmsg("job %s moves table \"%s\"", now.job, table),
 							 errdetail("It continues if this statement is cancelled.")));
 		told = told || now.job != NULL;
+		if (now.job != NULL)
+			kluster_note_wait(KLUSTER_FOR_JOB, strtoull(now.job, NULL, 10), table);
 		if (!told && TimestampDifferenceExceeds(begun, GetCurrentTimestamp(), ACCEPT_MILLISECONDS))
 			ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 							errmsg("cannot move table \"%s\": no manager has answered for %d seconds", table,
@@ -201,6 +204,7 @@ await_move(uint64 token, const char *table)
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
+	kluster_end_wait();
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(round);
 }

@@ -13,11 +13,16 @@
 
 #include "base/settings.h"
 #include "base/shared_memory.h"
+#include "base/wait_note.h"
 #include "remote/connections/fence.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 
 #define FENCES "kunlun_sysdb.kluster_fences"
+
+/* How the names of the user locks of a connection begin. The second has the compute node, the pid and its mark (wait_note.h). */
+#define NODE_MARK "kluster node %u"
+#define PROCESS_MARK "kluster process %u %d %u"
 
 /* In ms, between checks while a session waits. */
 #define PAUSE_MILLISECONDS 5
@@ -66,7 +71,7 @@ kluster_fence_init(void)
 char *
 kluster_session_mark(uint32 comp_id, const char *session)
 {
-	return psprintf("CONCAT('kluster node %u session ', %s)", comp_id, session);
+	return psprintf("CONCAT('" NODE_MARK " session ', %s)", comp_id, session);
 }
 
 char *
@@ -92,9 +97,17 @@ kluster_greeting_text(const KlusterConnection *connection)
 	uint32 own = kluster_topology()->comp_id;
 	char *mark = psprintf("DO GET_LOCK(%s, 0)", kluster_session_mark(own, "CONNECTION_ID()"));
 
-	return leads_to_shard(connection)
-			   ? psprintf("%s; SELECT fence FROM " FENCES " WHERE comp_id = %u", mark, own)
-			   : mark;
+	if (!leads_to_shard(connection))
+		return mark;
+	return psprintf("%s, GET_LOCK(CONCAT('" PROCESS_MARK " ', CONNECTION_ID()), 0); SELECT fence FROM " FENCES
+					" WHERE comp_id = %u",
+					mark, own, MyProcPid, kluster_own_mark(), own);
+}
+
+bool
+kluster_read_mark(const char *lock, uint32 *comp_id, int *pid, uint32 *process_mark)
+{
+	return sscanf(lock, PROCESS_MARK, comp_id, pid, process_mark) == 3 || sscanf(lock, NODE_MARK, comp_id) == 1;
 }
 
 bool

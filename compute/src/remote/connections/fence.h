@@ -20,6 +20,9 @@ extern char *kluster_fence_text(uint32 comp_id, uint64 fence);
 /* Statements for a new connection, which mark it. On a shard the last one reads the fence, or fails if there has never been one. */
 extern char *kluster_greeting_text(const KlusterConnection *connection);
 
+/* Is this user lock one of those marks? If so, it sets the compute node. One of the two on a shard also sets the process. */
+extern bool kluster_read_mark(const char *lock, uint32 *comp_id, int *pid, uint32 *process_mark);
+
 /* Waits until this node may use the connection; raises an error after kluster.failover_timeout. */
 extern void kluster_pass_fence(const KlusterConnection *connection);
 

@@ -7,6 +7,7 @@
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
+#include "base/wait_note.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/wait.h"
 #include "topology/freshness.h"
@@ -95,9 +96,24 @@ kluster_give_up(KlusterConnection *connection)
 	connection->given_up = true;
 }
 
+/* What pg_stat_activity shows. `since`: when the wait was first found to be long; 0: not yet. */
+static uint32
+event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
+{
+	if (connection->key.purpose != KLUSTER_DATA)
+		return PG_WAIT_EXTENSION;
+	if (*since == 0)
+		*since = GetCurrentTimestamp();
+	if (TimestampDifferenceExceeds(*since, GetCurrentTimestamp(), KLUSTER_LOOK_MILLISECONDS) &&
+		kluster_note_long_statement(connection->key.shard, *since))
+		return PG_WAIT_LOCK | LOCKTAG_TRANSACTION;
+	return PG_WAIT_EXTENSION;
+}
+
 int
 kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 {
+	TimestampTz long_since = 0;
 	int events = 0;
 
 	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
@@ -114,6 +130,7 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 	{
 		WaitEvent happened;
 		bool moved;
+		uint32 shown = PG_WAIT_EXTENSION;
 		long timeout = KLUSTER_LOOK_MILLISECONDS;
 
 		CHECK_FOR_INTERRUPTS();
@@ -122,12 +139,14 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 			return MYSQL_WAIT_TIMEOUT;
 		if (until != 0)
 			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
+		else if (has_waited)
+			shown = event_of_long_wait(connection, &long_since);
 		/* Data that has already arrived is still used. */
 		moved = kluster_has_moved(connection);
 		if (moved)
 			timeout = 0;
 		prepare_wait_set(connection, events);
-		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, PG_WAIT_EXTENSION) == 0)
+		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, shown) == 0)
 		{
 			if (timeout > 0)
 				continue;

@@ -1,5 +1,5 @@
 /*
- * probe.c: drives the client library for the watcher (see probe.h).
+ * probe.c: drives the client library without waiting (see probe.h).
  */
 #include "postgres.h"
 
@@ -34,7 +34,8 @@ go_on(KlusterProbe *probe)
 			probe->state = KLUSTER_PROBE_READING;
 			probe->waits = mysql_store_result_start(&probe->answers[probe->current], probe->mysql);
 		}
-		else if (probe->state == KLUSTER_PROBE_READING && probe->answers[probe->current] != NULL)
+		else if (probe->state == KLUSTER_PROBE_READING &&
+(probe->answers[probe->current] != NULL || mysql_field_count(probe->mysql) == 0))
 		{
 			probe->current++;
 			send_next(probe);

@@ -1,5 +1,5 @@
 /*
- * probe.h: a connection of the watcher. It never waits, not even while it is opened, so a frozen server delays no other.
+ * probe.h: a connection that never waits, not even while it is opened, so a frozen server delays no other.
  */
 #ifndef KLUSTER_PROBE_H
 #define KLUSTER_PROBE_H
@@ -10,7 +10,7 @@
 
 #include "remote/mysql_client.h"
 
-#define KLUSTER_PROBE_QUERIES 2
+#define KLUSTER_PROBE_QUERIES 5
 
 typedef enum KlusterProbeState
 {
@@ -31,7 +31,7 @@ typedef struct KlusterProbe
 	const char *queries[KLUSTER_PROBE_QUERIES]; /* NULL: there are fewer */
 
 	KlusterProbeState state;
-	MYSQL_RES *answers[KLUSTER_PROBE_QUERIES];
+	MYSQL_RES *answers[KLUSTER_PROBE_QUERIES]; /* NULL for a statement without rows */
 
 	MYSQL *mysql; /* NULL: not connected */
 	int current;  /* of the queries */

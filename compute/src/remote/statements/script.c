@@ -13,6 +13,7 @@
 #include "base/ddl_settings.h"
 #include "base/quote.h"
 #include "base/settings.h"
+#include "base/wait_note.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/wait.h"
@@ -150,6 +151,7 @@ note_work(Run *run)
 	run->waits_since = 0;
 	if (has_passed(run->begun, WORK_MILLISECONDS))
 	{
+		kluster_end_wait();
 		run->has_worked = true;
 		run->delayed_since = 0;
 	}
@@ -219,7 +221,10 @@ execute_patiently(Run *run, const char *sql)
 	while (!attempt(run, sql))
 	{
 		if (!has_missed_lock(run))
+		{
+			kluster_end_wait();
 			return false;
+		}
 		if (run->delayed_since == 0)
 			run->delayed_since = GetCurrentTimestamp();
 		/* A build needs the lock again at its end, and is lost without it. So the next one waits longer. */
@@ -231,9 +236,11 @@ execute_patiently(Run *run, const char *sql)
 					 errdetail_log("%s: a transaction still uses the table after %ld ms. Statement: %s",
 								   run->connection->label,
 								   TimestampDifferenceMilliseconds(begun, GetCurrentTimestamp()), sql)));
+		kluster_note_wait(KLUSTER_FOR_SHARD_TABLE, run->shard, sql);
 		pg_usleep(PAUSE_MILLISECONDS * 1000L);
 		CHECK_FOR_INTERRUPTS();
 	}
+	kluster_end_wait();
 	return true;
 }
 

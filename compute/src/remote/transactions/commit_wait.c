@@ -7,6 +7,7 @@
 #include "nodes/value.h"
 #include "utils/timestamp.h"
 
+#include "base/wait_note.h"
 #include "remote/connection.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_wait.h"
@@ -57,8 +58,10 @@ kluster_await_prepared(uint32 shard)
 					 errmsg("transaction %s stays prepared on shard %u", strVal(linitial(prepared)), shard),
 					 errhint(
 						 "The manager finishes it. Check that a manager runs, and repeat the transaction.")));
+		kluster_note_wait(KLUSTER_FOR_PREPARED, shard, strVal(linitial(prepared)));
 		pg_usleep(pause);
 		pause = Min(pause * 2, LONGEST_PAUSE);
 		CHECK_FOR_INTERRUPTS();
 	}
+	kluster_end_wait();
 }

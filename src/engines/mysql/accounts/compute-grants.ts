@@ -8,6 +8,9 @@ const tables = [
   'performance_schema.data_lock_waits',
   'performance_schema.data_locks',
   'performance_schema.events_transactions_current',
+  // To show who waits for whom.
+  'performance_schema.metadata_locks',
+  'performance_schema.threads',
   // For the sizes of indexes.
   'mysql.innodb_index_stats',
 ] as const;
