@@ -36,6 +36,7 @@
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
 #include "remote/connections/prepared.h"
+#include "remote/connections/settle.h"
 #include "remote/replicas/permission.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
@@ -93,6 +94,7 @@ _PG_init(void)
 	kluster_enum_label_init();
 	kluster_dump_init();
 	kluster_row_security_init();
+	kluster_before_exit = kluster_stop_all_statements;
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
 	kluster_settle_index_columns = kluster_change_index_columns;

@@ -28,9 +28,16 @@ const here = (name: string, first = '', user?: string) =>
 const there = (name: string, first = '', user?: string) =>
   named(name, other.session(user === undefined ? {} : { user, password }), first);
 
-function directly(server: number | 'metadata', work: (session: SqlSession) => Promise<void>): Promise<void> {
+function directly(
+  server: number | 'metadata',
+  work: (session: SqlSession) => Promise<unknown>,
+): Promise<unknown> {
   const { port } = server === 'metadata' ? node.metadata : (node.shards[server - 1] ?? node.metadata);
-  return withMysql({ hostaddr: '127.0.0.1', port, ...node.topology.account }, AbortSignal.timeout(60_000), work);
+  return withMysql(
+    { hostaddr: '127.0.0.1', port, ...node.topology.account },
+    AbortSignal.timeout(60_000),
+    work,
+  );
 }
 
 async function warningsOf(session: Client, statement: string): Promise<string[]> {
@@ -55,14 +62,18 @@ beforeAll(async () => {
     CREATE ROLE operator LOGIN PASSWORD '${password}' IN ROLE pg_signal_backend;
     GRANT ALL ON one TO ann, bob`);
   await admin.query('CREATE DATABASE shop');
-  await admin.query('INSERT INTO one VALUES (1, 0), (2, 0), (3, 0); INSERT INTO "Other"."tw o" VALUES (1, 0)');
+  await admin.query(
+    'INSERT INTO one VALUES (1, 0), (2, 0), (3, 0); INSERT INTO "Other"."tw o" VALUES (1, 0)',
+  );
 });
 
 describe('the only compute node', () => {
   it('shows and ends a wait without the metadata server', async () => {
     const [a, b] = [await here('a', `BEGIN; ${update('one')}`), await here('b')];
     const waiting = b.run(update('one'));
-    await expect.poll(() => rowsAt(node, 'metadata', 'SELECT 1 FROM kluster_all_members WHERE alone'), patiently).toHaveLength(1);
+    await expect
+      .poll(() => rowsAt(node, 'metadata', 'SELECT 1 FROM kluster_all_members WHERE alone'), patiently)
+      .toHaveLength(1);
     (await metadataProxy(node)).freeze();
     await expectTree(admin, ['a', '  b | row lock | shard_1 | public.one']);
     expect(await warningsOf(admin, 'TABLE kluster.sessions')).toEqual([]);
@@ -100,7 +111,10 @@ describe('the only compute node', () => {
 describe('two compute nodes', () => {
   beforeAll(async () => {
     other = await startSecondComputeNode(node, 1_022_001, 22_882, ['max_connections=20']);
-    await vi.waitUntil(async () => (await rowsAt(node, 'metadata', 'SELECT 1 FROM kluster_all_leases')).length === 2, patiently);
+    await vi.waitUntil(
+      async () => (await rowsAt(node, 'metadata', 'SELECT 1 FROM kluster_all_leases')).length === 2,
+      patiently,
+    );
   });
 
   it('show the same chain over both shards, and cancel and end its sessions', async () => {
@@ -108,37 +122,56 @@ describe('two compute nodes', () => {
     const b = await here('b', `BEGIN; ${update('"Other"."tw o"')}`);
     const c = await there('c');
     const waiting = [b.run(update('one')), c.run(update('"Other"."tw o"'))];
-    const tree = ['a', '  b | row lock | shard_1 | public.one', '    c | row lock | shard_2 | "Other"."tw o"'];
+    const tree = [
+      'a',
+      '  b | row lock | shard_1 | public.one',
+      '    c | row lock | shard_2 | "Other"."tw o"',
+    ];
     const remote = await other.session();
     await expectTree(admin, tree);
     await expectTree(remote, tree);
     const chain = `SELECT session, compute_node, pid, state, blocked_by, wait_start >= query_start AS is_timed
       FROM kluster.sessions WHERE application IN ('a', 'b', 'c') ORDER BY application`;
     const rows = [
-      { session: a.number, compute_node: otherName, pid: a.pid, state: 'idle in transaction', blocked_by: [], is_timed: null },
-      { session: b.number, compute_node: 'comp1', pid: b.pid, state: 'active', blocked_by: [a.number], is_timed: true },
-      { session: c.number, compute_node: otherName, pid: c.pid, state: 'active', blocked_by: [b.number], is_timed: true },
+      {
+        session: a.number,
+        compute_node: otherName,
+        pid: a.pid,
+        state: 'idle in transaction',
+        blocked_by: [],
+        is_timed: null,
+      },
+      {
+        session: b.number,
+        compute_node: 'comp1',
+        pid: b.pid,
+        state: 'active',
+        blocked_by: [a.number],
+        is_timed: true,
+      },
+      {
+        session: c.number,
+        compute_node: otherName,
+        pid: c.pid,
+        state: 'active',
+        blocked_by: [b.number],
+        is_timed: true,
+      },
     ];
     expect([(await admin.query(chain)).rows, (await remote.query(chain)).rows]).toEqual([rows, rows]);
-    expect([await blockersOf(admin, b.pid), await blockersOf(admin, c.number)]).toEqual([[a.number], [b.pid]]);
+    expect([await blockersOf(admin, b.pid), await blockersOf(admin, c.number)]).toEqual([
+      [a.number],
+      [b.pid],
+    ]);
 
     expect(await valueOf(admin, `SELECT pg_cancel_backend(${String(c.number)})`)).toBe(true);
     expect(await waiting[1]).toBe('57014');
     const endBlockers = `SELECT pg_terminate_backend(unnest(pg_blocking_pids(${String(b.pid)})), 20000)`;
     expect(await valueOf(admin, endBlockers)).toBe(true);
     expect(await waiting[0]).toBe('done');
-    expect([await a.run('SELECT'), await c.run('SELECT')]).not.toEqual(['done', 'done']);
+    expect(await a.run('SELECT')).not.toBe('done');
+    expect(await c.run('SELECT')).toBe('done');
     await expectTree(admin, []);
-  });
-
-  it('release the locks of a session that is ended while it waits itself', async () => {
-    const a = await here('a', `BEGIN; ${update('one')}`);
-    const b = await there('b', `BEGIN; ${update('one', 2)}`);
-    const c = await here('c');
-    const waiting = [b.run(update('one')), c.run(update('one', 2))];
-    await expectTree(a.client, ['a', '  b | row lock | shard_1 | public.one', '    c | row lock | shard_1 | public.one']);
-    expect(await valueOf(a.client, end(b.number))).toBe(true);
-    expect(await Promise.all(waiting)).toEqual(['57P01', 'done']);
   });
 
   it('follow locks of tables through the processes that hold them for other nodes', async () => {
@@ -149,7 +182,10 @@ describe('two compute nodes', () => {
     await expectTree(admin, tree);
     const reading = c.run('TABLE one');
     await expectTree(admin, [...tree, `    c | table lock | ${otherName} | public.one`]);
-    expect([await blockersOf(admin, b.pid), await blockersOf(a.client, c.pid)]).toEqual([[a.number], [b.number]]);
+    expect([await blockersOf(admin, b.pid), await blockersOf(a.client, c.pid)]).toEqual([
+      [a.number],
+      [b.number],
+    ]);
     await a.run('COMMIT');
     expect([await altering, await reading]).toEqual(['done', 'done']);
   });
@@ -157,7 +193,10 @@ describe('two compute nodes', () => {
   it('name the tables of other databases, and show a waiter below each of its holders', async () => {
     const shop = () => other.session({ database: 'shop' });
     await (await shop()).query('CREATE TABLE item (id int PRIMARY KEY)');
-    const readers = [await named('a', shop(), 'BEGIN; TABLE item'), await named('a', shop(), 'BEGIN; TABLE item')];
+    const readers = [
+      await named('a', shop(), 'BEGIN; TABLE item'),
+      await named('a', shop(), 'BEGIN; TABLE item'),
+    ];
     const locking = (await named('b', shop())).run('BEGIN; LOCK item; COMMIT');
     const branch = ['a', `  b | table lock | ${otherName} | public.item`];
     await expectTree(admin, [...branch, ...branch]);
@@ -222,7 +261,12 @@ describe('two compute nodes', () => {
     const tree = ['prepared transaction', '  b | row lock | shard_1 | public.one'];
     let waiting = Promise.resolve('');
     await directly(1, async (client) => {
-      for (const statement of ["XA START 'left'", update('`postgres_$$_public`.one'), "XA END 'left'", "XA PREPARE 'left'"])
+      for (const statement of [
+        "XA START 'left'",
+        update('`postgres_$$_public`.one'),
+        "XA END 'left'",
+        "XA PREPARE 'left'",
+      ])
         await client.query(statement);
       waiting = b.run(update('one'));
       await expectTree(admin, tree);
@@ -231,21 +275,29 @@ describe('two compute nodes', () => {
       expect(await waitTree(admin)).toEqual(tree);
     });
     expect(await valueOf(admin, holder)).toBe("XA transaction 'left' on shard_1");
-    await rowsAt(node, 1, "XA ROLLBACK 'left'");
+    await directly(1, (client) => client.query("XA ROLLBACK 'left'"));
     expect(await waiting).toBe('done');
   });
 
   it('show a wait for a commit that has reached only some shards', async () => {
+    // No shard can compare these keys, so the compute node reads the referencing rows without locks.
+    await admin.query(`CREATE TABLE span (length interval PRIMARY KEY) WITH (shard = 1); INSERT INTO span VALUES ('1 day');
+      CREATE TABLE stay (id int PRIMARY KEY, length interval REFERENCES span) WITH (shard = 2)`);
     const name = "'77-1-1'";
     await directly(2, async (client) => {
-      for (const statement of [`XA START ${name}`, update('`postgres_$$_Other`.`tw o`'), `XA END ${name}`, `XA PREPARE ${name}`])
+      for (const statement of [
+        `XA START ${name}`,
+        update('`postgres_$$_Other`.`tw o`'),
+        `XA END ${name}`,
+        `XA PREPARE ${name}`,
+      ])
         await client.query(statement);
     });
-    const deleting = (await there('b')).run('BEGIN; DELETE FROM one WHERE id = 2; ROLLBACK');
+    const deleting = (await there('b')).run('DELETE FROM span');
     try {
       await expectTree(admin, ['prepared transaction', '  b | commit | shard_2']);
     } finally {
-      await rowsAt(node, 2, `XA ROLLBACK ${name}`);
+      await directly(2, (client) => client.query(`XA ROLLBACK ${name}`));
     }
     expect(await deleting).toBe('done');
   });
@@ -286,22 +338,39 @@ describe('two compute nodes', () => {
         await sender.run(`SELECT pg_cancel_backend(${String(session)})`),
       ];
     };
-    const [allowed, refused] = [['done', 'done'], ['42501', '42501']];
-    expect([await cancel('ann', ann.number), await cancel('operator', ann.number)]).toEqual([allowed, allowed]);
-    expect([await cancel('bob', ann.number), await cancel('watcher', ann.number)]).toEqual([refused, refused]);
+    const [allowed, refused] = [
+      ['done', 'done'],
+      ['42501', '42501'],
+    ];
+    expect([await cancel('ann', ann.number), await cancel('operator', ann.number)]).toEqual([
+      allowed,
+      allowed,
+    ]);
+    expect([await cancel('bob', ann.number), await cancel('watcher', ann.number)]).toEqual([
+      refused,
+      refused,
+    ]);
     expect(await cancel('operator', root.number)).toEqual(refused);
-    const worker = await valueOf(root.client, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'kluster member worker'");
+    const worker = await valueOf(
+      root.client,
+      "SELECT pid FROM pg_stat_activity WHERE backend_type = 'kluster member worker'",
+    );
     expect(await outcomeOf(admin.query(end(root.number - root.pid + Number(worker))))).toBe('42501');
   });
 
   it('end no session that began at another time, and none for a number that nobody has', async () => {
     const a = await there('a');
-    const started = await valueOf(a.client, 'SELECT backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()');
+    const started = await valueOf(
+      a.client,
+      'SELECT backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()',
+    );
     const ends = async (session: number | null, time: unknown): Promise<unknown> =>
-      (await admin.query<{ done: unknown }>('SELECT kluster.end_session($1, $2) AS done', [session, time])).rows[0]?.done;
+      (await admin.query<{ done: unknown }>('SELECT kluster.end_session($1, $2) AS done', [session, time]))
+        .rows[0]?.done;
     for (const time of ['2000-01-01 00:00+00', '2020-01-01', 'infinity', '-infinity'])
       expect(await ends(a.number, time)).toBe(false);
-    for (const session of [0, -1, -(2 ** 31), 2 ** 22, 2 ** 31 - 1]) expect(await ends(session, null)).toBe(false);
+    for (const session of [0, -1, -(2 ** 31), 2 ** 22, 2 ** 31 - 1])
+      expect(await ends(session, null)).toBe(false);
     expect(await ends(null, null)).toBeNull();
     expect(await a.run('SELECT')).toBe('done');
     expect(await ends(a.number, started)).toBe(true);
@@ -309,7 +378,9 @@ describe('two compute nodes', () => {
 
   it('reach a node without free connections', async () => {
     const a = await there('a', `BEGIN; ${update('one')}`, 'ann');
-    await expect(Promise.all(Array.from({ length: 20 }, () => other.session()))).rejects.toThrow('too many clients');
+    await expect(Promise.all(Array.from({ length: 20 }, () => other.session()))).rejects.toThrow(
+      'too many clients',
+    );
     const waiting = (await here('b')).run(update('one'));
     await expectTree(admin, ['a', '  b | row lock | shard_1 | public.one']);
     await admin.query(end(a.number));
@@ -322,7 +393,9 @@ describe('two compute nodes', () => {
     const [server] = await rowsAt(node, 2, 'SELECT @@pid_file AS file');
     await whileFrozen(Number(await readFile(String(server?.['file']), 'utf8')), async () => {
       await expectTree(admin, ['a', '  b | row lock | shard_1 | public.one']);
-      expect(await warningsOf(admin, 'TABLE kluster.sessions')).toEqual(['01K01 shard shard_2 is missing: it does not answer']);
+      expect(await warningsOf(admin, 'TABLE kluster.sessions')).toEqual([
+        '01K01 shard shard_2 is missing: it does not answer',
+      ]);
     });
     await a.run('ROLLBACK');
     await waiting;
@@ -330,7 +403,11 @@ describe('two compute nodes', () => {
 
   it('say that a node with the earlier extension is missing', async () => {
     const setVersion = (version: string) =>
-      rowsAt(node, 'metadata', `UPDATE kluster_all_ddl_progress SET extension_version = '${version}' WHERE comp_id > 1`);
+      rowsAt(
+        node,
+        'metadata',
+        `UPDATE kluster_all_ddl_progress SET extension_version = '${version}' WHERE comp_id > 1`,
+      );
     await expect
       .poll(async () => setVersion('1.5').then(() => warningsOf(admin, 'TABLE kluster.sessions')), patiently)
       .toEqual(['01K01 compute node 1022001 is missing: it has an earlier version of the extension']);
@@ -343,7 +420,9 @@ describe('two compute nodes', () => {
     const waiting = b.run(update('one'));
     await whileFrozen(other.postgres.pid, async () => {
       await expectTree(admin, ['session', '  b | row lock | shard_1 | public.one']);
-      expect(await warningsOf(admin, 'TABLE kluster.sessions')).toEqual(['01K01 compute node 1022001 is missing: it does not answer']);
+      expect(await warningsOf(admin, 'TABLE kluster.sessions')).toEqual([
+        '01K01 compute node 1022001 is missing: it does not answer',
+      ]);
       expect(await warningsOf(admin, 'SELECT kluster.local_sessions()')).toEqual([]);
       expect(await blockersOf(admin, b.pid)).toEqual([a.number]);
       expect(await outcomeOf(admin.query(end(a.number)))).toBe('08006');

@@ -18,7 +18,7 @@ typedef enum KlusterWaitKind
 	KLUSTER_FOR_APPLIER,	 /* Number: its pid */
 	KLUSTER_FOR_PREPARED,	 /* Number: the shard. Text: the transaction */
 	KLUSTER_FOR_SHARD_TABLE, /* DDL that asks for a metadata lock again and again. Number: the shard. Text: the statement */
-	KLUSTER_FOR_JOB			 /* Number: its id. Text: the table */
+	KLUSTER_FOR_JOB /* Number: its id. Text: the table */
 } KlusterWaitKind;
 
 #define KLUSTER_NOTE_ROOM 512
@@ -37,7 +37,8 @@ typedef struct KlusterWaitNote
 	/* A statement that has had no answer from a shard for long. */
 	uint32 silent_shard;
 	TimestampTz silent_at; /* when it last said so */
-	TimestampTz locked_at; /* the begin of the last look at the shard, if that found it waiting for a lock; else 0 */
+	TimestampTz
+		locked_at; /* the begin of the last look at the shard, if that found it waiting for a lock; else 0 */
 } KlusterWaitNote;
 
 /* Requests shared memory; called once when the module is loaded. */

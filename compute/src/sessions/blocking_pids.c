@@ -114,7 +114,8 @@ kluster_blocking_pids(PG_FUNCTION_ARGS)
 		foreach(cell, blockers)
 		{
 			const KlusterParty *party = lfirst(cell);
-			int number = party->peer != NULL && party->peer->is_own ? party->pid : kluster_party_number(party);
+			int number =
+				party->peer != NULL && party->peer->is_own ? party->pid : kluster_party_number(party);
 
 			(void) accumArrayResult(numbers, Int32GetDatum(number), false, INT4OID, caller);
 		}

@@ -66,7 +66,7 @@ kluster_open_envelope(const StringInfoData *envelope, const KlusterKeyPair *own)
 
 	if (envelope->len < KLUSTER_KEY_BYTES || !agree(own, (const unsigned char *) envelope->data, secret))
 		return NULL;
-	sealed =
-		(StringInfoData){.data = envelope->data + KLUSTER_KEY_BYTES, .len = envelope->len - KLUSTER_KEY_BYTES};
+	sealed = (StringInfoData){.data = envelope->data + KLUSTER_KEY_BYTES,
+							  .len = envelope->len - KLUSTER_KEY_BYTES};
 	return kluster_unseal_with(&sealed, secret, sizeof(secret));
 }

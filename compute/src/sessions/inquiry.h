@@ -23,7 +23,7 @@
 
 typedef struct KlusterInquiry
 {
-	KlusterProbe probe; /* the caller sets its queries */
+	KlusterProbe probe;				   /* the caller sets its queries */
 	List *rows[KLUSTER_PROBE_QUERIES]; /* of each query; a row is an array of texts */
 	const char *failure;			   /* NULL: none. Nothing is sent after one */
 	MemoryContextCallback closing;

@@ -108,8 +108,8 @@ static KlusterParty *
 lost_session(KlusterParties *parties, uint32 node, int pid)
 {
 	return on_node(parties, node, KLUSTER_LOST_SESSION,
-				   psprintf("process %d of compute node %s has ended, and its locks are not released yet", pid,
-							node_name(parties, node)));
+				   psprintf("process %d of compute node %s has ended, and its locks are not released yet",
+							pid, node_name(parties, node)));
 }
 
 /* A process whose compute node has not reported it. */
@@ -179,7 +179,8 @@ connection_party(KlusterParties *parties, const KlusterShardLocks *shard, const 
 }
 
 KlusterParty *
-kluster_client_party(KlusterParties *parties, const KlusterShardLocks *shard, const KlusterShardClient *client)
+kluster_client_party(KlusterParties *parties, const KlusterShardLocks *shard,
+					 const KlusterShardClient *client)
 {
 	if (client->pid != 0)
 	{

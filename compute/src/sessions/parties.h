@@ -58,8 +58,8 @@ extern void kluster_add_report(KlusterParties *parties, KlusterPeer *peer, const
 /* The party that a process stands for. Pid 0 means a prepared transaction of PostgreSQL. */
 extern KlusterParty *kluster_process_party(KlusterParties *parties, uint32 node, int pid);
 
-extern KlusterParty *
-kluster_client_party(KlusterParties *parties, const KlusterShardLocks *shard, const KlusterShardClient *client);
+extern KlusterParty *kluster_client_party(KlusterParties *parties, const KlusterShardLocks *shard,
+										  const KlusterShardClient *client);
 
 /* A prepared transaction of a shard, or the session that is committing it. */
 extern KlusterParty *kluster_prepared_party(KlusterParties *parties, const char *shard, const char *name);

@@ -188,15 +188,17 @@ send_question(KlusterPeers *peers, List *addressees, const KlusterQuestion *ques
 	ListCell *cell;
 
 	initStringInfo(&sql);
-	appendStringInfo(&sql,
-					 "INSERT INTO %s (cluster_id, token, comp_id, subject, pid, started, role_name, asker_key)"
-					 " VALUES ",
-					 table);
+	appendStringInfo(
+		&sql,
+		"INSERT INTO %s (cluster_id, token, comp_id, subject, pid, started, role_name, asker_key)"
+		" VALUES ",
+		table);
 	foreach(cell, addressees)
 		appendStringInfo(&sql, "%s(%u, " UINT64_FORMAT ", %u, '%s', %d, " INT64_FORMAT ", %s, %s)",
 						 foreach_current_index(cell) == 0 ? "" : ", ", kluster_topology()->cluster_id, token,
 						 ((KlusterPeer *) lfirst(cell))->id, question->subject, question->pid,
-						 question->started, kluster_name_literal(question->role == NULL ? "" : question->role),
+						 question->started,
+						 kluster_name_literal(question->role == NULL ? "" : question->role),
 						 bytes_literal(keys->shown, KLUSTER_KEY_BYTES));
 	(void) kluster_inquire_of(peers->metadata, list_make1(sql.data), peers->until);
 }
@@ -209,7 +211,8 @@ collect_answers(KlusterPeers *peers, List *awaited, uint64 token, const KlusterK
 	ListCell *cell;
 
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "SELECT comp_id, HEX(answer) FROM %s WHERE %s AND answer IS NOT NULL AND comp_id IN (0",
+	appendStringInfo(&sql,
+					 "SELECT comp_id, HEX(answer) FROM %s WHERE %s AND answer IS NOT NULL AND comp_id IN (0",
 					 kluster_metadata_table(KLUSTER_QUESTIONS), rows_of(token));
 	foreach(cell, awaited)
 		appendStringInfo(&sql, ", %u", ((KlusterPeer *) lfirst(cell))->id);
@@ -305,11 +308,13 @@ kluster_answer_peers(StringInfo (*answer)(const KlusterQuestion *question))
 			continue;
 		envelope = kluster_close_envelope(answer(&question), (unsigned char *) from_hex(values[5])->data);
 		(void) kluster_inquire_of(metadata,
-								  list_make1(psprintf("UPDATE %s SET is_taken = 1, answer = %s WHERE %s", table,
-													  bytes_literal(envelope->data, envelope->len), row)),
+								  list_make1(psprintf("UPDATE %s SET is_taken = 1, answer = %s WHERE %s",
+													  table, bytes_literal(envelope->data, envelope->len),
+													  row)),
 								  kluster_inquiry_end());
 	}
 	if (metadata->failure != NULL)
-		ereport(LOG, (errmsg("this compute node cannot show its sessions to the others: the metadata server: %s",
-							 metadata->failure)));
+		ereport(LOG,
+				(errmsg("this compute node cannot show its sessions to the others: the metadata server: %s",
+						metadata->failure)));
 }

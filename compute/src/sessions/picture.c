@@ -73,9 +73,10 @@ add_shard_wait(Picture *picture, const KlusterShardLocks *shard, const KlusterSh
 		return;
 	if (process->query_start > since - USECS_PER_SEC)
 		since = process->query_start;
-	kluster_add_party_wait(
-		waiter, wait->holder == NULL ? NULL : kluster_client_party(picture->parties, shard, wait->holder),
-		(KlusterWait){wait->waits_for, shard->name, table_of(waiter, wait), since});
+	kluster_add_party_wait(waiter,
+						   wait->holder == NULL ? NULL
+												: kluster_client_party(picture->parties, shard, wait->holder),
+						   (KlusterWait){wait->waits_for, shard->name, table_of(waiter, wait), since});
 }
 
 static void
@@ -101,11 +102,12 @@ add_claims(Picture *picture)
 	if (picture->has_claims)
 		return;
 	picture->has_claims = true;
-	foreach(cell, ask_metadata(picture,
-							   psprintf("SELECT w.comp_id, w.pid, o.comp_id, o.pid, class_id, object_id, key_form"
-										" FROM %s w JOIN %s o USING (cluster_id, " KLUSTER_LOCK_KEY ")"
-										" WHERE cluster_id = %u AND NOT w.is_granted AND " KLUSTER_BLOCKS,
-										table, table, kluster_topology()->cluster_id)))
+	foreach(cell,
+			ask_metadata(picture,
+						 psprintf("SELECT w.comp_id, w.pid, o.comp_id, o.pid, class_id, object_id, key_form"
+								  " FROM %s w JOIN %s o USING (cluster_id, " KLUSTER_LOCK_KEY ")"
+								  " WHERE cluster_id = %u AND NOT w.is_granted AND " KLUSTER_BLOCKS,
+								  table, table, kluster_topology()->cluster_id)))
 	{
 		char **row = lfirst(cell);
 		KlusterParty *waiter =
@@ -178,8 +180,8 @@ add_table_users(Picture *picture, KlusterParty *waiter, const KlusterShardLocks 
 	{
 		const KlusterShardWait *use = lfirst(cell);
 
-		if (strstr(process->note_text,
-				   psprintf("%s.%s", kluster_identifier(use->database), kluster_identifier(use->table))) == NULL)
+		if (strstr(process->note_text, psprintf("%s.%s", kluster_identifier(use->database),
+												kluster_identifier(use->table))) == NULL)
 			continue;
 		wait.object = table_of(waiter, use);
 		kluster_add_party_wait(waiter, kluster_client_party(picture->parties, shard, use->holder), wait);
@@ -227,9 +229,10 @@ add_noted_wait(Picture *picture, const KlusterPeer *peer, const KlusterProcess *
 	else if (process->note == KLUSTER_FOR_SHARD_TABLE && shard != NULL && text != NULL)
 		add_table_users(picture, waiter, shard, process);
 	else if (process->note == KLUSTER_FOR_JOB)
-		kluster_add_party_wait(
-			waiter, kluster_other_party(parties, KLUSTER_JOB, psprintf("job " INT64_FORMAT, process->note_number)),
-			(KlusterWait){"job", NULL, text, since});
+		kluster_add_party_wait(waiter,
+							   kluster_other_party(parties, KLUSTER_JOB,
+												   psprintf("job " INT64_FORMAT, process->note_number)),
+							   (KlusterWait){"job", NULL, text, since});
 }
 
 static void

@@ -23,8 +23,9 @@ enum
 };
 
 static const char *const queries[] = {
-	[ROW_WAITS] = KLUSTER_SELECT_IN_TIME "DISTINCT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID"
-										 " FROM performance_schema.data_lock_waits",
+	[ROW_WAITS] =
+		KLUSTER_SELECT_IN_TIME "DISTINCT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID"
+							   " FROM performance_schema.data_lock_waits",
 
 	/*
 	 * The thread of a granted row lock may belong to another transaction, but each takes its table locks itself. A prepared
@@ -159,7 +160,8 @@ without_thread(const Reading *reading, const char *key, const char *thread, cons
 	KlusterShardClient *client;
 
 	/* Without a thread, it was recovered at the start of the server, or performance_schema has no room for its connection. */
-	if (name != NULL ? !is_still_prepared(reading, name) : (prepared == NIL && kluster_number_of(thread) != 0))
+	if (name != NULL ? !is_still_prepared(reading, name)
+					 : (prepared == NIL && kluster_number_of(thread) != 0))
 		return NULL;
 	if (name == NULL && list_length(prepared) == 1)
 		name = ((char **) linitial(prepared))[NAME_COLUMN];

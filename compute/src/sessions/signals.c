@@ -108,12 +108,12 @@ signal_there(int session, const KlusterQuestion *question)
 		return signal_here(question);
 	kluster_ask_peers(peers, list_make1(peer), question);
 	if (peer->answer == NULL)
-		ereport(ERROR, (errcode(ERRCODE_CONNECTION_FAILURE),
-						errmsg("cannot reach session %d on compute node %s: %s", session, peer->name,
-							   peer->failure),
-						errhint("Look for the session in kluster.sessions, and try again. Or connect to its "
-								"compute node, where it is process %d.",
-								question->pid)));
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("cannot reach session %d on compute node %s: %s", session, peer->name, peer->failure),
+				 errhint("Look for the session in kluster.sessions, and try again. Or connect to its "
+						 "compute node, where it is process %d.",
+						 question->pid)));
 	return (Outcome) peer->answer->data[peer->answer->cursor];
 }
 
@@ -125,9 +125,9 @@ signal_anywhere(int session, const char *subject, TimestampTz started)
 	MemoryContext caller = MemoryContextSwitchTo(own);
 	KlusterQuestion question = {subject, session % KLUSTER_PID_LIMIT, started,
 								GetUserNameFromId(GetUserId(), false)};
-	Outcome outcome = question.pid <= 0			   ? NO_SESSION
+	Outcome outcome = question.pid <= 0				? NO_SESSION
 					  : session < KLUSTER_PID_LIMIT ? signal_here(&question)
-												   : signal_there(session, &question);
+													: signal_there(session, &question);
 
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(own);
@@ -140,19 +140,20 @@ signal_session(int session, const char *subject, TimestampTz started)
 	Outcome outcome = signal_anywhere(session, subject, started);
 
 	if (outcome == NO_SESSION || outcome == OTHER_START)
-		ereport(WARNING, (errmsg("the cluster has no session %d", session),
-						  outcome == OTHER_START ? errdetail("The one with this number began at another time.")
-												 : 0));
+		ereport(WARNING,
+				(errmsg("the cluster has no session %d", session),
+				 outcome == OTHER_START ? errdetail("The one with this number began at another time.") : 0));
 	else if (outcome != DONE)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg(strcmp(subject, END) == 0 ? "permission denied to end session %d"
 												  : "permission denied to cancel the statement of session %d",
 						session),
-				 errdetail("%s", outcome == IS_WORKER	   ? "It is a background process."
-								 : outcome == OF_SUPERUSER ? "Only a superuser may do this to a superuser."
-														   : "This needs the privileges of its role, or those of "
-															 "pg_signal_backend.")));
+				 errdetail("%s", outcome == IS_WORKER ? "It is a background process."
+								 : outcome == OF_SUPERUSER
+									 ? "Only a superuser may do this to a superuser."
+									 : "This needs the privileges of its role, or those of "
+									   "pg_signal_backend.")));
 	return outcome == DONE;
 }
 

@@ -11,6 +11,7 @@ import {
   valueOf,
 } from '../../support/clusters/cluster-messages.ts';
 import { someoneWaits } from '../../support/clusters/lock-waits.ts';
+import { blockersOf, expectTree, named } from '../../support/clusters/waiting-sessions.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
@@ -101,6 +102,25 @@ describe('a compute node that is added', () => {
     expect(await tries()).toEqual([false, false, true]);
     await session.query('SELECT pg_advisory_unlock_all()');
     expect(await tries()).toEqual([true, true, true]);
+  });
+});
+
+/** test/long/sessions.test.ts has all kinds of waits, the privileges and the failures. */
+describe('a wait for a session of another compute node', () => {
+  it('is shown, and ends with that session, also if this one waits itself', async () => {
+    const a = await named('a', node.session(), `BEGIN; ${update('one')}`);
+    const b = await named('b', other.session(), `BEGIN; ${update('one', 2)}`);
+    const c = await named('c', node.session());
+    const waiting = [b.run(update('one')), c.run(update('one', 2))];
+    await expectTree(a.client, [
+      'a',
+      '  b | row lock | shard_1 | public.one',
+      '    c | row lock | shard_1 | public.one',
+    ]);
+    expect(await blockersOf(a.client, c.pid)).toEqual([b.number]);
+    await a.client.query('SELECT pg_terminate_backend($1)', [b.number]);
+    expect(await Promise.all(waiting)).toEqual(['57P01', 'done']);
+    await a.run('ROLLBACK');
   });
 });
 

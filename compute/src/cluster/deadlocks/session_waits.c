@@ -89,9 +89,11 @@ kluster_wait_news(void)
 	if (kluster_topology_if_set() == NULL)
 		return (KlusterWaitNews){0};
 	if (!has_others())
-		return (KlusterWaitNews){.may_be_deadlocked = kluster_has_local_waits() && own_transactions()[0] != '\0'};
+		return (KlusterWaitNews){.may_be_deadlocked =
+									 kluster_has_local_waits() && own_transactions()[0] != '\0'};
 	row = linitial(kluster_exchange(psprintf(
-		"SELECT EXISTS (SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " IS_RECENT ")"
+		"SELECT EXISTS (SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " IS_RECENT
+		")"
 		" OR EXISTS (SELECT 1 FROM kluster_advisory_locks w WHERE " IS_LONG_CLAIM "), %s",
 		has_questions() ? "EXISTS (SELECT 1 FROM " KLUSTER_QUESTIONS
 						  " WHERE cluster_id = @cluster AND comp_id = @node AND " KLUSTER_IS_OPEN_QUESTION ")"

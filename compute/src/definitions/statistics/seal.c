@@ -27,14 +27,13 @@ apply_cipher(StringInfo text, const char *secret, int secret_length, bool encryp
 	unsigned char *body = nonce + HEAD_BYTES;
 	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
 	int length = 0;
-	bool done =
-		cipher != NULL &&
-		HMAC(EVP_sha256(), secret, secret_length, purpose, sizeof(purpose), key, NULL) != NULL &&
-		EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, key, nonce, encrypts) == 1 &&
-		(encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1) &&
-		EVP_CipherUpdate(cipher, body, &length, body, text->len - HEAD_BYTES) == 1 &&
-		EVP_CipherFinal_ex(cipher, body + length, &length) == 1 &&
-		(!encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, tag) == 1);
+	bool done = cipher != NULL &&
+				HMAC(EVP_sha256(), secret, secret_length, purpose, sizeof(purpose), key, NULL) != NULL &&
+				EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, key, nonce, encrypts) == 1 &&
+				(encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1) &&
+				EVP_CipherUpdate(cipher, body, &length, body, text->len - HEAD_BYTES) == 1 &&
+				EVP_CipherFinal_ex(cipher, body + length, &length) == 1 &&
+				(!encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, tag) == 1);
 
 	EVP_CIPHER_CTX_free(cipher);
 	return done;

@@ -107,7 +107,8 @@ kluster_greeting_text(const KlusterConnection *connection)
 bool
 kluster_read_mark(const char *lock, uint32 *comp_id, int *pid, uint32 *process_mark)
 {
-	return sscanf(lock, PROCESS_MARK, comp_id, pid, process_mark) == 3 || sscanf(lock, NODE_MARK, comp_id) == 1;
+	return sscanf(lock, PROCESS_MARK, comp_id, pid, process_mark) == 3 ||
+		   sscanf(lock, NODE_MARK, comp_id) == 1;
 }
 
 bool

@@ -22,6 +22,9 @@
 /* In ms; how long an unwanted statement without rows may continue before the server is told to stop it. */
 #define MILLISECONDS_TO_END 50
 
+/* In ms; how long a process that ends tries to stop one statement. */
+#define MILLISECONDS_AT_EXIT 1000
+
 /* Makes the server stop the connection's statement, through another connection. */
 static bool
 stop_statement(KlusterConnection *connection, TimestampTz until)
@@ -164,4 +167,20 @@ kluster_settle(KlusterConnection *connection, TimestampTz until)
 	kluster_settle_reply(connection, until);
 	kluster_forget_later(connection);
 	kluster_blame(connection, NULL);
+}
+
+static void
+stop_at_exit(KlusterConnection *connection, void *argument)
+{
+	if (connection->key.purpose == KLUSTER_DATA && connection->mysql != NULL && connection->waits != 0 &&
+		connection->in_reply && connection->prepared == KLUSTER_NOT_PREPARED &&
+		!kluster_has_moved(connection))
+		(void) stop_statement(connection,
+							  TimestampTzPlusMilliseconds(GetCurrentTimestamp(), MILLISECONDS_AT_EXIT));
+}
+
+void
+kluster_stop_all_statements(void)
+{
+	kluster_each_connection(stop_at_exit, NULL);
 }

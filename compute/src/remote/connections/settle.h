@@ -18,4 +18,10 @@ extern void kluster_settle_reply(KlusterConnection *connection, TimestampTz unti
 /* Discards the remaining rows if they are few. Returns false if the connection is still busy; it is never closed. */
 extern bool kluster_finish_short_reply(KlusterConnection *connection);
 
+/*
+ * For a process that ends. A shard that waits for a row lock does not notice that the connection is closed, and would keep the other
+ * locks of the transaction until that wait is over.
+ */
+extern void kluster_stop_all_statements(void);
+
 #endif

@@ -13,6 +13,8 @@
 #include "remote/connections/kept.h"
 #include "remote/connections/state.h"
 
+void (*kluster_before_exit)(void) = NULL;
+
 static HTAB *cache = NULL;
 
 static void
@@ -21,6 +23,7 @@ drop_all(int code, Datum argument)
 	HASH_SEQ_STATUS scan;
 	KlusterConnection *connection;
 
+	kluster_before_exit();
 	hash_seq_init(&scan, cache);
 	while ((connection = hash_seq_search(&scan)) != NULL)
 		kluster_drop(connection);

@@ -152,6 +152,9 @@ struct KlusterConnection
 /* The only connection of this backend for this purpose and shard. It may be closed. */
 extern KlusterConnection *kluster_cached_connection(KlusterPurpose purpose, uint32 shard);
 
+/* Called when this process ends, before its connections are closed. */
+extern void (*kluster_before_exit)(void);
+
 /* Calls `visit` with every connection of this backend. */
 extern void
 kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argument), void *argument);

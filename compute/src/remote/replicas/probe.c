@@ -35,7 +35,7 @@ go_on(KlusterProbe *probe)
 			probe->waits = mysql_store_result_start(&probe->answers[probe->current], probe->mysql);
 		}
 		else if (probe->state == KLUSTER_PROBE_READING &&
-(probe->answers[probe->current] != NULL || mysql_field_count(probe->mysql) == 0))
+				 (probe->answers[probe->current] != NULL || mysql_field_count(probe->mysql) == 0))
 		{
 			probe->current++;
 			send_next(probe);
