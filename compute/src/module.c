@@ -8,7 +8,7 @@
 #include "utils/guc.h"
 
 #include "base/ddl_settings.h"
-#include "base/reporter_call.h"
+#include "base/responder_call.h"
 #include "base/settings.h"
 #include "base/update.h"
 #include "base/wait_note.h"
@@ -77,7 +77,7 @@ _PG_init(void)
 	kluster_global_transaction_init();
 	kluster_deadlock_init();
 	kluster_wait_note_init();
-	kluster_reporter_call_init();
+	kluster_responder_call_init();
 	kluster_gate_init();
 	kluster_decision_queue_init();
 	kluster_silence_init();

@@ -7,7 +7,7 @@
 #include "utils/timestamp.h"
 
 #include "base/compat.h"
-#include "base/reporter_call.h"
+#include "base/responder_call.h"
 #include "base/shared_memory.h"
 #include "base/wait_note.h"
 
@@ -74,7 +74,7 @@ kluster_note_long_statement(uint32 shard, TimestampTz since)
 
 	note->silent_shard = shard;
 	note->silent_at = GetCurrentTimestamp();
-	kluster_call_reporter(false);
+	kluster_call_responder(false);
 	return note->locked_at > since;
 }
 

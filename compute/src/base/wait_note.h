@@ -55,10 +55,10 @@ extern void kluster_note_definitions_lock(bool is_held);
 /* The mark of this process. */
 extern uint32 kluster_own_mark(void);
 
-/* Asks the reporter to look at the shard. Returns whether it has found this process waiting for a lock there after `since`. */
+/* Asks the responder to look at the shard. Returns whether it has found this process waiting for a lock there after `since`. */
 extern bool kluster_note_long_statement(uint32 shard, TimestampTz since);
 
-/* For the reporter: sets `locked_at` of a slot (shared_memory.h), and wakes its process. */
+/* For the responder: sets `locked_at` of a slot (shared_memory.h), and wakes its process. */
 extern void kluster_note_locked(int slot, TimestampTz locked_at);
 
 /* A copy of the note of a slot. It is read without a lock, so a note that is just changing may have a mixed text. */

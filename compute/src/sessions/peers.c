@@ -23,7 +23,7 @@
 /* In ms; no look for answers begins so late that the metadata server would be blamed for the deadline. */
 #define LAST_MILLISECONDS 300
 
-/* As on all connections of a compute node. Askers and reporters must not lock the gaps between rows. */
+/* As on all connections of a compute node. Askers and responders must not lock the gaps between rows. */
 #define SETTINGS "SET SESSION time_zone = '+00:00', autocommit = 1, transaction_isolation = 'READ-COMMITTED'"
 
 KlusterPeer *

@@ -1,7 +1,7 @@
 /*
  * peers.h: the compute nodes of the cluster, the numbers of their sessions, and questions to them.
  *
- * A question is a row on the metadata server for each addressee. Its messenger sees the row and calls its reporter (reporter.c), which
+ * A question is a row on the metadata server for each addressee. Its messenger sees the row and calls its responder (responder.c), which
  * writes the answer into it. So a question needs no free connection of PostgreSQL there.
  */
 #ifndef KLUSTER_PEERS_H
@@ -59,7 +59,7 @@ extern int kluster_session_number(const KlusterPeer *peer, int pid);
 /* Asks those of `addressees` that are not this node and have no failure. Each of these gets an answer or a failure. */
 extern void kluster_ask_peers(KlusterPeers *peers, List *addressees, const KlusterQuestion *question);
 
-/* For the reporter: answers the questions to this node. Each is answered at most once, and only while its asker waits. */
+/* For the responder: answers the questions to this node. Each is answered at most once, and only while its asker waits. */
 extern void kluster_answer_peers(StringInfo (*answer)(const KlusterQuestion *question));
 
 #endif

@@ -8,7 +8,7 @@
 
 #include "sessions/peers.h"
 
-/* For the reporter: does what the question of another compute node asks, if its role may. */
+/* For the responder: does what the question of another compute node asks, if its role may. */
 extern StringInfo kluster_answer_signal(const KlusterQuestion *question);
 
 #endif

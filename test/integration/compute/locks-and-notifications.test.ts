@@ -105,7 +105,7 @@ describe('a compute node that is added', () => {
   });
 });
 
-/** test/long/sessions.test.ts has all kinds of waits, the privileges and the failures. */
+/** test/long/compute/sessions.test.ts has all kinds of waits, the privileges and the failures. */
 describe('a wait for a session of another compute node', () => {
   it('is shown, and ends with that session, also if this one waits itself', async () => {
     const a = await named('a', node.session(), `BEGIN; ${update('one')}`);

@@ -29,7 +29,7 @@ typedef struct KlusterSessionWaits
 typedef struct KlusterWaitNews
 {
 	bool may_be_deadlocked; /* the detector of this compute node should run */
-	bool is_asked;			/* its reporter should */
+	bool is_asked;			/* its responder should */
 } KlusterWaitNews;
 
 /* For the messenger. One round trip, and none on the only compute node. */

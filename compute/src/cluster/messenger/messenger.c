@@ -15,7 +15,7 @@
 #include "utils/timeout.h"
 
 #include "base/caught.h"
-#include "base/reporter_call.h"
+#include "base/responder_call.h"
 #include "base/worker.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
@@ -118,7 +118,7 @@ look_for_waits(void)
 	if (news.may_be_deadlocked)
 		kluster_ask_for_deadlock_search();
 	if (news.is_asked)
-		kluster_call_reporter(true);
+		kluster_call_responder(true);
 }
 
 static void

@@ -1,6 +1,6 @@
 /*
  * messenger.h: the background process that keeps the lease of this compute node, delivers notifications, and starts the search for
- * deadlocks and the reporter. While the compute node is alone, it asks no server.
+ * deadlocks and the responder. While the compute node is alone, it asks no server.
  */
 #ifndef KLUSTER_MESSENGER_H
 #define KLUSTER_MESSENGER_H

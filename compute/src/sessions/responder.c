@@ -1,8 +1,8 @@
 /*
- * reporter.c: the background worker that answers the questions of other compute nodes (peers.h).
+ * responder.c: the background worker that answers the questions of other compute nodes (peers.h).
  *
  * It also tells sessions without an answer from a shard whether they wait for a lock there, so that they can show this in
- * pg_stat_activity. It is started when it is needed (base/reporter_call.h), also after an error.
+ * pg_stat_activity. It is started when it is needed (base/responder_call.h), also after an error.
  */
 #include "postgres.h"
 
@@ -15,7 +15,7 @@
 #include "utils/timestamp.h"
 
 #include "base/compat.h"
-#include "base/reporter_call.h"
+#include "base/responder_call.h"
 #include "base/shared_memory.h"
 #include "base/wait_note.h"
 #include "base/worker.h"
@@ -32,7 +32,7 @@
 /* In ms; questions wait meanwhile. */
 #define SHARD_MILLISECONDS 500
 
-extern PGDLLEXPORT void kluster_reporter_main(Datum argument);
+extern PGDLLEXPORT void kluster_responder_main(Datum argument);
 
 static StringInfo
 answer(const KlusterQuestion *question)
@@ -73,11 +73,11 @@ look_at_silent_statements(void)
 }
 
 void
-kluster_reporter_main(Datum argument)
+kluster_responder_main(Datum argument)
 {
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
-	if (!kluster_become_reporter())
+	if (!kluster_become_responder())
 		return;
 	kluster_connect_worker(KLUSTER_HOME_DATABASE);
 	SetConfigOption("lock_timeout", CppAsString2(KLUSTER_INQUIRY_MILLISECONDS), PGC_SUSET, PGC_S_OVERRIDE);
@@ -87,7 +87,7 @@ kluster_reporter_main(Datum argument)
 		CHECK_FOR_INTERRUPTS();
 		/* Its end closes the connections. */
 		StartTransactionCommand();
-		while (kluster_is_reporter_asked())
+		while (kluster_is_responder_asked())
 			kluster_answer_peers(answer);
 		look_at_silent_statements();
 		CommitTransactionCommand();

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { definitionsLock } from '../../src/catalog/logs/definitions-lock.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
-import { metadataProxy, moveMetadata, outcomeOf, valueOf } from '../support/clusters/cluster-messages.ts';
-import { whileFrozen } from '../support/clusters/frozen-postgres.ts';
-import { blockersOf, expectTree, named, waitTree } from '../support/clusters/waiting-sessions.ts';
-import { startComputeNode, type ComputeNode } from '../support/compute-node.ts';
-import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../support/second-compute-node.ts';
+import { definitionsLock } from '../../../src/catalog/logs/definitions-lock.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { SqlSession } from '../../../src/engines/sql.ts';
+import { metadataProxy, moveMetadata, outcomeOf, valueOf } from '../../support/clusters/cluster-messages.ts';
+import { whileFrozen } from '../../support/clusters/frozen-postgres.ts';
+import { blockersOf, expectTree, named, waitTree } from '../../support/clusters/waiting-sessions.ts';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
 /** The views of sessions and lock waits, and signals. The id of the second compute node gives the number that the first has. */
 
@@ -224,8 +224,10 @@ describe('two compute nodes', () => {
     await a.run('ROLLBACK');
     expect(await inserting).toBe('done');
   });
+});
 
-  it('show a client of a shard as the holder of a row and of a table', async () => {
+describe('holders that are no session', () => {
+  it('are a client of a shard, for a row and for a table', async () => {
     const b = await there('b');
     await directly(1, async (client) => {
       await client.query('START TRANSACTION');
@@ -255,7 +257,7 @@ describe('two compute nodes', () => {
     await expectTree(admin, []);
   });
 
-  it('show a prepared transaction, whatever its connection does afterwards', async () => {
+  it('are a prepared transaction, whatever its connection does afterwards', async () => {
     const b = await there('b');
     const holder = 'SELECT detail FROM kluster.lock_waits WHERE depth = 0';
     const tree = ['prepared transaction', '  b | row lock | shard_1 | public.one'];
@@ -279,7 +281,7 @@ describe('two compute nodes', () => {
     expect(await waiting).toBe('done');
   });
 
-  it('show a wait for a commit that has reached only some shards', async () => {
+  it('are a commit that has reached only some shards', async () => {
     // No shard can compare these keys, so the compute node reads the referencing rows without locks.
     await admin.query(`CREATE TABLE span (length interval PRIMARY KEY) WITH (shard = 1); INSERT INTO span VALUES ('1 day');
       CREATE TABLE stay (id int PRIMARY KEY, length interval REFERENCES span) WITH (shard = 2)`);
@@ -302,7 +304,7 @@ describe('two compute nodes', () => {
     expect(await deleting).toBe('done');
   });
 
-  it('show a job that keeps DDL out', async () => {
+  it('are a job that keeps DDL out', async () => {
     const b = await there('b');
     let creating = Promise.resolve('');
     await directly('metadata', async (job) => {
@@ -312,7 +314,9 @@ describe('two compute nodes', () => {
     });
     expect(await creating).toBe('done');
   });
+});
 
+describe('the compute nodes', () => {
   it('show statements only to their role and to pg_read_all_stats, and leave none on the metadata server', async () => {
     const statement = "SELECT 'my secret'";
     const a = await there('a', statement, 'ann');
