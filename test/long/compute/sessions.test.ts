@@ -2,11 +2,16 @@ import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { definitionsLock } from '../../../src/catalog/logs/definitions-lock.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
 import { metadataProxy, moveMetadata, outcomeOf, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { whileFrozen } from '../../support/clusters/frozen-postgres.ts';
-import { blockersOf, expectTree, named, waitTree } from '../../support/clusters/waiting-sessions.ts';
+import {
+  blockersOf,
+  directly,
+  expectTree,
+  named,
+  waitTree,
+  warningsOf,
+} from '../../support/clusters/waiting-sessions.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
@@ -27,29 +32,6 @@ const here = (name: string, first = '', user?: string) =>
   named(name, node.session('postgres', user === undefined ? undefined : { user, password }), first);
 const there = (name: string, first = '', user?: string) =>
   named(name, other.session(user === undefined ? {} : { user, password }), first);
-
-function directly(
-  server: number | 'metadata',
-  work: (session: SqlSession) => Promise<unknown>,
-): Promise<unknown> {
-  const { port } = server === 'metadata' ? node.metadata : (node.shards[server - 1] ?? node.metadata);
-  return withMysql(
-    { hostaddr: '127.0.0.1', port, ...node.topology.account },
-    AbortSignal.timeout(60_000),
-    work,
-  );
-}
-
-async function warningsOf(session: Client, statement: string): Promise<string[]> {
-  const warnings: string[] = [];
-  const listener = (notice: { code: string | undefined; message: string | undefined }): void => {
-    warnings.push(`${String(notice.code)} ${String(notice.message)}`);
-  };
-  session.on('notice', listener);
-  await session.query(statement);
-  session.off('notice', listener);
-  return warnings;
-}
 
 beforeAll(async () => {
   node = await startComputeNode(22_881, ['max_prepared_transactions=2']);
@@ -229,7 +211,7 @@ describe('two compute nodes', () => {
 describe('holders that are no session', () => {
   it('are a client of a shard, for a row and for a table', async () => {
     const b = await there('b');
-    await directly(1, async (client) => {
+    await directly(node, 1, async (client) => {
       await client.query('START TRANSACTION');
       await client.query(update('`postgres_$$_public`.one'));
       let waiting = b.run(update('one'));
@@ -262,7 +244,7 @@ describe('holders that are no session', () => {
     const holder = 'SELECT detail FROM kluster.lock_waits WHERE depth = 0';
     const tree = ['prepared transaction', '  b | row lock | shard_1 | public.one'];
     let waiting = Promise.resolve('');
-    await directly(1, async (client) => {
+    await directly(node, 1, async (client) => {
       for (const statement of [
         "XA START 'left'",
         update('`postgres_$$_public`.one'),
@@ -277,7 +259,7 @@ describe('holders that are no session', () => {
       expect(await waitTree(admin)).toEqual(tree);
     });
     expect(await valueOf(admin, holder)).toBe("XA transaction 'left' on shard_1");
-    await directly(1, (client) => client.query("XA ROLLBACK 'left'"));
+    await directly(node, 1, (client) => client.query("XA ROLLBACK 'left'"));
     expect(await waiting).toBe('done');
   });
 
@@ -286,7 +268,7 @@ describe('holders that are no session', () => {
     await admin.query(`CREATE TABLE span (length interval PRIMARY KEY) WITH (shard = 1); INSERT INTO span VALUES ('1 day');
       CREATE TABLE stay (id int PRIMARY KEY, length interval REFERENCES span) WITH (shard = 2)`);
     const name = "'77-1-1'";
-    await directly(2, async (client) => {
+    await directly(node, 2, async (client) => {
       for (const statement of [
         `XA START ${name}`,
         update('`postgres_$$_Other`.`tw o`'),
@@ -299,7 +281,7 @@ describe('holders that are no session', () => {
     try {
       await expectTree(admin, ['prepared transaction', '  b | commit | shard_2']);
     } finally {
-      await directly(2, (client) => client.query(`XA ROLLBACK ${name}`));
+      await directly(node, 2, (client) => client.query(`XA ROLLBACK ${name}`));
     }
     expect(await deleting).toBe('done');
   });
@@ -307,7 +289,7 @@ describe('holders that are no session', () => {
   it('are a job that keeps DDL out', async () => {
     const b = await there('b');
     let creating = Promise.resolve('');
-    await directly('metadata', async (job) => {
+    await directly(node, 'metadata', async (job) => {
       await job.rows('SELECT GET_LOCK(?, 10)', [definitionsLock(node.topology.metadata?.password ?? '')]);
       creating = b.run('CREATE TABLE late (id int PRIMARY KEY)');
       await expectTree(admin, ['job', '  b | definitions | metadata server']);

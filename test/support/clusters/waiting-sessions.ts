@@ -1,5 +1,8 @@
 import type { Client } from 'pg';
 import { expect } from 'vitest';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { SqlSession } from '../../../src/engines/sql.ts';
+import type { ComputeNode } from '../compute-node.ts';
 import { outcomeOf, valueOf } from './cluster-messages.ts';
 
 /** A session that the views show by its name. */
@@ -36,3 +39,29 @@ export const expectTree = (session: Client, lines: readonly string[]): Promise<v
 
 export const blockersOf = (session: Client, pid: number): Promise<unknown> =>
   valueOf(session, `SELECT pg_blocking_pids(${String(pid)})`);
+
+/** Works in a connection of its own to a shard or to the metadata server. */
+export function directly(
+  node: ComputeNode,
+  server: number | 'metadata',
+  work: (session: SqlSession) => Promise<unknown>,
+): Promise<unknown> {
+  const { port } = server === 'metadata' ? node.metadata : (node.shards[server - 1] ?? node.metadata);
+  return withMysql(
+    { hostaddr: '127.0.0.1', port, ...node.topology.account },
+    AbortSignal.timeout(60_000),
+    work,
+  );
+}
+
+/** The SQLSTATE and the message of each. */
+export async function warningsOf(session: Client, statement: string): Promise<string[]> {
+  const warnings: string[] = [];
+  const listener = (notice: { code: string | undefined; message: string | undefined }): void => {
+    warnings.push(`${String(notice.code)} ${String(notice.message)}`);
+  };
+  session.on('notice', listener);
+  await session.query(statement);
+  session.off('notice', listener);
+  return warnings;
+}
