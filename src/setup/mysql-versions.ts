@@ -8,7 +8,7 @@ import { mysqlIn, mysqlVersionsIn } from '../engines/installation/mysql-installa
 import { engineUser } from '../system/engine-user.ts';
 import { findByPath } from '../system/process-identity.ts';
 import { runProgram } from '../system/run-program.ts';
-import { requireComplete } from './mysql.ts';
+import { placeFor, requireComplete } from './mysql.ts';
 import { whileFilling } from './private-prefix.ts';
 import { SetupError } from './report.ts';
 
@@ -58,7 +58,7 @@ export async function registerMysql(engines: string, given: string): Promise<Mys
     const link = join(temporary, 'link');
     await symlink(mysql.directory, link);
     // Replaces a link whose target is gone, but no directory.
-    await rename(link, join(engines, `mysql-${mysql.version}`));
+    await rename(link, await placeFor(engines, mysql.version));
     return mysql;
   });
 }

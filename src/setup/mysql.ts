@@ -155,13 +155,20 @@ function incomplete(why: string): SetupError {
   );
 }
 
+/** The name of a version. A link of an earlier registration may have it, if that installation was updated in its place. */
+export async function placeFor(engines: string, version: string): Promise<string> {
+  const place = join(engines, `mysql-${version}`);
+  const there = await ifInstalled(findMysql({ directory: place }));
+  return there === undefined || there.version === version ? place : `${place}.${String(Date.now())}`;
+}
+
 /**
  * Moves a complete prefix to its final place with one rename. The link `mysql` stays with the first version: agents of
  * earlier versions of Kluster start every server through it.
  */
 async function activate(engines: string, prefix: string): Promise<MysqlInstallation> {
   const { version } = await findMysql({ directory: prefix });
-  const target = join(engines, `mysql-${version}`);
+  const target = await placeFor(engines, version);
   const isFirst = (await presentMysql()) === undefined;
   if ((await ifInstalled(findMysql({ directory: target }))) === undefined) {
     await rm(target, { recursive: true, force: true });

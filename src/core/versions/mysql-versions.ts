@@ -14,7 +14,7 @@ export const isSameSeries = (a: string, b: string): boolean => seriesOf(a) === s
 /** The series with long-term support. Oracle has announced 28.4, and one every two years. */
 const ltsSeries = ['8.4', '9.7', ...Array.from({ length: 36 }, (_, index) => `${String(28 + 2 * index)}.4`)];
 
-export const isLts = (version: string): boolean => ltsSeries.includes(seriesOf(version));
+const isLts = (version: string): boolean => ltsSeries.includes(seriesOf(version));
 
 const isOlderSeries = (a: string, b: string): boolean => compareVersions(seriesOf(a), seriesOf(b)) < 0;
 
@@ -28,7 +28,7 @@ export function changeRefusal(data: string, server: string): string | null {
 }
 
 /** A restore starts a server on the files of an image. */
-export const restoreRefusal = changeRefusal;
+export const restoreRefusal = (image: string, server: string): string | null => changeRefusal(image, server);
 
 export function cloneRefusal(donor: string, recipient: string): string | null {
   if (isSameSeries(donor, recipient)) return null;

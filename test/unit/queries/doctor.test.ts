@@ -44,6 +44,22 @@ describe('the doctor', () => {
     ]);
   });
 
+  it.each([
+    [['9.0.0'], []],
+    [['9.7.4', '9.0.0'], ['notice version_unused']],
+    [['9.0.1'], ['notice version_replaced', 'notice version_unused']],
+    [['9.7.4'], ['version_missing', 'notice version_unused']],
+  ])('compares the version of a server with %j on its machine', (versions, names) => {
+    const installed = versions.map((version) => ({ version, directory: '/opt' }));
+    const engines = { mysql: { version: '', directory: '', ...installed[0], installed } };
+    const { findings, notices } = compare(
+      withAgent(1, ({ answer }) => ({ answer: answer && { ...answer, engines } })),
+    );
+    expect([...findings.map(({ what }) => what), ...notices.map(({ what }) => `notice ${what}`)]).toEqual(
+      names,
+    );
+  });
+
   it('reports what could not be checked', () => {
     const facts = withAgent(1, () => ({ answer: null, failure: 'connection refused' }));
     expect(compare(facts)).toEqual({

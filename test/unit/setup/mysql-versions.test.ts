@@ -46,7 +46,8 @@ test('registered versions are found beside each other, also after an update in t
   expect(await versions()).toEqual(['28.4.1', '26.10.0']);
   expect(await installMysql(engines, { version: '26.10' })).toMatchObject({ version: '26.10.0' });
   await unpack('28.4.12', directory);
-  expect(await versions()).toEqual(['28.4.12', '26.10.0']);
+  await registerMysql(engines, await unpack('28.4.1'));
+  expect(await versions()).toEqual(['28.4.12', '28.4.1', '26.10.0']);
 });
 
 test('what servers could not use is not registered', async () => {
