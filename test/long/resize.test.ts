@@ -296,3 +296,32 @@ describe('resize_cluster', { timeout }, () => {
     await expectHealthy(installation.client);
   });
 });
+
+describe('shards without a replica to spare', { timeout }, () => {
+  it.each([
+    ['commits on shard_1 wait', { ha_mode: 'rbr', nodes: '3', fullsync_level: '2' }],
+    ['shard_1 has one node', { ha_mode: 'no_rep', nodes: '1', install_proxysql: '1' }],
+  ])('restart, and the job says: %s', async (said, shape) => {
+    const paras = { ...shape, shards: '1', comps: '1', dbcfg: '1', computer_password: password };
+    const id = Number((await installation.done('create_cluster', paras)).attachment?.['cluster_id']);
+    const [comp] = (await probe.cluster(id)).comps;
+    const session = await connect(comp ?? expect.fail('the cluster has no compute node'));
+    await session.query('CREATE TABLE audit (id int PRIMARY KEY)');
+    const state = { isOn: true };
+    const resizing = installation
+      .done('resize_cluster', { cluster_id: String(id), innodb_size: '48M' })
+      .finally(() => (state.isOn = false));
+    const acknowledged: number[] = [];
+    for (let next = 0; state.isOn; next += 1) {
+      const insert = session.query('INSERT INTO audit VALUES ($1)', [next]);
+      if ((await insert.catch(() => null)) !== null) acknowledged.push(next);
+      await sleep(20);
+    }
+    expect((await resizing).notes.join()).toContain(said);
+    const { rows } = await session.query('SELECT id FROM audit WHERE id = ANY ($1)', [acknowledged]);
+    expect(rows).toHaveLength(acknowledged.length);
+    await session.end();
+    await expectHealthy(installation.client);
+    await installation.done('delete_cluster', { cluster_id: String(id) });
+  });
+});
