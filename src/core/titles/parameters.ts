@@ -41,7 +41,11 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   max_connections: ['Connections per compute node', '每个计算节点的连接数', '客户端连接数的上限。'],
   cpu_cores: ['CPU cores per node', '每个节点的 CPU 核数', '节点可以使用的处理器核数。'],
   'update_instance_cgroup.cpu_cores': ['CPU cores', 'CPU 核数', '可以是小数，如 0.5。0：取消限制。'],
-  'resize_cluster.cpu_cores': ['CPU cores per node', '每个节点的 CPU 核数', '可以是小数，如 0.5。0：取消限制。'],
+  'resize_cluster.cpu_cores': [
+    'CPU cores per node',
+    '每个节点的 CPU 核数',
+    '可以是小数，如 0.5。0：取消限制。',
+  ],
   cpu_limit_mode: ['Kind of CPU limit', 'CPU 限制方式', '权重只在机器繁忙时起作用。'],
   cpu_limit_node: ['Kind of CPU limit (old name)', 'CPU 限制方式（旧名称）', ''],
   cgroup_mode: ['Kind of CPU limit', 'CPU 限制方式', '权重只在机器繁忙时起作用。默认：硬性上限。'],
