@@ -1,7 +1,7 @@
 import type { Title, TitleLanguage } from './title.ts';
 
 /** The values of parameters with a fixed set of them. A key is `value`, or `parameter.value` for a special meaning. */
-export const choiceTitles: Readonly<Record<string, Title>> = {
+const choiceTitles: Readonly<Record<string, Title>> = {
   storage: ['Storage', '存储'],
   computer: ['Compute', '计算'],
   running: ['Takes new nodes', '接收新节点'],
