@@ -46,8 +46,8 @@ function nodeSize({ comps, shards }: ClusterMapJson): NodeSize {
 }
 
 const shardPadding = 12;
-/** Room for the name and for the state, which needs more lines above a single column of nodes. */
-const shardHead = ({ nodes }: ShardMapJson): number => (nodes.length > 2 ? 54 : 84);
+/** Room for the name, and for two lines of the state; three above a single column of nodes. */
+const shardHead = ({ nodes }: ShardMapJson): number => (nodes.length > 2 ? 66 : 84);
 const replicaDrop = 46;
 const shardGap = 18;
 const busRoom = 34;
