@@ -106,3 +106,63 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: '10.0.0.1:57001' }
             exp_annotations: { summary: 'MySQL 10.0.0.1:57001 of c uses 95% of its connections' }
+  # Only `busy` has a problem: `fine` is below the limits, and `quiet` has too few statements.
+  - interval: 1m
+    input_series:
+      - series: kluster_statement_duration_seconds_bucket{cluster="busy",node="n",le="1"}
+        values: 0+588x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="busy",node="n",le="2"}
+        values: 0+600x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="busy",node="n",le="+Inf"}
+        values: 0+600x20
+      - series: kluster_statement_duration_seconds_count{cluster="busy",node="n"}
+        values: 0+600x20
+      - series: kluster_statement_errors_total{cluster="busy",node="n"}
+        values: 0+60x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="fine",node="n",le="1"}
+        values: 0+597x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="fine",node="n",le="2"}
+        values: 0+600x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="fine",node="n",le="+Inf"}
+        values: 0+600x20
+      - series: kluster_statement_duration_seconds_count{cluster="fine",node="n"}
+        values: 0+600x20
+      - series: kluster_statement_errors_total{cluster="fine",node="n"}
+        values: 0+6x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="quiet",node="n",le="1"}
+        values: 0+1x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="quiet",node="n",le="2"}
+        values: 0+6x20
+      - series: kluster_statement_duration_seconds_bucket{cluster="quiet",node="n",le="+Inf"}
+        values: 0+6x20
+      - series: kluster_statement_duration_seconds_count{cluster="quiet",node="n"}
+        values: 0+6x20
+      - series: kluster_statement_errors_total{cluster="quiet",node="n"}
+        values: 0+5x20
+      - series: kluster_compute_longest_lock_wait_seconds{cluster="busy",node="n"}
+        values: 0 30 45 0 0 0
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: KlusterStatementsSlow
+        exp_alerts: []
+      - eval_time: 18m
+        alertname: KlusterStatementsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: busy }
+            exp_annotations: { summary: 1% of the statements of busy take longer than 1.5s }
+      - eval_time: 12m
+        alertname: KlusterStatementsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: busy }
+            exp_annotations: { summary: 10% of the statements of busy fail }
+      - eval_time: 1m
+        alertname: KlusterLockWaitLong
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: KlusterLockWaitLong
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: busy, node: 'n' }
+            exp_annotations: { summary: A session of n in busy has waited 45s for a lock }
+      - eval_time: 5m
+        alertname: KlusterLockWaitLong
+        exp_alerts: []

@@ -108,3 +108,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'MySQL {{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of its connections'
+      # Both alerts about statements need one statement per second, because a few slow or failed ones are normal.
+      - alert: KlusterStatementsSlow
+        expr: histogram_quantile(0.99, sum by (cluster, le) (rate(kluster_statement_duration_seconds_bucket[5m]))) > 1 and sum by (cluster) (rate(kluster_statement_duration_seconds_count[5m])) >= 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '1% of the statements of {{ $labels.cluster }} take longer than {{ $value | humanizeDuration }}'
+      - alert: KlusterStatementsFailing
+        expr: sum by (cluster) (rate(kluster_statement_errors_total[5m])) / (sum by (cluster) (rate(kluster_statement_duration_seconds_count[5m])) >= 1) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the statements of {{ $labels.cluster }} fail'
+      # Shards end a wait for a row after 50 seconds. The next statement then waits again, and the alert must stay.
+      - alert: KlusterLockWaitLong
+        expr: max_over_time(kluster_compute_longest_lock_wait_seconds[2m]) > 30
+        labels: { severity: warning }
+        annotations:
+          summary: 'A session of {{ $labels.node }} in {{ $labels.cluster }} has waited {{ $value | humanizeDuration }} for a lock'

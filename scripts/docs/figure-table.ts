@@ -4,6 +4,7 @@ const units: Readonly<Record<Figure['unit'], string>> = {
   count: 'number',
   percent: 'percent',
   seconds: 'seconds',
+  milliseconds: 'milliseconds',
   bytes: 'bytes',
   per_second: 'per second',
   bytes_per_second: 'bytes per second',

@@ -1,6 +1,7 @@
 /** What agents record about each server and machine. Charts in the console and `/api/v1/series` show it. */
 export interface Figure {
-  readonly unit: 'count' | 'percent' | 'seconds' | 'bytes' | 'per_second' | 'bytes_per_second';
+  readonly unit:
+    'count' | 'percent' | 'seconds' | 'milliseconds' | 'bytes' | 'per_second' | 'bytes_per_second';
   readonly meaning: string;
   /**
    * The value that represents a longer time. Default: the highest. For some figures, such as free space, low
@@ -55,6 +56,11 @@ const postgresFigures = {
   oldest_transaction: { unit: 'seconds', meaning: 'age of the oldest open transaction' },
   deadlocks: { unit: 'per_second', meaning: 'deadlocks' },
   temporary: { unit: 'bytes_per_second', meaning: 'written to temporary files' },
+  statements: { unit: 'per_second', meaning: 'statements, with failed ones' },
+  errors: { unit: 'per_second', meaning: 'statements that failed' },
+  error_rate: { unit: 'percent', meaning: 'part of the statements that failed' },
+  latency_p50: { unit: 'milliseconds', meaning: 'half of the statements took at most this time; estimated' },
+  latency_p99: { unit: 'milliseconds', meaning: '99 % of the statements took at most this time; estimated' },
 } as const satisfies Record<string, Figure>;
 
 const machineFigures = {

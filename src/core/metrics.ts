@@ -1,6 +1,8 @@
 export type MetricLabels = Readonly<Record<string, string>>;
 
 export interface MetricSample {
+  /** Only in histograms. */
+  readonly suffix?: '_bucket' | '_sum' | '_count';
   readonly labels?: MetricLabels;
   readonly value: number;
 }
@@ -9,13 +11,33 @@ export interface MetricSample {
 export interface Metric {
   readonly name: string;
   readonly help: string;
-  readonly type: 'counter' | 'gauge' | 'untyped';
+  readonly type: 'counter' | 'gauge' | 'histogram' | 'untyped';
   readonly samples: readonly MetricSample[];
 }
 
 /** A metric with one value. */
 export function gauge(name: string, help: string, value: number): Metric {
   return { name, help, type: 'gauge', samples: [{ value }] };
+}
+
+export interface Distribution {
+  /** The highest value of each bucket but the last one, ascending. */
+  readonly bounds: readonly number[];
+  /** How many values each bucket has; one more than bounds. */
+  readonly counts: readonly number[];
+  readonly sum: number;
+}
+
+/** Prometheus wants each bucket to include those below it. */
+export function histogram(name: string, help: string, { bounds, counts, sum }: Distribution): Metric {
+  let total = 0;
+  const buckets = counts.map((count, index): MetricSample => {
+    total += count;
+    const le = numberText(bounds[index] ?? Number.POSITIVE_INFINITY);
+    return { suffix: '_bucket', labels: { le }, value: total };
+  });
+  const samples = [...buckets, { suffix: '_sum', value: sum }, { suffix: '_count', value: total }] as const;
+  return { name, help, type: 'histogram', samples };
 }
 
 export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
@@ -51,7 +73,9 @@ export function metricsText(metrics: readonly Metric[], common: MetricLabels = {
   return metrics
     .filter(({ samples }) => samples.length > 0)
     .map(({ name, help, type, samples }) => {
-      const lines = samples.map(({ labels, value }) => sampleLine(name, { ...common, ...labels }, value));
+      const lines = samples.map(({ suffix = '', labels, value }) =>
+        sampleLine(name + suffix, { ...common, ...labels }, value),
+      );
       return `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`;
     })
     .join('');

@@ -9,7 +9,11 @@ export type FigureSource =
   /** The increase per second. */
   | { readonly as: 'rate'; readonly look: Look }
   /** The percentage of the increase of `whole` that is not the increase of `part`. */
-  | { readonly as: 'rest'; readonly part: Look; readonly whole: Look };
+  | { readonly as: 'rest'; readonly part: Look; readonly whole: Look }
+  /** The percentage of the increase of `whole` that is the increase of `part`. */
+  | { readonly as: 'share'; readonly part: Look; readonly whole: Look }
+  /** In ms; the duration that this part of the new values of a histogram of seconds does not exceed. */
+  | { readonly as: 'percentile'; readonly histogram: string; readonly part: number };
 
 export type FigureSources<Name extends string> = Readonly<Record<Name, FigureSource>>;
 
@@ -41,6 +45,36 @@ export const extreme =
     return values.length === 0 ? null : Math[choose](...values);
   };
 
+/** The number of values in a histogram. */
+export const observations =
+  (name: string): Look =>
+  (metrics) =>
+    metrics.get(name)?.samples.find(({ suffix }) => suffix === '_count')?.value ?? null;
+
+/** The increase of a counter since the last reading; null if it is unknown. */
+type Increase = (key: string, count: number | null) => number | null;
+
+/**
+ * In seconds; null without new values. Like histogram_quantile of Prometheus, it assumes that the values of a bucket are
+ * spread evenly.
+ */
+function percentileOf(metric: Metric | undefined, part: number, increase: Increase): number | null {
+  const buckets = (metric?.samples ?? [])
+    .filter(({ suffix }) => suffix === '_bucket')
+    .map(({ labels: { le = '' } = {}, value }) => ({ bound: Number(le), count: increase(le, value) }));
+  const rank = part * (buckets.at(-1)?.count ?? 0);
+  let below = { bound: 0, count: 0 };
+  for (const { bound, count } of buckets) {
+    if (count === null || rank === 0) return null;
+    // The last bucket has no end.
+    if (!Number.isFinite(bound)) return below.bound;
+    if (count >= rank)
+      return below.bound + ((bound - below.bound) * (rank - below.count)) / (count - below.count);
+    below = { bound, count };
+  }
+  return null;
+}
+
 /** Calculates figures from consecutive readings of the same metrics. */
 export class FigureMeter<Name extends string> {
   readonly #sources: FigureSources<Name>;
@@ -58,7 +92,7 @@ export class FigureMeter<Name extends string> {
     const seconds = (now - this.#at) / 1000;
     this.#counts = new Map();
     this.#at = now;
-    const increase = (key: string, count: number | null): number | null => {
+    const increase: Increase = (key, count) => {
       if (count === null) return null;
       this.#counts.set(key, count);
       const last = before.get(key);
@@ -72,16 +106,21 @@ export class FigureMeter<Name extends string> {
       } else if (source.as === 'rate') {
         const more = increase(name, source.look(found));
         figures[name] = more === null || seconds <= 0 ? null : more / seconds;
+      } else if (source.as === 'percentile') {
+        const ofBucket: Increase = (bound, count) => increase(`${name} ${bound}`, count);
+        const value = percentileOf(found.get(source.histogram), source.part, ofBucket);
+        figures[name] = value === null ? null : value * 1000;
       } else {
         const part = increase(`${name} part`, source.part(found));
         const whole = increase(`${name} whole`, source.whole(found));
-        figures[name] = part === null || whole === null ? null : restOf(part, whole);
+        const share = part === null || whole === null ? null : shareOf(part, whole);
+        figures[name] = share === null || source.as === 'share' ? share : 100 - share;
       }
     }
     return figures;
   }
 }
 
-function restOf(part: number, whole: number): number {
-  return whole <= 0 ? 100 : Math.min(100, Math.max(0, 100 * (1 - part / whole)));
+function shareOf(part: number, whole: number): number {
+  return whole <= 0 ? 0 : Math.min(100, (100 * part) / whole);
 }

@@ -95,6 +95,9 @@ function computeCharts(comp: KnownNodeJson, words: Words): readonly PlannedChart
   const chart = chartsOf(comp);
   return [
     chart(titles.transactions, 'per_second', { transactions: lines.committed, rollbacks: lines.rolledBack }),
+    chart(titles.statements, 'per_second', { statements: lines.all, errors: lines.failed }),
+    chart(titles.latency, 'milliseconds', { latency_p50: 'p50', latency_p99: 'p99' }),
+    chart(titles.errorRate, 'percent', { error_rate: titles.errorRate }),
     chart(titles.sessions, 'count', {
       sessions: lines.open,
       running: lines.running,
@@ -141,6 +144,9 @@ function clusterPlan({ comps, shards }: ClusterMapJson, words: Words): ChartPlan
     node: null,
     charts: [
       chart(titles.transactions, 'per_second', 'transactions', computeNodes),
+      chart(titles.latencyP50, 'milliseconds', 'latency_p50', computeNodes),
+      chart(titles.latencyP99, 'milliseconds', 'latency_p99', computeNodes),
+      chart(titles.errorRate, 'percent', 'error_rate', computeNodes),
       chart(titles.sessions, 'count', 'sessions', computeNodes),
       chart(titles.writes, 'per_second', 'transactions', primaries),
       chart(titles.lag, 'seconds', 'lag', replicas),

@@ -1,3 +1,4 @@
+import { millisecondsText } from '../../../src/core/activity/activity-text.ts';
 import type { Unit } from '../data/chart-plans.ts';
 import type { Language, Zone } from '../data/settings.tsx';
 
@@ -38,6 +39,7 @@ function bytesText(value: number): string {
 export function valueText(value: number, unit: Unit, language: Language): string {
   if (unit === 'bytes') return bytesText(value);
   if (unit === 'bytes_per_second') return `${bytesText(value)}/s`;
+  if (unit === 'milliseconds') return millisecondsText(value);
   const digits = value < 10 ? 1 : 0;
   const number = new Intl.NumberFormat(language, { maximumFractionDigits: digits }).format(value);
   if (unit === 'seconds') return `${number} s`;

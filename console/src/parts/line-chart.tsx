@@ -8,6 +8,8 @@ import { Mark } from './mark.tsx';
 export interface ChartLine {
   readonly label: string;
   readonly values: readonly (number | null)[];
+  /** True if its server does not answer now, so that its newest value is not the present one. */
+  readonly isDown: boolean;
 }
 
 /** An event, or a time without figures. */
@@ -120,8 +122,8 @@ export function LineChart({ title, unit, lines, axis, marks, point, onPoint }: L
         ))}
       </div>
       <ul className="legend">
-        {lines.map(({ label, values }, index) => {
-          const value = shownValue(values, point);
+        {lines.map(({ label, values, isDown }, index) => {
+          const value = isDown && point === null ? null : shownValue(values, point);
           return (
             <li key={label}>
               <svg width="20" height="6" aria-hidden="true">

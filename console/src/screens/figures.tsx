@@ -56,12 +56,13 @@ export function Figures({ cluster, chosen, hours, onHours }: FiguresProps) {
 /** The lines with the highest values, or the lowest ones where low values matter. */
 function filledLines({ lines }: PlannedChart, series: SeriesJson): readonly ChartLine[] {
   const found = lines.flatMap(({ node, figure, label }) => {
-    const values = series.nodes.find((one) => one.node === node)?.figures[figure] ?? [];
+    const { [figure]: values = [], up = [] } = series.nodes.find((one) => one.node === node)?.figures ?? {};
+    const isDown = up.findLast((value) => value !== null) === 0 && values[up.lastIndexOf(0)] === null;
     const numbers = values.filter((value) => value !== null);
     const known: Readonly<Record<string, Figure>> = { ...knownFigures.machine, ...knownFigures.storage };
     const isLowest = known[figure]?.keeps === 'lowest';
     const weight = isLowest ? -Math.min(...numbers) : Math.max(...numbers);
-    return numbers.length === 0 ? [] : [{ label, values, weight }];
+    return numbers.length === 0 ? [] : [{ label, values, isDown, weight }];
   });
   if (found.length <= mostLines) return found;
   return found.toSorted((one, other) => other.weight - one.weight).slice(0, mostLines);

@@ -198,8 +198,10 @@ describe('agents record figures', () => {
       const { figures: found = {} } = recorded.nodes[index] ?? {};
       expect(Object.keys(found)).toEqual(Object.keys(figures[kind]));
       const unknown = Object.keys(found).filter((name) => found[name]?.every((value) => value === null));
-      // A primary has no lag.
-      expect(unknown).toEqual(kind === 'storage' ? ['lag'] : []);
+      // A primary has no lag, and no application has sent a statement.
+      expect(unknown).toEqual(
+        { storage: ['lag'], compute: ['latency_p50', 'latency_p99'], machine: [] }[kind],
+      );
     }
   });
 

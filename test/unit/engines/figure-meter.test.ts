@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Metric } from '../../../src/core/metrics.ts';
-import { extreme, FigureMeter, total } from '../../../src/engines/figure-meter.ts';
+import { histogram, metricsText, type Metric } from '../../../src/core/metrics.ts';
+import { extreme, FigureMeter, observations, total } from '../../../src/engines/figure-meter.ts';
 
 const metric = (name: string, values: Readonly<Record<string, number>>): Metric => ({
   name,
@@ -42,4 +42,39 @@ test('missing metrics are unknown figures', () => {
   expect(figures.read([], 0)).toEqual({ sessions: null, oldest: null, writes: null, hits: null });
   figures.read(metrics(10, 5, 100), 10_000);
   expect(figures.read([], 20_000)).toMatchObject({ writes: null, hits: null });
+});
+
+const durations = (...counts: readonly number[]): Metric =>
+  histogram('seconds', 'Durations', { bounds: [0.01, 0.1], counts, sum: 7 });
+
+test('percentiles and the part of errors are those of the statements between two readings', () => {
+  const figures = new FigureMeter({
+    p50: { as: 'percentile', histogram: 'seconds', part: 0.5 },
+    p99: { as: 'percentile', histogram: 'seconds', part: 0.99 },
+    failed: { as: 'share', part: total('errors'), whole: observations('seconds') },
+  });
+  const read = (errors: number, ...counts: readonly number[]) =>
+    figures.read([durations(...counts), metric('errors', { all: errors })], 0);
+  const unknown = { p50: null, p99: null, failed: null };
+  expect(read(3, 0, 5000, 0)).toEqual(unknown);
+  expect(read(13, 100, 5000, 0)).toEqual({ p50: 5, p99: expect.closeTo(9.9) as number, failed: 10 });
+  // Values above the last bound count as this bound.
+  expect(read(13, 100, 5008, 2)).toEqual({ p50: expect.closeTo(66.25) as number, p99: 100, failed: 0 });
+  expect(read(13, 100, 5008, 2)).toEqual({ ...unknown, failed: 0 });
+  // After a restart, and with an extension that has no statistics.
+  expect(read(0, 200, 1, 0)).toEqual(unknown);
+  expect(figures.read([], 0)).toEqual(unknown);
+});
+
+test('a histogram has the form that Prometheus expects', () => {
+  expect(metricsText([durations(1, 2, 3)], { node: 'a' }).split('\n')).toEqual([
+    '# HELP seconds Durations',
+    '# TYPE seconds histogram',
+    'seconds_bucket{node="a",le="0.01"} 1',
+    'seconds_bucket{node="a",le="0.1"} 3',
+    'seconds_bucket{node="a",le="+Inf"} 6',
+    'seconds_sum{node="a"} 7',
+    'seconds_count{node="a"} 6',
+    '',
+  ]);
 });

@@ -1,5 +1,6 @@
 import type { PostgresFigure } from '../../../core/figures.ts';
-import { extreme, total, type FigureSource, type FigureSources } from '../../figure-meter.ts';
+import { extreme, observations, total, type FigureSource, type FigureSources } from '../../figure-meter.ts';
+import { durationMetric, errorMetric } from './statements.ts';
 
 const rate = (column: string): FigureSource => ({ as: 'rate', look: total(`pg_stat_database_${column}`) });
 const value = (name: string, ...states: readonly string[]): FigureSource => ({
@@ -24,4 +25,9 @@ export const postgresFigureSources: FigureSources<PostgresFigure> = {
   },
   deadlocks: rate('deadlocks'),
   temporary: rate('temp_bytes'),
+  statements: { as: 'rate', look: observations(durationMetric) },
+  errors: { as: 'rate', look: total(errorMetric) },
+  error_rate: { as: 'share', part: total(errorMetric), whole: observations(durationMetric) },
+  latency_p50: { as: 'percentile', histogram: durationMetric, part: 0.5 },
+  latency_p99: { as: 'percentile', histogram: durationMetric, part: 0.99 },
 };

@@ -9,6 +9,7 @@ import {
 import { numberOf, textOf, textOrNull, type SqlRow } from '../../sql.ts';
 import { superuserSettings } from '../session-settings.ts';
 import { settingMetrics, settingsStatement } from './settings.ts';
+import { extensionCollectors, type Ask } from './statements.ts';
 
 /** In ms; time limit for each query, enforced by the server. */
 const statementMs = 2000;
@@ -157,8 +158,6 @@ const questions: readonly Question[] = [
   },
 ];
 
-type Ask = (text: string) => Promise<readonly SqlRow[]>;
-
 const collectorOf = ({ name, isRecorded = false, text, metrics }: Question): Collector<Ask> => ({
   name,
   isRecorded,
@@ -178,7 +177,8 @@ export async function readPostgresMetrics(
   const [version = {}] = await ask("SELECT current_setting('server_version_num') AS number");
   const hasView = numberOf(version, 'number') >= ownCheckpointerView;
   const all = hasView ? [...questions, countersOf('pg_stat_checkpointer')] : questions;
-  const collectors = selectedCollectors(all.map(collectorOf), selection);
+  // Those of the extension come last: a failure ends the transaction of the recorded ones.
+  const collectors = selectedCollectors([...all.map(collectorOf), ...extensionCollectors], selection);
   const metrics = await collectMetrics(ask, collectors, 'pg_scrape_collector_success');
   if (selection === 'recorded') await ask('COMMIT');
   return metrics;
