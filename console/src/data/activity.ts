@@ -60,3 +60,6 @@ export const sessionsQuery = (cluster: number) =>
     // Returning to the page must not show sessions that ended long ago.
     gcTime: 0,
   });
+
+/** Characters that change the direction of writing would show another statement than the one that runs. */
+export const inOrder = (text: string): string => text.replaceAll(/\p{Bidi_Control}/gu, '\uFFFD');

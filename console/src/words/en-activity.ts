@@ -10,7 +10,7 @@ export const enActivity = {
   statements: {
     title: 'Statements of all compute nodes',
     period: 'Period',
-    periods: { '15m': '15 min', '1h': '1 hour', '6h': '6 hours', '24h': '24 hours', '7d': '7 days' },
+    periods: { '15m': '15 min', '1h': '1 h', '6h': '6 h', '24h': '24 h', '7d': '7 days' },
     search: 'Find in statements',
     sortBy: 'Sort by',
     columns: {
@@ -25,7 +25,7 @@ export const enActivity = {
       round_trips: 'Round trips',
     },
     legend:
-      'Rows: returned or changed. Rows read and round trips: on the shards. Half of the calls took at most p50, and 99 % at most p99; both are estimates.',
+      'Rows: returned or changed. Rows read and round trips: on the shards; ~ is estimated from some of the calls. Half of the calls took at most p50, and 99 % at most p99; both are estimates.',
     none: 'No statements were found in this period.',
     first: (count: number) => `The first ${String(count)} statements. There are more.`,
     readsTooMuch: 'reads far more than it returns',

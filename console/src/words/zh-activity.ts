@@ -49,7 +49,7 @@ export const zhActivity: typeof enActivity = {
       round_trips: '往返次数',
     },
     legend:
-      '行数：返回或更改的行。读取行数和往返次数：指在分片上。一半的调用耗时不超过 p50，99% 不超过 p99；两者都是估计值。',
+      '行数：返回或更改的行。读取行数和往返次数：指在分片上；~ 表示根据部分调用估计。一半的调用耗时不超过 p50，99% 不超过 p99；两者都是估计值。',
     none: '该时间段内没有找到语句。',
     first: (count) => `前 ${String(count)} 条语句，还有更多。`,
     readsTooMuch: '读取远多于返回',

@@ -10,6 +10,7 @@ const percent = (share: number): string => `${String(Math.round(share * 100))}%`
 const moment = (time: string): string => `${time.slice(0, 19).replace('T', ' ')} UTC`;
 const periodText = ({ since, until }: Pick<StatementListJson, 'since' | 'until'>): string =>
   `from ${moment(since)} to ${moment(until)}`;
+const about = (row: StatementJson): string => (row.shard_rows_estimated ? '~' : '');
 const readsTooMuch = 'reads far more rows on the shards than it returns';
 
 const columns: readonly Column<StatementJson>[] = [
@@ -21,7 +22,10 @@ const columns: readonly Column<StatementJson>[] = [
   { title: 'p99', value: (row) => duration(row.p99_ms) },
   { title: 'errors', value: ({ errors }) => errors },
   { title: 'rows', value: ({ rows }) => rows },
-  { title: 'read', value: (row) => `${String(row.shard_rows_read)}${row.reads_too_much ? '!' : ''}` },
+  {
+    title: 'read',
+    value: (row) => `${about(row)}${String(row.shard_rows_read)}${row.reads_too_much ? '!' : ''}`,
+  },
   { title: 'trips', value: (row) => row.round_trips },
 ];
 
@@ -45,6 +49,7 @@ export function statementListNotes(list: StatementListJson): readonly string[] {
   return [
     `${complete ? 'All' : `The first ${String(statements.length)}`} statements ${periodText(list)}. ` +
       '`kluster statements ID` shows one with its plan.',
+    ...(statements.some((row) => row.shard_rows_estimated) ? ['~ estimated from some of the calls'] : []),
     ...(statements.some((row) => row.reads_too_much) ? [`! ${readsTooMuch}`] : []),
   ];
 }
@@ -78,7 +83,10 @@ export function statementDetailText(detail: StatementDetailJson): string {
     ['total time', `${duration(row.total_ms)} (${percent(row.share)} of all statements)`],
     ['p50, p99, max', [row.p50_ms, row.p99_ms, row.max_ms].map(duration).join(', ')],
     ['rows', withMean(row.rows)],
-    ['rows read', `${withMean(row.shard_rows_read)}${row.reads_too_much ? `: it ${readsTooMuch}` : ''}`],
+    [
+      'rows read',
+      `${about(row)}${withMean(row.shard_rows_read)}${row.reads_too_much ? `: it ${readsTooMuch}` : ''}`,
+    ],
     ['round trips', withMean(row.round_trips)],
     ['errors', String(row.errors)],
     ['last error', row.last_error],

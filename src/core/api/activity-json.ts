@@ -27,6 +27,8 @@ export interface StatementJson {
   /** Returned or changed. */
   readonly rows: number;
   readonly shard_rows_read: number;
+  /** True if `shard_rows_read` is estimated from some of the calls. */
+  readonly shard_rows_estimated: boolean;
   readonly round_trips: number;
   /** True if it reads far more rows on the shards than it returns. */
   readonly reads_too_much: boolean;

@@ -72,6 +72,7 @@ export async function readStatements(
     max_ms: numberOrNull(row, 'max_ms'),
     rows: numberOf(row, 'rows'),
     shard_rows_read: numberOf(row, 'shard_rows_read'),
+    shard_rows_estimated: row['shard_rows_estimated'] === true,
     round_trips: numberOf(row, 'round_trips'),
     reads_too_much: row['reads_too_much'] === true,
     compute_nodes: elementsOf(row, 'compute_nodes'),

@@ -74,6 +74,7 @@ const statement = Type.Object({
   max_ms: nullable(Type.Number()),
   rows: Type.Integer({ description: 'returned or changed' }),
   shard_rows_read: Type.Integer(),
+  shard_rows_estimated: Type.Boolean({ description: 'shard_rows_read is estimated from some of the calls' }),
   round_trips: Type.Integer(),
   reads_too_much: Type.Boolean({ description: 'it reads far more rows on the shards than it returns' }),
   compute_nodes: Type.Array(Type.String()),

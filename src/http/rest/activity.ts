@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type Type from 'typebox';
 import { parseSessionId, sessionSignals } from '../../core/activity/session-id.ts';
 import type {
+  ActorJson,
   ClusterSessionsJson,
   SignalledSessionJson,
   StatementDetailJson,
@@ -54,6 +55,13 @@ function sightOf({ caller }: FastifyRequest, cluster: number): Sight {
 const shownStatement = (statement: StatementJson, { shown }: Sight): StatementJson => ({
   ...statement,
   last_error: shown(statement.last_error),
+});
+
+/** Applications make the keys of advisory locks from their data. */
+const shownActor = <Actor extends ActorJson>(actor: Actor, { shown }: Sight): Actor => ({
+  ...actor,
+  query: shown(actor.query),
+  wait_object: actor.waits_for === 'advisory lock' ? shown(actor.wait_object) : actor.wait_object,
 });
 
 const periodJson = ({ since, until }: { readonly since: Date; readonly until: Date }) => ({
@@ -183,13 +191,13 @@ export function addActivityRoutes<Services>(app: FastifyInstance, server: Server
       },
     },
     async (request, reply): Promise<ClusterSessionsJson> => {
-      const { isHidden, shown } = sightOf(request, request.params.id);
+      const sight = sightOf(request, request.params.id);
       const { found, missing } = await activity.sessions(request.params.id, callerGone(reply));
       return {
         at: found.at,
-        sessions: found.sessions.map((session) => ({ ...session, query: shown(session.query) })),
-        lock_waits: found.lock_waits.map((line) => ({ ...line, query: shown(line.query) })),
-        values_hidden: isHidden,
+        sessions: found.sessions.map((session) => shownActor(session, sight)),
+        lock_waits: found.lock_waits.map((line) => shownActor(line, sight)),
+        values_hidden: sight.isHidden,
         missing,
       };
     },

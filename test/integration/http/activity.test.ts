@@ -144,11 +144,13 @@ describe('the command line', () => {
       'statements --cluster shop --since 15m --sort p99 --limit 1',
     );
     expect(out).toMatchInlineSnapshot(`
-      "ID                TOTAL   SHARE  CALLS  P50     P99     ERRORS  ROWS  READ      TRIPS  STATEMENT
-      7f3a9c01d2e4b658  12.5 s  82%    40     301 ms  1.52 s  2       40    8000000!  80     SELECT * FROM "订单" /* [2J */ WHERE card = $1
+      "ID                TOTAL   SHARE  CALLS  P50     P99     ERRORS  ROWS  READ       TRIPS  STATEMENT
+      7f3a9c01d2e4b658  12.5 s  82%    40     301 ms  1.52 s  2       40    ~8000000!  80     SELECT * FROM "订单" /* [2J */ WHERE card = $1
       "
     `);
-    expect(notes).toMatch(/^The first 1 statements.*\n! reads far more.*\nincomplete: compute node comp3/);
+    expect(notes).toMatch(
+      /^The first 1 statements.*\n~ estimated.*\n! reads far more.*\nincomplete: compute node comp3/,
+    );
     expect(activity.asked).toMatchObject([{ sort: 'p99' }]);
   });
 
@@ -174,18 +176,18 @@ describe('the command line', () => {
       │  │  UPDATE orders SET card = '4111-1111' WHERE id = 1
       │  └─ 3-hq3k0c9x2b (comp2, app@shop, billing [31m, 10.0.0.7): waits for row lock on public.orders in shard_1, 12 s
       │        UPDATE orders SET card = '4111-1111' WHERE id = 1
-      └─ 4-hq3k0c9x2b (comp2, app@shop, billing [31m, 10.0.0.7): waits for row lock on public.orders in shard_1, 12 s
+      └─ 4-hq3k0c9x2b (comp2, app@shop, billing [31m, 10.0.0.7): waits for advisory lock on 4111-1111, 12 s
             UPDATE orders SET card = '4111-1111' WHERE id = 1
       prepared transaction: in shard_1
       └─ 5-hq3k0c9x2b (comp2, app@shop, billing [31m, 10.0.0.7): waits for row lock on public.orders in shard_1, 12 s
             UPDATE orders SET card = '4111-1111' WHERE id = 1
 
-      ID            NODE   DATABASE  ROLE  APPLICATION   CLIENT    STATE                FOR   STATEMENT
-      2-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock   12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
-      3-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock   12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
-      4-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock   12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
-      5-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock   12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
-      1-hq3k0c9x2b  comp1  shop      app   billing [31m  10.0.0.7  idle in transaction  30 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
+      ID            NODE   DATABASE  ROLE  APPLICATION   CLIENT    STATE                    FOR   STATEMENT
+      2-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock       12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
+      3-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock       12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
+      4-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for advisory lock  12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
+      5-hq3k0c9x2b  comp2  shop      app   billing [31m  10.0.0.7  waits for row lock       12 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
+      1-hq3k0c9x2b  comp1  shop      app   billing [31m  10.0.0.7  idle in transaction      30 s  UPDATE orders SET card = '4111-1111' WHERE id = 1
 
       Idle sessions: 1. --all lists them too.
       "

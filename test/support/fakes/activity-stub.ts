@@ -20,6 +20,7 @@ const scan: StatementJson = {
   max_ms: 1733,
   rows: 40,
   shard_rows_read: 8_000_000,
+  shard_rows_estimated: true,
   round_trips: 80,
   reads_too_much: true,
   compute_nodes: ['comp1', 'comp2'],
@@ -104,7 +105,7 @@ const [holder, first, second, third, fourth] = [
   session(1),
   waiting(2, 1),
   waiting(3, 2),
-  waiting(4, 1),
+  { ...waiting(4, 1), waits_for: 'advisory lock', wait_object: privateValue, wait_place: null },
   waiting(5, 0),
 ];
 const idle = session(6, {

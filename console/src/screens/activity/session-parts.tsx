@@ -1,5 +1,6 @@
 import type { ActorJson, ClusterSessionJson, SessionSignal } from '../../../../src/client/index.ts';
 import { stateAge } from '../../../../src/core/activity/activity-text.ts';
+import { inOrder } from '../../data/activity.ts';
 import { useWords } from '../../data/settings.tsx';
 
 /** What somebody wants to do with a session, as it was when the button was pressed. */
@@ -42,9 +43,9 @@ export function SessionQuery({ session: { query, state } }: SessionProps) {
   const { sessions: words } = useWords();
   if (query === null || query === '') return null;
   return (
-    <span className="statement-text" title={query}>
+    <span className="statement-text" title={inOrder(query)}>
       {state !== 'active' && <span className="quiet">{words.lastStatement}: </span>}
-      {query}
+      {inOrder(query)}
     </span>
   );
 }

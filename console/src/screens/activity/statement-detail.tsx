@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import type { StatementDetailJson, StatementJson, StatementOrder } from '../../../../src/client/index.ts';
 import { statementOrders } from '../../../../src/core/activity/statement-query.ts';
-import { statementQuery, type Period } from '../../data/activity.ts';
+import { inOrder, statementQuery, type Period } from '../../data/activity.ts';
 import { useSettings, useWords } from '../../data/settings.tsx';
 import { valueText } from '../../parts/chart-scale.ts';
 import { Loading, Notice, Problem } from '../../parts/notices.tsx';
@@ -26,7 +26,7 @@ export function StatementDetail({ cluster, id, since }: DetailProps) {
       <Gaps missing={data.missing} error={error} />
       <section className="card activity-card">
         <h2>{activity.statement}</h2>
-        <pre className="sql-text">{statement.query}</pre>
+        <pre className="sql-text">{inOrder(statement.query)}</pre>
         <dl className="fact-list">
           <dt>{activity.database}</dt>
           <dd>{statement.database}</dd>
@@ -98,12 +98,12 @@ function Plan({ detail: { plan, values_hidden: isHidden } }: { readonly detail: 
       {plan.plan === null ? (
         <p className="quiet">{words.noPlan}</p>
       ) : (
-        <pre className="sql-text">{plan.plan}</pre>
+        <pre className="sql-text">{inOrder(plan.plan)}</pre>
       )}
       {plan.example !== null && (
         <>
           <h3>{words.example}</h3>
-          <pre className="sql-text">{plan.example}</pre>
+          <pre className="sql-text">{inOrder(plan.example)}</pre>
         </>
       )}
     </>

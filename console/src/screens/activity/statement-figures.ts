@@ -16,7 +16,7 @@ export function figureText(statement: StatementJson, order: StatementOrder, lang
     case 'max':
       return timeText(statement[`${order}_ms`]);
     case 'rows_read':
-      return count(statement.shard_rows_read);
+      return `${statement.shard_rows_estimated ? '~' : ''}${count(statement.shard_rows_read)}`;
     case 'calls':
     case 'errors':
     case 'rows':

@@ -3,7 +3,13 @@ import { getRouteApi, Link } from '@tanstack/react-router';
 import { useCallback, useEffect, useState } from 'react';
 import type { StatementJson, StatementOrder } from '../../../../src/client/index.ts';
 import { statementOrders } from '../../../../src/core/activity/statement-query.ts';
-import { periods, statementSearch, statementsQuery, type StatementSearch } from '../../data/activity.ts';
+import {
+  inOrder,
+  periods,
+  statementSearch,
+  statementsQuery,
+  type StatementSearch,
+} from '../../data/activity.ts';
 import { useSettings, useWords } from '../../data/settings.tsx';
 import { Mark } from '../../parts/mark.tsx';
 import { Loading, Problem } from '../../parts/notices.tsx';
@@ -173,7 +179,7 @@ function StatementRow({ cluster, search, statement, orders }: RowProps) {
           search={{ tab: 'statements', ...search, statement: id }}
           className="statement-text"
         >
-          {query || id}
+          {inOrder(query) || id}
         </Link>
         <span className="statement-notes">
           <span className="quiet">{[database, role].filter(Boolean).join(' · ')}</span>
