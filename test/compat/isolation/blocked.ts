@@ -6,7 +6,7 @@ const waitsHere = 'SELECT pid, wait_event_type, wait_event, pg_blocking_pids(pid
 const releaseSeconds = 0.3;
 
 /**
- * The tester asks a function whether a session waits for a lock, and PostgreSQL knows only its own locks. These statements
+ * The tester asks a function whether a session waits for a lock, and this function knows only the locks of PostgreSQL. These statements
  * replace it on the first compute node. `other`: the second one, if sessions are there too; all run on this machine, so
  * their process ids differ.
  *
@@ -44,7 +44,7 @@ export function findWaits(other?: SqlAddress): readonly string[] {
            SELECT bool_or(id = asked) AND count(*) <= (
              SELECT sum(answer[1]::int) FROM kluster.shards() AS shard, kluster.query_on_shard(shard.id::int,
                'SELECT COUNT(DISTINCT REQUESTING_THREAD_ID) FROM performance_schema.data_lock_waits') AS answer)
-             FROM session_waits() WHERE id = ANY (sessions) AND event IN ('Extension', 'AppendReady')) IS TRUE;
+             FROM session_waits() WHERE id = ANY (sessions) AND event IN ('Extension', 'AppendReady', 'transactionid')) IS TRUE;
        END $$`,
   ];
 }
