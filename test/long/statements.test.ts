@@ -205,6 +205,21 @@ describe('calls', () => {
     expect(await plansWith(admin, 'failing6')).toMatchObject([{ plan: matching(/Remote SQL/) }]);
   });
 
+  test('that are ended from outside count as errors, and COPY has its rows', async () => {
+    for (const signal of ['cancel', 'terminate']) {
+      const session = await node.session();
+      const pid = String(await value(session, 'SELECT pg_backend_pid()'));
+      const ended = fails(session.query('SELECT pg_sleep(60) AS signalled'));
+      const send = `SELECT pg_${signal}_backend(pid) FROM pg_stat_activity WHERE pid = ${pid} AND wait_event = 'PgSleep'`;
+      await expect.poll(() => value(admin, send), patiently).toBe(true);
+      await ended;
+    }
+    expect(await statementsWith(admin, 'signalled')).toMatchObject([{ calls: 2, errors: 2, last_error: matching(/^57P01/) }]);
+    await admin.query("COPY (SELECT id AS copied FROM part WHERE n <= 7) TO '/dev/null'");
+    expect(await statementsWith(admin, 'copied')).toMatchObject([{ calls: 1, rows: 7, reads_too_much: true }]);
+    expect(await plansWith(admin, 'copied')).toHaveLength(1);
+  });
+
   test('of the manager do not count, nor any while the parameter is off', async () => {
     await withPostgres(node.address, AbortSignal.timeout(30_000), (session) =>
       session.query('SELECT 1 AS unseen'),
@@ -288,6 +303,8 @@ describe('values', () => {
       'ALTER ROLE ann PASSWORD opensesame',
       "ALTER USER ann PASWORD 'open' sesame'",
       "SELECT 'O'sesame sesame'",
+      "SELECT 'a'; ALTER ROLE ann PASSWORD opensesame",
+      'DO $$ BEGIN ALTER ROLE ann PASSWORD opensesame; END $$',
     ])
       await fails(admin.query(text));
     await admin.query("DO $$ BEGIN EXECUTE 'ALTER ROLE bob PASSWORD ''opensesame'''; END $$");
@@ -338,6 +355,13 @@ describe('the history', () => {
       await admin.query('SELECT pg_sleep(1) AS patient FROM item WHERE id = 1');
     await rowsAt(node, 'metadata', 'RENAME TABLE slices_aside TO kluster_all_statement_slices');
     await expect.poll(() => formsWith('patient'), patiently).toEqual([[matching(/./), 6]]);
+  });
+
+  test('loses nothing when the reporter is ended', async () => {
+    const session = await other.session();
+    await session.query(`SELECT 1 AS parting;
+      SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'kluster statement reporter'`);
+    await expect.poll(() => formsWith('parting'), patiently).toEqual([[matching(/./), 1]]);
   });
 
   test('survives a restart, is merged as it ages, and ends after eight days', async () => {

@@ -277,6 +277,8 @@ is_value(const Reader *reader, KlusterToken token)
 {
 	if (reader->has_made_up_names && is_made_up_name(reader, token))
 		return true;
+	if (reader->form->has_secret && IS(reader->previous, "password"))
+		return true;
 	if (is_constant(token))
 		return !IS(reader->previous, "is") && !IS(reader->previous, "not");
 	return IS(token, "default") && innermost(reader) == BRACKET_ROW;
@@ -297,7 +299,8 @@ read_string(Reader *reader, KlusterToken token)
 	int tag = kluster_dollar_tag(token.start, reader->end);
 
 	/* Otherwise all DO blocks would have the same form. The closing tag looks like a string without end. */
-	if (tag > 0 && reader->tokens == 1 && IS(reader->first, "do"))
+	if (tag > 0 && IS(reader->first, "do") &&
+		(reader->tokens == 1 || (reader->tokens == 3 && IS(reader->previous, "plpgsql"))))
 	{
 		reader->at = token.start + tag;
 		reader->end = token.start + token.length;
@@ -366,6 +369,9 @@ kluster_read_form(KlusterForm *form, const char *text, int length, KlusterReadin
 									   IS(token, "close") || IS(token, "declare");
 		reader.previous = token;
 	}
+	/* The message of the error may quote the part that was not read. */
+	if (reading == KLUSTER_READ_FAULTY && kluster_mentions_password(text, length))
+		form->has_secret = true;
 	strcpy(form->text + form->length, reader.is_cut ? CUT : "");
 	form->length += reader.is_cut ? strlen(CUT) : 0;
 }
