@@ -64,7 +64,8 @@ async function measure(rate: Rate, round: number): Promise<Figures> {
       rates.set(mode, await rate(args, settings));
     const off = rates.get('off') ?? Number.NaN;
     figures[`${load}, off: 1/s`] = off;
-    for (const [mode, measured] of rates) if (mode !== 'off') figures[`${load}, ${mode}: ÷ off`] = measured / off;
+    for (const [mode, measured] of rates)
+      if (mode !== 'off') figures[`${load}, ${mode}: ÷ off`] = measured / off;
   }
   return figures;
 }

@@ -130,7 +130,7 @@ analyzed(ParseState *state, Query *query, JumbleState *jumble)
 {
 	if (other_analysis != NULL)
 		other_analysis(state, query, jumble);
-	kluster_track_parsed(state->p_sourcetext);
+	kluster_track_parsed(state);
 }
 
 /* The only event of a statement that fails before it is planned. */

@@ -128,7 +128,9 @@ describe('npm run bench', () => {
   });
 
   it('statements: compares pgbench with and without statistics', { timeout: 240_000 }, async () => {
-    expect(await benchFigures('statements')).toMatchObject({ figures: { 'TPC-B-like, both: ÷ off': positive } });
+    expect(await benchFigures('statements')).toMatchObject({
+      figures: { 'TPC-B-like, both: ÷ off': positive },
+    });
   });
 
   it('migrations: changes a table beside writers, and loses no write', { timeout: 240_000 }, async () => {

@@ -214,9 +214,13 @@ describe('calls', () => {
       await expect.poll(() => value(admin, send), patiently).toBe(true);
       await ended;
     }
-    expect(await statementsWith(admin, 'signalled')).toMatchObject([{ calls: 2, errors: 2, last_error: matching(/^57P01/) }]);
+    expect(await statementsWith(admin, 'signalled')).toMatchObject([
+      { calls: 2, errors: 2, last_error: matching(/^57P01/) },
+    ]);
     await admin.query("COPY (SELECT id AS copied FROM part WHERE n <= 7) TO '/dev/null'");
-    expect(await statementsWith(admin, 'copied')).toMatchObject([{ calls: 1, rows: 7, reads_too_much: true }]);
+    expect(await statementsWith(admin, 'copied')).toMatchObject([
+      { calls: 1, rows: 7, reads_too_much: true },
+    ]);
     expect(await plansWith(admin, 'copied')).toHaveLength(1);
   });
 

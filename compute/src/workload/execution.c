@@ -102,13 +102,14 @@ kluster_follow_role(void)
 	role.id = GetOuterUserId();
 }
 
-/* The manager is a superuser with this name of an application. Other roles cannot hide behind the name. */
+/* Managers and their jobs are superusers with these names of applications. Other roles cannot hide behind them. */
 bool
 kluster_is_tracked_session(void)
 {
 	if (unlikely(role.id != GetOuterUserId()))
 		follow_login();
-	return !role.is_service && !(role.is_superuser && strcmp(application_name, "kluster") == 0);
+	return !role.is_service && !(role.is_superuser && (strcmp(application_name, "kluster") == 0 ||
+													   strcmp(application_name, "pg_dump of kluster") == 0));
 }
 
 static Size
@@ -189,7 +190,7 @@ is_surprise(const KlusterRun *run, TimestampTz now)
 			kluster_is_allowed(KLUSTER_FOR_SURPRISE, now));
 }
 
-void
+bool
 kluster_add_rows_read(KlusterRun *run, MemoryContext finished, TimestampTz now)
 {
 	KlusterExperience *experience = &run->experience;
@@ -203,31 +204,22 @@ kluster_add_rows_read(KlusterRun *run, MemoryContext finished, TimestampTz now)
 	run->sums.estimates |= !read.is_exact;
 	run->is_sample = read.is_sample && !run->sums.estimates;
 	kluster_spend_allowance(read.questions, now);
+	return read.questions > 0;
 }
 
-static bool
-wants_example(const KlusterRun *run, TimestampTz now)
+bool
+kluster_wants_example(const KlusterRun *run, TimestampTz now)
 {
 	const KlusterExperience *experience = &run->experience;
 	bool has_none = now - experience->example_at > KLUSTER_EXAMPLE_LIFE;
 
-	if (run->example != NULL || run->identity.form.has_secret ||
+	if (run->example != NULL || run->identity.form.has_secret || IsInParallelMode() ||
 		(!has_none && run->sums.time < experience->example_time * 3 / 2))
 		return false;
 	return run->sums.time >= VERY_SLOW || kluster_is_allowed(run->sums.time >= SLOW ? KLUSTER_FOR_SURPRISE
 															 : has_none				? KLUSTER_FOR_NEWCOMER
 																					: KLUSTER_FOR_ROUTINE,
 															 now);
-}
-
-bool
-kluster_consider_example(KlusterRun *run, QueryDesc *query, const char *text, int length, TimestampTz now)
-{
-	if (!wants_example(run, now) || IsInParallelMode())
-		return false;
-	kluster_spend_allowance(1, now);
-	run->example = kluster_capture_example(query, text, length);
-	return true;
 }
 
 void

@@ -33,12 +33,14 @@ extern void kluster_identify_run(KlusterRun *run, const char *text, int length, 
 /* Call it before the statement sends anything to the shards, also when it goes on after a pause. */
 extern void kluster_watch_shards(const KlusterRun *run, TimestampTz now);
 
-/* Adds the rows that the shards have read since then. `finished`: the memory of a query that reads no more rows; may be NULL. */
-extern void kluster_add_rows_read(KlusterRun *run, MemoryContext finished, TimestampTz now);
+/*
+ * Adds the rows that the shards have read since then; true if it has asked a shard. `finished`: the memory of a query that reads
+ * no more rows; may be NULL.
+ */
+extern bool kluster_add_rows_read(KlusterRun *run, MemoryContext finished, TimestampTz now);
 
-/* Captures the plan if this call is a better example than the last one. Returns true if it has tried. */
-extern bool
-kluster_consider_example(KlusterRun *run, QueryDesc *query, const char *text, int length, TimestampTz now);
+/* Would this call be a better example than the last one, and is the work allowed? */
+extern bool kluster_wants_example(const KlusterRun *run, TimestampTz now);
 
 /* Makes it a failed call; `error` may be NULL. Like the next function, it raises no error. */
 extern void kluster_record_failure(KlusterRun *run, const ErrorData *error);

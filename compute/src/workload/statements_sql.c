@@ -149,6 +149,19 @@ fill_texts(const KlusterSliceRow *row, const KlusterStatementText *text, Datum *
 	nulls[LAST_ERROR] = error == NULL;
 }
 
+/* Maintenance and DDL read all rows, and return none. */
+static bool
+reads_too_much(const KlusterSums *sums, const KlusterStatementText *text)
+{
+	static const char *const verbs[] = {"alter",   "analyze",  "cluster", "create",
+										"reindex", "truncate", "vacuum"};
+
+	for (int i = 0; text != NULL && i < lengthof(verbs); i++)
+		if (pg_strncasecmp(text->form, verbs[i], strlen(verbs[i])) == 0)
+			return false;
+	return text != NULL && sums->rows_read > TOO_MANY_ROWS * Max(sums->rows, sums->calls);
+}
+
 static void
 fill_counts(const KlusterSliceRow *row, Datum *values)
 {
@@ -163,8 +176,6 @@ fill_counts(const KlusterSliceRow *row, Datum *values)
 	values[ROWS] = Int64GetDatum(sums->rows);
 	values[ROWS_READ] = Int64GetDatum(sums->rows_read);
 	values[ROUND_TRIPS] = Int64GetDatum(sums->round_trips);
-	values[READS_TOO_MUCH] = BoolGetDatum(row->id != KLUSTER_OTHER_STATEMENTS &&
-										  sums->rows_read > TOO_MANY_ROWS * Max(sums->rows, sums->calls));
 	values[IS_ESTIMATED] = BoolGetDatum(sums->estimates > 0);
 }
 
@@ -210,10 +221,12 @@ kluster_statements(PG_FUNCTION_ARGS)
 	foreach(cell, rows)
 	{
 		const KlusterSliceRow *row = lfirst(cell);
+		const KlusterStatementText *text = hash_search(question.texts, &row->id, HASH_FIND, NULL);
 		Datum values[COLUMNS];
 		bool nulls[COLUMNS] = {false};
 
-		fill_texts(row, hash_search(question.texts, &row->id, HASH_FIND, NULL), values, nulls);
+		fill_texts(row, text, values, nulls);
+		values[READS_TOO_MUCH] = BoolGetDatum(reads_too_much(&row->counts.sums, text));
 		fill_counts(row, values);
 		values[NODES] = names_of(row->nodes, question.nodes);
 		tuplestore_putvalues(result->setResult, result->setDesc, values, nulls);

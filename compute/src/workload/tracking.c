@@ -4,7 +4,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "commands/prepare.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -18,7 +17,7 @@
 #include "remote/statements/session_rows.h"
 #include "workload/allowance.h"
 #include "workload/execution.h"
-#include "workload/tokens.h"
+#include "workload/source.h"
 #include "workload/totals.h"
 #include "workload/tracking.h"
 
@@ -29,13 +28,6 @@ typedef enum State
 	RUNNING,
 	DONE /* only the commit is missing */
 } State;
-
-typedef struct Text
-{
-	const char *source;
-	const char *start;
-	int length;
-} Text;
 
 /* A query of which the client has asked for some rows only. It counts as one call when its portal ends. */
 typedef struct Paused
@@ -56,17 +48,13 @@ static const QueryDesc *own_query = NULL;
 static bool is_inside = false;
 
 /* Valid only then. The statement of EXECUTE is the prepared one. */
-static Text written;
+static KlusterSource written;
 static NodeTag utility = T_Invalid;
 static bool ends_transaction = false;
 
 /* Up to here, time and round trips are given to a statement. */
 static TimestampTz marked_at = 0;
 static uint64 marked_trips = 0;
-
-/* In a message with several statements, where the next one begins. */
-static TimestampTz message_at = 0;
-static int next_location = 0;
 
 static bool is_committing = false;
 static dlist_head paused = DLIST_STATIC_INIT(paused);
@@ -145,29 +133,6 @@ is_in_portal(const char *source)
 		   is_of_client(source);
 }
 
-static Text
-text_in(const char *source, int location, int length)
-{
-	int whole = (int) strlen(source);
-
-	if (location < 0 || location > whole)
-		return (Text){source, source, whole};
-	return (Text){source, source + location, length > 0 ? Min(length, whole - location) : whole - location};
-}
-
-static Text
-text_of(const PlannedStmt *planned, const char *source)
-{
-	return text_in(source, planned->stmt_location, planned->stmt_len);
-}
-
-static void
-note_progress(void)
-{
-	message_at = GetCurrentStatementStartTimestamp();
-	next_location = (int) (written.start - written.source) + written.length;
-}
-
 /* A portal was made by the message Bind, which can have waited for locks without any other event. */
 static void
 name_statement(KlusterReading reading)
@@ -178,12 +143,33 @@ name_statement(KlusterReading reading)
 	kluster_watch_shards(&run, marked_at);
 }
 
+/* A portal of such a query may stay open for long, and its end does nothing more. */
+static bool
+only_reads(const QueryDesc *query)
+{
+	return query->operation == CMD_SELECT && !query->plannedstmt->hasModifyingCTE;
+}
+
+static bool
+has_remote_transaction(void)
+{
+	return kluster_current_transaction()->name[0] != '\0';
+}
+
+static void
+take_example(QueryDesc *query, TimestampTz now)
+{
+	kluster_spend_allowance(1, now);
+	run.example = kluster_capture_example(query, written.start, written.length);
+	skip_until(GetCurrentTimestamp());
+}
+
 /* Outside of a transaction block, the statement stays open for its commit. */
 static void
 complete_statement(MemoryContext finished, TimestampTz now)
 {
-	kluster_add_rows_read(&run, finished, now);
-	skip_until(GetCurrentTimestamp());
+	if (kluster_add_rows_read(&run, finished, now))
+		skip_until(GetCurrentTimestamp());
 	state = DONE;
 	own_query = NULL;
 	is_inside = false;
@@ -192,9 +178,10 @@ complete_statement(MemoryContext finished, TimestampTz now)
 }
 
 void
-kluster_track_parsed(const char *source)
+kluster_track_parsed(const ParseState *parser)
 {
-	if (!is_of_client(source))
+	/* Only the message Parse, which accepts parameters, ends here. Otherwise the next step takes this time too. */
+	if (parser->p_paramref_hook == NULL || !is_of_client(parser->p_sourcetext))
 		return;
 	close_statement();
 	skip_until(GetCurrentStatementStartTimestamp());
@@ -206,16 +193,19 @@ kluster_track_start(QueryDesc *query)
 {
 	/* The text of a cursor is that of the whole message. */
 	if (is_inside && utility == T_DeclareCursorStmt && ActivePortal != NULL &&
-		ActivePortal->status == PORTAL_DEFINED && strcmp(query->sourceText, written.source) == 0)
+		ActivePortal->status == PORTAL_DEFINED && strcmp(query->sourceText, written.whole) == 0)
 	{
-		query->plannedstmt->stmt_location = (int) (written.start - written.source);
+		query->plannedstmt->stmt_location = (int) (written.start - written.whole);
 		query->plannedstmt->stmt_len = written.length;
 	}
+	/* It has the address of a query that has never run. */
+	if (query == own_query)
+		own_query = NULL;
 	/* Rules can add queries to a statement. */
 	if (!query->plannedstmt->canSetTag || !is_in_portal(query->sourceText))
 		return false;
-	written = text_of(query->plannedstmt, query->sourceText);
-	note_progress();
+	written = kluster_source_of(query->plannedstmt, query->sourceText);
+	kluster_note_begun(&written);
 	name_statement(KLUSTER_READ_ALL);
 	state = STARTED;
 	own_query = query;
@@ -228,11 +218,12 @@ kluster_track_start(QueryDesc *query)
 void
 kluster_track_started(QueryDesc *query)
 {
-	TimestampTz now = mark();
+	/* The time of the message Bind is taken here. A simple query has none; its portal is invisible. */
+	TimestampTz now = ActivePortal->visible ? mark() : marked_at;
 
 	/* Already now, because a statement that never ends in time needs its plan most. */
-	if (kluster_consider_example(&run, query, written.start, written.length, now))
-		skip_until(GetCurrentTimestamp());
+	if (kluster_wants_example(&run, now))
+		take_example(query, mark());
 	is_inside = false;
 }
 
@@ -261,7 +252,7 @@ pause_statement(const QueryDesc *query, TimestampTz now)
 {
 	Paused *pause = find_pause(query);
 
-	kluster_add_rows_read(&run, NULL, now);
+	(void) kluster_add_rows_read(&run, NULL, now);
 	if (pause == NULL)
 	{
 		pause = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Paused));
@@ -298,10 +289,10 @@ resume_statement(const QueryDesc *query)
 bool
 kluster_track_run(QueryDesc *query, ScanDirection direction)
 {
-	if (ScanDirectionIsNoMovement(direction) || !query->plannedstmt->canSetTag ||
-		!is_in_portal(query->sourceText))
+	if (is_inside || ScanDirectionIsNoMovement(direction) ||
+		(own_query != query && !(query->plannedstmt->canSetTag && is_in_portal(query->sourceText))))
 		return false;
-	written = text_of(query->plannedstmt, query->sourceText);
+	written = kluster_source_of(query->plannedstmt, query->sourceText);
 	if (own_query != query)
 		resume_statement(query);
 	skip_until(GetCurrentStatementStartTimestamp());
@@ -313,20 +304,14 @@ kluster_track_run(QueryDesc *query, ScanDirection direction)
 	return true;
 }
 
-/* A portal of such a query may stay open for long, and its end does nothing more. */
-static bool
-only_reads(const QueryDesc *query)
-{
-	return query->operation == CMD_SELECT && !query->plannedstmt->hasModifyingCTE;
-}
-
 /* The plan of these utility statements is that of their query. */
 static void
 consider_inner(QueryDesc *query)
 {
 	if (is_inside && (utility == T_ExecuteStmt || utility == T_CopyStmt || utility == T_FetchStmt) &&
-		query->sourceText != NULL && strcmp(query->sourceText, written.source) == 0)
-		(void) kluster_consider_example(&run, query, written.start, written.length, mark());
+		query->sourceText != NULL && strcmp(query->sourceText, written.whole) == 0 &&
+		kluster_wants_example(&run, mark()))
+		take_example(query, marked_at);
 }
 
 static void
@@ -335,11 +320,15 @@ complete_query(QueryDesc *query, bool is_paused)
 	TimestampTz now = mark();
 
 	run.sums.rows += query->estate->es_processed;
-	(void) kluster_consider_example(&run, query, written.start, written.length, now);
+	if (kluster_wants_example(&run, now))
+		take_example(query, now);
 	if (is_paused)
 		pause_statement(query, now);
 	else
 		complete_statement(query->estate->es_query_cxt, now);
+	/* Its commit has nothing to do. */
+	if (only_reads(query) && !has_remote_transaction() && !TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		close_statement();
 }
 
 void
@@ -371,33 +360,6 @@ kluster_track_finished(QueryDesc *query, bool is_outermost)
 		consider_inner(query);
 }
 
-/* EXECUTE and FETCH tell nothing, so they count under the text of their query. */
-static KlusterReading
-find_query(const Node *statement)
-{
-	if (IsA(statement, ExecuteStmt))
-	{
-		const PreparedStatement *prepared =
-			FetchPreparedStatement(((const ExecuteStmt *) statement)->name, false);
-		const CachedPlanSource *plan = prepared == NULL ? NULL : prepared->plansource;
-
-		/* Copied, because a function could deallocate it. */
-		if (plan != NULL && plan->raw_parse_tree != NULL)
-			written = text_in(pstrdup(plan->query_string), plan->raw_parse_tree->stmt_location,
-							  plan->raw_parse_tree->stmt_len);
-	}
-	else if (IsA(statement, FetchStmt))
-	{
-		Portal cursor = GetPortalByName(((const FetchStmt *) statement)->portalname);
-
-		if (cursor == NULL || cursor->sourceText == NULL || list_length(cursor->stmts) != 1)
-			return KLUSTER_READ_ALL;
-		written = text_of(linitial(cursor->stmts), pstrdup(cursor->sourceText));
-		return KLUSTER_READ_CURSOR;
-	}
-	return KLUSTER_READ_ALL;
-}
-
 /* The end of a failed transaction has no events. */
 static bool
 will_end_transaction(const Node *statement)
@@ -415,9 +377,9 @@ kluster_track_utility(const PlannedStmt *planned, const char *source)
 {
 	if (!planned->canSetTag || !is_in_portal(source))
 		return false;
-	written = text_of(planned, source);
-	note_progress();
-	name_statement(find_query(planned->utilityStmt));
+	written = kluster_source_of(planned, source);
+	kluster_note_begun(&written);
+	name_statement(kluster_find_named_query(planned->utilityStmt, &written));
 	state = RUNNING;
 	utility = nodeTag(planned->utilityStmt);
 	ends_transaction = will_end_transaction(planned->utilityStmt);
@@ -461,32 +423,17 @@ name_commit(void)
 	state = DONE;
 }
 
-/* The statements of the message that have not begun; the length is 0 if there is none. */
-static Text
-rest_of_message(void)
-{
-	Text rest = text_in(debug_query_string != NULL ? debug_query_string : "",
-						message_at == GetCurrentStatementStartTimestamp() ? next_location : 0, 0);
-	KlusterToken token = kluster_token_at(rest.start, rest.start + rest.length);
-
-	while (token.kind == KLUSTER_TOKEN_SIGN && *token.start == ';')
-		token = kluster_token_at(token.start + 1, rest.start + rest.length);
-	if (token.kind == KLUSTER_TOKEN_END)
-		rest.length = 0;
-	return rest;
-}
-
 /* Makes the statement that has failed the current one; false if the error belongs to none. */
 static bool
 find_failed(const ErrorData *error)
 {
-	Text rest;
+	KlusterSource rest;
 
 	if (state == RUNNING || is_inside)
 		return true;
 	if (is_committing)
 		return state == DONE;
-	rest = rest_of_message();
+	rest = kluster_rest_of_message();
 	/* PostgreSQL runs its deferred triggers before it announces the commit. A timeout of an idle session is fatal. */
 	if (rest.length == 0)
 		return state == DONE && error->elevel == ERROR;
@@ -523,14 +470,13 @@ kluster_track_commit(void)
 	if (is_inside || MyBackendType != B_BACKEND)
 		return;
 	is_committing = true;
-	/* The message Sync has no text, and the client decides when it comes. */
-	if (debug_query_string == NULL)
-		skip_until(GetCurrentTimestamp());
 	if (state != DONE)
 		forget_statement();
-	if (state != DONE && is_on && kluster_current_transaction()->name[0] != '\0' &&
-		kluster_is_tracked_session())
+	if (state != DONE && is_on && has_remote_transaction() && kluster_is_tracked_session())
 		name_commit();
+	/* The message Sync has no text, and the client decides when it comes. */
+	if (state == DONE && debug_query_string == NULL)
+		skip_until(GetCurrentTimestamp());
 }
 
 void

@@ -10,13 +10,14 @@
 #include "postgres.h"
 
 #include "executor/execdesc.h"
+#include "parser/parse_node.h"
 #include "tcop/cmdtag.h"
 
 /* Defines the parameter and reserves shared memory; called once when the module is loaded. */
 extern void kluster_tracking_init(void);
 
 /* After parse analysis. */
-extern void kluster_track_parsed(const char *source);
+extern void kluster_track_parsed(const ParseState *parser);
 
 /* Each of these three returns true if the step is the outermost one of a client's statement. Its end must be reported then. */
 extern bool kluster_track_start(QueryDesc *query);

@@ -126,7 +126,6 @@ finish_reply(KlusterConnection *connection, TimestampTz until)
 bool
 kluster_finish_short_reply(KlusterConnection *connection)
 {
-	connection->stream = NULL;
 	if (connection->rows != NULL && skip_few_rows(connection))
 		connection->in_reply = false;
 	return !connection->in_reply;

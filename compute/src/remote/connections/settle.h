@@ -15,7 +15,7 @@ extern void kluster_settle(KlusterConnection *connection, TimestampTz until);
 /* The same, but keeps the table that kluster_blame() has set for the next statement. */
 extern void kluster_settle_reply(KlusterConnection *connection, TimestampTz until);
 
-/* Discards the remaining rows if they are few. Returns false if the connection is still busy; it is never closed. */
+/* Discards the remaining rows if they are few. Returns false if the connection is still busy; its result can then go on. */
 extern bool kluster_finish_short_reply(KlusterConnection *connection);
 
 /*

@@ -372,6 +372,12 @@ kluster_is_receiving(const KlusterResult *result)
 }
 
 bool
+kluster_is_series(const KlusterResult *result)
+{
+	return result->is_series;
+}
+
+bool
 kluster_is_result_in(const KlusterResult *result, MemoryContext context)
 {
 	for (MemoryContext each = result->context; each != NULL; each = MemoryContextGetParent(each))

@@ -12,6 +12,9 @@ extern KlusterResult *kluster_start_result(KlusterConnection *connection, const 
 /* Do its rows still come from the connection? EXPLAIN ANALYZE discards them before their scan ends. */
 extern bool kluster_is_receiving(const KlusterResult *result);
 
+/* Was it given to kluster_read_as_series()? */
+extern bool kluster_is_series(const KlusterResult *result);
+
 /* Does it belong to this memory, or to a part of it? */
 extern bool kluster_is_result_in(const KlusterResult *result, MemoryContext context);
 

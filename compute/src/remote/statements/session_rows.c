@@ -150,7 +150,9 @@ measure(KlusterConnection *connection, uint64 expected, KlusterRowsRead *read)
 	KlusterReadingState before = connection->reading;
 	uint64 rows;
 
-	if (before.is_unknown || !kluster_finish_short_reply(connection))
+	/* The end of a scan may still read the rest, which keeps the connection open. Within a series it could not go on. */
+	if (before.is_unknown || (connection->stream != NULL && kluster_is_series(connection->stream)) ||
+		!kluster_finish_short_reply(connection))
 		return false;
 	/* The end of the deadline closes the connection, which a transaction would not survive. */
 	if (!fetch(connection,

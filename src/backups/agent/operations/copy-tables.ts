@@ -103,7 +103,7 @@ async function pipe(
     from: { command: installation.command('pg_dump', from), env: dumpEnvironment(password) },
     to: {
       command: installation.command('psql', into),
-      env: { PGPASSWORD: to.password, PGOPTIONS: sessionOptions },
+      env: { PGPASSWORD: to.password, PGOPTIONS: sessionOptions, PGAPPNAME: 'kluster' },
     },
     user,
   };
