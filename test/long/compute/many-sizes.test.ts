@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { startComputeNode } from '../support/compute-node.ts';
-import { sizeQuestions } from '../support/sql/size-questions.ts';
+import { startComputeNode } from '../../support/compute-node.ts';
+import { sizeQuestions } from '../../support/sql/size-questions.ts';
 
 test('the sizes of 2,000 tables and their indexes take two questions to a shard', async () => {
   const node = await startComputeNode(25_951, ['autovacuum=off']);

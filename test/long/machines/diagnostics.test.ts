@@ -2,14 +2,14 @@ import { appendFile, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ManagerClient } from '../../src/client/index.ts';
-import type { ClusterJson } from '../../src/core/api/rest-types.ts';
-import { kluster, succeeds } from '../support/command-line.ts';
-import { diagnostics, leaks, secretsOf, type Archive } from '../support/api/diagnostics-archive.ts';
-import { startWebhookReceiver } from '../support/fakes/webhook-receiver.ts';
-import { ProcessInstallation } from '../support/installation-process.ts';
-import { scratchDirectory } from '../support/scratch.ts';
-import { startS3 } from '../support/vaults/servers.ts';
+import { ManagerClient } from '../../../src/client/index.ts';
+import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
+import { kluster, succeeds } from '../../support/command-line.ts';
+import { diagnostics, leaks, secretsOf, type Archive } from '../../support/api/diagnostics-archive.ts';
+import { startWebhookReceiver } from '../../support/fakes/webhook-receiver.ts';
+import { ProcessInstallation } from '../../support/installation-process.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+import { startS3 } from '../../support/vaults/servers.ts';
 
 /** `kluster diagnostics` on an installation that breaks more and more. */
 
