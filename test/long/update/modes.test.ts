@@ -19,6 +19,13 @@ beforeAll(async () => {
 
 afterAll(() => ground.installation.close());
 
+test('a cancel gives a group its old version again', async () => {
+  const job = await ground.untilCutover(ids.mgr);
+  await ground.installation.client.cancel(job);
+  expect((await ground.installation.ended(job, updateMs)).error?.message).toMatch(/on request$/);
+  await ground.expectAll(ids.mgr, ground.older);
+});
+
 test('a group gets a newer primary when the old one leaves it', async () => {
   const id = ids.mgr;
   const transfers = await AuditedTransfers.open(await ground.cluster(id));

@@ -1,4 +1,4 @@
-import { mkdir, symlink } from 'node:fs/promises';
+import { chmod, mkdir, stat, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { isNewestPostgresUsed, newerPostgres } from '../../../scripts/setup/newer-postgres.ts';
@@ -7,6 +7,7 @@ import {
   findPostgres,
   type PostgresInstallation,
 } from '../../../src/engines/installation/installation.ts';
+import { libraryDirectory } from '../../../src/engines/installation/postgres-extension.ts';
 import { majorOf } from '../../../src/engines/installation/postgres-installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { AuditedTransfers, rowsAt } from '../../support/update/audited-transfers.ts';
@@ -56,5 +57,16 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     await ground.expectAll(id, ground.newer);
     await ground.expectHealthy();
     expect((await ground.done('update_cluster', { cluster_id: id })).notes.join()).toContain('nothing to do');
+  });
+
+  test('an extension that is installed again is loaded by restarts', async () => {
+    const before = await ground.cluster('1');
+    const library = join(await libraryDirectory(newer), 'kluster.so');
+    // Sets the time of its last change.
+    await chmod(library, (await stat(library)).mode);
+    const { notes } = await ground.done('update_cluster', { cluster_id: '1' });
+    expect(notes.join()).toContain('gets the installed extension on 2 nodes');
+    const pids = new Set([...before.comps, ...(await ground.cluster('1')).comps].map(({ pid }) => pid));
+    expect(pids.size).toBe(4);
   });
 });
