@@ -8,6 +8,7 @@
 #include "storage/spin.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
 #include "base/shared_memory.h"
 #include "workload/ledger.h"
 

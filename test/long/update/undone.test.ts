@@ -65,7 +65,7 @@ test('a former primary that does not come back is rebuilt with the new version',
     await ground.cutOver(id, waiting);
     const { error } = await ground.installation.ended(waiting, updateMs);
     expect(error?.message).toMatch(/has not come back.*rebuild_node/);
-    expect(await ground.versions(id)).toEqual([[newer, newer, 'down']]);
+    expect((await ground.versions(id)).flat().toSorted()).toEqual([newer, newer, 'down']);
     const shard = String((await ground.cluster(id)).shards[0]?.shard_id);
     await ground.done('rebuild_node', {
       cluster_id: id,

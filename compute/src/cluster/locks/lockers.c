@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "base/compat.h"
 #include "cluster/locks/lockers.h"
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"

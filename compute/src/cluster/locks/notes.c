@@ -6,6 +6,7 @@
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
 
+#include "base/compat.h"
 #include "base/shared_memory.h"
 #include "cluster/locks/notes.h"
 

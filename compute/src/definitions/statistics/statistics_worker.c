@@ -23,6 +23,7 @@
 #include "utils/timestamp.h"
 
 #include "base/caught.h"
+#include "base/compat.h"
 #include "base/shared_memory.h"
 #include "base/worker.h"
 #include "definitions/statistics/statistics_worker.h"

@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 
+#include "base/compat.h"
 #include "remote/replicas/gtid_set.h"
 
 #define UUID_LENGTH 36

@@ -11,6 +11,7 @@
 #include "utils/timestamp.h"
 
 #include "base/assertion.h"
+#include "base/compat.h"
 #include "base/shared_memory.h"
 #include "remote/transactions/decision_queue.h"
 
