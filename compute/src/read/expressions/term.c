@@ -11,6 +11,7 @@
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
+#include "base/compat.h"
 #include "read/expressions/term.h"
 #include "types/value.h"
 
