@@ -11,7 +11,7 @@ const accounts = 20;
 const patient = { timeout: 120_000, interval: 100 };
 
 /** A pool connects again after a restart, as applications do. */
-export function poolAt({ hostaddr, port }: HostPort): Pool {
+function poolAt({ hostaddr, port }: HostPort): Pool {
   const login = { user: 'abc', password: applicationPassword, database: 'postgres' };
   const pool = new Pool({ host: hostaddr, port, ...login, max: 1 });
   // The running statement gets the error too.
