@@ -17,8 +17,8 @@ import { surveyShard } from './survey.ts';
  * keys begin (`isLockedForRepairs`).
  */
 
-/** In ms; the health checks rebuild a replica whose replication has been broken for a minute. */
-const patienceMs = 90_000;
+/** In ms; long, because giving up may mean to copy every updated replica again. */
+const patienceMs = 300_000;
 const pollMs = 500;
 /** In ms; the longest time of a timer is 24 days. */
 const longestWaitMs = 21 * 24 * 3_600_000;

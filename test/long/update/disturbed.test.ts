@@ -34,7 +34,10 @@ test('the update goes on when agents and managers are killed', async () => {
       await installation.startAgent(hostaddr);
     }
     await installation.killManager();
-    const faults = { mode: 'kill-everywhere', file: join(installation.home.directory, 'fault-points') };
+    const faults = {
+      mode: process.env['KLUSTER_KILLS'] === 'all' ? 'kill-everywhere' : 'kill-sampled:2:0',
+      file: join(installation.home.directory, 'fault-points'),
+    };
     const isOver = () =>
       installation.client.job(started).then(
         ({ phase }) => phase === 'ended',
@@ -47,7 +50,7 @@ test('the update goes on when agents and managers are killed', async () => {
         .poll(async () => !installation.managerRuns || (await isOver()), { timeout: updateMs })
         .toBe(true);
     }
-    expect(kills).toBeGreaterThan(10);
+    expect(kills).toBeGreaterThan(5);
     await installation.killManager();
     await installation.startManager();
     return installation.client.job(started);

@@ -46,10 +46,10 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     await ground.installNewer();
     await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
 
-    const after = await ground.cluster(id);
     const addresses = ({ comps, proxies }: typeof before) =>
       [...comps, ...proxies].map(({ hostaddr, port, status }) => ({ hostaddr, port, status }));
-    expect(addresses(after)).toEqual(addresses(before));
+    const active = addresses(before).map((address) => ({ ...address, status: 'active' }));
+    await expect.poll(async () => addresses(await ground.cluster(id)), { timeout: 60_000 }).toEqual(active);
     const query = `SELECT split_part(current_setting('server_version'), ' ', 1) AS version,
                           current_setting('max_locks_per_transaction') AS locks`;
     for (const at of addresses(before))
