@@ -129,3 +129,24 @@ describe('a replica whose process was killed', { timeout: 400_000 }, () => {
     await cluster.expectAllThere(written);
   });
 });
+
+describe('a replica whose last relay log MySQL deletes at its start', { timeout: 400_000 }, () => {
+  it('does not count in a failover', async () => {
+    const [primary, replicas] = [await cluster.source(), await cluster.replicas()];
+    const run = (node: StorageNodeJson, ...statements: readonly string[]): Promise<void> =>
+      withMysql({ ...node, ...management }, AbortSignal.timeout(30_000), async (mysql) => {
+        for (const statement of statements) await mysql.query(statement);
+      });
+    await installation.stopManager();
+    for (const node of replicas) await run(node, 'STOP REPLICA SQL_THREAD', 'FLUSH LOCAL RELAY LOGS');
+    const written = await cluster.write();
+    if (written === null) throw new Error('the write was not acknowledged');
+    await installation.stopAgent(primary.hostaddr);
+    for (const node of [primary, ...replicas]) kill(node);
+    await installation.startManager();
+    await expect.poll(shardText, patient).toContain('may have lost acknowledged transactions');
+    await installation.startAgent(primary.hostaddr);
+    await expectWhole();
+    await cluster.expectAllThere([written]);
+  });
+});

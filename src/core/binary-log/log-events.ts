@@ -18,6 +18,7 @@ export interface LogEvent {
 
 export const logEvents = {
   statement: 2,
+  stop: 3,
   rotate: 4,
   format: 15,
   tableMap: 19,

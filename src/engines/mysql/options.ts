@@ -87,8 +87,7 @@ const passivity: MysqlOptions = {
 const replication: MysqlOptions = {
   // ON would delete relay logs with transactions that this replica has acknowledged.
   relay_log_recovery: 'OFF',
-  // So a relay log ends only with the log of the source. One that begins elsewhere is deleted at a start of the server if it
-  // has only commits in one phase, like archived logs in `replay-logs.ts`.
+  // So a relay log ends only with the log of the source: see `endangered-relay-log.ts`.
   max_relay_log_size: '1G',
   replica_preserve_commit_order: 'ON',
   // The default of MySQL 8.4. Each commit over several shards clears this history, which takes a third of a primary's processor time

@@ -2,6 +2,7 @@ import { mkdir, truncate, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { eventHeader, logEvents } from '../../../src/core/binary-log/log-events.ts';
 import { layoutBelow } from '../../../src/engines/mysql/layout.ts';
 import { persistedValue } from '../../../src/engines/mysql/variables/persisted-variables.ts';
 import {
@@ -47,6 +48,27 @@ test('a replica whose relay log has become shorter is marked', async () => {
   await replica.seenToEnd();
   await truncate(replica.log, 4);
   expect(await replica.start()).not.toBeNull();
+});
+
+function event(type: number, flags = 0): Buffer {
+  const bytes = Buffer.alloc(30);
+  bytes.writeUInt8(type, eventHeader.typeAt);
+  bytes.writeUInt32LE(bytes.length, eventHeader.lengthAt);
+  bytes.writeUInt16LE(flags, 17);
+  return bytes;
+}
+
+test.each([
+  ['that its source has begun', false, [event(logEvents.rotate), event(logEvents.gtid)]],
+  ['that it has begun itself', true, [event(logEvents.format), event(logEvents.gtid)]],
+  ['without transactions', false, [event(logEvents.format), event(logEvents.rotate, 0x40)]],
+])('a replica with a relay log %s is marked: %s', async (_, isMarked, events) => {
+  const replica = await server('ON');
+  const head = [Buffer.alloc(4), event(logEvents.format, 0x40), event(logEvents.previousGtids)];
+  await writeFile(replica.log, Buffer.concat([...head, ...events]));
+  await writeFile(replica.log.replace(/2$/u, '3'), Buffer.concat([...head, event(logEvents.stop)]));
+  await replica.seenToEnd();
+  expect((await replica.start()) !== null).toBe(isMarked);
 });
 
 test('a server that acknowledges nothing is never marked', async () => {

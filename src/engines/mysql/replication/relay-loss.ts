@@ -13,6 +13,7 @@ import { readPlainFile, withPlainFile } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import { textOrNull, type SqlRow, type SqlSession } from '../../sql.ts';
 import { replicationChannel } from './channel.ts';
+import { hasEndangeredRelayLog } from './endangered-relay-log.ts';
 import type { MysqlLayout } from '../layout.ts';
 import { relayLogsOnDisk } from './logs-on-disk.ts';
 import { persistedValue, persistWhileDown } from '../variables/persisted-variables.ts';
@@ -67,10 +68,14 @@ export async function secureRelayLogs(layout: MysqlLayout, user: Owner): Promise
   if (await acknowledges(layout)) await replaceFile(recordOf(layout), await syncedLogs(layout), user);
 }
 
-/** Before a start: marks a replica unless its relay logs were secured after its last run, and are unchanged. */
+const keepsRelayLogs = async (layout: MysqlLayout, recorded: string): Promise<boolean> =>
+  recorded === (await syncedLogs(layout)) &&
+  !(await hasEndangeredRelayLog(relayLogsOnDisk(layout, replicationChannel)));
+
+/** Before a start: marks a replica unless its relay logs were secured after its last run, are unchanged, and will be kept. */
 export async function markRelayLoss(layout: MysqlLayout, user: Owner): Promise<void> {
   const recorded = (await readPlainFile(recordOf(layout))) ?? '';
-  if ((await acknowledges(layout)) && recorded !== (await syncedLogs(layout))) {
+  if ((await acknowledges(layout)) && !(await keepsRelayLogs(layout, recorded))) {
     const value = `${markStart} (${randomUUID()})'`;
     await persistWhileDown(layout.data, { name: variable, formerName: 'init_slave', value });
   }
