@@ -22,7 +22,6 @@ const variables: Readonly<Record<string, string>> = {
   sql_log_bin: replication,
   log_replica_updates: replication,
   relay_log_recovery: replication,
-  max_relay_log_size: durability,
   replica_preserve_commit_order: replication,
   skip_replica_start: replication,
   replica_net_timeout: replication,
