@@ -1,7 +1,8 @@
 import { dirname } from 'node:path';
-import { instanceName } from '../../core/ids.ts';
+import { instanceName, type ClusterId } from '../../core/ids.ts';
 import { colonAddress, isInUse, type ComputeNode, type ProxyNode } from '../../core/model.ts';
 import { runsEarlierExtension } from '../../engines/postgres/extension-age.ts';
+import { readLocalData } from '../../engines/postgres/local-data.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import { restartedNodeOf } from '../restarts/restart.ts';
@@ -67,3 +68,19 @@ export const computeObstacles = ({ comps }: SurveyedComps): readonly string[] =>
     const state = isInUse(node) ? view.state : node.status;
     return [`${node.name} at ${colonAddress(node)} is ${state}: start it, or delete it with delete_comp`];
   });
+
+/** A node that is replaced is deleted with everything that only it has. */
+export async function localDataObstacles(
+  { services, signal }: Context,
+  cluster: ClusterId,
+  updates: readonly ComputeUpdate[],
+): Promise<readonly string[]> {
+  const obstacles: string[] = [];
+  for (const { name, hostaddr, port } of updates.filter(({ successor }) => successor !== null)) {
+    const access = await services.catalog.nodeAccess(cluster, signal);
+    const address = { hostaddr, port, ...access.account('compute_superuser') };
+    for (const what of await readLocalData(address, signal))
+      obstacles.push(`only ${name} has ${what}, which a new node would lack: save and drop these data first`);
+  }
+  return obstacles;
+}

@@ -10,7 +10,7 @@ import { refuseIfAny } from './checks.ts';
 import { chooseMysql, unusedVersion, type VersionedServer } from './choose-versions.ts';
 import { surveyMetadataServer, metadataServerObstacles } from './metadata-server.ts';
 import { newest, unknownCluster, type UpdateClusterParas } from './parameters.ts';
-import { computeObstacles, computeUpdates } from './prepare-compute.ts';
+import { computeObstacles, computeUpdates, localDataObstacles } from './prepare-compute.ts';
 import { pauseOf, shardObstacles, shardUpdateOf } from './prepare-storage.ts';
 import type { UpdateClusterPrepared } from './prepared.ts';
 import { survey, surveyShard } from './survey.ts';
@@ -78,8 +78,12 @@ async function ofCluster(context: Context, paras: UpdateClusterParas): Promise<E
     const updates = await computeUpdates(context, surveyed, postgres);
     const alone =
       comps.length === 1 ? ['the cluster has one compute node, and cannot be used while it restarts'] : [];
-    if (updates.length > 0)
-      compute = { changes: { comps: updates }, obstacles: computeObstacles(surveyed), pauses: alone };
+    if (updates.length > 0) {
+      const faults = computeObstacles(surveyed);
+      // A node that is down cannot be asked.
+      const obstacles = faults.length > 0 ? faults : await localDataObstacles(context, cluster.id, updates);
+      compute = { changes: { comps: updates }, obstacles, pauses: alone };
+    }
   }
   // A new compute node gets a new proxy.
   const replaced = new Set(compute.changes.comps?.flatMap((comp) => (comp.successor ? [comp.nodeId] : [])));

@@ -22,6 +22,7 @@ import {
   orderOf,
   type NewComputeNode,
 } from './new-compute-node.ts';
+import { localDataObstacles } from './prepare-compute.ts';
 import { viewOf } from './survey.ts';
 
 /** In ms; a new compute node applies all DDL that the cluster has ever run. */
@@ -89,7 +90,14 @@ function addStep(made: NewComputeNode): Step<Services> {
     title: `start a new compute node on ${made.old.hostaddr}, and let it apply all definitions`,
     weight: 3,
     deadlineMs: definitionsMs,
-    run: (context) => makeComputeNode(context, made).then(() => null),
+    async run(context) {
+      await makeComputeNode(context, made);
+      // The first check may have been weeks ago.
+      const [obstacle] = await localDataObstacles(context, clusterId(made.clusterId), [made.old]);
+      if (obstacle === undefined) return null;
+      await discardComputeNode(context, made);
+      throw new KlusterError('update_stopped', obstacle);
+    },
   };
 }
 
