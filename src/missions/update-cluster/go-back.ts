@@ -5,6 +5,7 @@ import type { Context } from '../clusters/orders.ts';
 import { chooseSource } from '../nodes/clone-source.ts';
 import { secureErrant } from '../nodes/errant-transactions.ts';
 import { fill, serve } from '../nodes/life-cycle.ts';
+import { versionForCopy } from '../nodes/node-versions.ts';
 import { awaitHolders } from '../nodes/safe-removal.ts';
 import { readShard, replicaOf } from '../nodes/shard-now.ts';
 import { defaultReplicaDelay } from '../rebuild-node/parameters.ts';
@@ -20,8 +21,24 @@ export async function goBack(context: Context, shard: ShardId, update: StorageUp
   const node = nodes.find(({ id }) => id === update.nodeId);
   if (node === undefined) return;
   if (await isSwitched(context, shard, update.to)) return goOn(context, shard, update);
-  if (node.status === 'creating' || !(await goesBackInPlace(context, shard, update)))
-    await copyAgain(context, shard, node, update.from);
+  const from = await formerVersion(context, update);
+  if (node.status === 'creating' || !(await goesBackInPlace(context, shard, { ...update, from })))
+    await copyAgain(context, shard, node, from);
+}
+
+/**
+ * The old version may have been removed, or replaced by a package of the system. This must be known while the node
+ * still works.
+ * @throws KlusterError version_mismatch if the machine has no version of its series
+ */
+async function formerVersion(context: Context, node: StorageUpdate): Promise<string> {
+  if ((await afterStart(context, node)).engineVersion === node.from) return node.from;
+  const version = await versionForCopy(context, node, node.from);
+  if (version !== node.from)
+    await context.note(
+      `${colonAddress(node)} gets MySQL ${version}, because ${node.from} is not installed any more`,
+    );
+  return version;
 }
 
 /** After a failover to a node of the new version, older replicas are the greater risk. */
