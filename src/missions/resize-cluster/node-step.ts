@@ -1,4 +1,4 @@
-import { clusterId, instanceId } from '../../core/ids.ts';
+import { clusterId, instanceId, shardId } from '../../core/ids.ts';
 import { hasSize, readBufferPool, resizeBufferPool } from '../../engines/mysql/variables/buffer-pool.ts';
 import { readMysqlSizes } from '../../engines/mysql/variables/sizes.ts';
 import { persistForNextStart, setUntilRestart } from '../../engines/mysql/variables/variables.ts';
@@ -55,7 +55,15 @@ async function resize(context: Context, node: Target, side: Side): Promise<void>
     !node.restarts &&
     (node.shardId === null ||
       (await onServer(context, node, (session) => setNow(session, node, side, signal))));
-  if (!isSet) await restartNode(context, node, { reason: side, isDone: (own) => runsWith(own, node, side) });
+  if (!isSet || (await isLeftStopped(context, node)))
+    await restartNode(context, node, { reason: side, isDone: (own) => runsWith(own, node, side) });
+}
+
+/** An interrupted attempt has restarted it, although no restart was planned. The health checks still ignore it. */
+async function isLeftStopped({ services, signal }: Context, node: Target): Promise<boolean> {
+  if (node.shardId === null) return false;
+  const nodes = await services.catalog.readStorageNodes({ shardId: shardId(node.shardId) }, signal);
+  return nodes.some(({ id, status }) => id === node.nodeId && status === 'manual_stop');
 }
 
 async function onServer<T>(
