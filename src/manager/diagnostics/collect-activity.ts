@@ -48,10 +48,13 @@ export async function collectActivity(
       const involved = found.sessions.filter(
         ({ session, waits_for: lock }) => lock !== null || holders.has(session),
       );
-      return {
-        missing,
-        shown: { at: found.at, sessions: involved.map((session) => ({ ...session, query: undefined })) },
-      };
+      const sessions = involved.map((session) => ({
+        ...session,
+        query: undefined,
+        // Applications make the keys of advisory locks from their data.
+        wait_object: session.waits_for === 'advisory lock' ? undefined : session.wait_object,
+      }));
+      return { missing, shown: { at: found.at, sessions } };
     }),
   ]);
 }
