@@ -181,7 +181,7 @@ void
 kluster_track_parsed(const ParseState *parser)
 {
 	/* Only the message Parse, which accepts parameters, ends here. Otherwise the next step takes this time too. */
-	if (parser->p_paramref_hook == NULL || !is_of_client(parser->p_sourcetext))
+	if (!parser->p_paramref_hook || !is_of_client(parser->p_sourcetext))
 		return;
 	close_statement();
 	skip_until(GetCurrentStatementStartTimestamp());
