@@ -18,12 +18,15 @@ static int next_location = 0;
 static KlusterSource
 text_in(const char *source, int location, int length)
 {
-	int whole = (int) strlen(source);
+	int whole;
 
+	/* Measuring a message for each of its statements would take quadratic time. */
+	if (location >= 0 && length > 0)
+		return (KlusterSource){source, source + location, length};
+	whole = (int) strlen(source);
 	if (location < 0 || location > whole)
 		return (KlusterSource){source, source, whole};
-	return (KlusterSource){source, source + location,
-						   length > 0 ? Min(length, whole - location) : whole - location};
+	return (KlusterSource){source, source + location, whole - location};
 }
 
 KlusterSource
