@@ -300,6 +300,15 @@ describe('values', () => {
     await fails(admin.query('SELECT borrowed'));
     await admin.query('RESET ROLE');
     expect(await statementsWith(admin, 'borrowed')).toMatchObject([{ role: 'ann' }]);
+
+    // The cursor of a function has the values of its owner.
+    await admin.query(`CREATE FUNCTION guarded() RETURNS refcursor LANGUAGE plpgsql SECURITY DEFINER AS $$
+      DECLARE key text := 'sesame' || 4; handle refcursor := 'opened';
+      BEGIN OPEN handle FOR SELECT md5(note || key) AS fetched FROM item WHERE id = 1; RETURN handle; END $$`);
+    await ann.query(`BEGIN; SELECT guarded(); FETCH ALL opened;
+      DECLARE own CURSOR FOR SELECT id AS fetched FROM item WHERE id = 1; FETCH ALL own; COMMIT`);
+    expect(await statementsWith(ann, 'AS fetched')).toHaveLength(3);
+    expect(await plansWith(ann, 'AS fetched')).toMatchObject([{ example: matching(/^DECLARE own/) }]);
   });
 
   test('are not readable on the metadata server, and passwords are kept nowhere', async () => {
@@ -314,6 +323,8 @@ describe('values', () => {
     await admin.query("DO $$ BEGIN EXECUTE 'ALTER ROLE bob PASSWORD ''opensesame'''; END $$");
     await admin.query("SELECT 'host=a password=opensesame' AS link");
     await admin.query('SELECT $1::text AS bound', ['password=opensesame']);
+    await admin.query('SELECT id FROM item WHERE note = $1', [`${'x'.repeat(600)} password=opensesame`]);
+    await fails(admin.query('SELECT $1::int AS mistyped', ['password=opensesame']));
     await admin.query('CREATE EXTENSION pg_stat_statements');
     const everything = `SELECT concat(s, p) FROM kluster.statements() s LEFT JOIN LATERAL kluster.statement_plan(id) p ON true
       UNION ALL SELECT query FROM pg_stat_statements`;

@@ -89,6 +89,15 @@ describe_plan(KlusterExample *example, QueryDesc *query)
 	store_cut(example->plan, sizeof(example->plan), &plan);
 }
 
+/* In the whole values, because a plan can show more of them than the statement. */
+static bool
+has_password(ParamListInfo parameters)
+{
+	const char *values = parameters == NULL ? NULL : BuildParamLogString(parameters, NULL, -1);
+
+	return values != NULL && kluster_mentions_password(values, strlen(values));
+}
+
 static void
 describe(KlusterExample *example, QueryDesc *query, const char *text, int length)
 {
@@ -97,7 +106,7 @@ describe(KlusterExample *example, QueryDesc *query, const char *text, int length
 	StringInfoData statement;
 
 	example->statement[0] = example->plan[0] = '\0';
-	if (values != NULL && kluster_mentions_password(values, strlen(values)))
+	if (has_password(query->params))
 		return;
 	for (; length > 0 && isspace((unsigned char) *text); length--)
 		text++;

@@ -256,6 +256,16 @@ kluster_record_run(KlusterRun *run)
 	record(run, NULL);
 }
 
+/* The value may be a parameter, which the text does not show. The other two classes quote names, such as a column "password". */
+static bool
+quotes_password(const ErrorData *error, const char *message)
+{
+	return error != NULL &&
+		   ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_SYNTAX_ERROR_OR_ACCESS_RULE_VIOLATION &&
+		   ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION &&
+		   kluster_mentions_password(message, strlen(message));
+}
+
 void
 kluster_record_failure(KlusterRun *run, const ErrorData *error)
 {
@@ -263,7 +273,7 @@ kluster_record_failure(KlusterRun *run, const ErrorData *error)
 	const char *message = error != NULL && error->message != NULL ? error->message : "";
 
 	/* Messages quote values and tokens. */
-	if (run->identity.form.has_secret)
+	if (run->identity.form.has_secret || quotes_password(error, message))
 		message = "the message is not kept, because the statement may contain a password";
 	if (error != NULL)
 		snprintf(text, sizeof(text), "%s: %.*s", unpack_sql_state(error->sqlerrcode),

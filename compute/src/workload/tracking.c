@@ -21,6 +21,9 @@
 #include "workload/totals.h"
 #include "workload/tracking.h"
 
+/* A bit of Portal.cursorOptions that PostgreSQL does not use. */
+#define DECLARED_BY_CLIENT (1 << 30)
+
 typedef enum State
 {
 	UNNAMED, /* no statement, or one that is parsed or planned */
@@ -197,6 +200,7 @@ kluster_track_start(QueryDesc *query)
 	{
 		query->plannedstmt->stmt_location = (int) (written.start - written.whole);
 		query->plannedstmt->stmt_len = written.length;
+		ActivePortal->cursorOptions |= DECLARED_BY_CLIENT;
 	}
 	/* It has the address of a query that has never run. */
 	if (query == own_query)
@@ -304,11 +308,19 @@ kluster_track_run(QueryDesc *query, ScanDirection direction)
 	return true;
 }
 
+/* The cursor of a function has the values of its variables, which the caller must not see if it is SECURITY DEFINER. */
+static bool
+fetches_own_cursor(void)
+{
+	return utility == T_FetchStmt && ActivePortal != NULL &&
+		   (ActivePortal->cursorOptions & DECLARED_BY_CLIENT) != 0;
+}
+
 /* The plan of these utility statements is that of their query. */
 static void
 consider_inner(QueryDesc *query)
 {
-	if (is_inside && (utility == T_ExecuteStmt || utility == T_CopyStmt || utility == T_FetchStmt) &&
+	if (is_inside && (utility == T_ExecuteStmt || utility == T_CopyStmt || fetches_own_cursor()) &&
 		query->sourceText != NULL && strcmp(query->sourceText, written.whole) == 0 &&
 		kluster_wants_example(&run, mark()))
 		take_example(query, marked_at);
