@@ -103,7 +103,7 @@ const houses: readonly House[] = [
           advice: 'hide the difference in base/compat.h',
         },
         {
-          pattern: /\b(?!shmem_)\w+_hook =|\bRegister(?:Xact|SubXact|ResourceRelease)Callback\b/,
+          pattern: /\b(?!shmem_)\w+_hook =(?!=)|\bRegister(?:Xact|SubXact|ResourceRelease)Callback\b/,
           files: ['hooks.c'],
           advice: 'add a step to hooks.c',
         },

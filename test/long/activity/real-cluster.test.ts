@@ -19,7 +19,7 @@ type Comp = ClusterJson['comps'][number];
 
 const account = { user: 'shop', password: 'a-password-of-the-shop' };
 const patient = { timeout: 90_000, interval: 500 };
-const slow = "SELECT id FROM orders WHERE md5(note) = md5('note 77') AND pg_sleep(0.4) IS NOT NULL";
+const slow = "SELECT id, pg_sleep(0.4) FROM orders WHERE md5(note) = md5('note 77')";
 const slowText = /FROM orders WHERE md5\(note\)/;
 
 let installation: TestInstallation;
