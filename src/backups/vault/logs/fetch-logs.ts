@@ -42,7 +42,8 @@ export async function fetchLogs(
       if (!kept.keeps(step, transaction)) return false;
       runs.add(transaction);
       committedAt = Math.max(committedAt, transaction.committedAt);
-      return true;
+      // The server would parse a statement before it skips it, and a newer version may refuse what the image has long undone.
+      return step.gtids.has(transaction.source, transaction.number);
     };
     // Different from the names of the server's own relay logs. Otherwise the server would write to this file.
     const name = `archived.${String(files.length + 1).padStart(6, '0')}`;
