@@ -195,10 +195,15 @@ describe('kluster up and down', () => {
     const versions: unknown = JSON.parse(await succeeds(first, 'version', '--json'));
     const number = expect.stringMatching(/^\d+\.\d+/);
     const digest = expect.stringMatching(/^[0-9a-f]{64}$/);
+    const some = expect.arrayContaining([number]);
+    const engines = {
+      installed: expect.objectContaining({ mysql: some, postgres: some }),
+      running: expect.objectContaining({ mysql: [number], postgres: [number] }),
+    };
     expect(versions).toEqual({
       command: number,
       manager: number,
-      machines: [{ hostaddr, agent: number, mysql: number, postgres: number, extension: digest }],
+      machines: [{ hostaddr, agent: number, mysql: number, postgres: number, extension: digest, ...engines }],
     });
   });
 

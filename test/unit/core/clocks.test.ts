@@ -48,6 +48,11 @@ const byTheTimeOfDay = new Set([
   'missions/nodes/clone-node.ts',
   'queries/sql/sql-console.ts',
   'backups/vault/logs/prune-logs.ts',
+  'catalog/failovers.ts',
+  'ha/watch/shard-watch.ts',
+  'http/rest/moment.ts',
+  'missions/nodes/life-cycle.ts',
+  'setup/mysql.ts',
 ]);
 
 it('only the listed files use the time of day', async () => {

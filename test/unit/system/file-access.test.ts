@@ -32,6 +32,7 @@ const allowed: Readonly<Record<string, string>> = {
   'agent/epoch-guard.ts': "the agent's own state directory",
   'agent/instance-record.ts': "the agent's own state directory",
   'agent/instances/instances.ts': "the agent's own state directory",
+  'agent/instances/pinned-instances.ts': "the agent's own state directory",
   'agent/machine-load.ts': '/proc',
   'agent/monitoring/machine-metrics.ts': '/proc',
   'agent/operations/operations.ts': "the agent's own state directory",
