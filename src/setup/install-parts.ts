@@ -1,7 +1,7 @@
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { Part } from './parts.ts';
 import { SetupError, progress } from './report.ts';
-import { interruptPrograms } from './run-program.ts';
+import { endInterruption, interruptPrograms } from './run-program.ts';
 
 type Installable = Omit<Part, 'present'> & Partial<Pick<Part, 'present'>>;
 
@@ -26,6 +26,7 @@ export async function installParts(
     return isComplete;
   } finally {
     for (const signal of signals) process.off(signal, interruptPrograms);
+    endInterruption();
   }
 }
 

@@ -32,6 +32,11 @@ export function interruptPrograms(): void {
   for (const child of running) child.kill('SIGTERM');
 }
 
+/** An interruption concerns one run of setup, not the whole process. */
+export function endInterruption(): void {
+  interrupted = false;
+}
+
 /**
  * Runs a program and collects its output.
  * @throws SetupError when it cannot be started, exceeds the deadline, or setup is interrupted
