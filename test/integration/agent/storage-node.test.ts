@@ -128,7 +128,9 @@ describe('accounts', () => {
     await compute.query('INSERT INTO shop.orders VALUES (1)');
     await compute.query('XA RECOVER');
     await expect(compute.query('SELECT * FROM mysql.user')).rejects.toThrow(/denied/);
-    await expect(compute.query('SELECT * FROM performance_schema.events_statements_history')).rejects.toThrow(/denied/);
+    await expect(compute.query('SELECT * FROM performance_schema.events_statements_history')).rejects.toThrow(
+      /denied/,
+    );
     await expect(compute.query('DELETE FROM mysql.db')).rejects.toThrow(/denied/);
     await expect(compute.query("CREATE USER 'mallory'@'%' IDENTIFIED BY 'x'")).rejects.toThrow(/denied/);
     await expect(compute.query('SET GLOBAL max_connections = 7')).rejects.toThrow(/denied/);
