@@ -384,9 +384,8 @@ test('a node of a group has the plugin, set up but not started', async () => {
 });
 
 test('the same specification again joins, another one is a conflict', async () => {
-  const before = await client.instance(source);
-  const joined = await client.create(source, mysqlSpec(base(22_010)));
-  expect(joined.pid).toBe(before.pid);
+  const { pid } = await client.instance(source);
+  expect(await client.create(source, mysqlSpec(base(22_010)))).toMatchObject({ pid });
   const other = mysqlSpec(base(22_010), { serverId: 4 });
   await expect(client.create(source, other)).rejects.toMatchObject({ kind: 'instance_conflict' });
 });
@@ -429,8 +428,7 @@ test('removing takes the process, every directory and the record; twice is fine'
   await client.remove(replica);
   await client.remove(replica);
   for (const kind of ['data', 'logs', 'wal']) {
-    const names = await readdir(join(directory, kind));
-    expect(names.filter((name) => name.includes(replica))).toEqual([]);
+    expect((await readdir(join(directory, kind))).filter((name) => name.includes(replica))).toEqual([]);
   }
   expect(await readdir(join(directory, 'state', 'instances'))).not.toContain(`${replica}.json`);
   await expect(readFile(`/proc/${String(view.pid)}/stat`)).rejects.toMatchObject({ code: 'ENOENT' });
