@@ -217,3 +217,15 @@ test('a last log is replayed that has only the commits of compute nodes', async 
   await replay(null, Infinity);
   expect((await image()).rows).toContain(11);
 });
+
+test('a transaction waits for those that it depends on, also in the middle of the log of another node', async () => {
+  const commits = (from: number, count: number): readonly string[] =>
+    Array.from({ length: count }, (_, n) => from + n).flatMap((id) => [...prepare('b', id), "XA COMMIT 'b'"]);
+  await run('second', ...commits(1000, 18), 'FLUSH BINARY LOGS', ...commits(1018, 2));
+  await caughtUp('first', 'second');
+  await archiverOf('first').ship(never);
+  await run('second', ...commits(1020, 10));
+  await archiverOf('second').ship(never);
+  await replay(null, Infinity);
+  expect((await image()).rows.filter((id) => id >= 1000)).toHaveLength(30);
+});

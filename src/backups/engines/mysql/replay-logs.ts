@@ -22,13 +22,6 @@ export interface LogsToReplay {
   readonly gtids: GtidSet;
 }
 
-/**
- * When the server opens relay logs, it deletes the last ones until it finds one with a boundary of transactions. It does not
- * count XA COMMIT … ONE PHASE and XA PREPARE (`Log_sanitizer` in MySQL's sources), and a log of a shard may have nothing
- * else. The announcement of a source's next file counts.
- */
-const closingFile = 'closing.000001';
-
 const workers = 8;
 const pollMs = 100;
 /** In ms; the end is reached when the server has nothing left to read or apply for this time. */
@@ -54,14 +47,8 @@ export async function replayLogs(
   if (row === undefined) throw new TypeError('the server has no index of relay logs');
   const index = textOf(row, 'path');
   const owner = await inDirectory(dirname(index), ({ handle }) => handle.stat());
-  const start = await withPlainFile(join(directory, first), (file) => readPart(file, 0, formatBytes));
-  if (start === null) throw failure(`${first} is missing in ${directory}`);
-  await replaceFile(join(directory, closingFile), closingLog(start), owner);
-  await replaceFile(
-    index,
-    [...files, closingFile].map((file) => `${join(directory, file)}\n`).join(''),
-    owner,
-  );
+  const paths = await withClosingLogs({ directory, files }, owner);
+  await replaceFile(index, paths.map((path) => `${path}\n`).join(''), owner);
   await session.query(`SET GLOBAL replica_parallel_workers = ${String(workers)}`);
   await session.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive',
@@ -76,6 +63,28 @@ export async function replayLogs(
     throw error;
   }
   await dropForeignChannels(session);
+}
+
+/**
+ * The paths of the files, each followed by a log in which a source announces its next file. The server needs this twice:
+ * - Each log numbers its transactions anew, and they name those that they depend on by these numbers. Without the announcement,
+ *   the server takes low numbers for executed ones, and starts a transaction before the one that it depends on.
+ * - When it opens relay logs, it deletes the last ones until it finds one with a boundary of transactions. It does not count
+ *   XA COMMIT … ONE PHASE and XA PREPARE (`Log_sanitizer` in MySQL's sources), and a log of a shard may have nothing else.
+ */
+async function withClosingLogs(
+  { directory, files }: Pick<LogsToReplay, 'directory' | 'files'>,
+  owner: { readonly uid: number; readonly gid: number },
+): Promise<readonly string[]> {
+  const paths: string[] = [];
+  for (const file of files) {
+    const [path, closing] = [join(directory, file), join(directory, `closing-${file}`)];
+    const start = await withPlainFile(path, (opened) => readPart(opened, 0, formatBytes));
+    if (start === null) throw failure(`${file} is missing in ${directory}`);
+    await replaceFile(closing, closingLog(start), owner);
+    paths.push(path, closing);
+  }
+  return paths;
 }
 
 async function untilExecuted(session: SqlSession, gtids: GtidSet, signal: AbortSignal): Promise<void> {
