@@ -26,6 +26,33 @@ const selectObjects = `
    WHERE CASE WHEN relkind = 'r' THEN query_to_xml(
            format('SELECT 1 FROM %s %s LIMIT 1', saved.id::regclass, condition), false, true, '')::text <> '' END`;
 
+/**
+ * Objects that users have named. Those that belong to another one are left out, because versions differ in them: members of
+ * extensions, array types, the triggers of foreign keys.
+ */
+const selectDefinitions = `
+  SELECT named.type || ' ' || named.identity AS what
+    FROM (SELECT tableoid, oid FROM pg_namespace WHERE nspname !~ '^pg_'
+          UNION ALL SELECT tableoid, oid FROM pg_class WHERE relkind IN ('v', 'm', 'S', 'f') AND relpersistence <> 't'
+          UNION ALL SELECT tableoid, oid FROM pg_proc
+          UNION ALL SELECT tableoid, oid FROM pg_type
+          UNION ALL SELECT tableoid, oid FROM pg_trigger
+          UNION ALL SELECT tableoid, oid FROM pg_rewrite
+          UNION ALL SELECT tableoid, oid FROM pg_policy
+          UNION ALL SELECT tableoid, oid FROM pg_event_trigger
+          UNION ALL SELECT tableoid, oid FROM pg_extension
+          UNION ALL SELECT tableoid, oid FROM pg_operator
+          UNION ALL SELECT tableoid, oid FROM pg_cast
+          UNION ALL SELECT tableoid, oid FROM pg_collation
+          UNION ALL SELECT tableoid, oid FROM pg_ts_config
+          UNION ALL SELECT tableoid, oid FROM pg_ts_dict
+          UNION ALL SELECT tableoid, oid FROM pg_foreign_server
+          UNION ALL SELECT tableoid, oid FROM pg_authid WHERE current_database() = 'postgres'
+          UNION ALL SELECT tableoid, oid FROM pg_database WHERE current_database() = 'postgres') AS object (class, id),
+         pg_identify_object(class, id, 0) AS named
+   WHERE id >= 16384 AND named.identity !~ '(^|[ (])pg_temp[._]' AND named.schema IS DISTINCT FROM 'kluster'
+     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = class AND objid = id AND deptype IN ('e', 'i'))`;
+
 /** In words, for a message. */
 async function localDataIn(session: SqlSession, database: string): Promise<readonly string[]> {
   const tables = await session.rows(selectTables);
@@ -41,3 +68,16 @@ async function localDataIn(session: SqlSession, database: string): Promise<reado
 /** Data that only this compute node has. Neither the shards nor the DDL log can give them to a new one. */
 export const readLocalData = async (address: SqlAddress, signal: AbortSignal): Promise<readonly string[]> =>
   (await inEachDatabase(address, signal, localDataIn)).flat();
+
+/** In words that are the same on all compute nodes that have the object. */
+export async function readDefinitionNames(
+  address: SqlAddress,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const names = await inEachDatabase(address, signal, async (session, database) =>
+    (await session.rows(selectDefinitions)).map(
+      (row) => `the ${textOf(row, 'what')} in database ${database}`,
+    ),
+  );
+  return names.flat();
+}

@@ -2,8 +2,15 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../sql.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
 
-/** Settings of which ALTER SYSTEM takes each text as one name (GUC_LIST_QUOTE), and that clients may change. */
-const nameLists: ReadonlySet<string> = new Set(['search_path', 'temp_tablespaces']);
+/** Settings of which ALTER SYSTEM takes each text as one name (GUC_LIST_QUOTE). */
+const nameLists: ReadonlySet<string> = new Set([
+  'search_path',
+  'temp_tablespaces',
+  'local_preload_libraries',
+  'session_preload_libraries',
+  'shared_preload_libraries',
+  'unix_socket_directories',
+]);
 
 const element = /\s*(?:"((?:[^"]|"")*)"|'((?:[^']|'')*)'|([^\s,"']+))\s*(,|$)/uy;
 

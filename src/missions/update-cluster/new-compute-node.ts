@@ -2,6 +2,7 @@ import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { clusterId, instanceId, machineId } from '../../core/ids.ts';
 import type { ComputeNode, HostPort } from '../../core/model.ts';
 import { awaitDefinitions } from '../../engines/postgres/definitions.ts';
+import { readDefinitionNames } from '../../engines/postgres/local-data.ts';
 import { alteredSettings, alterSystem } from '../../engines/postgres/settings.ts';
 import { isPassingFault } from '../../jobs/retry.ts';
 import type { ClusterSettings } from '../clusters/cluster-settings.ts';
@@ -15,6 +16,9 @@ import { majorOfVersion } from './choose-versions.ts';
 import type { ComputeUpdate, Successor } from './prepared.ts';
 import { hasKind } from './storage-node.ts';
 import { viewOf } from './survey.ts';
+
+const looks = 3;
+const mostNamed = 20;
 
 /** A compute node of another major version that is made like an existing one. */
 export interface NewComputeNode {
@@ -62,23 +66,49 @@ export function findRecord(
  */
 export async function makeComputeNode(context: Context, made: NewComputeNode): Promise<void> {
   const { services, signal } = context;
-  const { database, clusterLogs } = services.catalog;
   try {
     const node = (await findRecord(context, made)) ?? (await start(context, made));
-    await clusterLogs.addComputeNode(made.clusterName, node.id, signal);
+    await services.catalog.clusterLogs.addComputeNode(made.clusterName, node.id, signal);
     await connectComputeNode(services, node.id, signal);
-    const entry = await database.read((sql) => clusterLogs.lastDefinition(sql, made.clusterName), signal);
-    const access = await services.catalog.nodeAccess(clusterId(made.clusterId), signal);
-    const at = { hostaddr: node.hostaddr, port: node.port };
-    await access.postgres(at, signal, (session) => awaitDefinitions(session, 'it', entry, signal));
+    await requireDefinitions(context, made, node);
   } catch (error) {
     if (signal.aborted || isPassingFault(error)) throw error;
     await discardComputeNode(context, made);
+    if (hasKind(error, 'update_stopped')) throw error;
     throw new KlusterError(
       'update_stopped',
       `${made.old.name} keeps its version, because a new compute node with PostgreSQL ${made.old.to} does not work: ${errorText(error)}`,
     );
   }
+}
+
+/**
+ * The DDL log lacks what was defined with `kluster.local_ddl`. Other DDL may run meanwhile, so an object counts as missing only
+ * if it is missing in each of several looks.
+ * @throws KlusterError update_stopped
+ */
+async function requireDefinitions(context: Context, made: NewComputeNode, node: HostPort): Promise<void> {
+  const { services, signal } = context;
+  const { database, clusterLogs } = services.catalog;
+  const access = await services.catalog.nodeAccess(clusterId(made.clusterId), signal);
+  const namesOn = async ({ hostaddr, port }: HostPort): Promise<readonly string[]> => {
+    const entry = await database.read((sql) => clusterLogs.lastDefinition(sql, made.clusterName), signal);
+    await access.postgres({ hostaddr, port }, signal, (session) =>
+      awaitDefinitions(session, 'it', entry, signal),
+    );
+    return readDefinitionNames({ hostaddr, port, ...access.account('compute_superuser') }, signal);
+  };
+  let missing: readonly string[] | null = null;
+  for (let look = 0; look < looks; look += 1) {
+    const [old, present] = [await namesOn(made.old), new Set(await namesOn(node))];
+    const before: ReadonlySet<string> = new Set(missing ?? old);
+    missing = old.filter((name) => before.has(name) && !present.has(name));
+    if (missing.length === 0) return;
+  }
+  throw new KlusterError(
+    'update_stopped',
+    `only ${made.old.name} has ${missing?.slice(0, mostNamed).join(', ') ?? ''}, which a new node would lack: drop it with kluster.local_ddl, and define it again without this setting`,
+  );
 }
 
 async function start(context: Context, made: NewComputeNode): Promise<Pick<ComputeNode, 'id'> & HostPort> {

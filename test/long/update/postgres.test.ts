@@ -15,6 +15,17 @@ import { UpdateGround, updateMs } from '../../support/update/update-ground.ts';
 
 vi.setConfig({ testTimeout: updateMs, hookTimeout: updateMs });
 
+/** All compute nodes have them, so they are no obstacle. */
+const definitions = `
+  CREATE ROLE reader; CREATE SCHEMA app; CREATE EXTENSION citext;
+  CREATE TYPE app.mood AS ENUM ('good'); CREATE TYPE app.span AS RANGE (subtype = float8);
+  CREATE TABLE app.notes (id serial PRIMARY KEY, mood app.mood, parent int REFERENCES app.notes) PARTITION BY HASH (id);
+  CREATE TABLE app.all_notes PARTITION OF app.notes FOR VALUES WITH (modulus 1, remainder 0);
+  CREATE VIEW app.moods AS SELECT mood FROM app.notes;
+  CREATE FUNCTION app.same() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+  CREATE TRIGGER same BEFORE INSERT ON app.notes FOR EACH ROW EXECUTE FUNCTION app.same();
+  CREATE POLICY all_rows ON app.notes TO reader USING (true)`;
+
 /** The agent always finds the system's own versions, so the newer version must be in another directory. */
 describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL', () => {
   let ground: UpdateGround;
@@ -42,6 +53,7 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     await ground.done('set_cluster_variable', { cluster_id: id, ...setting });
     const before = await ground.cluster(id);
     const transfers = await AuditedTransfers.open(before);
+    await rowsAt(transfers.address, definitions);
     await install(newer);
     await ground.installNewer();
     await rowsAt(transfers.address, 'SELECT lo_create(4711)');
@@ -52,6 +64,13 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     expect(error?.message).toContain('has the publication news in database');
     await rowsAt(transfers.address, 'SELECT lo_unlink(4711)');
     await rowsAt(transfers.address, 'DROP PUBLICATION news');
+    const locally = (ddl: string) => rowsAt(transfers.address, `SET kluster.local_ddl = on; ${ddl}`);
+    await locally('CREATE FUNCTION only_here() RETURNS int RETURN 1');
+    const stopped = await ground.run('update_cluster', { cluster_id: id, allow_pause: '1' });
+    expect(stopped.error?.message).toContain(
+      'has the function public.only_here() in database postgres, which',
+    );
+    await locally('DROP FUNCTION only_here()');
     await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
 
     const addresses = ({ comps, proxies }: typeof before) =>
