@@ -11,7 +11,14 @@ import { readShard, replicaOf } from '../nodes/shard-now.ts';
 import { defaultReplicaDelay } from '../rebuild-node/parameters.ts';
 import { faultBeforeUpdate } from './prepare-storage.ts';
 import type { StorageUpdate } from './prepared.ts';
-import { afterStart, hasKind, isSwitched, runVersion, updateReplicas } from './storage-node.ts';
+import {
+  afterStart,
+  hasKind,
+  isSwitched,
+  resumeRestart,
+  runVersion,
+  updateReplicas,
+} from './storage-node.ts';
 import { surveyShard } from './survey.ts';
 
 /** Undoes the update of a replica. Can be repeated. */
@@ -43,6 +50,7 @@ async function formerVersion(context: Context, node: StorageUpdate): Promise<str
 
 /** After a failover to a node of the new version, older replicas are the greater risk. */
 async function goOn(context: Context, id: ShardId, { to, ...node }: StorageUpdate): Promise<void> {
+  await resumeRestart(context, id, to);
   const shard = await surveyShard(context, id);
   const { name } = shard.now.shard;
   await context.note(

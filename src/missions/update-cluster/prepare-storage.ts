@@ -1,5 +1,6 @@
 import { metadataClusterId } from '../../core/ids.ts';
 import { colonAddress } from '../../core/model.ts';
+import { sleep } from '../../core/timing.ts';
 import { isSameSeries } from '../../core/versions/mysql-versions.ts';
 import { definitionObstacles, variableObstacles } from '../../engines/mysql/upgrade-obstacles.ts';
 import type { Context } from '../clusters/orders.ts';
@@ -8,6 +9,8 @@ import { faultAmong, hasNoSpare } from '../restarts/storage-node.ts';
 import { branchObstacles, diskObstacles } from './checks.ts';
 import type { ShardUpdate, StorageUpdate } from './prepared.ts';
 import type { SurveyedShard } from './survey.ts';
+
+const looks = { count: 5, everyMs: 500 };
 
 /** Null if all nodes have the version. */
 export function shardUpdateOf({ now, nodes }: SurveyedShard, to: string): ShardUpdate | null {
@@ -45,6 +48,15 @@ export function faultBeforeUpdate(
   );
 }
 
+/** A check has less than a second, which a node on a busy machine sometimes misses. */
+async function lastingFault(shard: SurveyedShard, to: string, signal: AbortSignal): Promise<string | null> {
+  for (let look = 1; ; look += 1) {
+    const fault = await faultBeforeUpdate(shard, to, signal);
+    if (fault === null || look === looks.count) return fault;
+    await sleep(looks.everyMs, signal);
+  }
+}
+
 /** Everything that would make the update of this shard fail. */
 export async function shardObstacles(
   { signal }: Context,
@@ -52,7 +64,7 @@ export async function shardObstacles(
   to: string,
 ): Promise<readonly string[]> {
   const { now, nodes } = shard;
-  const fault = await faultBeforeUpdate(shard, to, signal);
+  const fault = await lastingFault(shard, to, signal);
   if (fault !== null) return [`${fault}: start it, or copy it again with rebuild_node`];
   const outdated = nodes.filter(({ version }) => version !== to);
   const ofNodes = await Promise.all(

@@ -118,13 +118,26 @@ async function startFormer(context: Context, shard: ShardId, node: StorageUpdate
 }
 
 /**
+ * Ends a restart that a crash has interrupted; no other node may stop before this one is back. Only this job can have
+ * stopped the replica: the job does not begin with a stopped node, and it has the lock of the cluster.
+ */
+export async function resumeRestart(context: Context, shard: ShardId, to: string): Promise<void> {
+  const { now, nodes } = await surveyShard(context, shard);
+  for (const { node, version } of nodes) {
+    if (node.status === 'manual_stop' && node.id !== now.primary.id)
+      await updateStorageNode(context, shard, { ...restartedNodeOf(node), from: version, to });
+  }
+}
+
+/**
  * Updates all replicas that have another version now. They are not known in advance: a repair copies a node from the
  * primary, and a failover makes a replica of the primary.
  */
 export async function updateReplicas(context: Context, shard: ShardId, to: string): Promise<void> {
+  await resumeRestart(context, shard, to);
   const { now, nodes } = await surveyShard(context, shard);
   const replicas = nodes.filter(({ node }) => node.id !== now.primary.id);
-  // A node whose restart was interrupted comes first, because no other may stop before it is back.
+  // A node that has restarted may still be catching up, and no other may stop before that.
   const begun = replicas.filter(({ version }) => version === to);
   for (const { node, version } of [...begun, ...replicas.filter((replica) => !begun.includes(replica))])
     await updateStorageNode(context, shard, { ...restartedNodeOf(node), from: version, to });

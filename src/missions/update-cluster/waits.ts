@@ -9,7 +9,7 @@ import type { Context } from '../clusters/orders.ts';
 import { failoverRetry } from '../nodes/instances.ts';
 import { faultBeforeUpdate } from './prepare-storage.ts';
 import type { ShardUpdate } from './prepared.ts';
-import { hasKind, updateReplicas } from './storage-node.ts';
+import { hasKind, resumeRestart, updateReplicas } from './storage-node.ts';
 import { surveyShard } from './survey.ts';
 
 /**
@@ -35,6 +35,7 @@ export function waitForShard(key: string, { shardId: id, name, to }: ShardUpdate
     retry: failoverRetry,
     async run(context) {
       const { signal } = context;
+      await resumeRestart(context, shardId(id), to);
       for (let since = performance.now(); ; await sleep(pollMs, signal)) {
         const fault = await faultBeforeUpdate(await surveyShard(context, shardId(id)), to, signal);
         const [repair] = context.allowRepairs(fault !== null);
@@ -94,6 +95,7 @@ async function awaitCutover(
 async function followFailover(context: Context, { shardId: id, to }: ShardUpdate): Promise<void> {
   const { signal } = context;
   try {
+    await resumeRestart(context, shardId(id), to);
     const shard = await surveyShard(context, shardId(id));
     const outdated = shard.nodes.filter(({ version }) => version !== to);
     if (outdated.length === 0 || outdated.some(({ node }) => node.id === shard.now.primary.id)) return;

@@ -1,3 +1,4 @@
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AuditedTransfers } from '../../support/update/audited-transfers.ts';
@@ -61,17 +62,28 @@ test('the update goes on when agents and managers are killed', async () => {
 });
 
 test('after a failover to an updated replica, the former primary is updated too', async () => {
+  const { installation } = ground;
   const id = ids.failing;
   const transfers = await AuditedTransfers.open(await ground.cluster(id));
   const job = await transfers.during(async () => {
     const waiting = await ground.untilCutover(id);
     const { pid } = await ground.primary(id);
     if (pid === null) throw new Error('the primary does not run');
+    // The manager dies when it has stopped the former primary for its update.
+    const { path } =
+      (await installation.client.job(waiting)).steps.find(({ state }) => state === 'running') ?? {};
+    const file = join(installation.home.directory, 'waiting-points');
+    await writeFile(file, `update_cluster:${String(path)}:before\n`);
+    await installation.killManager();
+    await installation.startManager({ mode: 'kill-everywhere', file });
     process.kill(pid, 'SIGKILL');
+    await expect.poll(() => installation.managerRuns, { timeout: 300_000 }).toBe(false);
+    expect(await readFile(file, 'utf8')).toMatch(/wait_cutover:stopped\n$/);
+    await installation.startManager();
     const versions = async () => new Set((await ground.versions(id)).flat());
     await expect.poll(versions, { timeout: 300_000, interval: 1000 }).toEqual(new Set([ground.newer]));
     await ground.cutOver(id, waiting);
-    return ground.installation.ended(waiting, updateMs);
+    return installation.ended(waiting, updateMs);
   });
   expect(job.error).toBeNull();
   await ground.expectAll(id, ground.newer);
