@@ -14,6 +14,8 @@ import { KlusterError } from '../core/errors/kluster-error.ts';
  *   KLUSTER_FAULT_MODE=stop-everywhere, stop-sampled:<n>:<first>
  *     The same, but the process only stops itself (SIGSTOP). A test that sees the new line in the file can
  *     then kill something else and continue the process.
+ *   KLUSTER_FAULT_MODE=kill:<point>
+ *     The process kills itself at the named point.
  *   KLUSTER_FAULT_MODE=fail:<point>
  *     The named point throws an error that is not retried.
  *
@@ -32,6 +34,7 @@ import { KlusterError } from '../core/errors/kluster-error.ts';
 export type FaultPoint = (name: string) => void;
 
 const failPrefix = 'fail:';
+const killPrefix = 'kill:';
 const everywhere = /^(kill|stop)-everywhere$/;
 const sampled = /^(kill|stop)-sampled:(\d+):(\d+)$/;
 const signals = { kill: 'SIGKILL', stop: 'SIGSTOP' } as const;
@@ -60,6 +63,12 @@ function signalOnce({ signal, oneIn, first }: Signalling, file: string): FaultPo
   };
 }
 
+function killAt(point: string): FaultPoint {
+  return (name) => {
+    if (name === point) process.kill(process.pid, signals.kill);
+  };
+}
+
 function failAt(point: string): FaultPoint {
   return (name) => {
     if (name === point) throw new KlusterError('internal', `fault injected at ${name}`);
@@ -78,6 +87,7 @@ function signalled(mode: string): Signalling | undefined {
 
 function faultPointOf(mode: string, environment: NodeJS.ProcessEnv): FaultPoint {
   if (mode.startsWith(failPrefix)) return failAt(mode.slice(failPrefix.length));
+  if (mode.startsWith(killPrefix)) return killAt(mode.slice(killPrefix.length));
   const found = signalled(mode);
   if (found === undefined) throw new TypeError(`KLUSTER_FAULT_MODE ${mode} is not understood`);
   const file = environment['KLUSTER_FAULT_FILE'];

@@ -1,4 +1,3 @@
-import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AuditedTransfers } from '../../support/update/audited-transfers.ts';
@@ -70,15 +69,13 @@ test('after a failover to an updated replica, the former primary is updated too'
     const { pid } = await ground.primary(id);
     if (pid === null) throw new Error('the primary does not run');
     // The manager dies when it has stopped the former primary for its update.
-    const { path } =
-      (await installation.client.job(waiting)).steps.find(({ state }) => state === 'running') ?? {};
-    const file = join(installation.home.directory, 'waiting-points');
-    await writeFile(file, `update_cluster:${String(path)}:before\n`);
     await installation.killManager();
-    await installation.startManager({ mode: 'kill-everywhere', file });
+    await installation.startManager({
+      mode: 'kill:update_cluster:update_cluster/wait_cutover:stopped',
+      file: '',
+    });
     process.kill(pid, 'SIGKILL');
     await expect.poll(() => installation.managerRuns, { timeout: 300_000 }).toBe(false);
-    expect(await readFile(file, 'utf8')).toMatch(/wait_cutover:stopped\n$/);
     await installation.startManager();
     const versions = async () => new Set((await ground.versions(id)).flat());
     await expect.poll(versions, { timeout: 300_000, interval: 1000 }).toEqual(new Set([ground.newer]));
