@@ -197,7 +197,7 @@ kluster_read_keys(const KlusterRows *rows, bool newest)
 		read_newest(reader, rows->shard, read.sql);
 		return reader;
 	}
-	kluster_require_table_in_snapshot(rows->relid);
+	kluster_require_table_in_snapshot(rows->relid, rows->shard);
 	kluster_before_read(&read);
 	reader->results = list_make1(kluster_query(connection, read.sql));
 	return reader;
@@ -326,7 +326,7 @@ kluster_lock_unchanged(const KlusterRows *rows, KlusterLocking locking, const ch
 	char *compared = compared_text(rows, locking);
 	KlusterRowSum sums[2] = {{0, 0}, {0, 0}};
 
-	kluster_require_table_in_snapshot(rows->relid);
+	kluster_require_table_in_snapshot(rows->relid, rows->shard);
 	if (locking == KLUSTER_LOCK_KEY)
 		kluster_note_key_share(rows->shard);
 	read_sums(connection,

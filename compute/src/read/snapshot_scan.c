@@ -81,7 +81,7 @@ note_read(const KlusterScan *scan, const char *sql)
 	ListCell *cell;
 
 	foreach(cell, scan->relids)
-		kluster_require_table_in_snapshot(lfirst_oid(cell));
+		kluster_require_table_in_snapshot(lfirst_oid(cell), read.shard);
 	kluster_before_read(&read);
 }
 

@@ -281,8 +281,20 @@ describe('snapshot isolation', () => {
     expect(await outcomeOf(a, 'SELECT sum(n) FROM seat')).toBe('9');
   });
 
+  it('does not read without a snapshot from the new shard of a split', async () => {
+    const shards = node.topology.shards.map((shard) => ({ ...shard, mirrors_only: shard.id === 2 }));
+    await withPostgres(node.address, AbortSignal.timeout(30_000), (session) =>
+      applyTopology(session, { ...node.topology, generation: 2, shards }),
+    );
+    for (const statement of ['SELECT FROM far', 'DELETE FROM far']) {
+      await a.query(`${begin}; SELECT FROM seat`);
+      expect(await outcomeOf(a, statement)).toBe('error 40001');
+      await a.query('ROLLBACK');
+    }
+  });
+
   it('with one shard, the first statement brings the snapshot along', async () => {
-    const topology = { ...node.topology, generation: 2, shards: node.topology.shards.slice(0, 1) };
+    const topology = { ...node.topology, generation: 3, shards: node.topology.shards.slice(0, 1) };
     await withPostgres(node.address, AbortSignal.timeout(30_000), (session) =>
       applyTopology(session, topology),
     );

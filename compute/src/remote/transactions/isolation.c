@@ -210,8 +210,22 @@ refuse_hidden(Oid relid)
 			 errhint("Run the transaction again.")));
 }
 
+/* At the end of a split, a shard has tables for a moment before it counts as readable. */
+static void
+refuse_new_shard(uint32 shard)
+{
+	if (!kluster_cached_connection(KLUSTER_DATA, shard)->has_snapshot &&
+		!list_member_oid(readable_shards(), shard))
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access, because this transaction has no snapshot of shard %u",
+						shard),
+				 errdetail("The shard is just being added to the cluster."),
+				 errhint("Run the transaction again.")));
+}
+
 void
-kluster_require_table_in_snapshot(Oid relid)
+kluster_require_table_in_snapshot(Oid relid, uint32 shard)
 {
 	HeapTuple entry = SearchSysCache1(FOREIGNTABLEREL, ObjectIdGetDatum(relid));
 	TransactionId writer;
@@ -220,6 +234,7 @@ kluster_require_table_in_snapshot(Oid relid)
 		return;
 	writer = HeapTupleHeaderGetXmin(entry->t_data);
 	ReleaseSysCache(entry);
+	refuse_new_shard(shard);
 	refuse_hidden(relid);
 	if (!TransactionIdIsCurrentTransactionId(writer) && XidInMVCCSnapshot(writer, &isolation.moment))
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),

@@ -36,8 +36,11 @@ extern void kluster_require_snapshot(uint32 shard);
 /* Does the transaction work with snapshots? Ask it after requesting the connection. */
 extern bool kluster_uses_snapshots(void);
 
-/* Raises an error if the table was created or moved after the snapshots, which would have only a part of its rows. */
-extern void kluster_require_table_in_snapshot(Oid relid);
+/*
+ * Raises an error if the table was created or moved after the snapshots, which would have only a part of its rows, or if the
+ * shard from which it is read has none.
+ */
+extern void kluster_require_table_in_snapshot(Oid relid, uint32 shard);
 
 /* Finds the tables whose rows must not be read from a snapshot of this moment (hidden_tables.h). Set when the module is loaded. */
 extern List *(*kluster_find_hidden_tables)(void);
