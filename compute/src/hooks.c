@@ -73,6 +73,7 @@
 #include "table/shown_kind.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
+#include "workload/former_roles.h"
 #include "workload/tracking.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -353,6 +354,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
 	kluster_follow_session_change(change);
+	kluster_note_former_roles(statement);
 }
 
 static void

@@ -25,6 +25,7 @@
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"
 #include "workload/example.h"
+#include "workload/former_roles.h"
 #include "workload/history.h"
 #include "workload/ledger.h"
 #include "workload/reporter.h"
@@ -84,18 +85,25 @@ void
 kluster_reporter_init(void)
 {
 	kluster_share(sizeof(Shared), NULL, begin);
+	kluster_former_roles_init();
 	kluster_register_worker("kluster_reporter_main", "statement reporter");
+}
+
+static bool
+has_news(void)
+{
+	return kluster_ledger_has_counts() || kluster_has_former_roles();
 }
 
 bool
 kluster_await_report(void)
 {
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), READER_PATIENCE);
-	bool has_counts = kluster_ledger_has_counts();
+	bool is_due = has_news();
 	uint64 request;
 
 	pg_read_barrier();
-	if (!has_counts && !shared->has_report)
+	if (!is_due && !shared->has_report)
 		return true;
 	request = pg_atomic_add_fetch_u64(&shared->requested, 1);
 	if (shared->latch != NULL)
@@ -116,11 +124,14 @@ make_report(void)
 {
 	MemoryContext caller = MemoryContextSwitchTo(report_context);
 	HTAB *slice = kluster_make_slice();
+	char *deletion;
 	List *examples;
 	List *news;
 	ListCell *cell;
 
 	shared->has_report = true;
+	/* Taken first and sent last, so that it also covers what these roles have left in this report. */
+	deletion = kluster_has_former_roles() ? kluster_values_deletion(kluster_take_former_roles()) : NULL;
 	examples = kluster_take_examples();
 	news = kluster_drain_ledger(slice, MOST_STATEMENTS);
 	report_size = (int) hash_get_num_entries(slice);
@@ -130,6 +141,8 @@ make_report(void)
 	report = kluster_text_statements(slice, news, examples);
 	if (report_size > 0)
 		report = lappend(report, kluster_slice_statement(slice));
+	if (deletion != NULL)
+		report = lappend(report, deletion);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -192,7 +205,7 @@ run_safely(MemoryContext context, int patience)
 	KlusterConnection *connection = kluster_cached_connection(KLUSTER_METADATA, 0);
 
 	pg_memory_barrier();
-	if (report == NIL && !kluster_ledger_has_counts())
+	if (report == NIL && !has_news())
 	{
 		pg_atomic_write_u64(&shared->served, request);
 		return;

@@ -178,6 +178,25 @@ kluster_text_statements(HTAB *slice, List *news, List *examples)
 	return list_concat(list_concat(texts.done, errors.done), plans.done);
 }
 
+char *
+kluster_values_deletion(const List *roles)
+{
+	uint32 cluster = kluster_topology()->cluster_id;
+	StringInfoData sql;
+	ListCell *cell;
+
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "DELETE FROM %s WHERE cluster_id = %u", kluster_metadata_table(EXAMPLES), cluster);
+	if (roles == NIL)
+		return sql.data;
+	appendStringInfo(&sql, " AND id IN (SELECT id FROM %s WHERE cluster_id = %u AND role_name IN (NULL",
+					 kluster_metadata_table(TEXTS), cluster);
+	foreach(cell, roles)
+		append_text(&sql, lfirst(cell));
+	appendStringInfoString(&sql, "))");
+	return sql.data;
+}
+
 /* The ids come from a query, which locks nothing. */
 static void
 delete_ids(const char *table, const char *query)

@@ -32,6 +32,9 @@ typedef struct KlusterStoredExample
 /* The statements that store these lists of KlusterNews and KlusterExample. They may be executed several times. */
 extern List *kluster_text_statements(HTAB *slice, List *news, List *examples);
 
+/* The statement that deletes the examples and errors of the roles with these names. NIL: of all roles. */
+extern char *kluster_values_deletion(const List *roles);
+
 /* Deletes the texts that are too old or too many. Their counts become those of the other statements. */
 extern void kluster_trim_texts(void);
 
