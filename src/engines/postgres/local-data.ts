@@ -28,7 +28,7 @@ const selectObjects = `
 
 /**
  * Objects that users have named. Those that belong to another one are left out, because versions differ in them: members of
- * extensions, array types, the triggers of foreign keys.
+ * extensions, array types, the triggers of foreign keys. Each node gets Kluster's own roles when it needs them.
  */
 const selectDefinitions = `
   SELECT named.type || ' ' || named.identity AS what
@@ -47,7 +47,7 @@ const selectDefinitions = `
           UNION ALL SELECT tableoid, oid FROM pg_ts_config
           UNION ALL SELECT tableoid, oid FROM pg_ts_dict
           UNION ALL SELECT tableoid, oid FROM pg_foreign_server
-          UNION ALL SELECT tableoid, oid FROM pg_authid WHERE current_database() = 'postgres'
+          UNION ALL SELECT tableoid, oid FROM pg_authid WHERE current_database() = 'postgres' AND rolname !~ '^kluster_'
           UNION ALL SELECT tableoid, oid FROM pg_database WHERE current_database() = 'postgres') AS object (class, id),
          pg_identify_object(class, id, 0) AS named
    WHERE id >= 16384 AND named.identity !~ '(^|[ (])pg_temp[._]' AND named.schema IS DISTINCT FROM 'kluster'

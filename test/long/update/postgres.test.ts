@@ -64,13 +64,14 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     expect(error?.message).toContain('has the publication news in database');
     await rowsAt(transfers.address, 'SELECT lo_unlink(4711)');
     await rowsAt(transfers.address, 'DROP PUBLICATION news');
-    const locally = (ddl: string) => rowsAt(transfers.address, `SET kluster.local_ddl = on; ${ddl}`);
-    await locally('CREATE FUNCTION only_here() RETURNS int RETURN 1');
+    const locally = (ddl: string) =>
+      ground.asSuperuser(id, transfers.address, `SET kluster.local_ddl = on; ${ddl}`);
+    await locally('CREATE FUNCTION public.only_here() RETURNS int RETURN 1');
     const stopped = await ground.run('update_cluster', { cluster_id: id, allow_pause: '1' });
     expect(stopped.error?.message).toContain(
       'has the function public.only_here() in database postgres, which',
     );
-    await locally('DROP FUNCTION only_here()');
+    await locally('DROP FUNCTION public.only_here()');
     await transfers.during(() => ground.done('update_cluster', { cluster_id: id, allow_pause: '1' }));
 
     const addresses = ({ comps, proxies }: typeof before) =>

@@ -6,6 +6,7 @@ import type { HostPort } from '../../../src/core/model.ts';
 import { findMysql } from '../../../src/engines/installation/installation.ts';
 import { serverVersion } from '../../../src/engines/mysql/server-version.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlSession } from '../../../src/engines/sql.ts';
 import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
 import { readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
@@ -98,6 +99,14 @@ export class UpdateGround {
     if (account === undefined) throw new Error('the home names no metadata server');
     const { user, password } = account;
     return withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(60_000), work);
+  }
+
+  async asSuperuser(id: string, { hostaddr, port }: HostPort, sql: string): Promise<void> {
+    const scope = clusterScope(clusterId(Number(id)));
+    const { user, password } = await catalogAccount(this.installation.home, scope, 'compute_superuser');
+    await withPostgres({ hostaddr, port, user, password }, AbortSignal.timeout(60_000), (session) =>
+      session.query(sql),
+    );
   }
 
   /** The nodes of each shard, the primary first. */
