@@ -69,6 +69,7 @@ async function move(list: string, from: number, to: number, window = 0): Promise
 
 async function finished(jobType: string, paras: Record<string, string>): Promise<JobJson> {
   const job = await installation.ended(await installation.submit(jobType, paras), patienceMs);
+  expect(job.error).toBeNull();
   expect(job).toMatchObject({ status: 'done', attachment: { memo_info: { stage: 'done' } } });
   return job;
 }
