@@ -58,7 +58,12 @@ const houses: readonly House[] = [
       'core',
     ],
     // A move copies from images, and a restore settles the moves that ran at the restored time.
-    wings: { moves: ['backups', 'trust'], backups: ['moves', 'trust'], trust: [] },
+    wings: {
+      imports: ['moves', 'backups', 'trust'],
+      moves: ['backups', 'trust'],
+      backups: ['moves', 'trust'],
+      trust: [],
+    },
     // The command starts and stops agents. The manager speaks HTTP with them, and embeds one for its metadata server.
     closed: { agent: { users: ['cli'], entry: 'agent/embedded.ts' } },
     filesPerFolder: 40,

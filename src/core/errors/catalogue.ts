@@ -1,4 +1,5 @@
 import { backupErrors } from '../../backups/core/errors/backup-errors.ts';
+import { importErrors } from '../../imports/core/errors/import-errors.ts';
 import { copyErrors, moveErrors } from '../../moves/core/errors/move-errors.ts';
 import { managerErrors } from './manager-errors.ts';
 import { monitoringErrors } from './monitoring-errors.ts';
@@ -386,6 +387,7 @@ export const errorCatalogue = {
   },
   ...backupErrors,
   ...copyErrors,
+  ...importErrors,
   ...managerErrors,
   ...moveErrors,
   ...monitoringErrors,

@@ -56,4 +56,6 @@ export function parseUrl(text: string): TypedUrl | undefined {
 
 /** For messages and records. */
 export const withoutUrlPassword = (text: string, mask: string): string =>
-  text.replace(/^(\s*[a-z][a-z\d+]*:\/\/[^/:@]*:).*@/is, `$1${mask}@`);
+  text
+    .replace(/^(\s*[a-z][a-z\d+]*:\/\/[^/:@]*:).*@/is, `$1${mask}@`)
+    .replace(/((?:^|[\s?&])password\s*=).*/is, `$1${mask}`);

@@ -29,7 +29,7 @@ function serverName(address: SqlAddress): string {
 /** Type oids from pg_type.dat with an exact equivalent in JavaScript; all other types stay text. */
 const oid = { bool: 16, int8: 20, int2: 21, int4: 23, oid: 26, float4: 700, float8: 701 } as const;
 
-function parserOf(type: number): (text: string) => SqlCell {
+export function parserOf(type: number): (text: string) => SqlCell {
   switch (type) {
     case oid.bool:
       return (text) => text === 't';

@@ -26,19 +26,23 @@ export const sessionOptions = Object.entries(settings)
   .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', String.raw`\ `)}`)
   .join(' ');
 
-const rows = Object.entries({
+/** A statement that makes these settings and some more. It skips those that the server does not know. */
+export function settingsStatement(more: Readonly<Record<string, string>>): string {
+  // transaction_timeout exists since PostgreSQL 17.
+  const rows = Object.entries({ ...settings, transaction_timeout: '0', ...more }).map(
+    ([name, value]) => `(${quoteText(name)}, ${quoteText(value)})`,
+  );
+  return `
+  SELECT pg_catalog.set_config(name, value, false) FROM (VALUES ${rows.join(', ')}) AS wanted (name, value)
+   WHERE pg_catalog.current_setting(name, true) IS NOT NULL`;
+}
+
+/** The first statement of every session that may be one of a superuser. Sessions of applications keep their defaults. */
+export const superuserSettings = `${settingsStatement({
   // Applications may create functions and operators, and PostgreSQL prefers them to its own when their types fit better:
   // they would run with the rights of the superuser.
   search_path: 'pg_catalog, pg_temp',
-  ...settings,
-  // Since PostgreSQL 17.
-  transaction_timeout: '0',
   // Since extension 1.5. Jobs copy and compare rows, so they must see the newest.
   'kluster.read_from': 'primary',
-}).map(([name, value]) => `(${quoteText(name)}, ${quoteText(value)})`);
-
-/** The first statement of every session that may be one of a superuser. Sessions of applications keep their defaults. */
-export const superuserSettings = `
-  SELECT pg_catalog.set_config(name, value, false) FROM (VALUES ${rows.join(', ')}) AS wanted (name, value)
-   WHERE pg_catalog.current_setting('is_superuser') OPERATOR(pg_catalog.=) 'on'
-     AND pg_catalog.current_setting(name, true) IS NOT NULL`;
+})}
+     AND pg_catalog.current_setting('is_superuser') OPERATOR(pg_catalog.=) 'on'`;

@@ -12,6 +12,7 @@ export type SealPurpose =
   | 'browser-session'
   | 'catalog-credentials'
   | 'figure-readers'
+  | 'import-source'
   | 'job-parameters'
   | 'join-answer'
   | 'machine-certificate'

@@ -1,0 +1,35 @@
+import type { importErrors } from '../../../src/imports/core/errors/import-errors.ts';
+
+export const zhImportErrors: Readonly<
+  Record<keyof typeof importErrors, readonly [meaning: string, hint: string]>
+> = {
+  import_source_unreachable: [
+    '无法连接要导入的数据库。',
+    '检查 URL 中的主机和端口，并确认 Kluster 的机器能够访问。',
+  ],
+  import_source_refused: [
+    '要导入的数据库拒绝登录，或其证书未被接受。',
+    '检查 URL 中的角色、数据库和 sslmode，以及密码、CA 证书和 pg_hba.conf。',
+  ],
+  import_obstacles: ['该数据库目前无法导入。没有任何更改。', '按消息处理每个障碍，然后重新检查。'],
+  import_target_not_empty: [
+    '集群中的目标数据库不为空。没有任何更改。',
+    '指定一个新的数据库，或删除消息中列出的对象。',
+  ],
+  import_value_refused: ['集群无法存储源数据库中的某个值。', '在源库修改消息指出的值，取消导入后重新开始。'],
+  import_source_changed: ['导入期间有定义被更改，导入已停止。', '取消导入，在定义不再变化时重新开始。'],
+  import_slot_lost: [
+    '导入的复制槽已不存在，或其保留的 WAL 超过了上限。',
+    '取消导入。提高复制槽上限后，或在源库写入较少时重新开始。',
+  ],
+  import_rows_differ: [
+    '某个表在源库和集群中的行不同。',
+    '不要切换。取消导入，并连同 kluster diagnostics 的输出报告此消息。',
+  ],
+  import_not_found: ['集群没有该导入。', 'kluster import status 会列出所有导入。'],
+  import_wrong_phase: [
+    '该请求不适用于导入的当前阶段。',
+    'kluster import status 会显示当前阶段及可执行的操作。',
+  ],
+  import_under_way: ['正在向集群导入数据库，该任务无法运行。', '请先完成或取消导入。'],
+};
