@@ -20,6 +20,8 @@ export interface PostgresServer {
   readonly pid: number;
   /** Kills the server process and starts it again. */
   crash(): Promise<void>;
+  /** Shuts the server down in order, and starts it again. */
+  restart(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -153,6 +155,10 @@ async function serve(address: SqlAddress, program: Program): Promise<PostgresSer
     },
     crash: async () => {
       await end(child, 'SIGKILL');
+      child = await startAgain(program, address);
+    },
+    restart: async () => {
+      await end(child, 'SIGINT');
       child = await startAgain(program, address);
     },
     stop: async () => {
