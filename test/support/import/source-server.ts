@@ -95,7 +95,8 @@ export async function startSourceServer(
   const sslmode = tls === null ? 'prefer' : 'verify-full';
   const address: SourceAddress = { ...place, ...owner, database: 'shop', sslmode, ca: tls?.ca ?? null };
   const addDatabase = async (database: string, encoding = 'UTF8'): Promise<SourceAddress> => {
-    const options = encoding === 'UTF8' ? '' : `TEMPLATE template0 LOCALE 'C' ENCODING ${quoteText(encoding)}`;
+    const options =
+      encoding === 'UTF8' ? '' : `TEMPLATE template0 LOCALE 'C' ENCODING ${quoteText(encoding)}`;
     await run(server.address, `CREATE DATABASE ${quoteIdentifier(database)} OWNER owner ${options}`);
     return { ...address, database };
   };
