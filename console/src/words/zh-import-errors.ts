@@ -26,6 +26,11 @@ export const zhImportErrors: Readonly<
     '某个表在源库和集群中的行不同。',
     '不要切换。取消导入，并连同 kluster diagnostics 的输出报告此消息。',
   ],
+  import_way_back_stopped: [
+    '集群中的更改无法写入原数据库。集群不受影响。',
+    '排除消息指出的原因。之后回流会继续，不会丢失数据。',
+  ],
+  import_way_back_ended: ['回流已结束，或已由另一个代理接管。', 'kluster import status 会显示导入的阶段。'],
   import_not_found: ['集群没有该导入。', 'kluster import status 会列出所有导入。'],
   import_wrong_phase: [
     '该请求不适用于导入的当前阶段。',

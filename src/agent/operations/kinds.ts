@@ -18,6 +18,7 @@ import { storeImageOperation } from '../../backups/agent/operations/store-image.
 import { storeOldDataOperation } from '../../backups/agent/operations/store-old-data.ts';
 import { storeTablesOperation } from '../../backups/agent/operations/store-tables.ts';
 import { takeTablesOperation } from '../../moves/agent/operations/take-tables.ts';
+import { wayBackOperation } from '../../imports/agent/operations/way-back.ts';
 
 /** All long-running operations of agents. */
 export const operationKinds: readonly OperationKind[] = [
@@ -38,4 +39,5 @@ export const operationKinds: readonly OperationKind[] = [
   findBackupsOperation,
   missingImagesOperation,
   removeBackupsOperation,
+  wayBackOperation,
 ];

@@ -46,7 +46,8 @@ export interface Overflow {
   readonly name: string;
 }
 
-const rowColumn = 'kluster_row_id';
+/** The MySQL column with the hidden number. */
+export const rowColumn = 'kluster_row_id';
 
 const selectColumns = `
   SELECT attname::text AS name, format_type(atttypid, atttypmod) AS type, attgenerated <> '' AS generated,

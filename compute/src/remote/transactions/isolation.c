@@ -94,7 +94,10 @@ note_hidden_tables(void)
 	MemoryContextSwitchTo(caller);
 }
 
-/* Shards that are being added or removed only get changes of mirrored tables. */
+/*
+ * Shards that are being added or removed only get changes of mirrored tables. But at the end of a split such a shard has other
+ * tables for a moment, and a dump or the way back of an import must not read them at another time.
+ */
 static List *
 readable_shards(void)
 {
@@ -102,7 +105,7 @@ readable_shards(void)
 	List *shards = NIL;
 
 	for (int i = 0; i < topology->shard_count; i++)
-		if (!topology->shards[i].mirrors_only)
+		if (XactReadOnly || !topology->shards[i].mirrors_only)
 			shards = lappend_oid(shards, topology->shards[i].id);
 	return shards;
 }

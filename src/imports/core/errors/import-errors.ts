@@ -48,6 +48,18 @@ export const importErrors = {
     meaning: 'A table has different rows in the source and in the cluster.',
     hint: 'Do not cut over. Cancel the import, and report the message with the output of `kluster diagnostics`.',
   },
+  import_way_back_stopped: {
+    code: 70001,
+    status: 409,
+    meaning: 'Changes of the cluster cannot be written to the old database. The cluster is not affected.',
+    hint: 'Remove the cause that the message names. The way back then continues, and loses nothing.',
+  },
+  import_way_back_ended: {
+    code: 70001,
+    status: 409,
+    meaning: 'The way back has ended, or another agent has taken it over.',
+    hint: '`kluster import status` shows the phase of the import.',
+  },
   import_not_found: {
     code: 70001,
     status: 404,

@@ -4,7 +4,7 @@ import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../core/timing.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
-import { SourceChanged } from '../repartition/source-shards.ts';
+import { SourceChanged } from '../../engines/postgres/source-shards.ts';
 
 export const Account = Type.Object({ user: Type.String(), password: Type.String() });
 

@@ -7,7 +7,7 @@ import type { CopyNotes } from '../../core/copy-notes.ts';
 import type { ChangeSource, Read } from '../../core/pipeline/follow.ts';
 import { ShardChanges, type ShardWriter } from '../../engines/mysql/shard-changes.ts';
 import type { SourcePart } from './source-part.ts';
-import type { SourceShards } from './source-shards.ts';
+import type { SourceShards } from '../../engines/postgres/source-shards.ts';
 
 export type LoggedPart = FollowedTable & { readonly part: SourcePart };
 

@@ -1,5 +1,5 @@
 import type { FollowedTable, RowKey } from '../../core/binary-log/changed-keys.ts';
-import type { ColumnKind } from '../../core/binary-log/column-text.ts';
+import { kindOf } from '../../core/binary-log/column-text.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { quoteText as quoteMysqlText } from '../../../engines/mysql/session/quote.ts';
 import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';
@@ -24,18 +24,6 @@ export interface CopiedRow {
 interface PartRows extends RowSource<RowKey, readonly CopiedRow[]> {
   /** The current rows with these keys; deleted rows are missing. */
   withKeys(keys: readonly RowKey[]): Promise<readonly CopiedRow[]>;
-}
-
-const kinds: Readonly<Record<string, ColumnKind>> = {
-  boolean: 'boolean',
-  oid: 'unsigned',
-  money: 'money',
-  bytea: 'bytea',
-  uuid: 'uuid',
-};
-
-function kindOf(type: string): ColumnKind {
-  return type.endsWith('with time zone') ? 'with time zone' : (kinds[type] ?? 'plain');
 }
 
 /**

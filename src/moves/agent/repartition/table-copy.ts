@@ -14,7 +14,7 @@ import { copyRows } from '../../core/pipeline/copy.ts';
 import { Follower } from '../../core/pipeline/follow.ts';
 import type { CopyNotes } from '../../core/copy-notes.ts';
 import { SourcePart } from './source-part.ts';
-import { SourceChanged, SourceShards } from './source-shards.ts';
+import { SourceChanged, SourceShards } from '../../engines/postgres/source-shards.ts';
 import { targetOf, TargetTable, type Targets } from './target-table.ts';
 
 type TableName = Pick<TableShape, 'schema' | 'name'>;

@@ -9,7 +9,7 @@ import { firstDifferences } from '../../core/pipeline/compare.ts';
 import { copyRows, type Size } from '../../core/pipeline/copy.ts';
 import { Follower } from '../../core/pipeline/follow.ts';
 import { ShardChanges, type ShardWriter } from '../../engines/mysql/shard-changes.ts';
-import { SourceChanged, SourceShards } from '../repartition/source-shards.ts';
+import { SourceChanged, SourceShards } from '../../engines/postgres/source-shards.ts';
 import { KeySender } from './key-sender.ts';
 import { rangesOfPart, readParts, type Range, type RewrittenPart } from './rewritten-part.ts';
 import type { WaitingStatement } from './waiting-statement.ts';

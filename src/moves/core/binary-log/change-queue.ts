@@ -11,8 +11,11 @@ export interface WantedChanges<Table> {
   /** The transactions that the target has already. */
   readonly position: GtidSet;
   readonly tables: readonly Table[];
-  /** A table that only a copy in the other direction writes. Its transactions are skipped, because they come from there. */
-  readonly copiedBy?: RemoteTable | undefined;
+  /**
+   * A table that only a copy in the other direction writes, or a database of such tables. Its transactions are skipped,
+   * because they come from there.
+   */
+  readonly copiedBy?: { readonly database: string; readonly table?: string } | undefined;
   /**
    * For a position that was read without a lock on the tables: the transactions that had ended when the first row was read.
    * They must include the commit of each branch that was prepared before the position, or its changes would be missed.
@@ -69,13 +72,13 @@ export function gtidOf(event: LogEvent): GtidEvent | null {
 /** Finds the changes of the wanted tables in the events of transactions. */
 export class RowFilter<Table extends RemoteTable> {
   readonly #tables: ReadonlyMap<string, Table>;
-  readonly #copiedBy: string | null;
+  readonly #copiedBy: WantedChanges<Table>['copiedBy'];
   readonly #maps = new Map<number, Omit<ChangedRows<Table>, 'rows'>>();
   #isCopied = false;
 
   constructor({ tables, copiedBy }: WantedChanges<Table>) {
     this.#tables = new Map(tables.map((table) => [keyOf(table), table]));
-    this.#copiedBy = copiedBy === undefined ? null : keyOf(copiedBy);
+    this.#copiedBy = copiedBy;
   }
 
   read(event: LogEvent): ChangedRows<Table> | null {
@@ -91,10 +94,11 @@ export class RowFilter<Table extends RemoteTable> {
 
   #readMap(map: LogEvent): void {
     const body = bodyOf(map);
-    const key = keyOf(readTableName(body));
+    const name = readTableName(body);
     // A copy changes its position before any rows.
-    if (key === this.#copiedBy) this.#isCopied = true;
-    const table = this.#tables.get(key);
+    if (name.database === this.#copiedBy?.database && name.table === (this.#copiedBy.table ?? name.table))
+      this.#isCopied = true;
+    const table = this.#tables.get(keyOf(name));
     if (table === undefined) this.#maps.delete(tableNumber(body));
     else this.#maps.set(tableNumber(body), { table, map });
   }

@@ -57,8 +57,7 @@ function integerText(bytes: Buffer, isUnsigned: boolean): string {
 }
 
 /** Shards store cents. The text is for the locale C. */
-function moneyText(bytes: Buffer): string {
-  const cents = bytes.readBigInt64LE(0);
+export function moneyText(cents: bigint): string {
   const text = String(cents < 0n ? -cents : cents).padStart(3, '0');
   return `${cents < 0n ? '-' : ''}${text.slice(0, -2)}.${text.slice(-2)}`;
 }
@@ -71,6 +70,19 @@ const infinite: ReadonlyMap<string, string> = new Map([
 
 /** The PostgreSQL type, as far as it matters for the text of a value. */
 export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'money' | 'with time zone';
+
+const kinds: Readonly<Record<string, ColumnKind>> = {
+  boolean: 'boolean',
+  oid: 'unsigned',
+  money: 'money',
+  bytea: 'bytea',
+  uuid: 'uuid',
+};
+
+/** @param type the name of a type that is no domain, without a length */
+export function kindOf(type: string): ColumnKind {
+  return type.endsWith('with time zone') ? 'with time zone' : (kinds[type] ?? 'plain');
+}
 
 function timestampText(moment: string, kind: ColumnKind): string {
   return infinite.get(moment) ?? `${moment}${kind === 'with time zone' ? '+00' : ''}`;
@@ -95,7 +107,7 @@ export function columnText(bytes: Buffer, { type, meta }: ColumnForm, kind: Colu
     case columnTypes.long:
     case columnTypes.longLong:
       if (kind === 'boolean') return bytes.readUInt8(0) === 0 ? 'false' : 'true';
-      if (kind === 'money') return moneyText(bytes);
+      if (kind === 'money') return moneyText(bytes.readBigInt64LE(0));
       return integerText(bytes, kind === 'unsigned');
     case columnTypes.double:
       return String(bytes.readDoubleLE(0));

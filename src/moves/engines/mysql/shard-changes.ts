@@ -104,6 +104,11 @@ export class ShardChanges<Table extends TableName> implements ChangeSource<
     return hasNew ? 'some' : 'nothing';
   }
 
+  /** Waits until these transactions are committed, so that `read` passes them on. False if the time is over. */
+  awaitCommits(gtids: GtidSet, seconds: number): Promise<boolean> {
+    return waitForGtids(this.#server.session, gtids.toString(), seconds);
+  }
+
   /** Lets the next reader of this server begin here. */
   release(): void {
     const place = this.#queue.firstHeld ?? this.#stream.place;

@@ -27,20 +27,49 @@ export class SourceShards {
     return rows.map((row) => numberOf(row, 'id'));
   }
 
-  async primary(shard: number): Promise<HostPort> {
-    const [row] = await this.#session.rows(
-      'SELECT host, port FROM kluster.shard_nodes() WHERE shard_id = $1 AND is_primary',
-      [shard],
+  /** Of all shards; null for one that has none. */
+  async primaries(): Promise<ReadonlyMap<number, HostPort | null>> {
+    const rows = await this.#session.rows(
+      `SELECT shard.id, host, port FROM kluster.shards() AS shard
+         LEFT JOIN kluster.shard_nodes() ON shard_id = shard.id AND is_primary`,
     );
-    if (row === undefined)
-      throw new KlusterError('shard_not_found', `shard ${String(shard)} was deleted or has no primary`);
-    return { hostaddr: textOf(row, 'host'), port: numberOf(row, 'port') };
+    return new Map(
+      rows.map((row) => [
+        numberOf(row, 'id'),
+        row['host'] === null ? null : { hostaddr: textOf(row, 'host'), port: numberOf(row, 'port') },
+      ]),
+    );
+  }
+
+  async primary(shard: number): Promise<HostPort> {
+    const primary = (await this.primaries()).get(shard) ?? null;
+    if (primary !== null) return primary;
+    throw new KlusterError('shard_not_found', `shard ${String(shard)} was deleted or has no primary`);
   }
 
   /** The transactions that are visible on a shard. */
   async executed(shard: number): Promise<GtidSet> {
-    const [first] = await this.#ask(shard, 'SELECT @@GLOBAL.gtid_executed');
+    const [first] = await this.ask(shard, 'SELECT @@GLOBAL.gtid_executed');
     return GtidSet.parse(first?.[0] ?? '');
+  }
+
+  /** The transactions that a shard no longer has in its binary logs. */
+  async purged(shard: number): Promise<GtidSet> {
+    const [first] = await this.ask(shard, 'SELECT @@GLOBAL.gtid_purged');
+    return GtidSet.parse(first?.[0] ?? '');
+  }
+
+  /**
+   * The transactions that a snapshot of this session can contain. InnoDB shows a commit a moment before it counts as executed,
+   * so those that are being committed are included.
+   */
+  async mayBeVisible(shard: number): Promise<GtidSet> {
+    const [[owned, executed] = []] = await this.ask(
+      shard,
+      'SELECT @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed',
+    );
+    // Each number is followed by that of its thread.
+    return GtidSet.parse((owned ?? '').replaceAll(/#\d+/g, '')).union(GtidSet.parse(executed ?? ''));
   }
 
   /** The position in the binary logs from which changes must be applied to rows that are read afterwards. */
@@ -76,10 +105,10 @@ export class SourceShards {
 
   async #prepared(shard: number): Promise<readonly string[]> {
     // The columns are: format, two lengths, name.
-    return (await this.#ask(shard, 'XA RECOVER')).map((row) => row[3] ?? '');
+    return (await this.ask(shard, 'XA RECOVER')).map((row) => row[3] ?? '');
   }
 
-  async #ask(shard: number, statement: string): Promise<readonly (readonly (string | null)[])[]> {
+  async ask(shard: number, statement: string): Promise<readonly (readonly (string | null)[])[]> {
     const rows = await this.#session.rows(
       'SELECT to_json(found)::text AS found FROM kluster.query_on_shard($1, $2) AS found',
       [shard, statement],

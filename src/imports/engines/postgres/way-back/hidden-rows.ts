@@ -1,0 +1,28 @@
+import type { SqlSession } from '../../../../engines/sql.ts';
+import type { OldTable } from './old-tables.ts';
+
+/**
+ * Lifts `FORCE ROW LEVEL SECURITY` within a transaction. Readers wait meanwhile, so none of them sees more than the policies
+ * allow.
+ */
+export class HiddenRows {
+  readonly #source: SqlSession;
+  readonly #shown = new Set<OldTable>();
+
+  constructor(source: SqlSession) {
+    this.#source = source;
+  }
+
+  async show(table: OldTable): Promise<void> {
+    if (!table.hidesRows || this.#shown.has(table)) return;
+    await this.#source.query(`ALTER TABLE ONLY ${table.name} NO FORCE ROW LEVEL SECURITY`);
+    this.#shown.add(table);
+  }
+
+  /** Call it before the commit. */
+  async hideAll(): Promise<void> {
+    for (const { name } of this.#shown)
+      await this.#source.query(`ALTER TABLE ONLY ${name} FORCE ROW LEVEL SECURITY`);
+    this.#shown.clear();
+  }
+}
