@@ -16,6 +16,10 @@ export const zhImportErrors: Readonly<
     '集群中的目标数据库不为空。没有任何更改。',
     '指定一个新的数据库，或删除消息中列出的对象。',
   ],
+  import_definition_refused: [
+    '集群拒绝源数据库中的某个定义。',
+    '取消导入，在源库修改该定义或将其排除，然后重新开始。',
+  ],
   import_value_refused: ['集群无法存储源数据库中的某个值。', '在源库修改消息指出的值，取消导入后重新开始。'],
   import_source_changed: ['导入期间有定义被更改，导入已停止。', '取消导入，在定义不再变化时重新开始。'],
   import_slot_lost: [

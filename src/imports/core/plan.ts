@@ -133,6 +133,8 @@ export const ImportPlan = Type.Object({
   isNewDatabase: Type.Boolean(),
   /** Statements for the cluster that must wait until no more changes of the source arrive. */
   lastStatements: Names,
+  /** The materialized views that have rows, quoted, in the order in which they can be filled. */
+  filledViews: Type.Optional(Names),
   fingerprint: Fingerprint,
 });
 export type ImportPlan = Static<typeof ImportPlan>;

@@ -24,6 +24,12 @@ export const importErrors = {
     meaning: 'The database of the cluster is not empty. Nothing was changed.',
     hint: 'Name a new database with --database, or drop the objects that the message names.',
   },
+  import_definition_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'The cluster refuses a definition of the database that is imported.',
+    hint: 'Cancel the import. Change the definition on the source or name it with --leave-out, and start the import again.',
+  },
   import_value_refused: {
     code: 70001,
     status: 409,

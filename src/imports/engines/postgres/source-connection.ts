@@ -35,6 +35,8 @@ const keepAliveMs = 10_000;
 const sourceSettings = {
   search_path: '',
   xmloption: 'content',
+  // Compiling a long query of the catalogs takes far longer than running it.
+  jit: 'off',
   // An error is better than rows that a policy hides.
   row_security: 'off',
   // A session of a machine that is gone would keep its slot, snapshot or locks for hours.

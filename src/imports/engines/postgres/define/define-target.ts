@@ -1,0 +1,229 @@
+import { KlusterError } from '../../../../core/errors/kluster-error.ts';
+import { quoteIdentifier, quoteText } from '../../../../engines/postgres/quote.ts';
+import { someNames, type Definition } from '../../../core/definitions.ts';
+import type { ImportPlan } from '../../../core/plan.ts';
+import type { SourceAddress } from '../../../core/source-address.ts';
+import { inSnapshot, serverVersion } from '../definitions/catalog-query.ts';
+import { requireSameDefinitions } from '../definitions/fingerprint.ts';
+import { definitionsOf } from '../definitions/read-definitions.ts';
+import {
+  readSourceDefinitions,
+  settingDefinitions,
+  type SourceDefinitions,
+} from '../definitions/read-source.ts';
+import { rightsStatements } from '../definitions/rights.ts';
+import { withSource } from '../source-connection.ts';
+import { defineRoles, dropRoles, mustRun } from './define-roles.ts';
+import { endStatement, progressStatement, readProgress, startStatements, type Progress } from './progress.ts';
+import { readTargetObjects } from './target-objects.ts';
+import {
+  dropDatabase,
+  hasDatabase,
+  targetDatabase,
+  trialDatabase,
+  withMaintenance,
+  withTarget,
+  type Target,
+  type TargetSession,
+} from './target-session.ts';
+
+// Each of these functions can be repeated after it was interrupted.
+
+export interface PlannedTarget extends Target {
+  readonly plan: ImportPlan;
+}
+
+export interface DefineRequest extends PlannedTarget {
+  readonly source: SourceAddress;
+  /** The user of the cluster, who gets the ADMIN option for the new roles. */
+  readonly administrator?: string | null;
+  readonly onProgress?: (done: number, total: number) => void;
+}
+
+const withPrepared = <T>(target: Target, work: (session: TargetSession) => Promise<T>): Promise<T> =>
+  withTarget(target, targetDatabase(target), async (session) => {
+    await target.prepare?.(session);
+    return work(session);
+  });
+
+/**
+ * Creates the database unless it exists, and marks it as that of this import.
+ * @throws KlusterError import_target_not_empty
+ */
+export async function createTargetDatabase(target: PlannedTarget): Promise<void> {
+  const database = targetDatabase(target);
+  await withMaintenance(target, async (session) => {
+    if (!(await hasDatabase(session, database)))
+      await session.query(`CREATE DATABASE ${quoteIdentifier(database)}`);
+  });
+  await withPrepared(target, async (session) => {
+    if ((await readProgress(session, target)) !== null) return;
+    const names = (await readTargetObjects(session)).map(({ name }) => name);
+    if (names.length > 0)
+      throw new KlusterError(
+        'import_target_not_empty',
+        `database ${database} of the cluster has ${someNames(names)}`,
+      );
+    await mustRun(session, `database ${database}`, startStatements(target));
+  });
+}
+
+/** The definitions are read again for each attempt. The fingerprint shows that they are those of the check. */
+function readAgain({ source, signal, plan }: DefineRequest): Promise<SourceDefinitions> {
+  return withSource(source, signal, async (session) => {
+    await requireSameDefinitions(session, plan.fingerprint);
+    const [ended] = await Promise.allSettled([inSnapshot(session, () => readSourceDefinitions(session))]);
+    await requireSameDefinitions(session, plan.fingerprint);
+    if (ended.status === 'rejected') throw ended.reason;
+    return ended.value;
+  });
+}
+
+function wanted(definitions: readonly Definition[], { leftOut }: ImportPlan): readonly Definition[] {
+  const names = new Set(leftOut);
+  return definitions.filter(({ name, refusal }) => refusal === undefined && !names.has(name));
+}
+
+type Step = Pick<Definition, 'name' | 'statements' | 'rights'>;
+
+async function runSteps(
+  session: TargetSession,
+  request: PlannedTarget & Pick<DefineRequest, 'onProgress'>,
+  part: keyof Progress,
+  steps: readonly Step[],
+): Promise<void> {
+  const progress = await readProgress(session, request);
+  if (progress === null)
+    throw new KlusterError(
+      'import_definition_refused',
+      `database ${targetDatabase(request)} does not belong to this import any more`,
+    );
+  for (const [place, { name, statements, rights }] of steps.entries()) {
+    if (place < progress[part]) continue;
+    const mark = progressStatement(request, { ...progress, [part]: place + 1 });
+    await mustRun(session, name, [...statements, ...rights, mark], request.plan.searchPath);
+    request.onProgress?.(place + 1, steps.length);
+  }
+}
+
+/** Poolers and the manager log in to `postgres`, so it keeps its owner, its privileges and its limit. */
+function databaseStatements(
+  read: SourceDefinitions,
+  database: string,
+  targetVersion: number,
+): readonly string[] {
+  const rights = read.catalogs.rights.find(({ alterAs }) => alterAs === 'DATABASE');
+  if (rights === undefined || database === 'postgres') return [];
+  const identity = quoteIdentifier(database);
+  const { comment, connectionLimit } = read.database;
+  return [
+    ...rightsStatements({ ...rights, identity }, targetVersion),
+    ...(comment === null ? [] : [`COMMENT ON DATABASE ${identity} IS ${quoteText(comment)}`]),
+    ...(connectionLimit < 0
+      ? []
+      : [`ALTER DATABASE ${identity} CONNECTION LIMIT ${String(connectionLimit)}`]),
+  ];
+}
+
+/**
+ * Creates the roles, and all definitions that come before the rows.
+ * @throws KlusterError import_source_changed, import_definition_refused
+ */
+export async function defineTarget(request: DefineRequest): Promise<void> {
+  const { plan, source, administrator = null } = request;
+  const database = targetDatabase(request);
+  const read = await readAgain(request);
+  await withPrepared(request, async (session) => {
+    const targetVersion = await serverVersion(session);
+    await defineRoles(session, {
+      roles: read.roles,
+      newRoles: plan.newRoles,
+      password: source.password,
+      administrator,
+    });
+    const definitions = wanted(definitionsOf(read.catalogs, { tables: plan.tables, targetVersion }), plan);
+    await runSteps(
+      session,
+      request,
+      'early',
+      definitions.filter(({ isLate }) => isLate !== true),
+    );
+    await mustRun(session, `database ${database}`, databaseStatements(read, database, targetVersion));
+    const settings = settingDefinitions(read, plan.newRoles, {
+      target: database,
+      trial: trialDatabase(request),
+    });
+    for (const { name, statements } of wanted(settings, plan)) await mustRun(session, name, statements);
+  });
+}
+
+/** Returns a warning for each view whose query fails with the present rows. A view can need another one through a function. */
+async function fillViews(
+  session: TargetSession,
+  { filledViews = [], searchPath }: ImportPlan,
+): Promise<readonly string[]> {
+  const refresh = (view: string, how = '') =>
+    session.attempt([`REFRESH MATERIALIZED VIEW ${how} ${view}`], searchPath);
+  const failed: string[] = [];
+  // CONCURRENTLY keeps no reader waiting. It is refused at once for a view without rows or without a unique index.
+  for (const view of filledViews)
+    if ((await refresh(view, 'CONCURRENTLY')) !== null && (await refresh(view)) !== null) failed.push(view);
+  const warnings: string[] = [];
+  for (const view of failed) {
+    const refusal = await refresh(view);
+    if (refusal !== null)
+      warnings.push(`The materialized view ${view} could not be refreshed. ${refusal.problem}`);
+  }
+  return warnings;
+}
+
+/**
+ * Creates what comes after the rows, and fills the materialized views. Changes may arrive meanwhile. Returns warnings.
+ * @throws KlusterError import_source_changed, import_definition_refused
+ */
+export async function completeTarget(request: DefineRequest): Promise<readonly string[]> {
+  const { plan } = request;
+  const { catalogs } = await readAgain(request);
+  return withPrepared(request, async (session) => {
+    const context = { tables: plan.tables, targetVersion: await serverVersion(session) };
+    const late = wanted(definitionsOf(catalogs, context), plan).filter(({ isLate }) => isLate === true);
+    await runSteps(session, request, 'late', late);
+    return fillViews(session, plan);
+  });
+}
+
+/** After the cut-over: gives triggers and rules their final states, and refreshes the materialized views. Returns warnings. */
+export function activateTarget(target: PlannedTarget): Promise<readonly string[]> {
+  return withPrepared(target, async (session) => {
+    if ((await readProgress(session, target)) === null) return [];
+    const steps = target.plan.lastStatements.map((text) => ({ name: text, statements: [text], rights: [] }));
+    await runSteps(session, target, 'last', steps);
+    const warnings = await fillViews(session, target.plan);
+    await session.query(endStatement(target));
+    return warnings;
+  });
+}
+
+/** Says whether the database may be dropped: it has the mark of this import, or nothing at all. */
+async function emptyDatabase(session: TargetSession, target: PlannedTarget): Promise<boolean> {
+  const objects = await readTargetObjects(session);
+  if ((await readProgress(session, target)) === null) return objects.length === 0;
+  if (target.plan.isNewDatabase) return true;
+  // The mark goes last. The other schemas of the import are removed by those who made them.
+  for (const { name, drop } of objects.filter((one) => !one.name.startsWith(`schema ${target.name}_`)))
+    await mustRun(session, `to drop ${name}`, [drop]);
+  await session.query(endStatement(target));
+  return true;
+}
+
+/** Removes what the import has defined: the database if the import has created it, otherwise its objects; and the new roles. */
+export async function undefineTarget(target: PlannedTarget): Promise<void> {
+  const database = targetDatabase(target);
+  await withMaintenance(target, async (session) => {
+    if (await hasDatabase(session, database)) {
+      if (!(await withPrepared(target, (inside) => emptyDatabase(inside, target)))) return;
+      if (target.plan.isNewDatabase) await dropDatabase(session, database);
+    }
+    await dropRoles(session, target.plan.newRoles);
+  });
+}
