@@ -57,6 +57,8 @@ export interface SqlAddress {
   readonly statementTimeoutMs?: number;
   /** Whether `query` of MySQL may send several statements at once; default: no. */
   readonly severalStatements?: boolean;
+  /** Only for PostgreSQL: settings that no later statement can make, in the form of PGOPTIONS. */
+  readonly options?: string;
 }
 
 export interface StatementOptions {

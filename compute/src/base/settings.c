@@ -13,6 +13,7 @@ int kluster_batch_size = 1000;
 int kluster_consistent_reads = KLUSTER_CONSISTENT_AUTO;
 int kluster_connect_timeout = 5;
 int kluster_failover_timeout = 20;
+bool kluster_foreign_key_checks = true;
 char *kluster_authority_file = "";
 
 /* With the other spellings of a boolean. */
@@ -49,6 +50,10 @@ kluster_define_settings(void)
 							"Time that a statement waits for the new primary of its shard.", NULL,
 							&kluster_failover_timeout, 20, 0, 3600, PGC_USERSET, GUC_UNIT_S, NULL, NULL,
 							NULL);
+	DefineCustomBoolVariable("kluster.foreign_key_checks",
+							 "Foreign keys are checked, and their actions run, also on the shards.", NULL,
+							 &kluster_foreign_key_checks, true, PGC_SU_BACKEND, GUC_DISALLOW_IN_FILE, NULL,
+							 NULL, NULL);
 	DefineCustomStringVariable("kluster.fault_point", "Where the backend dies, for tests.", NULL,
 							   &kluster_fault_point, "", PGC_SUSET, GUC_NOT_IN_SAMPLE | GUC_NO_SHOW_ALL, NULL,
 							   NULL, NULL);

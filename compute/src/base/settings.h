@@ -7,6 +7,9 @@
 /* Maximum number of rows in one INSERT. */
 extern int kluster_batch_size;
 
+/* Off for programs that repeat the changes of another database. A session cannot change it, so all its connections agree. */
+extern bool kluster_foreign_key_checks;
+
 /* own_changes.h */
 extern bool kluster_allow_own_changes;
 

@@ -19,6 +19,7 @@
 
 #include "table/compute_key.h"
 #include "table/watched_action.h"
+#include "base/settings.h"
 #include "constraints/reference.h"
 #include "constraints/reference_action.h"
 #include "constraints/reference_check.h"
@@ -166,14 +167,14 @@ log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, R
 }
 
 /*
- * As in PostgreSQL, for programs that copy rows in any order. A shard enforces its keys in any case, and its actions would leave index
- * columns behind.
+ * As in PostgreSQL, for programs that copy rows in any order. A shard still enforces its keys unless kluster.foreign_key_checks is off, and its
+ * actions would leave index columns behind.
  */
 static bool
 is_enforced(const KlusterForeignKeyEntry *key)
 {
-	return SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA ||
-		   !kluster_is_compute_key(key->constraint);
+	return kluster_foreign_key_checks && (SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA ||
+										  !kluster_is_compute_key(key->constraint));
 }
 
 static List *

@@ -26,6 +26,10 @@ export const zhImportErrors: Readonly<
     '导入的复制槽已不存在，或其保留的 WAL 超过了上限。',
     '取消导入。提高复制槽上限后，或在源库写入较少时重新开始。',
   ],
+  import_rows_unreadable: [
+    '源库不允许导入读取或发布某个表的行。',
+    '导入所用的角色必须拥有该表；如果强制启用了行级安全，还需要 BYPASSRLS。请取消导入并重新开始。',
+  ],
   import_rows_differ: [
     '某个表在源库和集群中的行不同。',
     '不要切换。取消导入，并连同 kluster diagnostics 的输出报告此消息。',

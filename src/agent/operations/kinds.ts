@@ -10,6 +10,7 @@ import {
 } from '../../backups/agent/operations/stored-backups.ts';
 import { dropTableFilesOperation } from '../../moves/agent/operations/drop-table-files.ts';
 import { followTablesOperation } from '../../moves/agent/operations/follow-tables.ts';
+import { importRowsOperation } from '../../imports/agent/operations/import-rows.ts';
 import type { OperationKind } from './operation.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
 import { rewriteTableOperation } from '../../moves/agent/operations/rewrite-table.ts';
@@ -35,6 +36,7 @@ export const operationKinds: readonly OperationKind[] = [
   copyTableRowsOperation,
   dropTableFilesOperation,
   followTablesOperation,
+  importRowsOperation,
   describeBackupsOperation,
   findBackupsOperation,
   missingImagesOperation,

@@ -116,6 +116,7 @@ async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolea
     password: address.password,
     database: address.database ?? 'postgres',
     application_name: 'kluster',
+    ...(address.options !== undefined && { options: address.options }),
     ssl: tls && (address.tlsOf?.(hostaddr) ?? { rejectUnauthorized: false }),
     types: { getTypeParser: parserOf },
   });

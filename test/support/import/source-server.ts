@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import { chown, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import {
   engineUser,
   findPostgres,
@@ -16,7 +18,7 @@ import { reservePort } from '../run/reserved-port.ts';
 export interface SourceSettings {
   /** Default: 127.0.0.1. */
   readonly hostaddr?: string;
-  /** Default: the installation that agents use. The extension is not loaded. */
+  /** Default: the one in the directory KLUSTER_TEST_SOURCE, or else the one that agents use. The extension is not loaded. */
   readonly installation?: PostgresInstallation;
   /** As `name=value`. They replace the default `wal_level=logical`. */
   readonly parameters?: readonly string[];
@@ -49,6 +51,21 @@ export interface SourceServer {
 
 const owner = { user: 'owner', password: 'Owner-test-1' };
 const deadlineMs = 300_000;
+
+/** A source may be older than any PostgreSQL that `findPostgres` accepts. */
+async function defaultInstallation(): Promise<PostgresInstallation> {
+  const directory = process.env['KLUSTER_TEST_SOURCE'];
+  if (directory === undefined) return findPostgres();
+  const file = (program: string): string => join(directory, 'bin', program);
+  const { stdout } = await promisify(execFile)(file('postgres'), ['--version']);
+  const version = /\d[\d.]*/u.exec(stdout)?.[0] ?? '';
+  return {
+    engine: 'postgres',
+    version,
+    directory,
+    command: (program, args) => ({ file: file(program), args }),
+  };
+}
 
 async function writeCertificates(directory: string, hostaddr: string) {
   const [authorityKey, key] = [newKey(), newKey()];
@@ -86,7 +103,7 @@ export async function startSourceServer(
   directory: string,
   settings: SourceSettings = {},
 ): Promise<SourceServer> {
-  const { hostaddr = '127.0.0.1', installation = await findPostgres() } = settings;
+  const { hostaddr = '127.0.0.1', installation = await defaultInstallation() } = settings;
   const tls = settings.hasTls === true ? await writeCertificates(directory, hostaddr) : null;
   const reserved = await reservePort(hostaddr);
   const place = { hostaddr, port: reserved.port };

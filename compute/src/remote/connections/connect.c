@@ -283,7 +283,8 @@ greet(KlusterConnection *connection)
 	char *sql =
 		connection->key.purpose == KLUSTER_ANY
 			? SESSION_SETTINGS
-			: psprintf(SESSION_SETTINGS "%s; " STATEMENT_ROOM "; %s",
+			: psprintf(SESSION_SETTINGS "%s%s; " STATEMENT_ROOM "; %s",
+					   kluster_foreign_key_checks ? "" : "; SET SESSION foreign_key_checks = 0",
 					   connection->replica != 0 ? REPLICA_SETTINGS : "", kluster_greeting_text(connection));
 	uint64 room = 0;
 	bool greeted;

@@ -48,6 +48,12 @@ export const importErrors = {
     meaning: 'The replication slot of the import is gone, or it kept more WAL than its limit allows.',
     hint: 'Cancel the import. Start it again with a higher --slot-limit, or when the source writes less.',
   },
+  import_rows_unreadable: {
+    code: 70001,
+    status: 409,
+    meaning: 'The source does not let the import read or publish the rows of a table.',
+    hint: "The import's role must own the table, and needs BYPASSRLS if row level security is forced. Cancel the import, and start it again.",
+  },
   import_rows_differ: {
     code: 70001,
     status: 500,

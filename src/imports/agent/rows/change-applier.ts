@@ -1,0 +1,117 @@
+import type { ChangeTarget } from '../../../moves/core/pipeline/follow.ts';
+import { isWhole, KeyedChanges, KeylessChanges } from '../../core/rows/net-changes.ts';
+import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
+import type { Position, Progress } from '../../engines/postgres/rows/position.ts';
+import { RowWriter, type TargetLink } from '../../engines/postgres/rows/row-writer.ts';
+import { targetFault, type TargetTable } from '../../engines/postgres/rows/target-tables.ts';
+import type { RowChange, SourceChanges } from './source-changes.ts';
+
+/**
+ * In ms; how often the position is stored while the source writes only to other tables or databases. The slot advances only
+ * with the stored position.
+ */
+const idleStoreMs = 2000;
+
+/** Writes the changes of a round with a few statements for each table, and commits them together with the position. */
+export class ChangeApplier implements ChangeTarget<RowChange, never> {
+  readonly #to: TargetLink;
+  readonly #progress: Progress;
+  readonly #source: Pick<SourceChanges, 'position' | 'transactions'>;
+  #changes = new Map<TargetTable, KeyedChanges | KeylessChanges>();
+  #truncated: readonly TargetTable[] = [];
+  /** At the end of the last round. */
+  #written: Position;
+  #stored: { readonly position: Position; readonly transactions: number; readonly at: number };
+  #isOpen = false;
+  /** Whether the open transaction may violate a deferrable key until that of the source ends. */
+  #isDeferring = false;
+
+  constructor(to: TargetLink, progress: Progress, source: Pick<SourceChanges, 'position' | 'transactions'>) {
+    this.#to = to;
+    this.#progress = progress;
+    this.#source = source;
+    this.#written = source.position;
+    this.#stored = { position: source.position, transactions: 0, at: performance.now() };
+  }
+
+  begin(): void {}
+
+  change(changes: readonly RowChange[]): void {
+    for (const change of changes) {
+      if ('truncated' in change) {
+        this.#truncated = change.truncated;
+        continue;
+      }
+      const { table, before, after } = change;
+      const net = this.#changesOf(table);
+      if (before !== null && after !== null) net.update(before, after);
+      else if (before !== null) net.delete(before);
+      else if (after !== null && isWhole(after)) net.insert(after);
+      else throw new TypeError('the source has sent an incomplete new row');
+    }
+  }
+
+  async commit(): Promise<{ readonly isStored: boolean }> {
+    const { position, transactions } = this.#source;
+    const stored = this.#stored;
+    const hasNews = position.begun !== null || transactions > stored.transactions;
+    const isDue = position.lsn > stored.position.lsn && performance.now() - stored.at > idleStoreMs;
+    if (!hasNews && !isDue) return { isStored: false };
+    await this.#truncate();
+    await this.#write(position);
+    if (this.#isDeferring && position.begun !== null) return { isStored: false };
+    await this.#end();
+    this.#stored = { position, transactions, at: performance.now() };
+    return { isStored: true };
+  }
+
+  #changesOf(table: TargetTable): KeyedChanges | KeylessChanges {
+    let changes = this.#changes.get(table);
+    if (changes === undefined) {
+      changes = table.key === null ? new KeylessChanges() : new KeyedChanges(table.key);
+      this.#changes.set(table, changes);
+    }
+    return changes;
+  }
+
+  /** Commits before its position does. A repetition does no harm, because no later change is applied before that. */
+  async #truncate(): Promise<void> {
+    if (this.#truncated.length === 0) return;
+    await this.#end();
+    await emptyTables(this.#to, this.#truncated, () => this.#progress.store(this.#to.session, this.#written));
+    this.#truncated = [];
+  }
+
+  async #write(position: Position): Promise<void> {
+    const { session } = this.#to;
+    if (!this.#isOpen) await session.query('BEGIN');
+    this.#isOpen = true;
+    await this.#progress.store(session, position);
+    for (const [table, changes] of this.#changes) {
+      if (table.hasDeferrableKey && !this.#isDeferring) {
+        await session.query('SET CONSTRAINTS ALL DEFERRED');
+        this.#isDeferring = true;
+      }
+      await writeChanges(new RowWriter(this.#to, table), changes).catch((error: unknown) => {
+        throw targetFault(error, table);
+      });
+    }
+    this.#changes = new Map();
+    this.#written = position;
+  }
+
+  async #end(): Promise<void> {
+    if (this.#isOpen) await this.#to.session.query('COMMIT');
+    [this.#isOpen, this.#isDeferring] = [false, false];
+  }
+}
+
+async function writeChanges(writer: RowWriter, changes: KeyedChanges | KeylessChanges): Promise<void> {
+  if (changes instanceof KeyedChanges) {
+    await writer.deleteKeys(changes.removed);
+    for (const patch of changes.patches) await writer.patch(patch);
+  } else {
+    await writer.deleteRows(changes.removed);
+  }
+  await writer.insert(Buffer.from(changes.added.join('')));
+}

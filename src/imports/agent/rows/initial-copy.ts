@@ -1,0 +1,230 @@
+import { restMs } from '../../../agent/operations/copy-pace.ts';
+import { SerialQueue } from '../../../core/serial-queue.ts';
+import { sleep } from '../../../core/timing.ts';
+import { closePostgres, type PostgresLink } from '../../../engines/postgres/connection.ts';
+import type { SqlSession } from '../../../engines/sql.ts';
+import { copyRows, type RowSource, type RowTarget, type Size } from '../../../moves/core/pipeline/copy.ts';
+import { sourceUrl } from '../../core/source-address.ts';
+import { copyOut, countLines, pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
+import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
+import { copyingWriters, type CopiedTable, type Position } from '../../engines/postgres/rows/position.ts';
+import { RowWriter, type TargetLink } from '../../engines/postgres/rows/row-writer.ts';
+import {
+  beginSnapshot,
+  columnList,
+  qualified,
+  readSourceTables,
+  rowSettings,
+  sourceFault,
+  turnToTable,
+} from '../../engines/postgres/rows/source-tables.ts';
+import {
+  readTargetTables,
+  targetFault,
+  type TargetTable,
+} from '../../engines/postgres/rows/target-tables.ts';
+import { withSource } from '../../engines/postgres/source-connection.ts';
+import { openTarget, patiently, withTarget, type RowsRun } from './rows-run.ts';
+
+/** Rows for one transaction; null: there are none. */
+type Piece = { readonly table: TargetTable; readonly lines: Buffer } | null;
+
+/** What is complete when a piece and all before it are written. */
+interface Mark {
+  readonly finished: CopiedTable | null;
+}
+
+const pieceBytes = 2 * 1024 * 1024;
+/** With a low limit, so that the rows flow evenly. */
+const piecesPerSecond = 4;
+
+/** A session on a compute node that is opened again after a failure, so that a failover does not cost the source's snapshot. */
+class LastingSession {
+  readonly #run: RowsRun;
+  readonly #turns = new SerialQueue();
+  #to: TargetLink | null = null;
+
+  constructor(run: RowsRun) {
+    this.#run = run;
+  }
+
+  /** @param work is repeated after a failure, also if it was committed */
+  use<T>(work: (to: TargetLink) => Promise<T>): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      try {
+        return await work((this.#to ??= await openTarget(this.#run)));
+      } catch (error) {
+        this.close();
+        throw error;
+      }
+    };
+    return this.#turns.take(() => patiently(this.#run, attempt));
+  }
+
+  close(): void {
+    if (this.#to !== null) closePostgres(this.#to.link);
+    this.#to = null;
+  }
+}
+
+class PieceWriter implements RowTarget<Piece> {
+  readonly session: LastingSession;
+  readonly #run: RowsRun;
+  readonly #number: number;
+  #step = 0;
+
+  constructor(run: RowsRun, number: number) {
+    this.session = new LastingSession(run);
+    this.#run = run;
+    this.#number = number;
+  }
+
+  async *write(piece: Piece): AsyncGenerator<Size> {
+    if (piece === null) return;
+    const { table, lines } = piece;
+    this.#step += 1;
+    await this.session.use(async (to) => {
+      try {
+        if (await this.#run.progress.begin(to.session, this.#number, this.#step))
+          await new RowWriter(to, table).insert(lines);
+        await to.session.query('COMMIT');
+      } catch (error) {
+        throw targetFault(error, table);
+      }
+    });
+    yield { rows: countLines(lines), bytes: lines.length };
+  }
+}
+
+/**
+ * Copies the tables that are not copied yet, from one snapshot. One session reads them, because that is many times faster than
+ * storing them; several write the pieces. Each finished table is recorded with its snapshot, so a later attempt repeats only
+ * the unfinished ones.
+ */
+export class InitialCopy {
+  readonly #run: RowsRun;
+  readonly #position: Position;
+  readonly #bytesPerSecond: number | null;
+  readonly #control: LastingSession;
+  readonly #writers: readonly PieceWriter[];
+
+  private constructor(run: RowsRun, position: Position, bytesPerSecond: number | null) {
+    this.#run = run;
+    this.#position = position;
+    this.#bytesPerSecond = bytesPerSecond;
+    this.#control = new LastingSession(run);
+    this.#writers = Array.from({ length: copyingWriters }, (_, index) => new PieceWriter(run, index + 1));
+  }
+
+  /** Returns all tables of the plan, when they are copied. */
+  static async run(
+    run: RowsRun,
+    position: Position,
+    bytesPerSecond: number | null,
+  ): Promise<readonly CopiedTable[]> {
+    const copy = new InitialCopy(run, position, bytesPerSecond);
+    try {
+      // A table that the application truncates before its turn needs another pass.
+      for (;;) {
+        const copied = await withTarget(run, ({ session }) => run.progress.copiedTables(session));
+        const sum = (of: 'rows' | 'bytes'): number => copied.reduce((all, table) => all + table[of], 0);
+        const done = { copiedTables: copied.length, rows: sum('rows'), bytes: sum('bytes') };
+        run.report(done);
+        if (copied.length >= run.plan.tables.length) return copied;
+        run.report({ stage: 'copying' });
+        const options = { settings: rowSettings, statementTimeoutMs: pieceTimeoutMs };
+        await withSource(
+          run.source,
+          run.signal,
+          (session, link) => copy.#pass({ session, link }, copied, done),
+          options,
+        );
+      }
+    } finally {
+      for (const session of [copy.#control, ...copy.#writers.map((writer) => writer.session)])
+        session.close();
+    }
+  }
+
+  async #pass(
+    from: SourceLink,
+    copied: readonly CopiedTable[],
+    done: { copiedTables: number; rows: number; bytes: number },
+  ): Promise<void> {
+    const { plan, progress, signal, report } = this.#run;
+    const known = new Set(copied.map(({ table }) => qualified(table)));
+    const names = plan.tables.filter((table) => !known.has(qualified(table)));
+    const sources = await readSourceTables(from.session, names);
+    const tables = await this.#control.use(({ session }) => readTargetTables(session, sources));
+    await this.#control.use((to) => this.#clear(to, tables));
+    const pieces = this.#pieces(from, tables);
+    const source: RowSource<Mark, Piece> = {
+      next: async () => (await pieces.next()).value ?? { rows: null, upTo: null },
+    };
+    await copyRows({
+      source,
+      targets: this.#writers,
+      signal,
+      written: ({ rows, bytes }) => {
+        done.rows += rows;
+        done.bytes += bytes;
+        return Promise.resolve(report({ ...done, error: null }));
+      },
+      reached: async (mark) => {
+        const finished = mark?.finished ?? null;
+        if (finished === null) return;
+        await this.#control.use(async ({ session }) => {
+          await session.query('BEGIN');
+          await progress.store(session, this.#position);
+          await progress.recordCopy(session, finished);
+          await session.query('COMMIT');
+        });
+        done.copiedTables += 1;
+        report(done);
+      },
+    });
+  }
+
+  /** Removes what an earlier attempt has copied from its snapshot. */
+  async #clear(to: TargetLink, tables: readonly TargetTable[]): Promise<void> {
+    const begun: TargetTable[] = [];
+    for (const table of tables)
+      if ((await to.session.query(`SELECT FROM ${table.rows} LIMIT 1`)).length > 0) begun.push(table);
+    await emptyTables(to, begun, () => this.#run.progress.store(to.session, this.#position));
+  }
+
+  async *#pieces(
+    { session, link }: SourceLink,
+    tables: readonly TargetTable[],
+  ): AsyncGenerator<{ readonly rows: Piece; readonly upTo: Mark }, undefined> {
+    const { signal, source } = this.#run;
+    const from = { link, signal, server: `the source ${sourceUrl(source)}` };
+    const bytesPerSecond = this.#bytesPerSecond;
+    const size = Math.min(pieceBytes, (bytesPerSecond ?? Infinity) / piecesPerSecond);
+    const snapshot = await beginSnapshot(session);
+    let begun = performance.now();
+    for (const table of tables) {
+      const names = table.columns.length === 0 ? '' : `(${columnList(table.columns)})`;
+      let [rows, bytes] = [0, 0];
+      try {
+        if (!(await turnToTable(session, table.source))) continue;
+        for await (const lines of copyOut(from, `COPY ${qualified(table.source)} ${names} TO STDOUT`, size)) {
+          [rows, bytes] = [rows + countLines(lines), bytes + lines.length];
+          yield { rows: { table, lines }, upTo: { finished: null } };
+          const pieceMs = performance.now() - begun;
+          const rest = restMs({ bytesPerSecond, pieceBytes: lines.length, pieceMs, lag: 0 });
+          if (rest > 0) await sleep(rest, signal);
+          begun = performance.now();
+        }
+      } catch (error) {
+        throw sourceFault(error, table.source);
+      }
+      yield { rows: null, upTo: { finished: { table: table.source, snapshot, rows, bytes } } };
+    }
+  }
+}
+
+interface SourceLink {
+  readonly session: SqlSession;
+  readonly link: PostgresLink;
+}

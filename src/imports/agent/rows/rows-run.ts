@@ -1,0 +1,105 @@
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { sleep } from '../../../core/timing.ts';
+import { closePostgres, openPostgres, PostgresSession } from '../../../engines/postgres/connection.ts';
+import { settingsStatement } from '../../../engines/postgres/session-settings.ts';
+import { EngineSqlError } from '../../../engines/sql-error.ts';
+import type { SqlAddress } from '../../../engines/sql.ts';
+import type { ImportPlan } from '../../core/plan.ts';
+import type { RowsFacts } from '../../core/rows-progress.ts';
+import type { SourceAddress } from '../../core/source-address.ts';
+import { pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
+import type { Progress } from '../../engines/postgres/rows/position.ts';
+import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
+import { rowSettings } from '../../engines/postgres/rows/source-tables.ts';
+
+export type Facts = RowsFacts & { readonly bytes: number };
+
+/** One attempt of the operation `import-rows`. */
+export interface RowsRun {
+  readonly name: string;
+  readonly plan: Pick<ImportPlan, 'tables' | 'searchPath'>;
+  readonly source: SourceAddress;
+  readonly comps: readonly SqlAddress[];
+  readonly progress: Progress;
+  /** Aborted when the attempt ends. */
+  readonly signal: AbortSignal;
+  readonly report: (facts: Partial<Facts>) => void;
+}
+
+/** In ms. */
+const connectTimeoutMs = 10_000;
+const againMs = 500;
+
+/** Errors in data, names, permissions or features stay. Servers that are away come back, and locks are released. */
+export function mayPass(error: unknown): boolean {
+  if (error instanceof EngineSqlError) return !/^(?:0A|22|23|3D|3F|42|54)/u.test(error.sqlState ?? '');
+  const passing = ['import_source_unreachable', 'import_source_refused', 'step_deadline'];
+  return error instanceof KlusterError && passing.includes(error.kind);
+}
+
+/** Repeats the work while a server is away. The manager ends an import that waits too long, because its slot grows. */
+export async function patiently<T>(
+  { signal, report }: Pick<RowsRun, 'signal' | 'report'>,
+  work: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!mayPass(error)) throw error;
+      report({ error: errorText(error), lagMs: null });
+    }
+    await sleep(againMs, signal);
+  }
+}
+
+async function connect({ name, plan, signal }: RowsRun, comp: SqlAddress): Promise<TargetLink> {
+  const options = '-c kluster.foreign_key_checks=off';
+  const address = { ...comp, options, connectTimeoutMs, statementTimeoutMs: pieceTimeoutMs };
+  const link = await openPostgres(address, signal);
+  const session = new PostgresSession(address, signal, link);
+  const settings = {
+    ...rowSettings,
+    // Functions in checks, indexes and generated columns may name others without a schema.
+    search_path: plan.searchPath === '' ? 'pg_catalog' : `pg_catalog, ${plan.searchPath}`,
+    session_replication_role: 'replica',
+    xmloption: 'content',
+    jit: 'off',
+    // The transaction of an agent whose machine is gone keeps the next one waiting.
+    tcp_keepalives_idle: '5',
+    tcp_keepalives_interval: '2',
+    tcp_keepalives_count: '5',
+    'kluster.write_pass': `import ${name} following`,
+  };
+  try {
+    await session.query(settingsStatement(settings));
+  } catch (error) {
+    link.cut();
+    throw error;
+  }
+  return { link, session, signal, server: `PostgreSQL ${comp.hostaddr}:${String(comp.port)}` };
+}
+
+/** On the first compute node that answers. The caller closes the link. */
+export async function openTarget(run: RowsRun): Promise<TargetLink> {
+  let failure: unknown = new TypeError('a cluster without compute nodes');
+  for (const comp of run.comps) {
+    try {
+      return await connect(run, comp);
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      failure = error;
+    }
+  }
+  throw failure;
+}
+
+export async function withTarget<T>(run: RowsRun, work: (to: TargetLink) => Promise<T>): Promise<T> {
+  const to = await openTarget(run);
+  try {
+    return await work(to);
+  } finally {
+    closePostgres(to.link);
+  }
+}

@@ -1,0 +1,28 @@
+import Type, { type Static } from 'typebox';
+
+export interface TableName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+/** A table of the source that has rows, as it was when they were copied. */
+export const SourceTable = Type.Object({
+  oid: Type.Integer(),
+  schema: Type.String(),
+  name: Type.String(),
+  columns: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      typeOid: Type.Integer(),
+      typeModifier: Type.Integer(),
+      isGenerated: Type.Boolean(),
+    }),
+  ),
+  /** The columns that identify a changed row. Null: all of them, and several rows may be equal. */
+  key: Type.Union([Type.Array(Type.String()), Type.Null()]),
+});
+export type SourceTable = Static<typeof SourceTable>;
+
+/** The columns that are copied. The cluster computes the others. */
+export const copiedColumns = ({ columns }: SourceTable): SourceTable['columns'] =>
+  columns.filter(({ isGenerated }) => !isGenerated);
