@@ -43,6 +43,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
+#include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
 #include "read/expressions/term.h"
 #include "read/calls.h"
@@ -254,6 +255,9 @@ start_plan(QueryDesc *query, int flags)
 	}
 	kluster_check_advisory_locks();
 
+	/* Before the query locks a row, because it may wait here for the end of all writers. */
+	kluster_gate_query(query->plannedstmt);
+
 	/* Before any read. */
 	kluster_permit_query(query);
 
@@ -350,6 +354,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	kluster_permit_utility(statement);
 	if (kluster_execute_notify(statement))
 		return;
+	kluster_gate_utility(statement);
 	kluster_isolate_utility(statement);
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
@@ -423,6 +428,9 @@ before_commit(void)
 
 	/* After the last read and the last change. */
 	kluster_finish_isolation();
+
+	/* After the last use of the shards, which has made this compute node catch up. */
+	kluster_gate_commit();
 
 	/* Before the rows, because the decision about them is a part of the MySQL transaction that writes the DDL log. */
 	ddl = kluster_work_append();
@@ -591,6 +599,8 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 		return;
 	if (is_top_level)
 	{
+		kluster_leave_write_gate();
+
 		/* Only now, because sessions of this node would wait for the other nodes, too. */
 		kluster_await_end_of_locks();
 

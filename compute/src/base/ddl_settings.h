@@ -48,6 +48,9 @@ extern int kluster_small_table_rows;
 extern bool kluster_online_rewrites;
 extern bool kluster_online_rewrites_only;
 
+/* See definitions/write_gate/write_gate.h. Empty: none. */
+extern char *kluster_write_pass;
+
 /* Defines the parameters; called once when the module is loaded. */
 extern void kluster_define_ddl_settings(void);
 

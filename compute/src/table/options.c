@@ -12,6 +12,7 @@
 #include "catalog/indexing.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_foreign_server.h"
 #include "catalog/pg_foreign_table.h"
 #include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
@@ -45,6 +46,10 @@ static const Option options[] = {
 	{"key", AttributeRelationId},
 	{KLUSTER_OVERFLOW, AttributeRelationId},
 	{KLUSTER_OVERFLOW_COLUMN, AttributeRelationId},
+	{"refuses", ForeignServerRelationId},
+	{"pass", ForeignServerRelationId},
+	{"reason", ForeignServerRelationId},
+	{"hint", ForeignServerRelationId},
 };
 
 static void

@@ -397,7 +397,7 @@ describe('the compute nodes', () => {
     await expect
       .poll(async () => setVersion('1.5').then(() => warningsOf(admin, 'TABLE kluster.sessions')), patiently)
       .toEqual(['01K01 compute node 1022001 is missing: it has an earlier version of the extension']);
-    await setVersion('1.6');
+    await setVersion('1.7');
   });
 
   it('name the holder on a frozen node, and send it no signal afterwards', async () => {

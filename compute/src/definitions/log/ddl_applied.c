@@ -23,6 +23,8 @@
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
 #include "definitions/log/ddl_session.h"
+#include "definitions/sequences/sequence_block.h"
+#include "definitions/write_gate/write_gate.h"
 #include "base/elevation.h"
 #include "cluster/locks/lock.h"
 #include "topology/freshness.h"
@@ -157,6 +159,9 @@ execute_source(const char *source)
 				elog(ERROR, "an entry of the DDL log is not a definition");
 			if (kluster_needs_no_replay(statement->utilityStmt))
 				continue;
+			/* The reason for which another cluster has refused writes does not hold here. */
+			if (kluster_changes_write_gate(statement->utilityStmt) && kluster_is_restored(applying))
+				continue;
 			PushActiveSnapshot(GetTransactionSnapshot());
 			kluster_clear_way(statement->utilityStmt);
 			ProcessUtility(statement, source, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver,
@@ -164,6 +169,8 @@ execute_source(const char *source)
 			if (ActiveSnapshotSet())
 				PopActiveSnapshot();
 			CommandCounterIncrement();
+			if (kluster_changes_write_gate(statement->utilityStmt) && kluster_has_no_writers())
+				kluster_forget_blocks();
 		}
 	}
 }

@@ -17,6 +17,7 @@ typedef struct Version
 
 static const Version v1_5 = {"1.5", kluster_store_has_nodes_before_1_5};
 static const Version v1_6 = {"1.6", kluster_store_has_nodes_before_1_6};
+static const Version v1_7 = {"1.7", kluster_store_has_nodes_before_1_7};
 
 static const struct
 {
@@ -25,7 +26,7 @@ static const struct
 } parameters[] = {
 	{"kluster.key_filters", &v1_5},		 {"kluster.max_replica_lag", &v1_5},   {"kluster.own_writes", &v1_5},
 	{"kluster.partitions", &v1_5},		 {"kluster.prepare_threshold", &v1_5}, {"kluster.read_from", &v1_5},
-	{"kluster.track_statements", &v1_6},
+	{"kluster.track_statements", &v1_6}, {"kluster.write_pass", &v1_7},
 };
 
 void

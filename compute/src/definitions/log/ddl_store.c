@@ -219,6 +219,12 @@ kluster_store_has_nodes_before_1_6(void)
 }
 
 bool
+kluster_store_has_nodes_before_1_7(void)
+{
+	return has_nodes_of("'1.0', '1.1', '1.2', '1.3', '1.4', '1.5', '1.6'");
+}
+
+bool
 kluster_store_lock_is_free(void)
 {
 	return kluster_metadata_number(psprintf("SELECT IS_FREE_LOCK(%s)", kluster_literal(lock_name()))) == 1;

@@ -33,6 +33,7 @@ extern bool kluster_store_has_nodes_without_index_columns(void);
 extern bool kluster_store_has_nodes_before_1_5(void);
 
 extern bool kluster_store_has_nodes_before_1_6(void);
+extern bool kluster_store_has_nodes_before_1_7(void);
 
 extern bool kluster_store_lock_is_free(void);
 

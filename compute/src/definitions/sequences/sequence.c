@@ -43,6 +43,7 @@
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_store.h"
+#include "definitions/write_gate/write_gate.h"
 #include "table/table_shape.h"
 
 /* First field of a sequence's advisory lock. */
@@ -142,6 +143,7 @@ next_value(Oid relid, bool check_permissions)
 		pg_class_aclcheck(relid, GetUserId(), ACL_USAGE | ACL_UPDATE) != ACLCHECK_OK)
 		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 						errmsg("permission denied for sequence %s", get_rel_name(relid))));
+	kluster_gate_rows(relid, "nextval()");
 	if (next_in_block(relid, check_permissions, &value))
 		return value;
 	if (kluster_work_restarts(relid) || !kluster_is_shared_sequence(relid))
@@ -200,6 +202,7 @@ set_value(Oid relid, int64 value, bool called)
 {
 	KlusterSequence sequence;
 
+	kluster_gate_rows(relid, "setval()");
 	if (kluster_work_restarts(relid) || !kluster_is_shared_sequence(relid))
 	{
 		set_local(relid, value, called);

@@ -19,6 +19,7 @@
 
 #include "remote/connection.h"
 #include "remote/statements/contention.h"
+#include "remote/statements/metadata.h"
 #include "definitions/log/ddl_store.h"
 #include "base/quote.h"
 #include "definitions/sequences/sequence_block.h"
@@ -140,6 +141,20 @@ kluster_forget_block(Oid relid)
 
 	LWLockAcquire(lock, LW_EXCLUSIVE);
 	(void) hash_search(blocks, &key, HASH_REMOVE, NULL);
+	LWLockRelease(lock);
+}
+
+void
+kluster_forget_blocks(void)
+{
+	HASH_SEQ_STATUS scan;
+	Kept *kept;
+
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	hash_seq_init(&scan, blocks);
+	while ((kept = hash_seq_search(&scan)) != NULL)
+		if (kept->key.database == MyDatabaseId)
+			(void) hash_search(blocks, &kept->key, HASH_REMOVE, NULL);
 	LWLockRelease(lock);
 }
 
@@ -294,6 +309,56 @@ void
 kluster_store_position(const KlusterSequence *sequence, int64 value, bool given)
 {
 	kluster_insist(attempt_statement, kluster_position_text(sequence, value, given));
+}
+
+void
+kluster_read_positions(List *positions)
+{
+	StringInfoData keys;
+	ListCell *cell;
+
+	if (positions == NIL)
+		return;
+	initStringInfo(&keys);
+	foreach(cell, positions)
+		appendStringInfo(&keys, "%s%s", keys.len == 0 ? "" : ", ", kluster_literal(((KlusterPosition *) lfirst(cell))->key));
+	kluster_store_prepare();
+	foreach(cell, kluster_metadata_rows(psprintf("SELECT id, next_value, exhausted FROM %s WHERE cluster_id = %u AND id IN (%s)",
+		table_text(), kluster_topology()->cluster_id, keys.data)))
+	{
+		char **row = lfirst(cell);
+		ListCell *other;
+
+		foreach(other, positions)
+		{
+			KlusterPosition *position = lfirst(other);
+
+			if (strcmp(position->key, row[0]) != 0)
+				continue;
+			position->value = strtoll(row[1], NULL, 10);
+			position->given = strcmp(row[2], "1") == 0;
+		}
+	}
+}
+
+void
+kluster_store_positions(List *positions)
+{
+	StringInfoData rows;
+	ListCell *cell;
+
+	if (positions == NIL)
+		return;
+	initStringInfo(&rows);
+	foreach(cell, positions)
+	{
+		const KlusterPosition *position = lfirst(cell);
+
+		appendStringInfo(&rows, "%s(%u, %s, " INT64_FORMAT ", %d)", rows.len == 0 ? "" : ", ", kluster_topology()->cluster_id,
+			kluster_literal(position->key), position->value, position->given ? 1 : 0);
+	}
+	kluster_store_prepare();
+	kluster_insist(attempt_statement, psprintf("REPLACE INTO %s (cluster_id, id, next_value, exhausted) VALUES %s", table_text(), rows.data));
 }
 
 void

@@ -6,6 +6,8 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 typedef struct KlusterBlock
 {
 	int64 first;
@@ -38,6 +40,9 @@ extern bool kluster_take_from_block(Oid relid);
 extern void kluster_keep_block(Oid relid, const KlusterBlock *block);
 extern void kluster_forget_block(Oid relid);
 
+/* Those of all sequences of this database. */
+extern void kluster_forget_blocks(void);
+
 /*
  * Reserves up to `count` values on the metadata server, or fewer for a short sequence. Raises an error if
  * there are none left.
@@ -52,6 +57,18 @@ extern bool kluster_read_position(const KlusterSequence *sequence, int64 *value,
 
 /* Sets the position of the cluster, like setval(). */
 extern void kluster_store_position(const KlusterSequence *sequence, int64 value, bool given);
+
+typedef struct KlusterPosition
+{
+	Oid relid;
+	const char *key;
+	int64 value;
+	bool given;
+} KlusterPosition;
+
+/* The same two for a list of KlusterPosition, in one statement. A position for which nothing was reserved yet stays as it is. */
+extern void kluster_read_positions(List *positions);
+extern void kluster_store_positions(List *positions);
 
 /* Stores the start of the sequence if nothing was reserved yet. */
 extern void kluster_store_beginning(const KlusterSequence *sequence);

@@ -58,8 +58,8 @@ access_store(const char *sql, Oid relid, const char *key)
 	return found;
 }
 
-static char *
-stored_key(Oid relid)
+char *
+kluster_sequence_key(Oid relid)
 {
 	return access_store("SELECT id FROM kluster.sequences WHERE relid = $1", relid, NULL);
 }
@@ -68,7 +68,7 @@ bool
 kluster_is_shared_sequence(Oid relid)
 {
 	return get_rel_relkind(relid) == RELKIND_SEQUENCE && get_rel_persistence(relid) != RELPERSISTENCE_TEMP &&
-		   stored_key(relid) != NULL;
+		   kluster_sequence_key(relid) != NULL;
 }
 
 KlusterSequence
@@ -83,7 +83,7 @@ kluster_read_sequence(Oid relid)
 	form = (Form_pg_sequence) GETSTRUCT(tuple);
 	sequence.relid = relid;
 	sequence.label = get_rel_name(relid);
-	sequence.key = stored_key(relid);
+	sequence.key = kluster_sequence_key(relid);
 	sequence.start = form->seqstart;
 	sequence.increment = form->seqincrement;
 	sequence.minimum = form->seqmin;

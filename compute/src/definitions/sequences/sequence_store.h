@@ -14,6 +14,9 @@
  */
 extern bool kluster_is_shared_sequence(Oid relid);
 
+/* Its name in the cluster; NULL if it is not shared. */
+extern char *kluster_sequence_key(Oid relid);
+
 /* The sequence's data from the catalogs; raises an error if it is not shared. */
 extern KlusterSequence kluster_read_sequence(Oid relid);
 

@@ -42,6 +42,7 @@
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_rows.h"
+#include "definitions/write_gate/write_gate.h"
 
 /* Can the outermost statement compute values for the rows of a sharded table? */
 static bool computes_rows = false;
@@ -302,6 +303,8 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		call.read_only = false;
 	}
 	PreventCommandIfReadOnly(GetCommandTagName(CreateCommandTag(planned->utilityStmt)));
+	if (kluster_defining.depth == 0 || context == PROCESS_UTILITY_QUERY)
+		kluster_gate_definition(planned->utilityStmt);
 	if (kluster_defining.depth == 0 && !kluster_replaying() && kluster_fills_view(planned->utilityStmt))
 		kluster_without_events(kluster_provide_view_rows);
 	call.has_own_events = fires_events(&call);
