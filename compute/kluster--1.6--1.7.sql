@@ -24,7 +24,7 @@ CREATE FUNCTION kluster.prepare_write_gate() RETURNS void
 	AS 'MODULE_PATHNAME', 'kluster_prepare_write_gate' LANGUAGE C VOLATILE;
 REVOKE ALL ON FUNCTION kluster.prepare_write_gate() FROM PUBLIC;
 COMMENT ON FUNCTION kluster.prepare_write_gate() IS
-	'The slow part of a later set_write_gate() in this transaction. No writer waits for it.';
+	'The slow part of a later set_write_gate() in this transaction. No writer waits for it, but other changes of the gate do.';
 
 -- src/definitions/sequences/sequence_positions.c
 CREATE FUNCTION kluster.sequence_positions(sequences regclass[], OUT sequence regclass, OUT last_value bigint, OUT is_called boolean)

@@ -26,6 +26,7 @@
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/statistics/schedule.h"
 #include "definitions/statistics/statistics_worker.h"
+#include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
 #include "member_worker.h"
 #include "definitions/tables/ddl_track.h"
@@ -46,6 +47,7 @@
 #include "remote/transactions/isolation.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
+#include "table/watched_action.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
@@ -101,6 +103,7 @@ _PG_init(void)
 	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;
+	kluster_watches_all_actions = kluster_are_rows_followed;
 	kluster_update_init();
 	kluster_install_hooks();
 	/* All parameters are defined now, so any other name with this prefix is an error. */

@@ -26,6 +26,7 @@
 #define MOST_LEVELS 14
 
 bool kluster_in_watched_action = false;
+bool (*kluster_watches_all_actions)(void) = NULL;
 
 typedef struct Change
 {
@@ -56,6 +57,12 @@ static uint64 cached_at = 0;
 
 static void
 count_invalidation(Datum argument, Oid relid)
+{
+	invalidations++;
+}
+
+static void
+count_change_of_server(Datum argument, int catalog, uint32 hash)
 {
 	invalidations++;
 }
@@ -158,7 +165,7 @@ leads_to_watcher(Walk *walk, Change change, int level)
 			kluster_is_compute_key(key->constraint))
 			continue;
 		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
-		if (is_noticed(caused) || sets_index_source(key, caused) || copies_stand_in(walk, key) ||
+		if (kluster_watches_all_actions() || is_noticed(caused) || sets_index_source(key, caused) || copies_stand_in(walk, key) ||
 			leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
@@ -175,6 +182,7 @@ begin_cache(void)
 	{
 		cache_context = AllocSetContextCreate(CacheMemoryContext, "kluster actions", ALLOCSET_SMALL_SIZES);
 		CacheRegisterRelcacheCallback(count_invalidation, (Datum) 0);
+		CacheRegisterSyscacheCallback(FOREIGNSERVEROID, count_change_of_server, (Datum) 0);
 	}
 	cache = NULL;
 	MemoryContextReset(cache_context);

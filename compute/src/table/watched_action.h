@@ -19,6 +19,12 @@
 /* True while the actions for a change that was sent without checks are running. */
 extern bool kluster_in_watched_action;
 
+/*
+ * Must all actions be watched? The binary log of MySQL 8.4 lacks the rows that they change. The answer may only change with the
+ * foreign server.
+ */
+extern bool (*kluster_watches_all_actions)(void);
+
 /* Can a DELETE or UPDATE of the table cause a watched action, or is it a part of one? `is_observed`: its own
  * statement could see the actions too early (kluster_observes_actions). */
 extern bool kluster_is_watched(Oid relid, CmdType command, bool is_observed);

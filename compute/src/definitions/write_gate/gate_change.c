@@ -76,7 +76,7 @@ await_prepared(void)
 	}
 }
 
-/* This waits for silent compute nodes, and for jobs that keep DDL out. */
+/* This waits for silent compute nodes, for jobs that keep DDL out, and for other changes of the gate. */
 static void
 begin_change(void)
 {
@@ -93,6 +93,8 @@ begin_change(void)
 						errmsg("a compute node of the cluster has an extension before 1.7"),
 						errdetail("It could not refuse writes."),
 						errhint("Update and restart all compute nodes first.")));
+	if (kluster_take_locks(list_make1(kluster_write_gate_lock(false)), false))
+		(void) kluster_catch_up();
 }
 
 Datum
@@ -170,8 +172,9 @@ kluster_set_write_gate(PG_FUNCTION_ARGS)
 							   "' or NULL",
 							   values[0])));
 	begin_change();
-	(void) kluster_take_locks(list_make1(kluster_write_gate_lock()), false);
-	(void) kluster_catch_up();
+	/* Writers need not notice that DDL is allowed again. */
+	if (values[0] != NULL || kluster_has_no_writers())
+		(void) kluster_take_locks(list_make1(kluster_write_gate_lock(true)), false);
 	if (closes)
 		await_prepared();
 	source = statement_for(values);

@@ -257,11 +257,11 @@ kluster_leave_write_gate(void)
 }
 
 KlusterLock *
-kluster_write_gate_lock(void)
+kluster_write_gate_lock(bool stops_writers)
 {
 	KlusterLock *lock = palloc0(sizeof(KlusterLock));
 
-	lock->mode = CHANGE_LOCK;
+	lock->mode = stops_writers ? CHANGE_LOCK : ShareUpdateExclusiveLock;
 	lock->schema = pstrdup(SCHEMA);
 	lock->name = pstrdup(VIEW);
 	lock->key = current_gate()->view;
@@ -272,6 +272,12 @@ bool
 kluster_has_no_writers(void)
 {
 	return current_gate()->refused == CHANGES_ROWS || holds(CHANGE_LOCK);
+}
+
+bool
+kluster_are_rows_followed(void)
+{
+	return current_gate()->refused == CHANGES_DEFINITIONS || (gate.refused == CHANGES_ROWS && !has_pass());
 }
 
 bool

@@ -41,11 +41,17 @@ extern void kluster_gate_commit(void);
 
 extern void kluster_leave_write_gate(void);
 
-/* The lock for a change of the state. */
-extern KlusterLock *kluster_write_gate_lock(void);
+/* The locks for a change of the state. The weaker one only keeps other changes out. */
+extern KlusterLock *kluster_write_gate_lock(bool stops_writers);
 
 /* Is it certain that no session without a pass writes? */
 extern bool kluster_has_no_writers(void);
+
+/*
+ * While a gate refuses only DDL, somebody follows the rows in the binary logs. A closed gate counts too, because a statement is
+ * planned before it waits for the gate to open.
+ */
+extern bool kluster_are_rows_followed(void);
 
 extern bool kluster_changes_write_gate(const Node *statement);
 

@@ -72,6 +72,12 @@ export const importErrors = {
     meaning: 'The way back has ended, or another agent has taken it over.',
     hint: '`kluster import status` shows the phase of the import.',
   },
+  import_switch_gave_up: {
+    code: 70001,
+    status: 409,
+    meaning: 'The cut-over or the return could not be done within the limit for its pause. Writes go on where they were.',
+    hint: 'End the transactions that the message names, or wait until the lag is small, and try again.',
+  },
   import_not_found: {
     code: 70001,
     status: 404,

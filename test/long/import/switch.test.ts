@@ -1,0 +1,209 @@
+import { Client } from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { closeCluster, openCluster, passClusterGate } from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
+import { passSourceGate, sealSourceGate } from '../../../src/imports/engines/postgres/gate/source-gate.ts';
+import { removeSourceGate } from '../../../src/imports/engines/postgres/gate/source-triggers.ts';
+import { cutOver, returnToSource, settleSwitch, type Sides } from '../../../src/imports/engines/postgres/gate/switch.ts';
+import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
+import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+import { valueOf } from '../../support/clusters/cluster-messages.ts';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
+
+/** The cut-over and the return alone: no rows flow between the two sides. */
+
+let node: ComputeNode;
+let other: SecondComputeNode;
+let server: SourceServer;
+let databases = 0;
+
+const { signal } = new AbortController();
+const nothing = (): Promise<void> => Promise.resolve();
+const steps = { arrived: nothing, unchanged: nothing, markStart: nothing, pauseMs: 3000 };
+const impatient = { ...steps, pauseMs: 1000, patienceMs: 0 };
+const refused = '25006';
+const insert = 'INSERT INTO log DEFAULT VALUES';
+
+const stateOf = (session: Client, statement: string): Promise<unknown> =>
+  session.query(statement).then(
+    () => 'done',
+    (error: unknown) => (error instanceof Error && 'code' in error ? error.code : error),
+  );
+
+async function connect({ hostaddr: host, port, user, password, database }: SqlAddress): Promise<Client> {
+  const client = new Client({ host, port, user, password, database });
+  client.on('error', () => undefined);
+  await client.connect();
+  onTestFinished(() => client.end().catch(() => undefined));
+  return client;
+}
+
+/** A database with the same definitions on both sides. `ofSource`: more for the source. */
+async function pair(definitions = '', ofSource = '') {
+  const database = `shop${String(++databases)}`;
+  const name = `kluster_import_${String(databases)}_test`;
+  const address = await server.addDatabase(database);
+  const all = `CREATE TABLE log (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int); ${definitions}`;
+  await server.query(`${all}; ${ofSource}`, database);
+  await (await node.session()).query(`CREATE DATABASE ${database}`);
+  await (await node.session(database)).query(all);
+  const sides: Sides = {
+    name,
+    plan: await withSource(address, signal, readTables),
+    withSource: (inner, run) => withSource(address, inner, run),
+    withCluster: (inner, run) => withPostgres({ ...node.address, database }, inner, run),
+  };
+  await sides.withCluster(signal, (session) => closeCluster(session, name));
+  const old = () => connect(address);
+  const cluster = () => other.session({ database });
+  const accepting = async () => [await stateOf(await old(), insert), await stateOf(await cluster(), insert)];
+  return { name, sides, old, cluster, accepting, superuser: () => connect({ ...server.superuser, database }) };
+}
+
+beforeAll(async () => {
+  node = await startComputeNode(22_951);
+  other = await startSecondComputeNode(node, 2, 22_952);
+  server = await startSourceServer(await scratchDirectory(), { parameters: ['max_prepared_transactions=2'] });
+});
+afterAll(() => server.stop());
+
+describe('the cut-over', () => {
+  it('closes the source for old snapshots, superusers, replicas and every kind of write, and leaves nothing', async () => {
+    const { name, sides, old, superuser, accepting } = await pair(
+      'CREATE TABLE "Par ts" (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF "Par ts" DEFAULT',
+      'CREATE VIEW shown AS TABLE log',
+    );
+    const [early, boss] = [await old(), await superuser()];
+    await early.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+    expect(await accepting()).toEqual(['done', refused]);
+    await cutOver(sides, steps, signal);
+    expect(await stateOf(early, insert)).toBe(refused);
+    await boss.query('SET session_replication_role = replica');
+    for (const write of [
+      insert,
+      'UPDATE shown SET n = 1',
+      'INSERT INTO "Par ts" VALUES (1)',
+      'DELETE FROM part',
+      'TRUNCATE "Par ts"',
+      "COPY part FROM '/dev/null'",
+    ])
+      expect([write, await stateOf(boss, write)]).toEqual([write, refused]);
+    await server.crash();
+    expect(await accepting()).toEqual([refused, 'done']);
+    expect(await cutOver(sides, steps, signal)).toEqual({ pauseMs: null, attempts: 1 });
+
+    await sides.withSource(signal, async (session) => {
+      await passSourceGate(session, name);
+      await session.query('DELETE FROM public.part');
+      await sealSourceGate(session, name);
+      await expect(session.query('DELETE FROM public.part')).rejects.toMatchObject({ sqlState: refused });
+    });
+    await expect((await old()).query(insert)).rejects.toMatchObject({
+      hint: `Connect to the cluster. To let this old copy accept writes again: DROP SCHEMA ${name}_gate CASCADE`,
+    });
+    await sides.withCluster(signal, (session) => openCluster(session, name));
+    await sides.withSource(signal, (session) => removeSourceGate(session, name, signal));
+    expect(await accepting()).toEqual(['done', 'done']);
+    const left = "SELECT (SELECT count(*) FROM pg_trigger) + count(*) FROM pg_namespace WHERE nspname ~ '^kluster'";
+    expect(await valueOf(await old(), left)).toBe('0');
+  });
+
+  it('gives up behind open and prepared transactions, and when the last changes do not arrive', async () => {
+    const { sides, old, accepting } = await pair();
+    const writer = await old();
+    await writer.query(`BEGIN; ${insert}`);
+    await expect(cutOver(sides, impatient, signal)).rejects.toThrow(/table public.log of the source is in use: process \d+ of owner/u);
+    await writer.query('COMMIT');
+    let calls = 0;
+    const arrived = (): Promise<void> => (++calls === 1 ? nothing() : new Promise(() => undefined));
+    await expect(cutOver(sides, { ...impatient, arrived }, signal)).rejects.toThrow(/waited for the last changes/u);
+    await writer.query(`BEGIN; ${insert}; PREPARE TRANSACTION 'slow'`);
+    await expect(cutOver(sides, impatient, signal)).rejects.toThrow(/did not end: a prepared transaction/u);
+    expect(await accepting()).toEqual(['done', refused]);
+    await writer.query("COMMIT PREPARED 'slow'");
+    await cutOver(sides, steps, signal);
+    expect(await accepting()).toEqual([refused, 'done']);
+  });
+
+  it('succeeds while writers queue for a row that they have locked first', async () => {
+    const { sides, old } = await pair('', insert);
+    const hot = 'BEGIN; SELECT FROM log FOR UPDATE; SELECT pg_sleep(0.005); UPDATE log SET n = 1; COMMIT';
+    const state = { isOver: false };
+    const writers = [hot, hot, 'UPDATE log SET n = 2', 'UPDATE log SET n = 3'].map(async (statement) => {
+      const session = await old();
+      while (!state.isOver) if ((await stateOf(session, statement)) !== 'done') await session.query('ROLLBACK');
+    });
+    const switching = cutOver(sides, { ...steps, patienceMs: 10_000 }, signal).finally(() => {
+      state.isOver = true;
+    });
+    await Promise.all([switching, ...writers]);
+  });
+});
+
+describe('both switches', () => {
+  it.each(['held', 'arrived', 'decided'] as const)('never leave both sides open, when they end at "%s"', async (place) => {
+    const { sides, accepting } = await pair();
+    const reached = (now: string): void => {
+      if (now === place) throw new Error('killed');
+    };
+    const isDecided = place === 'decided';
+    await expect(cutOver(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
+    expect(await accepting()).toEqual([isDecided ? refused : 'done', refused]);
+    expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'cut over' : 'following');
+    await cutOver(sides, steps, signal);
+    expect(await accepting()).toEqual([refused, 'done']);
+
+    await expect(returnToSource(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
+    await server.crash();
+    expect(await accepting()).toEqual([refused, isDecided ? refused : 'done']);
+    expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'returned' : 'cut over');
+    await returnToSource(sides, steps, signal);
+    expect(await accepting()).toEqual(['done', refused]);
+    await expect(cutOver(sides, steps, signal)).rejects.toMatchObject({ kind: 'import_wrong_phase' });
+  });
+
+  it('continue all kinds of sequences', async () => {
+    const { sides, old, cluster } = await pair(
+      `CREATE SEQUENCE down INCREMENT -3; CREATE SEQUENCE round MAXVALUE 3 CYCLE; CREATE SEQUENCE unused START 7;
+       CREATE SEQUENCE moved; CREATE SEQUENCE cached CACHE 20; CREATE SEQUENCE "la rge" START 9007199254740993`,
+      `SELECT nextval('down'), nextval('round'), nextval('cached'), nextval('"la rge"') FROM generate_series(1, 3);
+       ALTER SEQUENCE moved RESTART 50; ${insert}`,
+    );
+    const next = (session: Client, names: string) =>
+      valueOf(session, `SELECT string_agg(nextval(id)::text, ' ') FROM unnest('{${names}}'::regclass[]) AS id`);
+    await cutOver(sides, steps, signal);
+    const used = String.raw`down,round,moved,cached,"\"la rge\"",log_id_seq`;
+    expect(await next(await cluster(), used)).toBe('-10 1 50 21 9007199254740996 2');
+    await returnToSource(sides, steps, signal);
+    expect(await next(await old(), `${used},unused`)).toBe('-310 2 150 121 9007199254741096 102 7');
+  });
+
+  it('name the transaction in the cluster that is in the way, and let the import pass meanwhile', async () => {
+    const { name, sides, cluster, accepting } = await pair();
+    const write = (stage: 'following' | 'cut over') => (): Promise<void> =>
+      sides.withCluster(signal, async (session) => {
+        await passClusterGate(session, name, stage);
+        await session.query('DELETE FROM public.log WHERE id = 0');
+      });
+    await cutOver(sides, { ...steps, arrived: write('following') }, signal);
+    const writer = await cluster();
+    await writer.query(`BEGIN; ${insert}`);
+    await expect(returnToSource(sides, impatient, signal)).rejects.toThrow(/The oldest: session \d+ of postgres/u);
+    expect(await accepting()).toEqual([refused, 'done']);
+    await writer.query('COMMIT');
+    await returnToSource(sides, { ...steps, arrived: write('cut over') }, signal);
+  });
+
+  it('work with hundreds of tables and sequences', { timeout: 300_000 }, async () => {
+    const tables = Array.from({ length: 300 }, (_, index) => `CREATE TABLE t${String(index)} (id serial PRIMARY KEY)`);
+    const { sides, cluster } = await pair(tables.join(';'), "SELECT setval('t299_id_seq', 41)");
+    const there = await cutOver(sides, steps, signal);
+    expect(await valueOf(await cluster(), 'INSERT INTO t299 DEFAULT VALUES RETURNING id')).toBe(42);
+    const back = await returnToSource(sides, steps, signal);
+    console.log(`pauses: ${String(there.pauseMs)} ms and ${String(back.pauseMs)} ms`);
+  });
+});
