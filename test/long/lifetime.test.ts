@@ -1,11 +1,8 @@
 import { expect, onTestFailed, test } from 'vitest';
 import { Lifetimes } from '../support/lifetime/lifetime.ts';
+import { seedsOf } from '../support/lifetime/seeds.ts';
 
-/** Such as `7`, `1-20` or `3,8-10`. */
-const seeds = (process.env['KLUSTER_TEST_LIFETIMES'] ?? '1-4').split(',').flatMap((part) => {
-  const [first = 0, last = first] = part.split('-').map(Number);
-  return Array.from({ length: last - first + 1 }, (_, index) => first + index);
-});
+const seeds = seedsOf(process.env['KLUSTER_TEST_LIFETIMES'] ?? '1-4');
 const [jobs, restores] = [10, 3];
 
 /** Replicas cost much time, so most clusters have none. */

@@ -1,10 +1,15 @@
 import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
-import { text } from './column-types.ts';
+import { commonObjects, text } from './column-types.ts';
 import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';
-import { layouts, nameOf, type Layout, type Table } from './tables.ts';
+import { commonTables, family, layouts, nameOf, type Layout, type Table } from './tables.ts';
 
-export async function createTable(life: Life, layout: Layout, columns: number): Promise<Table> {
+/** What is needed to make tables. */
+export type Workshop = Pick<Life, 'maker' | 'random' | 'tables' | 'writer' | 'shardIds' | 'tryToDefine'> & {
+  readonly twins: Pick<Life['twins'], 'define'>;
+};
+
+export async function createTable(life: Workshop, layout: Layout, columns: number): Promise<Table> {
   const table = life.maker.table(columns);
   await life.twins.define(life.maker.create(table, layout, await life.shardIds()));
   await addSome(life, table);
@@ -15,8 +20,25 @@ export async function createTable(life: Life, layout: Layout, columns: number): 
   return table;
 }
 
+/** Together these tables have every column type. */
+const firstTables = 5;
+const columnsOfEach = 12;
+
+export async function createFirstTables(life: Workshop): Promise<void> {
+  await life.twins.define([
+    ...commonObjects,
+    ...commonTables,
+    ...family(life.random.pick(await life.shardIds())),
+  ]);
+  const others = life.random.shuffled(layouts.filter((layout) => layout !== 'mirrored'));
+  for (const layout of life.random
+    .shuffled(['plain', 'plain', 'mirrored', ...others] as const)
+    .slice(0, firstTables))
+    await createTable(life, layout, columnsOfEach);
+}
+
 /** As in a large table, where the shard computes such a column from invisible ones. */
-async function addLayeredColumn({ twins }: Life, table: Table): Promise<void> {
+async function addLayeredColumn({ twins }: Workshop, table: Table): Promise<void> {
   await twins.define([
     `SET LOCAL kluster.small_table_rows = 0; ALTER TABLE ${nameOf(table)} ADD layered text DEFAULT 'it''s \\ 😀'`,
   ]);
@@ -24,14 +46,14 @@ async function addLayeredColumn({ twins }: Life, table: Table): Promise<void> {
 }
 
 /** Adds some indexes, constraints and triggers, and perhaps a foreign key. */
-export async function addSome(life: Life, table: Table): Promise<void> {
+export async function addSome(life: Workshop, table: Table): Promise<void> {
   const { maker, random } = life;
   for (const addition of random.shuffled(maker.additions(table)).slice(0, 3))
     await life.tryToDefine(addition);
   await addForeignKey(life, table);
 }
 
-async function addForeignKey(life: Life, table: Table): Promise<void> {
+async function addForeignKey(life: Workshop, table: Table): Promise<void> {
   const parents = life.tables.filter((one) => one.isReferable && one !== table);
   if (table.parent !== null || parents.length === 0 || life.random.next() < 0.3) return;
   const parent = life.random.pick(parents);

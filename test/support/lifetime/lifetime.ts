@@ -7,13 +7,12 @@ import { ProcessInstallation } from '../installation-process.ts';
 import { startPostgresServer, type PostgresServer } from '../postgres-server.ts';
 import { ownDirectory, scratchDirectory } from '../scratch.ts';
 import { actions, type ActionName } from './actions.ts';
-import { commonObjects } from './column-types.ts';
 import { contentOf } from './content.ts';
-import { createTable } from './definitions.ts';
+import { createFirstTables } from './definitions.ts';
 import { expectRightEntries, isSound } from './indexes.ts';
 import { runJob } from './jobs.ts';
 import { Life, type Moment, type Plan } from './life.ts';
-import { commonTables, family, layouts, nameOf } from './tables.ts';
+import { nameOf } from './tables.ts';
 import { connect, Twins } from './twins.ts';
 
 export interface Lifetime extends Plan {
@@ -23,9 +22,6 @@ export interface Lifetime extends Plan {
   readonly restores: number;
 }
 
-/** Together these tables have every column type. */
-const firstTables = 5;
-const columnsOfEach = 12;
 /** The number of shards does not change while these run, so a moment in their middle can be restored too. */
 const withMiddle: ReadonlySet<ActionName> = new Set(['move', 'backup', 'switchover']);
 const withoutJob: ReadonlySet<ActionName> = new Set(['ddl', 'migration', 'failover']);
@@ -130,16 +126,7 @@ export class Lifetimes {
 
 /** The first tables, and the first backup. */
 async function begin(life: Life): Promise<void> {
-  await life.twins.define([
-    ...commonObjects,
-    ...commonTables,
-    ...family(life.random.pick(await life.shardIds())),
-  ]);
-  const others = life.random.shuffled(layouts.filter((layout) => layout !== 'mirrored'));
-  for (const layout of life.random
-    .shuffled(['plain', 'plain', 'mirrored', ...others] as const)
-    .slice(0, firstTables))
-    await createTable(life, layout, columnsOfEach);
+  await createFirstTables(life);
   // Only tables of this size are moved as files, and only from a replica.
   if (life.plan.haMode !== 'no_rep')
     await life.twins.define([

@@ -20,10 +20,10 @@ export async function connect(config: ClientConfig): Promise<Client> {
 }
 
 /** The numbers of changed rows, or the error. */
-type Outcome = readonly number[] | DatabaseError;
+export type Outcome = readonly number[] | DatabaseError;
 
 /** Leaves the transaction open, with all constraints checked. */
-async function attempt(session: Client, statements: readonly string[]): Promise<Outcome> {
+export async function attempt(session: Client, statements: readonly string[]): Promise<Outcome> {
   const counts: number[] = [];
   try {
     await session.query('BEGIN');
@@ -37,11 +37,15 @@ async function attempt(session: Client, statements: readonly string[]): Promise<
 }
 
 /** Only the class of an error counts, because a row can violate several constraints. */
-const shown = (outcome: Outcome): string =>
+export const shown = (outcome: Outcome): string =>
   outcome instanceof DatabaseError ? `error ${(outcome.code ?? '').slice(0, 2)}` : outcome.join();
 
 /** Errors after which an application repeats its transaction. */
-const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P)/.test(code);
+export const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P)/.test(code);
+
+export const withoutShard = (statement: string): string => statement.replace(/ WITH \(shard = \w+\)$/, '');
+
+export const selectSerials = "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";
 
 /** A cluster, and a plain PostgreSQL that gets the same statements. Its methods must not run at the same time. */
 export class Twins {
@@ -73,6 +77,12 @@ export class Twins {
     return this.#nodes[this.#turn % this.#nodes.length] ?? expect.fail('there is no compute node');
   }
 
+  /** Values of the column `serial` of a table, from the cluster. */
+  async serials(table: string, count: number): Promise<readonly string[]> {
+    const { rows } = await eventually(() => this.node().query<{ v: string }>(selectSerials, [table, count]), patienceMs);
+    return rows.map(({ v }) => v);
+  }
+
   /** Runs DDL that both must accept. */
   async define(statements: readonly string[]): Promise<void> {
     for (const statement of statements) expect(await this.tryToDefine(statement), statement).toBeNull();
@@ -83,7 +93,7 @@ export class Twins {
    * @returns why PostgreSQL refuses it, or why compute nodes do not support it; null if it is done
    */
   async tryToDefine(statement: string): Promise<string | null> {
-    const expected = await attempt(this.plain, [statement.replace(/ WITH \(shard = \w+\)$/, '')]);
+    const expected = await attempt(this.plain, [withoutShard(statement)]);
     let refusal = expected instanceof DatabaseError ? expected.message : null;
     try {
       if (refusal === null) await this.node().query(statement);

@@ -3,27 +3,27 @@ import type { DatabaseError } from 'pg';
 import { expect } from 'vitest';
 import { quoteText } from '../../../src/engines/postgres/quote.ts';
 import type { Random } from '../../chaos/support/random.ts';
-import { eventually } from '../catalog/catalog-probe.ts';
 import type { ColumnType } from './column-types.ts';
 import { nameOf, type Table } from './tables.ts';
 import type { Twins } from './twins.ts';
 
 const pauseMs = 120;
-const sequenceMs = 60_000;
+
+type Written = Pick<Twins, 'plain' | 'serials' | 'write'>;
 
 /** Changes rows of all tables, one transaction after the other. Some of them violate constraints. */
 export class Writer {
   /** True while a job may close tables for writes. */
   mayFindClosed = false;
   committed = 0;
-  readonly #twins: Twins;
+  readonly #twins: Written;
   readonly #tables: readonly Table[];
   readonly #random: Random;
   /** The highest `id` in `owner` so far. */
   #owners = 0;
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(twins: Twins, tables: readonly Table[], random: Random) {
+  constructor(twins: Written, tables: readonly Table[], random: Random) {
     this.#twins = twins;
     this.#tables = tables;
     this.#random = random;
@@ -142,12 +142,7 @@ export class Writer {
 
   /** PostgreSQL gets the values of the cluster, because the sequences of a cluster have other gaps. */
   async #serials(table: Table, count: number): Promise<readonly string[]> {
-    const next = "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";
-    const { rows } = await eventually(
-      () => this.#twins.node().query<{ v: string }>(next, [nameOf(table), count]),
-      sequenceMs,
-    );
-    const values = rows.map(({ v }) => v);
+    const values = await this.#twins.serials(nameOf(table), count);
     const used = await this.#twins.plain.query(
       `SELECT serial FROM ${nameOf(table)} WHERE serial = ANY ($1)`,
       [values],

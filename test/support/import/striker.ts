@@ -1,0 +1,97 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { textOf } from '../../../src/engines/sql.ts';
+import type { Random } from '../../chaos/support/random.ts';
+import type { CatalogProbe } from '../catalog/catalog-probe.ts';
+import type { Faults, ProcessInstallation } from '../installation-process.ts';
+import { killAgents } from '../lifetime/jobs.ts';
+import type { SourceServer } from './source-server.ts';
+
+const victims = ['manager', 'agents', 'compute node', 'source', 'primary'] as const;
+type Victim = (typeof victims)[number];
+
+interface Scene {
+  readonly installation: ProcessInstallation;
+  readonly source: SourceServer;
+  readonly probe: CatalogProbe;
+  readonly cluster: number;
+  readonly random: Random;
+  readonly log: (line: string) => void;
+}
+
+/** Lets the manager stop at fault points of its jobs, and kills a process at each of them. The kinds of process take turns. */
+export class Striker {
+  strikes = 0;
+  readonly #scene: Scene;
+  readonly #faults: Faults;
+  #coming: Victim[] = [];
+
+  /** @param sample `n:first`: every n-th point */
+  constructor(scene: Scene, sample: string) {
+    this.#scene = scene;
+    this.#faults = { mode: `stop-sampled:${sample}`, file: join(scene.installation.home.directory, 'points') };
+  }
+
+  async during<T>(work: () => Promise<T>): Promise<T> {
+    const { installation } = this.#scene;
+    await installation.killManager();
+    await installation.startManager(this.#faults);
+    const over = new AbortController();
+    const [done, struck] = await Promise.allSettled([work().finally(() => over.abort()), this.#watch(over.signal)]);
+    await installation.killManager();
+    await installation.startManager();
+    if (struck.status === 'rejected') throw struck.reason;
+    if (done.status === 'rejected') throw done.reason;
+    return done.value;
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { installation } = this.#scene;
+    for (; !signal.aborted; await sleep(10)) {
+      const pid = installation.managerPid ?? expect.fail('there is no manager');
+      if (!/^State:\s+T/mu.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) continue;
+      const point = (await readFile(this.#faults.file, 'utf8')).trim().split('\n').at(-1) ?? '';
+      if (point.includes('import')) await this.strike(point, this.#faults);
+      if (installation.managerPid === pid) process.kill(pid, 'SIGCONT');
+    }
+  }
+
+  async strike(when: string, faults?: Faults): Promise<void> {
+    const { installation, source, random, log } = this.#scene;
+    if (this.#coming.length === 0) this.#coming = [...random.shuffled(victims)];
+    const victim = this.#coming.pop() ?? 'manager';
+    log(`  ${victim} killed at ${when}`);
+    this.strikes += 1;
+    switch (victim) {
+      case 'manager':
+        await installation.killManager();
+        return installation.startManager(faults);
+      case 'agents':
+        return killAgents(installation);
+      case 'source':
+        return source.crash();
+      case 'compute node':
+      case 'primary':
+        return this.#processOf(victim).then(
+          (pid) => void process.kill(pid, 'SIGKILL'),
+          (error: unknown) => log(`    it is still down: ${errorText(error)}`),
+        );
+    }
+  }
+
+  /** Asks the server itself, because the manager may be stopped. */
+  async #processOf(victim: 'compute node' | 'primary'): Promise<number> {
+    const { probe, cluster, random } = this.#scene;
+    const { comps, shards } = await probe.cluster(cluster);
+    const [row = {}] =
+      victim === 'primary'
+        ? [await probe.storageRow(random.pick(shards).primary, 'SELECT @@pid_file AS file')]
+        : await probe.onCompute(random.pick(comps), (session) =>
+            session.query("SELECT current_setting('data_directory') || '/postmaster.pid' AS file"),
+          );
+    return Number.parseInt(await readFile(textOf(row, 'file'), 'utf8'), 10);
+  }
+}
