@@ -75,8 +75,9 @@ kluster_define_ddl_settings(void)
 	DefineCustomBoolVariable("kluster.allow_moves",
 							 "Owners of tables can move them with ALTER TABLE ... SET (shard = ...).", NULL,
 							 &kluster_allow_moves, true, PGC_SUSET, 0, NULL, NULL, NULL);
-	DefineCustomStringVariable("kluster.write_pass", "Lets a session change a database whose gate has this pass.", NULL,
-		&kluster_write_pass, "", PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("kluster.write_pass",
+							   "Lets a session change a database whose gate has this pass.", NULL,
+							   &kluster_write_pass, "", PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"kluster.small_table_rows",
 		"Rows that a shard may copy or index for a change that PostgreSQL makes without reading them.", NULL,

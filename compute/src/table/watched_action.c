@@ -165,8 +165,8 @@ leads_to_watcher(Walk *walk, Change change, int level)
 			kluster_is_compute_key(key->constraint))
 			continue;
 		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
-		if (kluster_watches_all_actions() || is_noticed(caused) || sets_index_source(key, caused) || copies_stand_in(walk, key) ||
-			leads_to_watcher(walk, caused, level + 1))
+		if (kluster_watches_all_actions() || is_noticed(caused) || sets_index_source(key, caused) ||
+			copies_stand_in(walk, key) || leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
 	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));

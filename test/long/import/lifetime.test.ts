@@ -23,7 +23,13 @@ const oneIn = Number(process.env['KLUSTER_TEST_IMPORT_POINTS'] ?? '4');
 const seeds = seedsOf(process.env['KLUSTER_TEST_IMPORTS'] ?? '1-4');
 const healMs = 240_000;
 
-const configOf = ({ hostaddr: host, port, user, password, database }: SqlAddress): ClientConfig => ({ host, port, user, password, database });
+const configOf = ({ hostaddr: host, port, user, password, database }: SqlAddress): ClientConfig => ({
+  host,
+  port,
+  user,
+  password,
+  database,
+});
 
 /** An installation with a cluster, an empty source, and a plain PostgreSQL. */
 async function startServers(haMode: 'rbr' | 'no_rep') {
@@ -37,10 +43,13 @@ async function startServers(haMode: 'rbr' | 'no_rep') {
   onTestFinished(() => plain.stop());
   const shape = { ha_mode: haMode, nodes: haMode === 'rbr' ? '3' : '1', shards: '2', comps: '2' };
   const paras = { ...shape, dbcfg: '1', max_connections: '60' };
-  const cluster = Number((await runJob(installation, { jobType: 'create_cluster', paras })).attachment?.['cluster_id']);
+  const cluster = Number(
+    (await runJob(installation, { jobType: 'create_cluster', paras })).attachment?.['cluster_id'],
+  );
   const account = await probe.account(cluster, 'compute_superuser');
   const { comps, shards } = await probe.cluster(cluster);
-  const nodes = (database: string) => comps.map(({ hostaddr, port }) => configOf({ hostaddr, port, ...account, database }));
+  const nodes = (database: string) =>
+    comps.map(({ hostaddr, port }) => configOf({ hostaddr, port, ...account, database }));
   return { installation, probe, source, plain, cluster, nodes, shards: shards.map(({ id }) => id) };
 }
 
@@ -66,7 +75,10 @@ test.for(seeds)(
     const { writer, mirrored } = await generateSource({ seed, application, trial, source: definer, shards });
     await definer.end();
 
-    const striker = new Striker({ ...servers, random: new Random(seed), log }, `${String(oneIn)}:${String(seed)}`);
+    const striker = new Striker(
+      { ...servers, random: new Random(seed), log },
+      `${String(oneIn)}:${String(seed)}`,
+    );
     const job = async (jobType: string, paras: JsonObject = {}): Promise<void> => {
       log(`${jobType}, after ${String(writer.committed)} commits`);
       await striker.during(() => runJob(installation, { jobType, paras: { cluster_id: cluster, ...paras } }));
@@ -75,7 +87,11 @@ test.for(seeds)(
       for (let strikes = 0; strikes < 2; strikes += 1) {
         await striker.strike(phase);
         const before = writer.committed;
-        await eventually(async () => expect(await writer.between(() => Promise.resolve(writer.committed))).toBeGreaterThan(before + 8), healMs);
+        await eventually(
+          async () =>
+            expect(await writer.between(() => Promise.resolve(writer.committed))).toBeGreaterThan(before + 8),
+          healMs,
+        );
       }
       await writer.between(async () => {
         await application.expectEqual('source');

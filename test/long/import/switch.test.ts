@@ -2,10 +2,19 @@ import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { closeCluster, openCluster, passClusterGate } from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
+import {
+  closeCluster,
+  openCluster,
+  passClusterGate,
+} from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
 import { passSourceGate, sealSourceGate } from '../../../src/imports/engines/postgres/gate/source-gate.ts';
 import { removeSourceGate } from '../../../src/imports/engines/postgres/gate/source-triggers.ts';
-import { cutOver, returnToSource, settleSwitch, type Sides } from '../../../src/imports/engines/postgres/gate/switch.ts';
+import {
+  cutOver,
+  returnToSource,
+  settleSwitch,
+  type Sides,
+} from '../../../src/imports/engines/postgres/gate/switch.ts';
 import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
 import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
 import { valueOf } from '../../support/clusters/cluster-messages.ts';
@@ -61,7 +70,14 @@ async function pair(definitions = '', ofSource = '') {
   const old = () => connect(address);
   const cluster = () => other.session({ database });
   const accepting = async () => [await stateOf(await old(), insert), await stateOf(await cluster(), insert)];
-  return { name, sides, old, cluster, accepting, superuser: () => connect({ ...server.superuser, database }) };
+  return {
+    name,
+    sides,
+    old,
+    cluster,
+    accepting,
+    superuser: () => connect({ ...server.superuser, database }),
+  };
 }
 
 beforeAll(async () => {
@@ -108,7 +124,8 @@ describe('the cut-over', () => {
     await sides.withCluster(signal, (session) => openCluster(session, name));
     await sides.withSource(signal, (session) => removeSourceGate(session, name, signal));
     expect(await accepting()).toEqual(['done', 'done']);
-    const left = "SELECT (SELECT count(*) FROM pg_trigger) + count(*) FROM pg_namespace WHERE nspname ~ '^kluster'";
+    const left =
+      "SELECT (SELECT count(*) FROM pg_trigger) + count(*) FROM pg_namespace WHERE nspname ~ '^kluster'";
     expect(await valueOf(await old(), left)).toBe('0');
   });
 
@@ -116,11 +133,15 @@ describe('the cut-over', () => {
     const { sides, old, accepting } = await pair();
     const writer = await old();
     await writer.query(`BEGIN; ${insert}`);
-    await expect(cutOver(sides, impatient, signal)).rejects.toThrow(/table public.log of the source is in use: process \d+ of owner/u);
+    await expect(cutOver(sides, impatient, signal)).rejects.toThrow(
+      /table public.log of the source is in use: process \d+ of owner/u,
+    );
     await writer.query('COMMIT');
     let calls = 0;
     const arrived = (): Promise<void> => (++calls === 1 ? nothing() : new Promise(() => undefined));
-    await expect(cutOver(sides, { ...impatient, arrived }, signal)).rejects.toThrow(/waited for the last changes/u);
+    await expect(cutOver(sides, { ...impatient, arrived }, signal)).rejects.toThrow(
+      /waited for the last changes/u,
+    );
     await writer.query(`BEGIN; ${insert}; PREPARE TRANSACTION 'slow'`);
     await expect(cutOver(sides, impatient, signal)).rejects.toThrow(/did not end: a prepared transaction/u);
     expect(await accepting()).toEqual(['done', refused]);
@@ -135,7 +156,8 @@ describe('the cut-over', () => {
     const state = { isOver: false };
     const writers = [hot, hot, 'UPDATE log SET n = 2', 'UPDATE log SET n = 3'].map(async (statement) => {
       const session = await old();
-      while (!state.isOver) if ((await stateOf(session, statement)) !== 'done') await session.query('ROLLBACK');
+      while (!state.isOver)
+        if ((await stateOf(session, statement)) !== 'done') await session.query('ROLLBACK');
     });
     const switching = cutOver(sides, { ...steps, patienceMs: 10_000 }, signal).finally(() => {
       state.isOver = true;
@@ -145,26 +167,29 @@ describe('the cut-over', () => {
 });
 
 describe('both switches', () => {
-  it.each(['held', 'arrived', 'decided'] as const)('never leave both sides open, when they end at "%s"', async (place) => {
-    const { sides, accepting } = await pair();
-    const reached = (now: string): void => {
-      if (now === place) throw new Error('killed');
-    };
-    const isDecided = place === 'decided';
-    await expect(cutOver(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
-    expect(await accepting()).toEqual([isDecided ? refused : 'done', refused]);
-    expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'cut over' : 'following');
-    await cutOver(sides, steps, signal);
-    expect(await accepting()).toEqual([refused, 'done']);
+  it.each(['held', 'arrived', 'decided'] as const)(
+    'never leave both sides open, when they end at "%s"',
+    async (place) => {
+      const { sides, accepting } = await pair();
+      const reached = (now: string): void => {
+        if (now === place) throw new Error('killed');
+      };
+      const isDecided = place === 'decided';
+      await expect(cutOver(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
+      expect(await accepting()).toEqual([isDecided ? refused : 'done', refused]);
+      expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'cut over' : 'following');
+      await cutOver(sides, steps, signal);
+      expect(await accepting()).toEqual([refused, 'done']);
 
-    await expect(returnToSource(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
-    await server.crash();
-    expect(await accepting()).toEqual([refused, isDecided ? refused : 'done']);
-    expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'returned' : 'cut over');
-    await returnToSource(sides, steps, signal);
-    expect(await accepting()).toEqual(['done', refused]);
-    await expect(cutOver(sides, steps, signal)).rejects.toMatchObject({ kind: 'import_wrong_phase' });
-  });
+      await expect(returnToSource(sides, { ...steps, reached }, signal)).rejects.toThrow('killed');
+      await server.crash();
+      expect(await accepting()).toEqual([refused, isDecided ? refused : 'done']);
+      expect(await settleSwitch(sides, {}, signal)).toBe(isDecided ? 'returned' : 'cut over');
+      await returnToSource(sides, steps, signal);
+      expect(await accepting()).toEqual(['done', refused]);
+      await expect(cutOver(sides, steps, signal)).rejects.toMatchObject({ kind: 'import_wrong_phase' });
+    },
+  );
 
   it('continue all kinds of sequences', async () => {
     const { sides, old, cluster } = await pair(
@@ -174,7 +199,10 @@ describe('both switches', () => {
        ALTER SEQUENCE moved RESTART 50; ${insert}`,
     );
     const next = (session: Client, names: string) =>
-      valueOf(session, `SELECT string_agg(nextval(id)::text, ' ') FROM unnest('{${names}}'::regclass[]) AS id`);
+      valueOf(
+        session,
+        `SELECT string_agg(nextval(id)::text, ' ') FROM unnest('{${names}}'::regclass[]) AS id`,
+      );
     await cutOver(sides, steps, signal);
     const used = String.raw`down,round,moved,cached,"\"la rge\"",log_id_seq`;
     expect(await next(await cluster(), used)).toBe('-10 1 50 21 9007199254740996 2');
@@ -192,14 +220,19 @@ describe('both switches', () => {
     await cutOver(sides, { ...steps, arrived: write('following') }, signal);
     const writer = await cluster();
     await writer.query(`BEGIN; ${insert}`);
-    await expect(returnToSource(sides, impatient, signal)).rejects.toThrow(/The oldest: session \d+ of postgres/u);
+    await expect(returnToSource(sides, impatient, signal)).rejects.toThrow(
+      /The oldest: session \d+ of postgres/u,
+    );
     expect(await accepting()).toEqual([refused, 'done']);
     await writer.query('COMMIT');
     await returnToSource(sides, { ...steps, arrived: write('cut over') }, signal);
   });
 
   it('work with hundreds of tables and sequences', { timeout: 300_000 }, async () => {
-    const tables = Array.from({ length: 300 }, (_, index) => `CREATE TABLE t${String(index)} (id serial PRIMARY KEY)`);
+    const tables = Array.from(
+      { length: 300 },
+      (_, index) => `CREATE TABLE t${String(index)} (id serial PRIMARY KEY)`,
+    );
     const { sides, cluster } = await pair(tables.join(';'), "SELECT setval('t299_id_seq', 41)");
     const there = await cutOver(sides, steps, signal);
     expect(await valueOf(await cluster(), 'INSERT INTO t299 DEFAULT VALUES RETURNING id')).toBe(42);

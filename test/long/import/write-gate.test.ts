@@ -95,7 +95,11 @@ afterEach(async () => {
 describe('a closed database', () => {
   it('refuses every write of sessions and prepared statements that exist already, on both nodes', async () => {
     const sessions = [await node.session(), await other.session()];
-    const prepared = { name: 'insert', text: 'INSERT INTO spread VALUES ($1, 0) ON CONFLICT DO NOTHING', values: [1] };
+    const prepared = {
+      name: 'insert',
+      text: 'INSERT INTO spread VALUES ($1, 0) ON CONFLICT DO NOTHING',
+      values: [1],
+    };
     for (const session of sessions) {
       await expectAll(session, writes, 'done');
       for (let turn = 0; turn < 7; turn++) await session.query(prepared);
@@ -119,7 +123,11 @@ describe('a closed database', () => {
     await admin.query(close);
     const [passing, user] = [await other.session(), await other.session(ann)];
     await expectAll(user, ["SET kluster.write_pass = 'key'", open], '42501');
-    await expectAll(passing, ["SET kluster.write_pass = 'key'", ...writes, 'CREATE TABLE made (id int)'], 'done');
+    await expectAll(
+      passing,
+      ["SET kluster.write_pass = 'key'", ...writes, 'CREATE TABLE made (id int)'],
+      'done',
+    );
     await passing.query('BEGIN; INSERT INTO made VALUES (1)');
     await admin.query("SELECT kluster.set_write_gate('ddl', 'next')");
     await expectAll(passing, ['COMMIT', 'INSERT INTO made VALUES (2)'], refused);
@@ -139,7 +147,8 @@ describe('a closed database', () => {
     ] as const) {
       await closer.query(`RESET lock_timeout; BEGIN; ${close}`);
       const waiting = stateOf(late, 'UPDATE two SET id = id');
-      const waiters = "SELECT count(*)::int FROM pg_locks WHERE NOT granted AND relation = 'kluster.write_gate'::regclass";
+      const waiters =
+        "SELECT count(*)::int FROM pg_locks WHERE NOT granted AND relation = 'kluster.write_gate'::regclass";
       await expect.poll(() => valueOf(writer, waiters), patiently).toBe(1);
       await closer.query(end);
       expect(await waiting).toBe(outcome);
@@ -148,22 +157,38 @@ describe('a closed database', () => {
 
   it('waits for a prepared transaction without a session', async () => {
     const writer = await other.session();
-    await writer.query("SET kluster.fault_point = 'after_decision'; BEGIN; INSERT INTO two VALUES (9); INSERT INTO one (n) VALUES (9)");
+    await writer.query(
+      "SET kluster.fault_point = 'after_decision'; BEGIN; INSERT INTO two VALUES (9); INSERT INTO one (n) VALUES (9)",
+    );
     expect(await outcomeOf(writer.query('COMMIT'))).not.toBe('done');
     const closer = await node.session();
     await closer.query("SET statement_timeout = '8s'");
     expect(await stateOf(closer, close)).toBe('57014');
     // What the manager does.
     for (const { id, nodes } of node.topology.shards)
-      await withMysql({ hostaddr: '127.0.0.1', port: nodes[0]?.port ?? id, ...node.topology.account }, AbortSignal.timeout(30_000), async (session) => {
-        for (const row of await session.query('XA RECOVER')) await session.query(`XA COMMIT '${textOf(row, 'data')}'`);
-      });
+      await withMysql(
+        { hostaddr: '127.0.0.1', port: nodes[0]?.port ?? id, ...node.topology.account },
+        AbortSignal.timeout(30_000),
+        async (session) => {
+          for (const row of await session.query('XA RECOVER'))
+            await session.query(`XA COMMIT '${textOf(row, 'data')}'`);
+        },
+      );
     await admin.query(close);
     expect(await valueOf(admin, 'SELECT count(*)::int FROM two WHERE id = 9')).toBe(1);
   });
 
   it('is closed on a node that has missed it, and on a new one', async () => {
-    await expect.poll(() => other.session().then(() => true, () => false), patiently).toBe(true);
+    await expect
+      .poll(
+        () =>
+          other.session().then(
+            () => true,
+            () => false,
+          ),
+        patiently,
+      )
+      .toBe(true);
     const stale = await other.session();
     await stale.query('INSERT INTO two VALUES (20)');
     const missed = await whileFrozen(other.postgres.pid, async () => {
@@ -171,9 +196,13 @@ describe('a closed database', () => {
       return { outcome: stateOf(stale, 'INSERT INTO two VALUES (21)') };
     });
     expect(await missed.outcome).not.toBe('done');
-    await expect.poll(async () => stateOf(await other.session(), 'INSERT INTO two VALUES (22)'), patiently).toBe(refused);
+    await expect
+      .poll(async () => stateOf(await other.session(), 'INSERT INTO two VALUES (22)'), patiently)
+      .toBe(refused);
     const added = await startSecondComputeNode(node, 3, 22_943);
-    await expect.poll(async () => stateOf(await added.session(), 'INSERT INTO two VALUES (23)'), patiently).toBe(refused);
+    await expect
+      .poll(async () => stateOf(await added.session(), 'INSERT INTO two VALUES (23)'), patiently)
+      .toBe(refused);
     expect(await valueOf(admin, 'SELECT count(*)::int FROM two WHERE id > 20')).toBe(0);
   });
 
@@ -185,7 +214,9 @@ describe('a closed database', () => {
     await admin.query(`${close}; ${set}`);
     await admin.query(open);
     expect(await valueOf(session, "SELECT nextval('counter')::int")).toBe(9001);
-    expect(await valueOf(admin, "SELECT last_value::int FROM kluster.sequence_positions('{counter}')")).toBe(9100);
+    expect(await valueOf(admin, "SELECT last_value::int FROM kluster.sequence_positions('{counter}')")).toBe(
+      9100,
+    );
   });
 });
 
@@ -206,7 +237,9 @@ describe('a database that refuses only DDL', () => {
     const onShard = await deletion();
     await admin.query("SELECT kluster.set_write_gate('ddl')");
     expect(await deletion()).not.toBe(onShard);
-    await admin.query('INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1); DELETE FROM parent WHERE id = 1');
+    await admin.query(
+      'INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1); DELETE FROM parent WHERE id = 1',
+    );
     expect(await valueOf(admin, 'SELECT count(*)::int FROM child')).toBe(0);
   });
 });

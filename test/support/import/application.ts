@@ -67,7 +67,9 @@ export class Application {
     const expected = await attempt(this.plain, statements);
     const found = await this.#commit(statements, expected);
     const errors = [found, expected].filter((one) => one instanceof DatabaseError).map(errorText);
-    expect(shown(found), [...changes.map((change) => change.slice(0, 1500)), ...errors].join('\n')).toBe(shown(expected));
+    expect(shown(found), [...changes.map((change) => change.slice(0, 1500)), ...errors].join('\n')).toBe(
+      shown(expected),
+    );
     const isCommitted = !(found instanceof DatabaseError);
     await this.plain.query(isCommitted ? 'COMMIT' : 'ROLLBACK');
     return isCommitted;
@@ -103,7 +105,8 @@ export class Application {
       try {
         return await through(door, (session) => use(session, door.side));
       } catch (error) {
-        if (performance.now() > deadline || (error instanceof Error && error.name === 'AssertionError')) throw error;
+        if (performance.now() > deadline || (error instanceof Error && error.name === 'AssertionError'))
+          throw error;
         if (door.side === 'source') this.#turn += 1;
       }
     }
@@ -125,6 +128,9 @@ export class Application {
   async expectEqual(side: Door['side'], withinMs = patienceMs): Promise<void> {
     const expected = await contentOf(this.plain);
     for (const door of this.#doors.filter((one) => one.side === side))
-      await eventually(async () => expect(withoutGate(await through(door, contentOf)), `the ${side}`).toEqual(expected), withinMs);
+      await eventually(
+        async () => expect(withoutGate(await through(door, contentOf)), `the ${side}`).toEqual(expected),
+        withinMs,
+      );
   }
 }

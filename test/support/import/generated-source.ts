@@ -31,9 +31,18 @@ export async function generateSource({ seed, application, trial, source, shards 
     return true;
   };
   const define = async (statements: readonly string[]): Promise<void> => {
-    for (const statement of statements) if (!(await tryToDefine(statement))) throw new Error(`refused: ${statement}`);
+    for (const statement of statements)
+      if (!(await tryToDefine(statement))) throw new Error(`refused: ${statement}`);
   };
   const maker = new TableMaker(random);
-  await createFirstTables({ maker, random, tables, writer, tryToDefine, twins: { define }, shardIds: () => Promise.resolve(shards) });
+  await createFirstTables({
+    maker,
+    random,
+    tables,
+    writer,
+    tryToDefine,
+    twins: { define },
+    shardIds: () => Promise.resolve(shards),
+  });
   return { writer, mirrored };
 }

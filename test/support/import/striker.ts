@@ -32,7 +32,10 @@ export class Striker {
   /** @param sample `n:first`: every n-th point */
   constructor(scene: Scene, sample: string) {
     this.#scene = scene;
-    this.#faults = { mode: `stop-sampled:${sample}`, file: join(scene.installation.home.directory, 'points') };
+    this.#faults = {
+      mode: `stop-sampled:${sample}`,
+      file: join(scene.installation.home.directory, 'points'),
+    };
   }
 
   async during<T>(work: () => Promise<T>): Promise<T> {
@@ -40,7 +43,10 @@ export class Striker {
     await installation.killManager();
     await installation.startManager(this.#faults);
     const over = new AbortController();
-    const [done, struck] = await Promise.allSettled([work().finally(() => over.abort()), this.#watch(over.signal)]);
+    const [done, struck] = await Promise.allSettled([
+      work().finally(() => over.abort()),
+      this.#watch(over.signal),
+    ]);
     await installation.killManager();
     await installation.startManager();
     if (struck.status === 'rejected') throw struck.reason;

@@ -45,7 +45,8 @@ export const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P
 
 export const withoutShard = (statement: string): string => statement.replace(/ WITH \(shard = \w+\)$/, '');
 
-export const selectSerials = "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";
+export const selectSerials =
+  "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";
 
 /** A cluster, and a plain PostgreSQL that gets the same statements. Its methods must not run at the same time. */
 export class Twins {
@@ -79,7 +80,10 @@ export class Twins {
 
   /** Values of the column `serial` of a table, from the cluster. */
   async serials(table: string, count: number): Promise<readonly string[]> {
-    const { rows } = await eventually(() => this.node().query<{ v: string }>(selectSerials, [table, count]), patienceMs);
+    const { rows } = await eventually(
+      () => this.node().query<{ v: string }>(selectSerials, [table, count]),
+      patienceMs,
+    );
     return rows.map(({ v }) => v);
   }
 

@@ -321,10 +321,13 @@ kluster_read_positions(List *positions)
 		return;
 	initStringInfo(&keys);
 	foreach(cell, positions)
-		appendStringInfo(&keys, "%s%s", keys.len == 0 ? "" : ", ", kluster_literal(((KlusterPosition *) lfirst(cell))->key));
+		appendStringInfo(&keys, "%s%s", keys.len == 0 ? "" : ", ",
+						 kluster_literal(((KlusterPosition *) lfirst(cell))->key));
 	kluster_store_prepare();
-	foreach(cell, kluster_metadata_rows(psprintf("SELECT id, next_value, exhausted FROM %s WHERE cluster_id = %u AND id IN (%s)",
-		table_text(), kluster_topology()->cluster_id, keys.data)))
+	foreach(cell,
+			kluster_metadata_rows(
+				psprintf("SELECT id, next_value, exhausted FROM %s WHERE cluster_id = %u AND id IN (%s)",
+						 table_text(), kluster_topology()->cluster_id, keys.data)))
 	{
 		char **row = lfirst(cell);
 		ListCell *other;
@@ -354,11 +357,14 @@ kluster_store_positions(List *positions)
 	{
 		const KlusterPosition *position = lfirst(cell);
 
-		appendStringInfo(&rows, "%s(%u, %s, " INT64_FORMAT ", %d)", rows.len == 0 ? "" : ", ", kluster_topology()->cluster_id,
-			kluster_literal(position->key), position->value, position->given ? 1 : 0);
+		appendStringInfo(&rows, "%s(%u, %s, " INT64_FORMAT ", %d)", rows.len == 0 ? "" : ", ",
+						 kluster_topology()->cluster_id, kluster_literal(position->key), position->value,
+						 position->given ? 1 : 0);
 	}
 	kluster_store_prepare();
-	kluster_insist(attempt_statement, psprintf("REPLACE INTO %s (cluster_id, id, next_value, exhausted) VALUES %s", table_text(), rows.data));
+	kluster_insist(attempt_statement,
+				   psprintf("REPLACE INTO %s (cluster_id, id, next_value, exhausted) VALUES %s", table_text(),
+							rows.data));
 }
 
 void

@@ -120,8 +120,8 @@ check(Change change, const char *command)
 	reason = option("reason");
 	hint = option("hint");
 	ereport(ERROR, (errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-					errmsg("cannot execute %s in database \"%s\": %s", command, get_database_name(MyDatabaseId),
-						   reason == NULL ? "it refuses changes" : reason),
+					errmsg("cannot execute %s in database \"%s\": %s", command,
+						   get_database_name(MyDatabaseId), reason == NULL ? "it refuses changes" : reason),
 					*kluster_write_pass == '\0' ? 0 : errdetail("kluster.write_pass is not the present one."),
 					hint == NULL ? 0 : errhint("%s", hint)));
 }
@@ -175,7 +175,8 @@ kluster_gate_query(const PlannedStmt *planned)
 	{
 		const RangeTblEntry *entry = lfirst_node(RangeTblEntry, cell);
 
-		if (entry->rtekind == RTE_RELATION && entry->rellockmode > AccessShareLock && is_guarded(entry->relid))
+		if (entry->rtekind == RTE_RELATION && entry->rellockmode > AccessShareLock &&
+			is_guarded(entry->relid))
 		{
 			pass_gate(CHANGES_ROWS, CreateCommandName(unconstify(Node *, (const Node *) planned)));
 			return;
@@ -189,7 +190,8 @@ kluster_gate_utility(Node *statement)
 	ListCell *cell;
 
 	if (IsA(statement, CopyStmt) && castNode(CopyStmt, statement)->is_from)
-		kluster_gate_rows(RangeVarGetRelid(castNode(CopyStmt, statement)->relation, NoLock, true), "COPY FROM");
+		kluster_gate_rows(RangeVarGetRelid(castNode(CopyStmt, statement)->relation, NoLock, true),
+						  "COPY FROM");
 	else if (IsA(statement, TruncateStmt))
 		foreach(cell, castNode(TruncateStmt, statement)->relations)
 			kluster_gate_rows(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true), "TRUNCATE");

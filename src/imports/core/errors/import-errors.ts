@@ -75,7 +75,8 @@ export const importErrors = {
   import_switch_gave_up: {
     code: 70001,
     status: 409,
-    meaning: 'The cut-over or the return could not be done within the limit for its pause. Writes go on where they were.',
+    meaning:
+      'The cut-over or the return could not be done within the limit for its pause. Writes go on where they were.',
     hint: 'End the transactions that the message names, or wait until the lag is small, and try again.',
   },
   import_not_found: {

@@ -32,7 +32,10 @@ export async function copySequencesToCluster(
     // pg_sequences has no value for a sequence that was not called, although RESTART may have moved it.
     const parts = sequences
       .slice(first, first + perQuery)
-      .map((sequence, index) => `SELECT ${String(index)} AS place, last_value, is_called FROM ${nameOf(sequence)}`);
+      .map(
+        (sequence, index) =>
+          `SELECT ${String(index)} AS place, last_value, is_called FROM ${nameOf(sequence)}`,
+      );
     positions.push(...(await source.query(`${parts.join(' UNION ALL ')} ORDER BY place`)));
   }
   await cluster.rows('SELECT kluster.continue_sequences($1, $2, $3)', asArrays(sequences, positions));

@@ -157,7 +157,11 @@ const oldWritersMs = 2000;
 const lookMs = 25;
 
 /** Waits for the present writers without holding new ones, so that a long transaction causes no pause at all. */
-export async function awaitSourceWriters(session: SqlSession, name: string, signal: AbortSignal): Promise<void> {
+export async function awaitSourceWriters(
+  session: SqlSession,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
   const deadline = performance.now() + oldWritersMs;
   let writers = await sourceWriters(session, name);
   while (writers.size > 0) {

@@ -8,10 +8,14 @@ const lockMs = { first: 100, longest: 600 };
 
 const removalMs = 120_000;
 
-const oids = (tables: readonly { readonly oid: number }[]): string => `{${tables.map(({ oid }) => oid).join(',')}}`;
+const oids = (tables: readonly { readonly oid: number }[]): string =>
+  `{${tables.map(({ oid }) => oid).join(',')}}`;
 
 async function tablesWithTrigger(session: SqlSession, name: string): Promise<readonly string[]> {
-  const rows = await session.rows('SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE tgname = $1', [gateName(name)]);
+  const rows = await session.rows(
+    'SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE tgname = $1',
+    [gateName(name)],
+  );
   return rows.map((row) => textOf(row, 'name'));
 }
 
@@ -33,7 +37,12 @@ export async function unguardedTables(
  * The first lock holds no reader or writer. It waits long enough for PostgreSQL to cancel an autovacuum.
  * @returns false if the table is in use
  */
-async function changeTable(session: SqlSession, table: string, statements: string, waitMs: number): Promise<boolean> {
+async function changeTable(
+  session: SqlSession,
+  table: string,
+  statements: string,
+  waitMs: number,
+): Promise<boolean> {
   try {
     await session.query(
       `BEGIN; SET LOCAL synchronous_commit = off;
@@ -58,7 +67,10 @@ async function changeTables(
   attempt: number,
 ): Promise<void> {
   for (const table of tables) {
-    if (await changeTable(session, table, statementsOf(table), Math.min(lockMs.first * attempt, lockMs.longest))) continue;
+    if (
+      await changeTable(session, table, statementsOf(table), Math.min(lockMs.first * attempt, lockMs.longest))
+    )
+      continue;
     const users = await session.rows(
       `SELECT DISTINCT ${holderText} AS what FROM pg_locks AS held
         WHERE relation = $1::regclass AND granted
@@ -88,7 +100,8 @@ export async function guardTables(
   await changeTables(
     session,
     await unguardedTables(session, name, tables),
-    (table) => `${having.has(table) ? '' : create(table)} ALTER TABLE ONLY ${table} ENABLE ALWAYS TRIGGER ${trigger}`,
+    (table) =>
+      `${having.has(table) ? '' : create(table)} ALTER TABLE ONLY ${table} ENABLE ALWAYS TRIGGER ${trigger}`,
     attempt,
   );
 }
@@ -97,11 +110,22 @@ export async function guardTables(
  * Lets the source accept writes, and removes all that belongs to the gate.
  * @throws KlusterError import_switch_gave_up if a table stays in use
  */
-export async function removeSourceGate(session: SqlSession, name: string, signal: AbortSignal): Promise<void> {
+export async function removeSourceGate(
+  session: SqlSession,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
   const gate = quoteIdentifier(gateName(name));
   if ((await sourceState(session, name)) !== null) await setSourceState(session, name, 'removed');
-  await inAttempts({ goal: 'remove the triggers of the import', patienceMs: removalMs, signal }, async (attempt) =>
-    changeTables(session, await tablesWithTrigger(session, name), (table) => `DROP TRIGGER IF EXISTS ${gate} ON ${table}`, attempt),
+  await inAttempts(
+    { goal: 'remove the triggers of the import', patienceMs: removalMs, signal },
+    async (attempt) =>
+      changeTables(
+        session,
+        await tablesWithTrigger(session, name),
+        (table) => `DROP TRIGGER IF EXISTS ${gate} ON ${table}`,
+        attempt,
+      ),
   );
   await session.query(`DROP SCHEMA IF EXISTS ${gate} CASCADE`);
 }

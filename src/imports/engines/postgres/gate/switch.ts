@@ -89,8 +89,14 @@ const share = { writers: 0.5, undecided: 0.75 };
 /** In ms; for the lag to end before the pause, and for transactions that hold no writers. */
 const preparationMs = 20_000;
 
-function withSessions<T>(sides: Sides, signal: AbortSignal, run: (sessions: Sessions) => Promise<T>): Promise<T> {
-  return sides.withSource(signal, (source) => sides.withCluster(signal, (cluster) => run({ source, cluster })));
+function withSessions<T>(
+  sides: Sides,
+  signal: AbortSignal,
+  run: (sessions: Sessions) => Promise<T>,
+): Promise<T> {
+  return sides.withSource(signal, (source) =>
+    sides.withCluster(signal, (cluster) => run({ source, cluster })),
+  );
 }
 
 const wrongStage = (wanted: string, stage: string): KlusterError =>
@@ -102,7 +108,11 @@ async function openSource({ name }: Sides, source: SqlSession): Promise<void> {
 }
 
 /** Null: a gate of this import is missing, so that nothing can be switched. */
-async function settle(sides: Sides, { restore }: Restoring, { source, cluster }: Sessions): Promise<Stage | null> {
+async function settle(
+  sides: Sides,
+  { restore }: Restoring,
+  { source, cluster }: Sessions,
+): Promise<Stage | null> {
   const { name, plan } = sides;
   const state = await settledSourceState(source, name);
   const stage = await beginClusterChange(cluster, name);
@@ -132,7 +142,11 @@ export function settleSwitch(sides: Sides, steps: Restoring, signal: AbortSignal
     const stage = await settle(sides, steps, sessions);
     if (stage !== null) return stage;
     const state = await sourceState(sessions.source, sides.name);
-    return state === 'cut over' || state === 'sealed' ? 'cut over' : state === 'returned' ? state : 'following';
+    return state === 'cut over' || state === 'sealed'
+      ? 'cut over'
+      : state === 'returned'
+        ? state
+        : 'following';
   });
 }
 
@@ -151,7 +165,9 @@ async function limited(
     );
   } catch (error) {
     if (signal.aborted || !isDeadlineError(error)) throw error;
-    throw new GaveUp(`the limit of ${String(Math.round(milliseconds))} ms was reached while it waited for ${waitsFor}`);
+    throw new GaveUp(
+      `the limit of ${String(Math.round(milliseconds))} ms was reached while it waited for ${waitsFor}`,
+    );
   }
 }
 
@@ -171,16 +187,19 @@ async function tryCutOver(
   // What can fail in the pause should fail here. It also fills the caches of these sessions.
   await copySequencesToCluster(held.source, held.cluster, plan.sequences);
   await limited(preparationMs, signal, (inner) => steps.arrived(inner, free));
-  if ((await beginClusterChange(held.cluster, name)) !== 'following') throw new GaveUp('the gate of the cluster has changed');
+  if ((await beginClusterChange(held.cluster, name)) !== 'following')
+    throw new GaveUp('the gate of the cluster has changed');
   await awaitSourceWriters(free.source, name, signal);
   await setClusterStage(held.cluster, name, 'cut over');
 
   const start = performance.now();
   await limited(pauseMs * share.undecided, signal, async (inner, note) => {
     note('the writers of the source');
-    await holdSourceWriters(held.source, name, { lockMs: pauseMs * share.writers, idleMs: pauseMs }).catch(async (error: unknown) => {
-      throw isConflict(error) ? stillWriting(await sourceWriters(free.source, name)) : error;
-    });
+    await holdSourceWriters(held.source, name, { lockMs: pauseMs * share.writers, idleMs: pauseMs }).catch(
+      async (error: unknown) => {
+        throw isConflict(error) ? stillWriting(await sourceWriters(free.source, name)) : error;
+      },
+    );
     await steps.reached?.('held');
     note('the last changes');
     const arriving = async (): Promise<void> => {
@@ -192,7 +211,8 @@ async function tryCutOver(
       await steps.unchanged(held.source);
       const [unguarded] = await unguardedTables(held.source, name, tables);
       if (unguarded !== undefined) throw new GaveUp(`the trigger of the import on ${unguarded} was disabled`);
-      if ((await sourceState(held.source, name)) !== 'open') throw new GaveUp('the gate of the source has changed');
+      if ((await sourceState(held.source, name)) !== 'open')
+        throw new GaveUp('the gate of the source has changed');
       await copySequencesToCluster(held.source, held.cluster, plan.sequences);
     };
     await Promise.all([arriving(), checking()]);
@@ -219,7 +239,8 @@ async function tryReturn(
   }
   await copySequencesToSource(held.cluster, held.source, plan.sequences);
   await limited(preparationMs, signal, (inner) => steps.arrived(inner, free));
-  if ((await beginClusterChange(held.cluster, name)) !== 'cut over') throw new GaveUp('the gate of the cluster has changed');
+  if ((await beginClusterChange(held.cluster, name)) !== 'cut over')
+    throw new GaveUp('the gate of the cluster has changed');
   await holdSourceWriters(held.source, name, { lockMs: preparationMs / 2, idleMs: preparationMs });
   await steps.lock?.(held.source);
   const writersMs = Math.ceil(pauseMs * share.writers);
@@ -231,12 +252,17 @@ async function tryReturn(
   await setClusterStage(held.cluster, name, 'returned').catch(async (error: unknown) => {
     if (!isConflict(error)) throw error;
     const old = await oldClusterTransactions(free.cluster, writersMs);
-    throw new GaveUp(`transactions that have written to the cluster did not end${old.length === 0 ? '' : `. The oldest: ${old.join('; ')}`}`);
+    throw new GaveUp(
+      `transactions that have written to the cluster did not end${old.length === 0 ? '' : `. The oldest: ${old.join('; ')}`}`,
+    );
   });
   await limited(pauseMs * share.undecided - (performance.now() - start), signal, async (inner, note) => {
     await steps.reached?.('held');
     await held.cluster.query('SET LOCAL statement_timeout = 0');
-    await Promise.all([steps.arrived(inner, free), copySequencesToSource(held.cluster, held.source, plan.sequences)]);
+    await Promise.all([
+      steps.arrived(inner, free),
+      copySequencesToSource(held.cluster, held.source, plan.sequences),
+    ]);
     note('the triggers of the source');
     await steps.restore?.(held.source);
   });
@@ -269,7 +295,12 @@ function switchWrites(sides: Sides, direction: Direction, signal: AbortSignal): 
       const stage = await settle(sides, steps, free);
       if (stage === to) return { pauseMs: null, attempts: attempt };
       if (stage !== from) {
-        throw wrongStage(goal, stage === null ? 'the gate of the import was removed from the cluster, which has accepted all changes since' : stageWords[stage]);
+        throw wrongStage(
+          goal,
+          stage === null
+            ? 'the gate of the import was removed from the cluster, which has accepted all changes since'
+            : stageWords[stage],
+        );
       }
       const pauseMs = await withSessions(sides, signal, (held) => direction.attempt({ free, held, attempt }));
       return { pauseMs: Math.round(pauseMs), attempts: attempt };
@@ -284,7 +315,13 @@ function switchWrites(sides: Sides, direction: Direction, signal: AbortSignal): 
 export const cutOver = (sides: Sides, steps: CutOverSteps, signal: AbortSignal): Promise<Switched> =>
   switchWrites(
     sides,
-    { goal: 'cut over', from: 'following', to: 'cut over', steps, attempt: (sessions) => tryCutOver(sides, steps, sessions, signal) },
+    {
+      goal: 'cut over',
+      from: 'following',
+      to: 'cut over',
+      steps,
+      attempt: (sessions) => tryCutOver(sides, steps, sessions, signal),
+    },
     signal,
   );
 
@@ -292,6 +329,12 @@ export const cutOver = (sides: Sides, steps: CutOverSteps, signal: AbortSignal):
 export const returnToSource = (sides: Sides, steps: ReturnSteps, signal: AbortSignal): Promise<Switched> =>
   switchWrites(
     sides,
-    { goal: 'return', from: 'cut over', to: 'returned', steps, attempt: (sessions) => tryReturn(sides, steps, sessions, signal) },
+    {
+      goal: 'return',
+      from: 'cut over',
+      to: 'returned',
+      steps,
+      attempt: (sessions) => tryReturn(sides, steps, sessions, signal),
+    },
     signal,
   );
