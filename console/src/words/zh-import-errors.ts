@@ -39,7 +39,10 @@ export const zhImportErrors: Readonly<
     '排除消息指出的原因。之后回流会继续，不会丢失数据。',
   ],
   import_way_back_ended: ['回流已结束，或已由另一个代理接管。', 'kluster import status 会显示导入的阶段。'],
-  import_switch_gave_up: ['切换或回切未能在暂停时限内完成。写入仍在原来的一侧继续。', '结束消息中列出的事务，或等待延迟变小，然后重试。'],
+  import_switch_gave_up: [
+    '切换或回切未能在暂停时限内完成。写入仍在原来的一侧继续。',
+    '结束消息中列出的事务，或等待延迟变小，然后重试。',
+  ],
   import_not_found: ['集群没有该导入。', 'kluster import status 会列出所有导入。'],
   import_wrong_phase: [
     '该请求不适用于导入的当前阶段。',
