@@ -55,6 +55,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The newest backup of {{ $labels.cluster }} cannot be restored'
+      - alert: KlusterImportProblem
+        expr: kluster_import_problem == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The import of {{ $labels.database }} into {{ $labels.cluster }} has stopped, or its changes do not flow'
       - alert: KlusterBackupOld
         expr: time() - kluster_backup_timestamp_seconds > 2 * 86400
         labels: { severity: warning }

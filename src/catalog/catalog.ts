@@ -19,6 +19,7 @@ import type { MetadataDatabase } from './database/database.ts';
 import { Failovers } from './failovers.ts';
 import { formerTables } from '../moves/catalog/former-tables.ts';
 import { shardId, type ClusterId } from '../core/ids.ts';
+import { Imports } from '../imports/catalog/imports.ts';
 import { InstallationEvents } from './history/installation-events.ts';
 import { InstanceRecords } from './nodes/instances.ts';
 import { knownKeys } from '../trust/catalog/known-keys.ts';
@@ -87,6 +88,7 @@ export class Catalog {
   readonly pausedMoves = pausedMoves;
   readonly backupRetentions = backupRetentions;
   readonly backupKeys: BackupKeys;
+  readonly imports: Imports;
   readonly credentials: Credentials;
   readonly topologies: Topologies;
   /** Each shard with its nodes and their accounts. */
@@ -115,6 +117,7 @@ export class Catalog {
     this.audit = new Audit(key);
     this.backupStorages = new BackupStorages(key);
     this.backupKeys = new BackupKeys(key);
+    this.imports = new Imports(key);
     this.credentials = new Credentials(database, key, tlsOf);
     this.topologies = new Topologies(this.credentials, this.metadataNodes, database.name);
     this.shardRecords = new ShardRecords(shardKinds.map((open) => open(this)));

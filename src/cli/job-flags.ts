@@ -81,14 +81,21 @@ const withoutFlag: ReadonlySet<string> = new Set(['dry_run']);
 const parametersOf = ({ paras }: JobCommand) =>
   Object.entries(paras.properties).filter(([parameter]) => !withoutFlag.has(parameter));
 
+/** Second, shorter flags of parameters. */
+type ShortFlags = Readonly<Record<string, string>>;
+
 /** Adds a flag for each parameter of a job type. */
-export function addJobFlags(command: Command, job: JobCommand): void {
+export function addJobFlags(command: Command, job: JobCommand, shortFlags: ShortFlags = {}): void {
   const required = new Set(job.paras.required);
   for (const [parameter, schema] of parametersOf(job)) {
     const flags = isSecret(schema)
       ? `--${flagName(parameter)}-file <file>`
       : `--${flagName(parameter)} ${idKindOf(parameter) === undefined ? placeholder(schema) : '<id or name>'}`;
-    const option = new Option(flags, description(schema, required.has(parameter)));
+    const short = shortFlags[parameter];
+    const option = new Option(
+      short === undefined ? flags : `${short}, ${flags}`,
+      description(schema, required.has(parameter)),
+    );
     const words = property(schema, 'enum');
     // Only for completion and help. The parameter parser ignores case and reports all errors together.
     if (Array.isArray(words)) option.argChoices = words.map(String);
@@ -113,7 +120,11 @@ function jsonArgument(parameter: string, argument: string): unknown {
  * Creates `paras` from the given flags. They are checked with the same code as on the server, so errors are
  * found without a manager. Error messages name the flags.
  */
-export async function parasFromFlags(job: JobCommand, command: Command): Promise<JsonObject> {
+export async function parasFromFlags(
+  job: JobCommand,
+  command: Command,
+  shortFlags: ShortFlags = {},
+): Promise<JsonObject> {
   const given: Record<string, Json> = {};
   for (const [parameter, schema] of parametersOf(job)) {
     const long = `--${flagName(parameter)}${isSecret(schema) ? '-file' : ''}`;
@@ -126,20 +137,21 @@ export async function parasFromFlags(job: JobCommand, command: Command): Promise
   const result = parseParameters(job.paras, withAnyIds(job.paras, given));
   if (!result.ok) {
     const [first, ...rest] = result.violations;
-    throw violationsError([asFlag(first), ...rest.map(asFlag)]);
+    throw violationsError([asFlag(first, shortFlags), ...rest.map((one) => asFlag(one, shortFlags))]);
   }
   return given;
 }
 
-/** Passwords have one line; keys in PEM format have several (RFC 7468). */
+/** Passwords have one line; keys and certificates in PEM format have several, and may follow a text (RFC 7468). */
 async function secretIn(path: string): Promise<string> {
   const content = savedText(path === '-' ? await buffer(process.stdin) : await readFile(path));
-  return content.startsWith('-----BEGIN ') ? content : (content.split('\n')[0] ?? '');
+  return /^-----BEGIN /m.test(content) ? content : (content.split('\n')[0] ?? '');
 }
 
 /** `paras.storage_iplists[1]` → `--storage-iplists[1]`. */
-function asFlag(violation: Violation): Violation {
+function asFlag(violation: Violation, shortFlags: ShortFlags): Violation {
   const match = /^paras\.([^.[]+)(.*)$/.exec(violation.field);
   if (match === null) return violation;
-  return { ...violation, field: `--${flagName(match[1] ?? '')}${match[2] ?? ''}` };
+  const [, parameter = '', rest = ''] = match;
+  return { ...violation, field: `${shortFlags[parameter] ?? `--${flagName(parameter)}`}${rest}` };
 }

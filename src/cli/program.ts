@@ -13,6 +13,7 @@ import { addDownCommand } from './commands/down.ts';
 import { addDumpCommand } from './commands/dump.ts';
 import { addFetchOldDataCommand } from '../backups/cli/commands/fetch-old-data.ts';
 import { addFetchTableCommand } from '../backups/cli/commands/fetch-table.ts';
+import { addImportCommands } from '../imports/cli/commands/import.ts';
 import { addJobCommands } from './commands/job.ts';
 import { addGroupCommands, addJobTypeCommands } from './commands/job-types.ts';
 import { addMachineCommands } from './commands/machine.ts';
@@ -98,6 +99,7 @@ ${exitCodeHelp}`,
   program.commandsGroup('Jobs:');
   addJobCommands(program, context);
   addGroupCommands(program, context);
+  addImportCommands(program, context);
   program.commandsGroup('Job types:');
   addJobTypeCommands(program, context);
   return program;

@@ -60,6 +60,12 @@ import { updateCluster } from '../missions/update-cluster/mission.ts';
 import { updateInstanceCgroup } from '../missions/update-instance-cgroup.ts';
 import { updateMachine } from '../missions/update-machine.ts';
 import { updateShardDegradeConf } from '../missions/update-shard-degrade-conf.ts';
+import { checkImport } from '../imports/missions/check-import.ts';
+import { cancelImport, finishImport } from '../imports/missions/end-import.ts';
+import { compareImport } from '../imports/missions/follow-steps.ts';
+import { importDatabase } from '../imports/missions/import-database.ts';
+import { cutOverImport, returnImport } from '../imports/missions/switch-import.ts';
+import { updateImport } from '../imports/missions/update-import.ts';
 import { queries } from '../queries/all.ts';
 
 /** Every job type of this version. The API, OpenAPI and the command line are derived from these two lists. */
@@ -108,6 +114,13 @@ export const missions: readonly AnyMission<Services>[] = [
   moveBack,
   rebalance,
   splitShard,
+  checkImport,
+  importDatabase,
+  compareImport,
+  cutOverImport,
+  returnImport,
+  finishImport,
+  cancelImport,
   raftMission,
 ];
 
@@ -123,6 +136,7 @@ export const immediateJobs: readonly ImmediateJob<Services>[] = [
   setCutover,
   pauseMove,
   resumeMove,
+  updateImport,
   takeBackupKey,
   updateBackupRetention,
   findBackupsJob,

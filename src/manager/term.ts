@@ -45,6 +45,7 @@ import { startTableChanges } from '../moves/manager/table-changes.ts';
 import { withStartRetries } from './start-retries.ts';
 import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
+import { watchImports } from '../imports/manager/import-watch.ts';
 import { makeWatches, type Watches } from './watches.ts';
 
 export interface TermOptions {
@@ -304,7 +305,10 @@ export class Term {
     startAlarms({ services, readTopology: (signal) => this.topology(signal), readManagers }, this.#resources);
     startAlarmMessages(services, this.#resources);
     const watching = { ...this.#options, onLostLeadership };
-    this.#startWatches([['watch of ways back', watchWaysBack(watching, services)]]);
+    this.#startWatches([
+      ['watch of ways back', watchWaysBack(watching, services)],
+      ...watchImports(watching, services),
+    ]);
     if (config.indexUpkeep !== false)
       this.#startWatches([['watch of indexes', new IndexWatch(watching, services)]]);
     this.#confirmLeadership();

@@ -8,6 +8,7 @@ import { getExpandTableList } from '../moves/queries/get-expand-table-list.ts';
 import { getVariable } from './get-variable.ts';
 import { listBackups } from '../backups/queries/list-backups.ts';
 import { listDefinitions } from './list-definitions.ts';
+import { listImports } from '../imports/queries/list-imports.ts';
 import { listNoswitch } from './list-noswitch.ts';
 
 /** All job types that only read. */
@@ -23,5 +24,6 @@ export const queries: readonly ImmediateJob<Services>[] = [
   getVariable,
   listBackups,
   listDefinitions,
+  listImports,
   listNoswitch,
 ];

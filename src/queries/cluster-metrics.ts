@@ -10,6 +10,8 @@ import {
   type StorageNode,
 } from '../core/model.ts';
 import { archiveLag, type ArchiveStates, type KnownArchive } from '../backups/ha/watch/archive-states.ts';
+import type { ImportStatus } from '../imports/core/import-status.ts';
+import { importStatus } from '../imports/queries/list-imports.ts';
 import type { Services } from '../jobs/services.ts';
 import { nodeStatus } from './cluster-map.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
@@ -26,6 +28,7 @@ interface Facts {
   readonly suspensions: readonly NoSwitch[];
   /** The newest backup of each cluster. */
   readonly backups: readonly ScheduledCluster[];
+  readonly imports: readonly ImportStatus[];
 }
 
 interface Sample {
@@ -70,6 +73,25 @@ function archiveSamples(facts: Facts, value: (archive: KnownArchive) => number |
     return labels === undefined || found === null ? [] : [{ labels, value: found }];
   });
 }
+
+/** One sample for each import that has not ended. */
+const importMetric = (
+  name: string,
+  help: string,
+  value: (one: ImportStatus) => number | null,
+): ClusterMetric => ({
+  name,
+  help,
+  labelNames: ['cluster', 'database'],
+  samples: ({ imports, trees }) =>
+    imports.flatMap((one) => {
+      const cluster = trees.find((tree) => tree.cluster.id === one.cluster_id)?.cluster.name;
+      const found = one.ended_at === null ? value(one) : null;
+      return cluster === undefined || found === null
+        ? []
+        : [{ labels: { cluster, database: one.database }, value: found }];
+    }),
+});
 
 const metrics: readonly ClusterMetric[] = [
   {
@@ -165,6 +187,26 @@ const metrics: readonly ClusterMetric[] = [
         trial?.error === '' ? [{ labels: { cluster }, value: trial.seconds }] : [],
       ),
   },
+  importMetric(
+    'kluster_import_problem',
+    '1 while an import has stopped, or its changes do not flow',
+    ({ problem }) => Number(problem !== null),
+  ),
+  importMetric(
+    'kluster_import_lag_seconds',
+    'Age of the oldest change that an import has not applied yet, in either direction',
+    (one) => one.lag_seconds,
+  ),
+  importMetric(
+    'kluster_import_slot_bytes',
+    'WAL that the source keeps for an import',
+    (one) => one.slot_bytes,
+  ),
+  importMetric(
+    'kluster_import_slot_limit_bytes',
+    'The size of the kept WAL at which an import stops',
+    (one) => one.slot_limit_bytes,
+  ),
   {
     name: 'kluster_storage_node_up',
     help: '1 while the storage node and its agent answer; the role source is the primary',
@@ -203,6 +245,7 @@ export function clusterMetrics(
           machines: await catalog.machines.list(sql),
           suspensions: await catalog.noSwitches.list(sql, null),
           backups: await catalog.backups.scheduled(sql),
+          imports: (await catalog.imports.watched(sql)).map((one) => importStatus(one)),
         }),
         signal,
       ),

@@ -317,7 +317,18 @@ it('no page has words of the API, text that is cut off, or obstacles', async () 
   const orders = await healthy('orders');
   await installation.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path: backups });
   await installation.done('manual_backup_cluster', { cluster_id: String(orders.cluster_id) });
-  const tabs = ['map', 'failovers', 'history', 'jobs', 'connect', 'tables', 'sql', 'actions', 'backups'];
+  const tabs = [
+    'map',
+    'failovers',
+    'history',
+    'jobs',
+    'connect',
+    'tables',
+    'sql',
+    'actions',
+    'import',
+    'backups',
+  ];
   const pages = ['', 'alarms?show=past', 'jobs', 'jobs/7', 'machines', 'managers', 'history', 'do'];
   const forms = [
     'do/create_cluster?ha_mode=no_rep&shards=1&nodes=3&comps=1',

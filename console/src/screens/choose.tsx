@@ -14,7 +14,8 @@ type Group = (typeof groups)[number];
 function groupOf({ name, kind }: JobType): Group {
   if (kind === 'question') return 'look';
   if (/machine/.test(name)) return 'machine';
-  if (/backup|coldback|restore|table|partition|expand|move|cutover|indexes/.test(name)) return 'backup';
+  if (/backup|coldback|restore|table|partition|expand|move|cutover|indexes|import/.test(name))
+    return 'backup';
   if (/node|instance|switch|variable|comp$|comps$|degrade/.test(name)) return 'node';
   return /cluster|shard/.test(name) ? 'cluster' : 'other';
 }

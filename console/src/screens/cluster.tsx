@@ -22,6 +22,7 @@ import { NodePanel } from './node-panel.tsx';
 import { TimeBar } from './time-bar.tsx';
 
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
+const Imports = lazy(async () => ({ default: (await import('./import/imports.tsx')).Imports }));
 const Tables = lazy(async () => ({ default: (await import('./tables.tsx')).Tables }));
 const Sql = lazy(async () => ({ default: (await import('./sql.tsx')).Sql }));
 const Statements = lazy(async () => ({ default: (await import('./activity/statements.tsx')).Statements }));
@@ -41,6 +42,7 @@ export const clusterTabs = [
   'connect',
   'tables',
   'backups',
+  'import',
   'sql',
   'actions',
 ] as const;
@@ -161,6 +163,12 @@ function Tab({
       return (
         <Suspense fallback={<Loading />}>
           <Backups cluster={cluster} />
+        </Suspense>
+      );
+    case 'import':
+      return (
+        <Suspense fallback={<Loading />}>
+          <Imports key={cluster.cluster_id} cluster={cluster.cluster_id} />
         </Suspense>
       );
     case 'tables':

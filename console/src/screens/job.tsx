@@ -2,6 +2,8 @@ import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import type { JobErrorJson, JobJson, PlanJson } from '../../../src/client/index.ts';
 import { client } from '../data/client.ts';
+import { isReport } from '../data/imports.ts';
+import { CheckReport } from '../parts/check-report.tsx';
 import { jobQuery, jobsQuery, keys, sessionQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { ClusterNames } from '../parts/cluster-name.tsx';
@@ -80,6 +82,7 @@ function JobPage({ job }: { readonly job: JobJson }) {
           {note}
         </Notice>
       ))}
+      {isReport(job.attachment) && <CheckReport report={job.attachment} />}
       <section className="card">
         <h2>{words.job.steps}</h2>
         {plan === null ? (

@@ -51,6 +51,10 @@ export const enFaults = {
         'The metadata servers have a fault',
         'See which server is missing under Managers. Start its agent, or replace the server.',
       ],
+      import_exception: [
+        'An import has stopped, or its changes do not flow',
+        'The page Import of the cluster has the reason.',
+      ],
       way_back_lost: [
         'Moved tables cannot be moved back at once',
         'The tables work on their new shard. To return them, start a new move.',

@@ -2,6 +2,7 @@ import { enActivity } from './en-activity.ts';
 import { choiceTitle } from '../../../src/core/titles/choices.ts';
 import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
 import { enFaults } from './en-faults.ts';
+import { enImport } from './en-import.ts';
 import { enData } from './en-data.ts';
 
 /** All texts of the console in English. The compiler checks that the other languages have the same ones. */
@@ -9,6 +10,7 @@ export const en = {
   ...enActivity,
   ...enData,
   ...enFaults,
+  ...enImport,
   nav: {
     overview: 'Overview',
     jobs: 'Jobs',
@@ -197,6 +199,7 @@ export const en = {
     sessions: 'Sessions',
     tables: 'Tables',
     backups: 'Backups',
+    import: 'Import',
     sql: 'SQL',
     password: 'The password is printed by:',
   },

@@ -5,6 +5,7 @@ import { zhActivity } from './zh-activity.ts';
 import { choiceTitle } from '../../../src/core/titles/choices.ts';
 import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
 import { zhFaults } from './zh-faults.ts';
+import { zhImport } from './zh-import.ts';
 import { zhData } from './zh-data.ts';
 
 const proxyNames: Readonly<Record<string, string>> = { proxy: '代理', pooler: '连接池' };
@@ -13,6 +14,7 @@ export const zh: Words = {
   ...zhActivity,
   ...zhData,
   ...zhFaults,
+  ...zhImport,
   nav: {
     overview: '总览',
     jobs: '任务',
@@ -188,6 +190,7 @@ export const zh: Words = {
     jobs: '任务',
     tables: '表',
     backups: '备份',
+    import: '导入',
     sql: 'SQL',
     statements: '语句',
     sessions: '会话',

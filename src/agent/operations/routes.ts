@@ -15,8 +15,11 @@ const Body = Type.Object({
 
 const Query = Type.Object({ waitMs: Type.Optional(Type.String({ pattern: '^\\d{1,4}$' })) });
 
+/** In bytes. The request of an import describes all tables of a database. */
+const bodyLimit = 16 * 1024 * 1024;
+
 export function addOperationRoutes(server: FastifyInstance, operations: Operations): void {
-  server.put<WithKey>('/v1/operations/:key', async ({ params, body }) =>
+  server.put<WithKey>('/v1/operations/:key', { bodyLimit }, async ({ params, body }) =>
     operations.begin(params.key, parseBody(Body, body)),
   );
   server.get<WithKey>('/v1/operations/:key', async ({ params, query }) =>

@@ -8,6 +8,7 @@ import { printLine } from '../terminal.ts';
 
 interface UrlOptions extends ServerChoice {
   readonly sslrootcert?: string;
+  readonly database?: string;
 }
 
 /** Options that select a database server. */
@@ -49,6 +50,7 @@ export function addUrlCommand(program: Command, context: CliContext): void {
         'Do not write it to logs. Only the owner of the installation can use this command.',
     );
   addServerOptions(command)
+    .option('--database <name>', 'the database (default on a compute node: postgres)')
     .option(
       '--sslrootcert <file>',
       'where the program that uses the URL finds the output of "kluster certificate" (default: in the home)',
@@ -65,7 +67,11 @@ export function addUrlCommand(program: Command, context: CliContext): void {
       const file = options.sslrootcert ?? known;
       printLine(
         context.terminal,
-        connectionUrl({ ...access, ...(file !== undefined && { authority: file }) }),
+        connectionUrl({
+          ...access,
+          ...(options.database !== undefined && { database: options.database }),
+          ...(file !== undefined && { authority: file }),
+        }),
       );
     });
 }

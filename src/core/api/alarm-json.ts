@@ -9,6 +9,7 @@ export type AlarmType =
   | 'shard_exception'
   | 'manager_offline'
   | 'metadata_exception'
+  | 'import_exception'
   | 'way_back_lost';
 
 export interface AlarmJson {

@@ -69,6 +69,7 @@ const parseRate = (text: string): bigint | undefined => parseSize(text.replace(/
 
 /** The units in which parameters count. */
 const units = {
+  ms: { parse: parseDuration, factor: 1n, examples: '500ms or 2s' },
   seconds: { parse: parseDuration, factor: secondMs, examples: '90s, 5m or 1h' },
   days: { parse: parseDuration, factor: dayMs, examples: '7d or 2w' },
   MiB: { parse: parseSize, factor: kibi ** 2n, examples: '512M or 2G' },

@@ -18,7 +18,7 @@ export const quotedName = (parts: readonly string[]): string =>
   parts.map((one) => (/^[a-z_][a-z\d_]*$/.test(one) ? one : `"${one.replaceAll('"', '""')}"`)).join('.');
 
 /** Splits a list, but not within quoted parts of names. A quote in the middle of a word is an ordinary character. */
-export function splitOutsideQuotes(text: string, separator: ',' | '=>'): readonly string[] {
+export function splitOutsideQuotes(text: string, separator: ',' | '=>' | '='): readonly string[] {
   const tokens = new RegExp(String.raw`(?<=^|[.,>\s])${quotedPart}(?=$|[.,=\s])|${separator}`, 'g');
   const items: string[] = [];
   let start = 0;

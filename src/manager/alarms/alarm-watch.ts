@@ -2,11 +2,18 @@ import type { Problem } from '../../catalog/history/alarms.ts';
 import { withDeadline } from '../../core/abort.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
 import type { ManagersJson } from '../../core/api/rest-types.ts';
+import { troubledImports } from '../../imports/queries/list-imports.ts';
 import type { Services } from '../../jobs/services.ts';
 import { failedJobs } from '../../queries/failed-jobs.ts';
 import type { Resources } from '../../system/resources.ts';
 import { repeatInTerm } from '../repeat-in-term.ts';
-import { problemOfJob, problemOfWayBack, problemsOf, problemsOfManagement } from './problems.ts';
+import {
+  problemOfImport,
+  problemOfJob,
+  problemOfWayBack,
+  problemsOf,
+  problemsOfManagement,
+} from './problems.ts';
 
 const intervalMs = 10_000;
 const deadlineMs = 10_000;
@@ -38,13 +45,22 @@ export function startAlarms(
   const lasting = new LastingProblems();
   let stored: string | undefined;
   const check = async (bounded: AbortSignal): Promise<void> => {
-    const { failed, ways } = await catalog.database.read(
-      async (sql) => ({ failed: await failedJobs(sql), ways: await catalog.waysBack.list(sql) }),
+    const { failed, ways, imports } = await catalog.database.read(
+      async (sql) => ({
+        failed: await failedJobs(sql),
+        ways: await catalog.waysBack.list(sql),
+        imports: troubledImports(await catalog.imports.watched(sql)),
+      }),
       bounded,
     );
     const [topology, managers] = await Promise.all([readTopology(bounded), readManagers(bounded)]);
     const problems = [
-      ...lasting.after([...problemsOf(topology), ...problemsOfManagement(managers)]),
+      ...lasting.after([
+        ...problemsOf(topology),
+        ...problemsOfManagement(managers),
+        ...imports.filter((one) => !one.is_stopped).map((one) => problemOfImport(one)),
+      ]),
+      ...imports.filter((one) => one.is_stopped).map((one) => problemOfImport(one)),
       ...failed.map((job) => problemOfJob(job)),
       ...ways.filter(({ status }) => status === 'failed').map((way) => problemOfWayBack(way)),
     ];

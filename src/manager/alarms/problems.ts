@@ -6,6 +6,7 @@ import type { Topology } from '../../core/api/replay-topology.ts';
 import type { ManagersJson } from '../../core/api/rest-types.ts';
 import type { KnownClusterJson, KnownNodeJson } from '../../core/api/topology-json.ts';
 import { colonAddress, type HostPort } from '../../core/model.ts';
+import type { ImportStatus } from '../../imports/core/import-status.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
 
 interface Lasting extends Problem {
@@ -130,6 +131,20 @@ export function problemOfWayBack({ job, clusterId }: Pick<Later<unknown>, 'job' 
       message: `move_back of job ${String(job)} is not possible any more; cluster_scheduler_jobs has the reason`,
     },
   };
+}
+
+/** An import that has stopped, or whose changes do not flow. */
+export function problemOfImport(one: ImportStatus & { readonly message: string }): Problem {
+  const { import_id: id, cluster_id: clusterId, message } = one;
+  const problem: Lasting = {
+    ...nowhere,
+    key: `import:${String(id)}:${one.is_stopped ? 'stopped' : 'waits'}`,
+    type: 'import_exception',
+    level: 'ERROR',
+    clusterId,
+    info: { cluster_id: String(clusterId), message },
+  };
+  return problem;
 }
 
 /** Consoles show an alarm of the job's type with the parameters that they know. */

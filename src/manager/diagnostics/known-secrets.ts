@@ -20,7 +20,7 @@ async function keysOf(home: Home): Promise<readonly string[]> {
   return [secret, own, localPassword];
 }
 
-/** The members of the address of a backup storage or of an alarm target that nobody may see. */
+/** The members of the address of a backup storage, an alarm target or an imported database that nobody may see. */
 function secretsIn(value: unknown, name = ''): readonly string[] {
   if (isJsonObject(value)) return Object.entries(value).flatMap(([key, member]) => secretsIn(member, key));
   if (
@@ -38,6 +38,7 @@ function secretsOf(catalog: Catalog, signal: AbortSignal): Promise<readonly stri
     const addresses: unknown[] = (await catalog.alarmTargets.list(sql)).map(({ address }) => address);
     for (const { name } of await catalog.backupStorages.list(sql))
       addresses.push((await catalog.backupStorages.find(sql, name))?.address);
+    addresses.push(...(await catalog.imports.sources(sql)));
     const accounts = await catalog.credentials.all(sql);
     // A password that is the name of its user cannot be hidden.
     const passwords = accounts

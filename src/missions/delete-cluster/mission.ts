@@ -47,6 +47,8 @@ export const deleteCluster = defineMission<Services>()({
   async admit(services, paras) {
     const found = await services.catalog.database.read(async (sql) => {
       const cluster = await findCluster(services, sql, paras);
+      // Nobody would watch its slot on the source, or open the source again.
+      if (!('rule' in cluster)) await services.catalog.imports.requireNone(sql, cluster.id);
       return 'rule' in cluster ? cluster : ((await inTheMaking(sql, cluster, paras)) ?? cluster);
     });
     return 'rule' in found
@@ -112,6 +114,7 @@ async function readCluster(
   if ('rule' in cluster) {
     throw new KlusterError('cluster_not_found', 'the cluster was deleted while this job was waiting');
   }
+  await catalog.imports.requireNone(sql, cluster.id);
   const nodes = await catalog.storageNodes.list(sql, { clusterId: cluster.id });
   const comps = await catalog.computeNodes.list(sql, { clusterId: cluster.id });
   const proxies = await catalog.proxies.list(sql, cluster.id);

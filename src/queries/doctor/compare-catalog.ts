@@ -7,8 +7,15 @@ import type { UnderWay } from './under-way.ts';
 
 /** Jobs without an event for this time count as stuck; the longest deadline of a step is shorter. */
 const stuckAfterSeconds = 2 * 3600;
-/** These wait for one statement, whose time depends on the size of its table. */
-const withoutLimit: ReadonlySet<string> = new Set(['change_table', 'check_indexes', 'rebuild_indexes']);
+/** These have a step whose time depends on the size of tables, or that waits for a window. */
+const withoutLimit: ReadonlySet<string> = new Set([
+  'change_table',
+  'check_indexes',
+  'rebuild_indexes',
+  'import_database',
+  'compare_import',
+  'cut_over_import',
+]);
 
 function leaderTerm({ epoch, leaders }: CatalogFacts): readonly Finding[] {
   const findings: Finding[] = [];
@@ -211,6 +218,13 @@ export function compareCatalog(facts: Facts, underWay: UnderWay): readonly Findi
   const { catalog } = facts;
   return [
     ...leaderTerm(catalog),
+    ...catalog.troubledImports.map(({ is_stopped: isStopped, cluster_id: cluster, database, message }) =>
+      finding(
+        isStopped ? 'import_stopped' : 'import_waiting',
+        `cluster ${String(cluster)} database ${database}`,
+        message,
+      ),
+    ),
     ...reservations(facts, underWay),
     ...publicPorts(catalog),
     ...pendingRemovals(catalog),

@@ -1,3 +1,4 @@
+import type { troubledImports } from '../../imports/queries/list-imports.ts';
 import type {
   ClusterRow,
   DeadLock,
@@ -63,6 +64,7 @@ export interface CatalogFacts {
   readonly lostWaysBack: readonly JobId[];
   /** Jobs whose old tables `move_back` may still need. */
   readonly waysBack: readonly JobId[];
+  readonly troubledImports: ReturnType<typeof troubledImports>;
 }
 
 export interface ClusterFacts {

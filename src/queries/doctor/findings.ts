@@ -81,6 +81,9 @@ const remedies = {
   job_status: 'Clients see a wrong status of the job. Restart the manager.',
   way_back_lost:
     'The reason is in cluster_scheduler_jobs. move_back is not possible any more; expand_cluster can move the tables to their old shard.',
+  import_stopped: 'Run kluster import cancel, remove the cause, and start the import again.',
+  import_waiting:
+    'The import continues by itself when the cause is removed. kluster import update changes the address or the password of the source.',
   old_tables_kept:
     'The tables were moved to another shard, and these copies do not change any more. Drop them when you do not need them.',
   partitions_apart:

@@ -1,3 +1,4 @@
+import { troubledImports } from '../../imports/queries/list-imports.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import {
   clusterRows,
@@ -63,6 +64,7 @@ export function gatherCatalog(
       deadLocks: await deadLocks(sql),
       lostWaysBack: ways.flatMap(({ job, status }) => (status === 'failed' ? [job] : [])),
       waysBack: ways.map(({ job }) => job),
+      troubledImports: troubledImports(await catalog.imports.watched(sql)),
     };
     return { facts, shards };
   }, signal);

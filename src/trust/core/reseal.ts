@@ -6,6 +6,7 @@ const purposes: readonly SealPurpose[] = [
   'agent-accounts',
   'backup-key',
   'figure-readers',
+  'import-source',
   'machine-certificate',
   'operation-passwords',
   'table-pass',

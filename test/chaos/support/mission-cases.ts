@@ -22,3 +22,19 @@ export const missionCases: readonly MissionCase[] = [
   ...metadataCases,
   ...updateCases,
 ];
+
+/**
+ * They need what a sweep has not: a second installation, a running statement (`long/rewrites`), or a source database
+ * (`long/import`).
+ */
+export const testedElsewhere = [
+  'import_backups',
+  'change_table',
+  'check_import',
+  'import_database',
+  'compare_import',
+  'cut_over_import',
+  'return_import',
+  'finish_import',
+  'cancel_import',
+];

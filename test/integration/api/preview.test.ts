@@ -6,7 +6,7 @@ import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/core/ap
 import { ManagerClient } from '../../../src/client/manager.ts';
 import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
 import type { SweepState } from '../../chaos/support/mission-case.ts';
-import { missionCases } from '../../chaos/support/mission-cases.ts';
+import { missionCases, testedElsewhere } from '../../chaos/support/mission-cases.ts';
 import {
   foreignRequests,
   operationsOf,
@@ -80,8 +80,7 @@ it('every type of job has a preview, which changes no row', async () => {
   }
   expect(await checksums()).toEqual(before);
   const known = new Set([...planned, ...refused.keys()]);
-  const elsewhere = ['import_backups', 'change_table'];
-  expect(missions.map(({ jobType }) => jobType).filter((type) => !known.has(type))).toEqual(elsewhere);
+  expect(missions.map(({ jobType }) => jobType).filter((type) => !known.has(type))).toEqual(testedElsewhere);
   // The other job types need something that is missing here: a backup, a table, an unregistered machine.
   expect([...planned]).toEqual(
     expect.arrayContaining([

@@ -1,12 +1,9 @@
 import { expect, it } from 'vitest';
 import { missions } from '../../../src/manager/job-types.ts';
-import { missionCases } from '../../chaos/support/mission-cases.ts';
-
-/** The first needs two installations, and the second a running statement (`long/rewrites`). A sweep has neither. */
-const elsewhere = ['import_backups', 'change_table'];
+import { missionCases, testedElsewhere } from '../../chaos/support/mission-cases.ts';
 
 it('a job of every type takes part in the sweep of fault points', () => {
-  const cases = new Set([...elsewhere, ...missionCases.map(({ jobType }) => jobType)]);
+  const cases = new Set([...testedElsewhere, ...missionCases.map(({ jobType }) => jobType)]);
   expect(cases).toEqual(new Set(missions.map(({ jobType }) => jobType)));
 });
 

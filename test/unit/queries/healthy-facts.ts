@@ -204,6 +204,7 @@ export const healthyFacts: Facts = {
     jobDifferences: [],
     deadLocks: [],
     lostWaysBack: [],
+    troubledImports: [],
     waysBack: [jobId(11)],
   },
   agents: hosts.map((hostaddr, index) => ({

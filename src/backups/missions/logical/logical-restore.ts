@@ -120,6 +120,7 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
   });
   const backups = await catalog.database.read(async (sql) => {
     await requireCluster(catalog, sql, target);
+    for (const { to } of wanted) await catalog.imports.requireNone(sql, target, to.database);
     return catalog.backups.list(sql, source);
   });
   // The backup with the most shards: the temporary cluster has room for each of the requested times.

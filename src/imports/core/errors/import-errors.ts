@@ -79,6 +79,13 @@ export const importErrors = {
       'The cut-over or the return could not be done within the limit for its pause. Writes go on where they were.',
     hint: 'End the transactions that the message names, or wait until the lag is small, and try again.',
   },
+  import_not_flowing: {
+    code: 70001,
+    status: 503,
+    meaning:
+      'The writes cannot be switched, because the other side gets no changes. They stay where they are.',
+    hint: 'Remove the cause that the message names, and send the request again.',
+  },
   import_not_found: {
     code: 70001,
     status: 404,

@@ -101,6 +101,9 @@ async function decide(
   }
   const from = { cluster: source, database: found.fromDatabase };
   const to = { cluster: target, database: found.toDatabase };
+  await catalog.database.read(async (sql) => {
+    for (const { cluster, database } of [from, to]) await catalog.imports.requireNone(sql, cluster, database);
+  }, signal);
   refuse(
     await onSide(services, from, signal, (there) =>
       onSide(services, to, signal, (here) => tableViolations(there, here, found.pairs)),

@@ -1,0 +1,166 @@
+import { randomUUID } from 'node:crypto';
+import { Option, type Command } from 'commander';
+import Value from 'typebox/value';
+import { connectManager, userName, type CliContext, type GlobalOptions } from '../../../cli/context.ts';
+import { describePreview } from '../../../cli/describe-preview.ts';
+import { duringElection } from '../../../cli/during-election.ts';
+import { CommandExit, exitCodes } from '../../../cli/exit.ts';
+import { followJob } from '../../../cli/follow-job.ts';
+import { addJobFlags, parasFromFlags, type JobCommand } from '../../../cli/job-flags.ts';
+import type { ManagerApi } from '../../../cli/manager-api.ts';
+import { printJson, printLine, remark } from '../../../cli/terminal.ts';
+import { outcomeLine, watchJob } from '../../../cli/watch-job.ts';
+import type { JobJson } from '../../../core/api/rest-types.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { JsonObject } from '../../../core/json.ts';
+import { CheckReport } from '../../core/findings.ts';
+import { ImportList, type ImportStatus } from '../../core/import-status.ts';
+import { reportText, statusText } from '../import-text.ts';
+
+interface ImportOptions extends GlobalOptions {
+  readonly watch?: boolean;
+  readonly json?: boolean;
+  readonly dryRun?: boolean;
+  readonly idempotencyKey?: string;
+}
+
+interface Call {
+  readonly context: CliContext;
+  readonly api: ManagerApi;
+  readonly options: ImportOptions;
+  readonly jobType: string;
+  readonly paras: JsonObject;
+}
+
+const jobTypes = {
+  start: 'import_database',
+  status: 'list_imports',
+  compare: 'compare_import',
+  'cut-over': 'cut_over_import',
+  return: 'return_import',
+  finish: 'finish_import',
+  cancel: 'cancel_import',
+  update: 'update_import',
+} as const;
+
+/** `kluster import` and its subcommands. Unlike the commands of the job types they wait, and answer in words. */
+export function addImportCommands(program: Command, context: CliContext): void {
+  const group = program
+    .command('import')
+    .summary('Import a running PostgreSQL database, with a way back')
+    .usage('[command] --cluster <id or name> [options]')
+    .description(
+      'Import a running PostgreSQL database, with a way back.\n\n' +
+        '  kluster import --from postgres://user@host/database --password-file FILE --cluster NAME [--dry-run]\n\n' +
+        '`kluster import start --help` lists all options.',
+    );
+  for (const [word, jobType] of Object.entries(jobTypes)) {
+    const job = context.jobs.find((candidate) => candidate.jobType === jobType);
+    if (job !== undefined) addSubcommand(group.command(word, { isDefault: word === 'start' }), job, context);
+  }
+}
+
+function addSubcommand(command: Command, job: JobCommand, context: CliContext): void {
+  const { jobType, summary } = job;
+  command.summary(summary).description(`${summary}\n\nJob type ${jobType}.`);
+  addJobFlags(command, job, { cluster_id: '--cluster' });
+  command.option('--json', 'print JSON, for programs');
+  if (jobType !== jobTypes.status && jobType !== jobTypes.update)
+    command
+      .option('-n, --dry-run', 'only check; change nothing')
+      .addOption(new Option('-w, --watch').hideHelp())
+      .option('--no-watch', 'do not wait for the end of the job')
+      .option('--idempotency-key <key>', 'a name for this request; with the same name it runs only once');
+  command.action(async () => {
+    const options = command.optsWithGlobals<ImportOptions>();
+    const paras = await parasFromFlags(job, command, { cluster_id: '--cluster' });
+    const call = { context, api: await connectManager(context, options), options, jobType, paras };
+    if (jobType === jobTypes.status) return showStatus(call);
+    if (options.dryRun !== true) return run(call);
+    return jobType === jobTypes.start ? check(call) : preview(call);
+  });
+}
+
+const requestOf = ({ jobType, paras }: Pick<Call, 'jobType' | 'paras'>) => ({
+  job_type: jobType,
+  paras,
+  user_name: userName(),
+});
+
+function submit(call: Call): ReturnType<ManagerApi['submit']> {
+  const { idempotencyKey = randomUUID() } = call.options;
+  return duringElection(call.context.interrupted, () => call.api.submit(requestOf(call), { idempotencyKey }));
+}
+
+async function importsOf({ api, paras: { cluster_id: cluster } }: Call): Promise<readonly ImportStatus[]> {
+  const paras = cluster === undefined ? {} : { cluster_id: cluster };
+  const reply = await api.submit(requestOf({ jobType: jobTypes.status, paras }));
+  return Value.Parse(ImportList, reply.attachment).imports;
+}
+
+async function showStatus(call: Call): Promise<void> {
+  const { terminal } = call.context;
+  const imports = await importsOf(call);
+  if (call.options.json === true) return printJson(terminal, { imports });
+  // An import that has ended is of no interest when its database has a newer one.
+  const shown = imports.filter(
+    (one) =>
+      one ===
+      imports.find((newest) => newest.cluster_id === one.cluster_id && newest.database === one.database),
+  );
+  return printLine(terminal, shown.length === 0 ? 'No imports.' : shown.map(statusText).join('\n\n'));
+}
+
+async function preview(call: Call): Promise<void> {
+  const shown = await call.api.preview(requestOf(call));
+  if (call.options.json === true) printJson(call.context.terminal, shown);
+  else printLine(call.context.terminal, describePreview(shown));
+}
+
+function explainFailure({ context }: Call, { error }: JobJson): void {
+  if (error !== null) remark(context.terminal, `hint: ${error.hint}`);
+}
+
+/** The exit code is 1 if the database cannot be imported. */
+async function check(call: Call): Promise<void> {
+  const { api, context, options } = call;
+  const { terminal, interrupted: signal } = context;
+  const reply = await submit({ ...call, jobType: 'check_import' });
+  if (!('job_id' in reply)) throw new KlusterError('internal', 'the manager answered without a job');
+  if (options.watch === false) return accepted(call, reply);
+  const job = await watchJob(reply.job_id, { api, terminal, signal, quiet: true });
+  if (job.status !== 'done') {
+    if (options.json === true) printJson(terminal, job);
+    remark(terminal, outcomeLine(job));
+    explainFailure(call, job);
+    throw new CommandExit(exitCodes.failed);
+  }
+  const report = Value.Parse(CheckReport, job.attachment);
+  if (options.json === true) printJson(terminal, report);
+  else printLine(terminal, reportText(report));
+  if (report.findings.some(({ severity }) => severity === 'error')) throw new CommandExit(exitCodes.failed);
+}
+
+function accepted({ context: { terminal }, options }: Call, job: JobJson): void {
+  const id = String(job.job_id);
+  if (options.json === true) printJson(terminal, job);
+  else printLine(terminal, `job ${id} accepted; follow it with: kluster job watch ${id}`);
+}
+
+async function run(call: Call): Promise<void> {
+  const { context, api, options } = call;
+  const reply = await submit(call);
+  if (!('job_id' in reply)) return showStatus(call);
+  if (options.watch === false) return accepted(call, reply);
+  const json = options.json === true;
+  const job = await followJob(context, api, { id: reply.job_id, json }).catch(async (error: unknown) => {
+    if (error instanceof CommandExit && !json && !context.interrupted.aborted)
+      explainFailure(call, await api.job(reply.job_id));
+    throw error;
+  });
+  if (json) return;
+  const { import_id: id, cut_over_job_id: next } = job.attachment ?? {};
+  if (typeof next === 'string') await followJob(context, api, { id: Number(next), json });
+  const own = (await importsOf(call)).find((one) => String(one.import_id) === id);
+  if (own !== undefined) printLine(context.terminal, statusText(own));
+}

@@ -1,0 +1,72 @@
+import { errorText } from '../../core/errors/kluster-error.ts';
+import { spread, WatchLoop, type WatchContext } from '../../ha/watch/watch-loop.ts';
+import type { Services } from '../../jobs/services.ts';
+import type { ImportRecord } from '../catalog/imports.ts';
+import { advance, isUnsettled } from '../missions/keep/advance.ts';
+import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
+import { checkSlot } from '../missions/keep/slot.ts';
+import { keepWorker } from '../missions/keep/worker.ts';
+
+interface Duty {
+  readonly subject: string;
+  readonly intervalMs: number;
+  isNeeded(one: ImportRecord): boolean;
+  check(scope: Scope, one: ImportRecord): Promise<unknown>;
+}
+
+/** Each has a loop of its own, so that a silent agent or cluster does not hold up the look at the slot. */
+const duties: readonly Duty[] = [
+  {
+    subject: 'operations of imports',
+    intervalMs: 1000,
+    isNeeded: ({ phase, workers }) => phase !== 'returned' || workers.length > 0,
+    check: (scope, { id }) => keepWorker(scope, id),
+  },
+  {
+    subject: 'slots of imports',
+    intervalMs: 3000,
+    isNeeded: ({ hasSlot, failure, phase }) => hasSlot && failure === null && phase !== 'defining',
+    check: checkSlot,
+  },
+  {
+    subject: 'unsettled imports',
+    intervalMs: 2000,
+    isNeeded: isUnsettled,
+    check: (scope, { id }) => advance(scope, id),
+  },
+];
+
+const refreshMs = 3000;
+const afterFailureMs = 4000;
+
+/** Keeps the changes of imports flowing while no job runs, and protects the disks of their sources. */
+export function watchImports(
+  context: WatchContext,
+  services: Services,
+): readonly (readonly [name: string, watch: WatchLoop<number>])[] {
+  return duties.map((duty) => {
+    const loop: WatchLoop<number> = new WatchLoop<number>(context, {
+      subject: duty.subject,
+      limits: { routine: 16, urgent: 4 },
+      refreshMs,
+      async refresh(signal) {
+        const all = await readImports({ services, signal }, (imports, sql) => imports.watched(sql));
+        for (const { id } of all) loop.add(id);
+        loop.removeOthers(new Set(all.map(({ id }) => id)));
+      },
+      async check(id, { signal }) {
+        const one = await importNow({ services, signal }, id);
+        if (duty.isNeeded(one)) await duty.check({ services, signal }, one);
+        return spread(duty.intervalMs);
+      },
+      failed(id, error) {
+        services.logger.warn(
+          { import: id, reason: errorText(error) },
+          `the ${duty.subject} are checked again`,
+        );
+        return spread(afterFailureMs);
+      },
+    });
+    return [`watch of ${duty.subject}`, loop];
+  });
+}

@@ -1,0 +1,75 @@
+import type { Sql } from '../../../catalog/database/sql.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { readClusterAccounts } from '../../../missions/nodes/accounts.ts';
+import { onSide, servingComps } from '../../../moves/missions/repartition/sides.ts';
+import type { ImportChange, ImportRecord, Imports } from '../../catalog/imports.ts';
+import type { ImportPhase } from '../../core/import-status.ts';
+import type { ImportPlan } from '../../core/plan.ts';
+import type { SourceAddress } from '../../core/source-address.ts';
+import { withSource } from '../../engines/postgres/source-connection.ts';
+
+/** Of a step of a job, or of a check of the watch. */
+export interface Scope {
+  readonly services: Services;
+  readonly signal: AbortSignal;
+}
+
+/** The database of the cluster. */
+export type Place = Pick<ImportRecord, 'cluster' | 'database' | 'name'>;
+
+export function readImports<T>(
+  { services: { catalog }, signal }: Scope,
+  read: (imports: Imports, sql: Sql) => Promise<T>,
+): Promise<T> {
+  return catalog.database.read((sql) => read(catalog.imports, sql), signal);
+}
+
+export async function importNow(scope: Scope, id: number): Promise<ImportRecord> {
+  const found = await readImports(scope, (imports, sql) => imports.find(sql, id));
+  if (found !== undefined) return found;
+  throw new KlusterError('import_not_found', `there is no import ${String(id)}`);
+}
+
+export const planOf = (scope: Scope, id: number): Promise<ImportPlan> =>
+  readImports(scope, (imports, sql) => imports.plan(sql, id));
+
+export const addressOf = (scope: Scope, id: number): Promise<SourceAddress> =>
+  readImports(scope, (imports, sql) => imports.source(sql, id));
+
+/** @returns false if the import is in none of the phases; then nothing is changed */
+export function changeImport(
+  { services: { catalog }, signal }: Scope,
+  id: number,
+  change: ImportChange,
+  phases?: readonly ImportPhase[],
+): Promise<boolean> {
+  return catalog.database.write((sql) => catalog.imports.change(sql, id, change, phases), signal);
+}
+
+export async function onSource<T>(
+  scope: Scope,
+  id: number,
+  run: (session: SqlSession) => Promise<T>,
+): Promise<T> {
+  return withSource(await addressOf(scope, id), scope.signal, run);
+}
+
+export function onCluster<T>(
+  { services, signal }: Scope,
+  { cluster, database }: Place,
+  run: (session: SqlSession) => Promise<T>,
+): Promise<T> {
+  return onSide(services, { cluster, database }, signal, run);
+}
+
+/** The database on each compute node, for its superuser. Machines that answer come first. */
+export async function compsOf({ services, signal }: Scope, place: Place): Promise<readonly SqlAddress[]> {
+  const { compute_superuser: account } = await readClusterAccounts(services, place.cluster, signal);
+  const isSilent = (comp: { readonly hostaddr: string }): number =>
+    Number(services.liveness.isSilent(comp.hostaddr));
+  return (await servingComps(services, place, signal))
+    .toSorted((one, other) => isSilent(one) - isSilent(other))
+    .map(({ hostaddr, port }) => ({ hostaddr, port, ...account, database: place.database }));
+}
