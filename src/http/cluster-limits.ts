@@ -69,6 +69,8 @@ export async function requireParsedClusters<Services>(
 ): Promise<void> {
   if (caller.clusters === undefined) return;
   const { jobType, paras: schema } = definition.kind === 'mission' ? definition.mission : definition.job;
+  if (definition.kind === 'mission' && definition.mission.isForInstallation === true)
+    throw new KlusterError('forbidden', `${limitOf(caller)}, but ${jobType} needs a token for the whole installation`);
   const concerned = await server.clustersNamed(schema, paras);
   if (maySee(caller, concerned)) return;
   if (concerned.length > 0) throw hiddenCluster(caller, `${jobType} names another one`);

@@ -114,6 +114,8 @@ export interface Mission<
    * locks only waits: see `StepContext.allowRepairs`.
    */
   readonly isRepair?: true;
+  /** True if tokens for certain clusters must not submit it, because it gives power over the machines that clusters share. */
+  readonly isForInstallation?: true;
   /** Reads and decides; must not change anything. Its result is stored. */
   prepare(context: StepContext<Services>, paras: Type.Static<Paras>): Promise<Type.Static<Prepared>>;
   plan(paras: Type.Static<Paras>, prepared: Type.Static<Prepared>): PlanNode<Services>;

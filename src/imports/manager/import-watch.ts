@@ -5,6 +5,7 @@ import type { ImportRecord } from '../catalog/imports.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
 import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
 import { checkSlot } from '../missions/keep/slot.ts';
+import { activate, needsActivation } from '../missions/keep/target.ts';
 import { keepWorker } from '../missions/keep/worker.ts';
 
 interface Duty {
@@ -33,6 +34,12 @@ const duties: readonly Duty[] = [
     intervalMs: 2000,
     isNeeded: isUnsettled,
     check: (scope, { id }) => advance(scope, id),
+  },
+  {
+    subject: 'late definitions of imports',
+    intervalMs: 5000,
+    isNeeded: (one) => one.phase === 'cut_over' && needsActivation(one),
+    check: (scope, { id }) => activate(scope, id),
   },
 ];
 

@@ -9,7 +9,8 @@ import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster } from '../../missions/clusters/admit-change.ts';
 import { CheckReport } from '../core/findings.ts';
-import { checkImport as runCheck, dropTrialDatabase } from '../engines/postgres/check/check-import.ts';
+import { checkImport as runCheck } from '../engines/postgres/check/check-import.ts';
+import { dropTrialDatabase } from '../engines/postgres/check/trial.ts';
 import { withSource } from '../engines/postgres/source-connection.ts';
 import { compsOf, type Place, type Scope } from './keep/sides.ts';
 import {
@@ -111,6 +112,8 @@ export const checkImport = defineMission<Services>()({
   prepared: checkPrepared,
   example: exampleParas,
   doneText: 'OK',
+  // Functions of the source run as the superuser of a compute node, as they would in pg_restore.
+  isForInstallation: true,
   async admit(services, paras) {
     await requireValid(services, paras, AbortSignal.timeout(admitMs));
     return { admitted: true, locks: [] };

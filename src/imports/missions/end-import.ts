@@ -8,7 +8,7 @@ import { serial, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
 import { beforeCutOver, hasEnded } from '../core/import-status.ts';
-import { advance, alone } from './keep/advance.ts';
+import { advance, alone, settled } from './keep/advance.ts';
 import { changeImport, importNow } from './keep/sides.ts';
 import { settleByCluster } from './keep/switch.ts';
 import { codes, importFields } from './parameters.ts';
@@ -87,7 +87,7 @@ const endStep = (id: number, { rule, phase, sourceEnd }: Ending): Step<Services>
     if (['cutting_over', 'returning'].includes((await importNow(context, id)).phase))
       await (sourceEnd === 'lost'
         ? alone(context, id, (one) => settleByCluster(context, one))
-        : advance(context, id));
+        : settled(context, id));
     await alone(context, id, async (one) => {
       if (hasEnded(one.phase)) return;
       requirePhase(one, {

@@ -118,7 +118,7 @@ const defineStep = (place: Place): Step<Services> => ({
     context.faultPoint('created');
     await onCluster(context, place, (session) => closeCluster(session, place.name));
     context.faultPoint('closed');
-    await defineTarget(defining);
+    await defineTarget({ ...defining, onProgress: (done, total) => context.work({ doing: `${String(done)} of ${String(total)} definitions`, done: 0, total: 0 }) });
     return null;
   },
 });
@@ -145,7 +145,7 @@ const completeStep: Step<Services> = {
   title: 'create the remaining indexes and constraints',
   weight: 4,
   async run(context) {
-    await completeTarget(await definingOf(context, context.jobId));
+    for (const warning of await completeTarget(await definingOf(context, context.jobId))) await context.note(warning);
     return null;
   },
 };
@@ -171,6 +171,7 @@ export const importDatabase = defineMission<Services>()({
   prepared: checkPrepared,
   example: exampleParas,
   doneText: 'OK',
+  isForInstallation: true,
   async admit(services, paras) {
     await requireValid(services, paras, AbortSignal.timeout(admitMs));
     return { admitted: true, locks: [importLock(paras.cluster_id, databaseOf(paras))] };

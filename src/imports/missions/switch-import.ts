@@ -4,12 +4,13 @@ import { integer } from '../../core/parameters/fields.ts';
 import { parasError } from '../../core/parameters/violation.ts';
 import { sleep } from '../../core/timing.ts';
 import { defineMission } from '../../jobs/mission.ts';
-import { pointOfNoReturn, serial, type Step, type StepContext } from '../../jobs/plan.ts';
+import { parallel, pointOfNoReturn, serial, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cutoverField, cutoverTime, isDue } from '../../moves/missions/expand-cluster/cutover.ts';
-import { advance, alone } from './keep/advance.ts';
+import { advance, alone, settled } from './keep/advance.ts';
 import { changeImport, importNow } from './keep/sides.ts';
 import { switchToCluster, switchToSource } from './keep/switch.ts';
+import { activate } from './keep/target.ts';
 import { keepWorker, throwIfStopped } from './keep/worker.ts';
 import { codes, importFields } from './parameters.ts';
 import {
@@ -137,7 +138,7 @@ function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<
     deadlineMs: longMs,
     retry: patient,
     async run(context) {
-      const before = await advance(context, id);
+      const before = await settled(context, id);
       if (before.phase === to) return null;
       requirePhase(before, { ...rule, phases: [from] });
       if (!isDue(cutover, new Date()))
@@ -158,12 +159,12 @@ function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<
         return { pause_ms: switched.pauseMs, attempts: switched.attempts };
       } catch (error) {
         context.signal.throwIfAborted();
-        if ((await advance(context, id)).phase !== to) throw error;
+        if ((await settled(context, id)).phase !== to) throw error;
         return null;
       }
     },
     async undo(context) {
-      if ((await advance(context, id)).phase !== to) return;
+      if ((await settled(context, id)).phase !== to) return;
       throw new KlusterError(
         'import_wrong_phase',
         `the switch was decided already, and stays: import ${String(id)} is ${to.replace('_', ' ')}`,
@@ -171,6 +172,17 @@ function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<
     },
   };
 }
+
+const activateStep = (id: number): Step<Services> => ({
+  kind: 'step',
+  key: 'activate',
+  title: 'enable the remaining triggers, and refresh materialized views',
+  deadlineMs: longMs,
+  async run(context) {
+    for (const warning of await activate(context, id)) await context.note(warning);
+    return null;
+  },
+});
 
 const wayBackStep = (id: number): Step<Services> => ({
   kind: 'step',
@@ -225,7 +237,7 @@ export const cutOverImport = defineMission<Services>()({
     serial('cut_over_import', 'cut over', [
       switchStep(id, toCluster, paras),
       pointOfNoReturn,
-      wayBackStep(id),
+      parallel('after', 'complete the cut-over', [activateStep(id), wayBackStep(id)]),
     ]),
 });
 

@@ -1,12 +1,10 @@
 import { KeyedMutex } from '../../../jobs/keyed-mutex.ts';
 import type { ImportRecord } from '../../catalog/imports.ts';
 import { beforeCutOver } from '../../core/import-status.ts';
-import { activateTarget } from '../../engines/postgres/define/define-target.ts';
 import { removeFromSource } from '../../engines/postgres/rows/publication.ts';
 import { cleanUp } from './clean-up.ts';
 import { changeImport, importNow, onSource, type Scope } from './sides.ts';
 import { settle } from './switch.ts';
-import { targetOf } from './target.ts';
 import { keepWorker } from './worker.ts';
 
 const turns = new KeyedMutex();
@@ -28,17 +26,18 @@ const hasUselessSlot = ({ phase, failure, hasSlot }: ImportRecord): boolean =>
   hasSlot &&
   (phase === 'cut_over' || (failure !== null && [...beforeCutOver, 'cutting_over'].includes(phase)));
 
-const needsActivation = ({ phase, isActivated }: ImportRecord): boolean =>
-  phase === 'cut_over' && !isActivated;
-
 /** Whether `advance` has something to do. */
-export const isUnsettled = (one: ImportRecord): boolean =>
-  [isSwitching, isEnding, hasUselessSlot, needsActivation].some((test) => test(one));
+export const isUnsettled = (one: ImportRecord): boolean => [isSwitching, isEnding, hasUselessSlot].some((test) => test(one));
 
 async function dropSlot(scope: Scope, { id, name }: ImportRecord): Promise<void> {
   await keepWorker(scope, id);
   await onSource(scope, id, (session) => removeFromSource(session, name, scope.signal));
   await changeImport(scope, id, { hasSlot: false });
+}
+
+/** The import, when it is known which side has the writes. */
+export function settled(scope: Scope, id: number): Promise<ImportRecord> {
+  return alone(scope, id, (one) => (isSwitching(one) ? settle(scope, one) : Promise.resolve(one)));
 }
 
 /**
@@ -50,18 +49,8 @@ export function advance(scope: Scope, id: number): Promise<ImportRecord> {
     // First, because the disk of the source must not wait for the cluster.
     if (hasUselessSlot(found) && isSwitching(found)) await dropSlot(scope, found);
     const one = isSwitching(found) ? await settle(scope, found) : found;
-    const works = [
-      ...(hasUselessSlot(one) ? [dropSlot(scope, one)] : []),
-      ...(needsActivation(one) ? [activate(scope, one)] : []),
-      ...(isEnding(one) ? [cleanUp(scope, one)] : []),
-    ];
-    for (const result of await Promise.allSettled(works))
-      if (result.status === 'rejected') throw result.reason;
+    if (hasUselessSlot(one)) await dropSlot(scope, one);
+    if (isEnding(one)) await cleanUp(scope, one);
     return importNow(scope, id);
   });
-}
-
-async function activate(scope: Scope, one: ImportRecord): Promise<void> {
-  await activateTarget(await targetOf(scope, one, 'cut over'));
-  await changeImport(scope, one.id, { isActivated: true });
 }

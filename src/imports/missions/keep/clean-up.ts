@@ -9,7 +9,7 @@ import { removeFromTarget } from '../../engines/postgres/rows/position.ts';
 import { removeFromSource } from '../../engines/postgres/rows/publication.ts';
 import { removeWayBack } from '../../engines/postgres/way-back/prepare.ts';
 import { onCluster, onSource, type Scope } from './sides.ts';
-import { targetOf } from './target.ts';
+import { activate, targetOf } from './target.ts';
 import { keepWorker } from './worker.ts';
 
 function stageOf({ cutOverAt, returnedAt }: ImportRecord): Stage {
@@ -43,6 +43,7 @@ async function cleanCluster(scope: Scope, one: ImportRecord): Promise<void> {
   const { name, phase } = one;
   const stage = stageOf(one);
   if (phase === 'cancelling') await undefineTarget(await targetOf(scope, one, stage));
+  await activate(scope, one.id);
   // After a return the copy is outdated. An application that still connects to it must not write there.
   if (stage !== 'returned') await inDatabase(scope, one, (session) => openCluster(session, name));
 }
