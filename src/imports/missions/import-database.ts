@@ -14,6 +14,7 @@ import {
   defineTarget,
 } from '../engines/postgres/define/define-target.ts';
 import { closeCluster } from '../engines/postgres/gate/cluster-gate.ts';
+import { createProgress } from '../engines/postgres/rows/position.ts';
 import {
   admitMs,
   check,
@@ -119,6 +120,10 @@ const defineStep = (place: Place): Step<Services> => ({
     await onCluster(context, place, (session) => closeCluster(session, place.name));
     context.faultPoint('closed');
     await defineTarget({ ...defining, onProgress: (done, total) => context.work({ doing: `${String(done)} of ${String(total)} definitions`, done: 0, total: 0 }) });
+    await onCluster(context, place, async (session) => {
+      await defining.prepare(session);
+      await createProgress(session, place.name);
+    });
     return null;
   },
 });
