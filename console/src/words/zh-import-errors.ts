@@ -42,6 +42,7 @@ export const zhImportErrors: Readonly<
   import_switch_gave_up: [
     '切换或回切未能在暂停时限内完成。写入仍在原来的一侧继续。',
     '结束消息中列出的事务，或等待延迟变小，然后重试。',
+  ],
   import_not_flowing: [
     '另一方收不到变更，因此无法切换写入。写入保持原状。',
     '消除消息指出的原因后重新发送请求。',
