@@ -90,7 +90,7 @@ describe('the rows of an import', () => {
         CREATE TABLE pair (a int, b text, body text, n int, PRIMARY KEY (b, a));
         CREATE TABLE listed (id int[] PRIMARY KEY, n int);
         CREATE TABLE indexed (id int PRIMARY KEY, code text NOT NULL, n int); CREATE UNIQUE INDEX by_code ON indexed (code)`,
-      placement: ['ALTER TABLE pair SET (distribute_by = a, partitions = 4)'],
+      placement: ['ALTER TABLE pair SET (distribute_by = a, partitions = 4)', 'ALTER TABLE indexed SET (shard = all)'],
     });
     await rows.onSource(
       'ALTER TABLE indexed REPLICA IDENTITY USING INDEX by_code',
@@ -117,12 +117,11 @@ describe('the rows of an import', () => {
 
   test('follow tables without a usable key, and leave their replica identity as it was', async () => {
     const rows = await create({
-      tables: `CREATE TABLE plain (n numeric, k int, body text); CREATE TABLE spread (k int, j json); CREATE TABLE everywhere (k int, p point);
+      tables: `CREATE TABLE plain (n numeric, k int, body text); CREATE TABLE spread (k int, j json); CREATE TABLE points (k int, p point);
         CREATE TABLE ranked (place int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, name text);
         CREATE TABLE computed (n int, id int GENERATED ALWAYS AS (n + 1) STORED PRIMARY KEY)`,
       placement: [
         'ALTER TABLE spread SET (distribute_by = k, partitions = 4)',
-        'ALTER TABLE everywhere SET (shard = all)',
       ],
     });
     const one = (table: string, condition: string): string =>
@@ -130,17 +129,17 @@ describe('the rows of an import', () => {
     await expectFollowed(
       rows,
       `INSERT INTO plain VALUES (1.0, 1, NULL), (1.00, 1, NULL), (1.0, 1, NULL), (NULL, NULL, NULL), (2, 2, ${large('plain')});
-       INSERT INTO spread SELECT n % 5, '{}' FROM generate_series(1, 20) AS n; INSERT INTO everywhere VALUES (1, '(1,1)'), (1, '(1,1)');
+       INSERT INTO spread SELECT n % 5, '{}' FROM generate_series(1, 20) AS n; INSERT INTO points VALUES (1, '(1,1)'), (1, '(1,1)');
        INSERT INTO ranked SELECT n, 'same' FROM generate_series(1, 20) AS n; INSERT INTO computed VALUES (1), (2)`,
       [
         `DELETE FROM plain WHERE ${one('plain', "n::text = '1.0'")}`,
         'UPDATE plain SET k = 3 WHERE k = 2 OR k IS NULL',
         `UPDATE spread SET k = 9 WHERE ${one('spread', 'k = 1')}; DELETE FROM spread WHERE k = 2`,
-        `DELETE FROM everywhere WHERE ${one('everywhere', 'true')}`,
+        `DELETE FROM points WHERE ${one('points', 'true')}`,
         'UPDATE ranked SET place = place + 1',
         'UPDATE computed SET n = 5 WHERE n = 1; DELETE FROM computed WHERE n = 2',
       ],
-      'TRUNCATE plain, spread, everywhere, ranked, computed',
+      'TRUNCATE plain, spread, points, ranked, computed',
     );
     await rows.remove();
     expect(
