@@ -87,7 +87,7 @@ async function measure(report: Report, directory: string, size: Size): Promise<v
   await withMysql(primary, AbortSignal.timeout(4 * statementMs), async (session) => {
     const rows = new Rows(session);
     const base = { report, installation, directory, size, rows, primary, session };
-    const bench = await benchOf(base, addresses.machines.length);
+    const bench = await benchOf(base);
     await report.part(`create ${String(size.megabytes)} MB of rows`, () =>
       bench.memory.watch('without', () => rows.create(size.megabytes)),
     );

@@ -19,6 +19,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
+  import: async (options) => (await import('./import.ts')).benchImport(options),
   machine: async (options) => (await import('./machine.ts')).benchMachine(options),
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
   migrations: async (options) => (await import('./migrations.ts')).benchMigrations(options),

@@ -6,7 +6,7 @@ export interface BenchOptions {
   readonly rounds: number | undefined;
   /** Number of machines that `scale` simulates; default: depends on the benchmark. */
   readonly agents: number | undefined;
-  /** Amount of data for `archive`, `backup`, `clone` and `move`; default: depends on the benchmark. */
+  /** Amount of data for `archive`, `backup`, `clone`, `move` and the large transaction of `import`; default: depends on the benchmark. */
   readonly megabytes: number | undefined;
   /** Rows in each table of `everyday`; default: 200,000. */
   readonly rows: number | undefined;

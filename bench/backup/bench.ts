@@ -7,8 +7,6 @@ import { engineUser, findMysql } from '../../src/engines/installation/installati
 import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { quoteText } from '../../src/engines/mysql/session/quote.ts';
 import type { SqlAddress, SqlSession } from '../../src/engines/sql.ts';
-import { homeAt } from '../../src/manager/home.ts';
-import { readLiveProcess } from '../../src/manager/process-file.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { nodeOf, statementMs } from './cluster.ts';
 import { TransferMemory } from './memory.ts';
@@ -49,13 +47,13 @@ const mebibyte = 1024 * 1024;
 
 type Base = Pick<Bench, 'report' | 'installation' | 'directory' | 'size' | 'rows' | 'primary' | 'session'>;
 
-export async function benchOf(base: Base, machines: number): Promise<Bench> {
+export async function benchOf(base: Base): Promise<Bench> {
   const { installation, directory } = base;
   const user = await engineUser();
   const files = join(directory, 'others');
   await mkdir(files, { recursive: true });
   await chown(files, user.uid, user.gid);
-  const pids = await processesOf(installation, directory, machines);
+  const pids = await installation.processes();
   return {
     ...base,
     tools: new OtherTools(files, await findMysql(), user),
@@ -63,19 +61,6 @@ export async function benchOf(base: Base, machines: number): Promise<Bench> {
     agents: pids.slice(1),
     memory: new TransferMemory(pids),
   };
-}
-
-async function processesOf(
-  { home }: BenchInstallation,
-  directory: string,
-  machines: number,
-): Promise<readonly number[]> {
-  const agents = Array.from({ length: machines }, (_, index) =>
-    homeAt(join(directory, `a${String(index + 1)}`)),
-  );
-  const files = [home.managerPidFile, ...agents.map((agent) => agent.agentPidFile)];
-  const found = await Promise.all(files.map(readLiveProcess));
-  return found.flatMap((one) => (one === undefined ? [] : [one.pid]));
 }
 
 /** The backup storage of a round. The parts after the full backups use the one of the last round. */

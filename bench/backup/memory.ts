@@ -6,7 +6,7 @@ import { imageProcessesOf, readProcess } from './processes.ts';
 const intervalMs = 100;
 
 /** Without the program itself, which all processes of Node.js share. */
-async function ownMib(pid: number): Promise<number> {
+export async function ownMib(pid: number): Promise<number> {
   const status = await readProcess(pid, 'status');
   return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024;
 }

@@ -5,6 +5,7 @@ import type { Json } from '../../src/core/json.ts';
 import type { JobJson } from '../../src/core/api/rest-types.ts';
 import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
 import { managerUrl, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
+import { readLiveProcess } from '../../src/manager/process-file.ts';
 import { installationSecret } from '../../src/trust/manager/secrets.ts';
 import { kluster, startKluster } from './kluster-program.ts';
 import { shareTemplates } from './shared-templates.ts';
@@ -38,6 +39,7 @@ export class BenchInstallation {
   /** Home of the manager. */
   readonly home: Home;
   readonly client: ManagerClient;
+  readonly #agents: Home[] = [];
 
   private constructor(home: Home, client: ManagerClient) {
     this.home = home;
@@ -82,6 +84,7 @@ export class BenchInstallation {
         logFile: agentHome.agentLog,
         namespace: at.namespaceOf?.(hostaddr),
       });
+      installation.#agents.push(agentHome);
       await installation.#register(hostaddr, index, agentHome.dataDirectory);
     }
     return installation;
@@ -97,6 +100,13 @@ export class BenchInstallation {
       const ports = `${String(first)}-${String(first + portsOfMachine - 1)}`;
       await this.run('create_machine', machineParas({ hostaddr, dataDirectory: data }, machineType, ports));
     }
+  }
+
+  /** The ids of the manager's process, and then of the agents'. */
+  async processes(): Promise<readonly number[]> {
+    const files = [this.home.managerPidFile, ...this.#agents.map((agent) => agent.agentPidFile)];
+    const found = await Promise.all(files.map(readLiveProcess));
+    return found.flatMap((one) => (one === undefined ? [] : [one.pid]));
   }
 
   /** The URL of a server of the only cluster, with its password. `which`: options of `kluster url`. */

@@ -16,6 +16,19 @@ describe('npm run bench', () => {
     });
   });
 
+  it('import: compares the copy with pg_dump, and measures lag, pauses and memory', async () => {
+    expect(await benchFigures('import')).toMatchObject({
+      bench: 'import',
+      figures: {
+        'speed of the copy ÷ pg_dump | psql': positive,
+        'lag, p95, ms': positive,
+        'pause of the cut-over, ms': positive,
+        'pause of the return, ms': positive,
+        'lost or repeated writes': 0,
+      },
+    });
+  });
+
   it('scale: measures the cost and delay of health checks, and compares them with the targets', async () => {
     // The number of exits found in time depends on the load of the machine, so it is not checked.
     const seen = { exits: 3 };

@@ -27,8 +27,8 @@ export class Pgbench {
     this.address = address;
   }
 
-  async initialise(): Promise<void> {
-    await this.pgbench(['-i', '-q', '-s', '1']);
+  async initialise(scale = 1): Promise<void> {
+    await this.pgbench(['-i', '-q', '-s', String(scale)]);
   }
 
   /** Transactions per second; `args` set the number of transactions or the duration. */

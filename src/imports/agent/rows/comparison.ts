@@ -3,19 +3,16 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { shownName } from '../../core/plan.ts';
 import { differentBucket, differentKey, readBuckets, rowsIn } from '../../engines/postgres/rows/checksums.ts';
-import { pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
 import { markWal } from '../../engines/postgres/rows/slot.ts';
 import {
   beginSnapshot,
   qualified,
-  rowSettings,
   sourceFault,
   turnToTable,
 } from '../../engines/postgres/rows/source-tables.ts';
 import type { TargetTable } from '../../engines/postgres/rows/target-tables.ts';
-import { withSource } from '../../engines/postgres/source-connection.ts';
 import type { Following } from './following.ts';
-import { withTarget, type RowsRun } from './rows-run.ts';
+import { withSourceRows, withTarget, type RowsRun } from './rows-run.ts';
 
 /** In ms. After this time the next table gets new snapshots, because old ones keep both sides from removing old rows. */
 const snapshotMs = 10_000;
@@ -106,7 +103,7 @@ export function compareTables(
   following: Following,
   { tables, number }: { readonly tables: readonly TargetTable[]; readonly number: number },
 ): Promise<void> {
-  const { progress, signal } = run;
+  const { progress } = run;
   const compare = async (sessions: Sessions): Promise<void> => {
     const comparison = new Comparison(run, following, sessions);
     for (;;) {
@@ -118,10 +115,7 @@ export function compareTables(
       await progress.recordEqual(sessions.cluster, number, await comparison.pass(left));
     }
   };
-  const options = { settings: { ...rowSettings, jit: 'off' }, statementTimeoutMs: pieceTimeoutMs };
-  const withSession = (work: (session: SqlSession) => Promise<void>): Promise<void> =>
-    withSource(run.source, signal, work, options);
   return withTarget(run, ({ session: cluster }) =>
-    withSession((source) => withSession((marker) => compare({ source, marker, cluster }))),
+    withSourceRows(run, (source) => withSourceRows(run, (marker) => compare({ source, marker, cluster }))),
   );
 }

@@ -5,7 +5,7 @@ import { closePostgres, type PostgresLink } from '../../../engines/postgres/conn
 import type { SqlSession } from '../../../engines/sql.ts';
 import { copyRows, type RowSource, type RowTarget, type Size } from '../../../moves/core/pipeline/copy.ts';
 import { sourceUrl } from '../../core/source-address.ts';
-import { copyOut, countLines, pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
+import { copyOut, countLines } from '../../engines/postgres/rows/copy-streams.ts';
 import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
 import { copyingWriters, type CopiedTable, type Position } from '../../engines/postgres/rows/position.ts';
 import { RowWriter, type TargetLink } from '../../engines/postgres/rows/row-writer.ts';
@@ -14,7 +14,6 @@ import {
   columnList,
   qualified,
   readSourceTables,
-  rowSettings,
   sourceFault,
   turnToTable,
 } from '../../engines/postgres/rows/source-tables.ts';
@@ -23,8 +22,7 @@ import {
   targetFault,
   type TargetTable,
 } from '../../engines/postgres/rows/target-tables.ts';
-import { withSource } from '../../engines/postgres/source-connection.ts';
-import { openTarget, patiently, withTarget, type RowsRun } from './rows-run.ts';
+import { openTarget, patiently, withSourceRows, withTarget, type RowsRun } from './rows-run.ts';
 
 /** Rows for one transaction; null: there are none. */
 type Piece = { readonly table: TargetTable; readonly lines: Buffer } | null;
@@ -132,13 +130,7 @@ export class InitialCopy {
         run.report(done);
         if (copied.length >= run.plan.tables.length) return copied;
         run.report({ stage: 'copying' });
-        const options = { settings: rowSettings, statementTimeoutMs: pieceTimeoutMs };
-        await withSource(
-          run.source,
-          run.signal,
-          (session, link) => copy.#pass({ session, link }, copied, done),
-          options,
-        );
+        await withSourceRows(run, (session, link) => copy.#pass({ session, link }, copied, done));
       }
     } finally {
       for (const session of [copy.#control, ...copy.#writers.map((writer) => writer.session)])

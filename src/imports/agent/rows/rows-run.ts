@@ -1,9 +1,9 @@
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../core/timing.ts';
-import { closePostgres, openPostgres, PostgresSession } from '../../../engines/postgres/connection.ts';
+import { closePostgres, openPostgres, PostgresSession, type PostgresLink } from '../../../engines/postgres/connection.ts';
 import { settingsStatement } from '../../../engines/postgres/session-settings.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
-import type { SqlAddress } from '../../../engines/sql.ts';
+import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import type { RowsFacts } from '../../core/rows-progress.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
@@ -11,6 +11,7 @@ import { pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
 import type { Progress } from '../../engines/postgres/rows/position.ts';
 import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
 import { rowSettings } from '../../engines/postgres/rows/source-tables.ts';
+import { withSource } from '../../engines/postgres/source-connection.ts';
 
 export type Facts = RowsFacts & { readonly bytes: number };
 
@@ -54,18 +55,27 @@ export async function patiently<T>(
   }
 }
 
+const settingsFor = ({ searchPath }: RowsRun['plan']): Readonly<Record<string, string>> => ({
+  ...rowSettings,
+  // Functions in checks, indexes and generated columns may name others without a schema.
+  search_path: searchPath === '' ? 'pg_catalog' : `pg_catalog, ${searchPath}`,
+  jit: 'off',
+});
+
+/** A session on the source that reads rows. */
+export function withSourceRows<T>(run: RowsRun, work: (session: SqlSession, link: PostgresLink) => Promise<T>): Promise<T> {
+  return withSource(run.source, run.signal, work, { settings: settingsFor(run.plan), statementTimeoutMs: pieceTimeoutMs });
+}
+
 async function connect({ name, plan, signal }: RowsRun, comp: SqlAddress): Promise<TargetLink> {
   const options = '-c kluster.foreign_key_checks=off';
   const address = { ...comp, options, connectTimeoutMs, statementTimeoutMs: pieceTimeoutMs };
   const link = await openPostgres(address, signal);
   const session = new PostgresSession(address, signal, link);
   const settings = {
-    ...rowSettings,
-    // Functions in checks, indexes and generated columns may name others without a schema.
-    search_path: plan.searchPath === '' ? 'pg_catalog' : `pg_catalog, ${plan.searchPath}`,
+    ...settingsFor(plan),
     session_replication_role: 'replica',
     xmloption: 'content',
-    jit: 'off',
     // The transaction of an agent whose machine is gone keeps the next one waiting.
     tcp_keepalives_idle: '5',
     tcp_keepalives_interval: '2',
