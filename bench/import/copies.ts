@@ -11,7 +11,10 @@ const copyingSteps = /\/(?:define|copy|complete)$/u;
 function secondsOf({ steps }: JobJson, paths: RegExp): number {
   return steps
     .filter(({ path }) => paths.test(path))
-    .reduce((sum, step) => sum + (Date.parse(step.ended_at ?? '') - Date.parse(step.started_at ?? '')) / 1000, 0);
+    .reduce(
+      (sum, step) => sum + (Date.parse(step.ended_at ?? '') - Date.parse(step.started_at ?? '')) / 1000,
+      0,
+    );
 }
 
 /** Into the database `dumped`. Returns its seconds. */
@@ -21,11 +24,20 @@ async function dumpAndRestore(sides: Sides): Promise<number> {
     const { hostaddr, port, user, password, database = '' } = address;
     const login = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', database];
     const { file, args } = sides.source.installation.command(program, [...login, ...options]);
-    return spawn(file, [...args], { env: { ...process.env, PGPASSWORD: password }, stdio: ['pipe', 'pipe', 'inherit'] });
+    return spawn(file, [...args], {
+      env: { ...process.env, PGPASSWORD: password },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
   };
   const begun = performance.now();
   const dump = start('pg_dump', sides.onSource('shop'), ['--no-owner', '--no-privileges']);
-  const restore = start('psql', sides.onCluster('dumped'), ['-Xq', '-v', 'ON_ERROR_STOP=1', '-o', '/dev/null']);
+  const restore = start('psql', sides.onCluster('dumped'), [
+    '-Xq',
+    '-v',
+    'ON_ERROR_STOP=1',
+    '-o',
+    '/dev/null',
+  ]);
   dump.stdout.pipe(restore.stdin);
   await Promise.all([once(dump, 'exit'), once(restore, 'exit')]);
   if (dump.exitCode !== 0 || restore.exitCode !== 0) throw new Error('pg_dump | psql has failed');

@@ -19,7 +19,8 @@ function withProbe<T>(sides: Sides, work: (lagMs: () => Promise<number>) => Prom
         );
         const committed = performance.now();
         while ((await cluster.query('SELECT FROM probe WHERE id = $1', [rows[0]?.id])).rowCount === 0) {
-          if (performance.now() - committed > patienceMs) throw new Error('a row does not arrive in the cluster');
+          if (performance.now() - committed > patienceMs)
+            throw new Error('a row does not arrive in the cluster');
           await sleep(Math.max(10, (performance.now() - committed) / 50));
         }
         return performance.now() - committed;
@@ -30,7 +31,9 @@ function withProbe<T>(sides: Sides, work: (lagMs: () => Promise<number>) => Prom
 
 /** pgbench writes to the source with half of the rate that it reaches on the cluster. */
 export async function measureFollowing(sides: Sides, seconds: number): Promise<Figures> {
-  const own = await sides.pgbench(sides.onCluster('dumped')).steadyRate(Math.ceil(seconds / 2), [clients], {});
+  const own = await sides
+    .pgbench(sides.onCluster('dumped'))
+    .steadyRate(Math.ceil(seconds / 2), [clients], {});
   const pgbench = sides.pgbench(sides.onSource('shop'));
   return withProbe(sides, async (lagMs) => {
     const lags: number[] = [];

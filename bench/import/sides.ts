@@ -61,7 +61,10 @@ export class Sides {
 
   import(database: string): Promise<TimedJob> {
     const { url, address } = this.source;
-    return this.run('import_database', database, { from: new URL(database, url).href, password: address.password });
+    return this.run('import_database', database, {
+      from: new URL(database, url).href,
+      password: address.password,
+    });
   }
 
   async withPeaks<T>(work: () => Promise<T>): Promise<readonly [T, Peaks]> {

@@ -2,10 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../src/core/timing.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { textOf } from '../../../src/engines/sql.ts';
 import { publish, removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
 import { readSourceTables } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
 import { startComputeEngines, type ComputeEngines } from '../../support/compute-engines.ts';
+import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { ImportedRows } from '../../support/import/imported-rows.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { reservePort } from '../../support/run/reserved-port.ts';
@@ -142,6 +144,64 @@ describe('the rows of an import', () => {
     await operation.catchUp();
     expect(operation.facts.rows).toBe(20_001);
     await rows.expectEqual();
+  });
+
+  test('are written once if the answer to a commit is lost', async () => {
+    const rows = await create('CREATE TABLE bag (n int, filler text)');
+    await rows.onSource("INSERT INTO bag SELECT n, repeat('x', 100) FROM generate_series(1, 10000) AS n");
+    const proxy = await FreezingProxy.start(rows.cluster);
+    onTestFinished(() => proxy.stop());
+    const operation = rows.start({ bytesPerSecond: 400_000, comps: [{ ...rows.cluster, ...proxy.at }] });
+    await operation.reaches('a part of the copy', ({ rows: count = 0 }) => count > 0);
+    proxy.loseNextAnswer('COMMIT');
+    await operation.catchUp();
+    await rows.withSource(async (session) => {
+      proxy.loseNextAnswer('COMMIT');
+      await session.query("INSERT INTO public.bag VALUES (0, 'once')");
+    });
+    await operation.catchUp();
+    await rows.expectEqual();
+  });
+
+  test('are taken over from an agent that hangs in a transaction', async () => {
+    const rows = await create('CREATE TABLE bag (n int)');
+    const first = rows.start();
+    await first.catchUp();
+    await first.stop();
+    await withPostgres(rows.cluster, signal(), async (hanging) => {
+      await hanging.query(`SET application_name = '${rows.name} 1'; BEGIN; UPDATE ${rows.name}.writer SET step = 9;
+        INSERT INTO public.bag VALUES (1)`);
+      await rows.start().catchUp();
+      await expect(hanging.query('COMMIT')).rejects.toMatchObject({ connectionLost: true });
+    });
+    await rows.expectEqual();
+  });
+
+  test('are not found different while a commit waits for a standby of the source', async () => {
+    const rows = await create('CREATE TABLE bag (n int)');
+    const first = rows.start();
+    await first.catchUp();
+    await first.stop();
+    const setStandby = (name: string): Promise<unknown> =>
+      withPostgres(source.superuser, signal(), async (session) => {
+        await session.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`);
+        await session.query('SELECT pg_reload_conf(), pg_sleep(1)');
+      });
+    await setStandby('absent');
+    onTestFinished(async () => void (await setStandby('')));
+    const committing = rows.onSource('INSERT INTO bag VALUES (1)');
+    await until(signal(), 120_000, 'the commit', async () => {
+      const waiting = await rows.onSource("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+      return waiting.length > 0 || 'it does not wait';
+    });
+    const second = rows.start({ comparison: 1 });
+    // Each pass of the comparison commits two marks.
+    await second.reaches('four passes', ({ transactions = 0 }) => transactions > 8);
+    expect(second.facts.comparison?.isDone).toBe(false);
+    await setStandby('');
+    await committing;
+    await second.reaches('the comparison', ({ comparison }) => comparison?.isDone === true);
+    expect(second.facts.comparison?.rows).toBe(1);
   });
 
   test('of a large transaction are committed in pieces, and continued by the next operation', async () => {

@@ -90,7 +90,10 @@ describe('the rows of an import', () => {
         CREATE TABLE pair (a int, b text, body text, n int, PRIMARY KEY (b, a));
         CREATE TABLE listed (id int[] PRIMARY KEY, n int);
         CREATE TABLE indexed (id int PRIMARY KEY, code text NOT NULL, n int); CREATE UNIQUE INDEX by_code ON indexed (code)`,
-      placement: ['ALTER TABLE pair SET (distribute_by = a, partitions = 4)', 'ALTER TABLE indexed SET (shard = all)'],
+      placement: [
+        'ALTER TABLE pair SET (distribute_by = a, partitions = 4)',
+        'ALTER TABLE indexed SET (shard = all)',
+      ],
     });
     await rows.onSource(
       'ALTER TABLE indexed REPLICA IDENTITY USING INDEX by_code',
@@ -120,9 +123,7 @@ describe('the rows of an import', () => {
       tables: `CREATE TABLE plain (n numeric, k int, body text); CREATE TABLE spread (k int, j json); CREATE TABLE points (k int, p point);
         CREATE TABLE ranked (place int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, name text);
         CREATE TABLE computed (n int, id int GENERATED ALWAYS AS (n + 1) STORED PRIMARY KEY)`,
-      placement: [
-        'ALTER TABLE spread SET (distribute_by = k, partitions = 4)',
-      ],
+      placement: ['ALTER TABLE spread SET (distribute_by = k, partitions = 4)'],
     });
     const one = (table: string, condition: string): string =>
       `ctid = (SELECT ctid FROM ${table} WHERE ${condition} LIMIT 1)`;

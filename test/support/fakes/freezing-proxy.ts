@@ -12,6 +12,7 @@ export class FreezingProxy {
   #frozen = false;
   #losing = false;
   #greetsOnly = false;
+  #awaited = '';
 
   private constructor(target: HostPort) {
     this.#server = createServer((client) => {
@@ -19,10 +20,10 @@ export class FreezingProxy {
       const greetsOnly = this.#greetsOnly;
       let answers = 0;
       this.#link(client, behind);
-      this.#link(behind, client, () => {
+      this.#link(behind, client, (data) => {
         answers += 1;
-        const isLost = this.#losing;
-        this.#losing = false;
+        const isLost = this.#losing && data.includes(this.#awaited);
+        if (isLost) this.#losing = false;
         if (isLost) client.destroy();
         return isLost || (greetsOnly && answers > 1);
       });
@@ -44,8 +45,10 @@ export class FreezingProxy {
   /**
    * The next answer does not reach the client: its connection breaks after the server has executed the
    * statement.
+   * @param text that the answer must contain
    */
-  loseNextAnswer(): void {
+  loseNextAnswer(text = ''): void {
+    this.#awaited = text;
     this.#losing = true;
   }
 
@@ -70,10 +73,10 @@ export class FreezingProxy {
     await once(this.#server, 'close');
   }
 
-  #link(from: Socket, to: Socket, isLost = (): boolean => false): void {
+  #link(from: Socket, to: Socket, isLost: (data: Buffer) => boolean = () => false): void {
     this.#sockets.add(from);
     from.on('data', (data) => {
-      if (!this.#frozen && !isLost()) to.write(data);
+      if (!this.#frozen && !isLost(data)) to.write(data);
     });
     from.on('error', () => undefined);
     from.on('close', () => {

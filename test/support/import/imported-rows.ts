@@ -104,7 +104,9 @@ export class ImportedRows {
     );
   }
 
-  start(options: Partial<Pick<RowsOrder, 'bytesPerSecond' | 'comparison' | 'turn'>> = {}): RowsOperation {
+  start(
+    options: Partial<Pick<RowsOrder, 'bytesPerSecond' | 'comparison' | 'turn' | 'comps'>> = {},
+  ): RowsOperation {
     const abort = new AbortController();
     const facts: Partial<Facts> = {};
     this.#turn += 1;

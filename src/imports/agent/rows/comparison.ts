@@ -1,4 +1,5 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { sleep } from '../../../core/timing.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { shownName } from '../../core/plan.ts';
@@ -9,6 +10,7 @@ import {
   qualified,
   sourceFault,
   turnToTable,
+  withoutWriters,
 } from '../../engines/postgres/rows/source-tables.ts';
 import type { TargetTable } from '../../engines/postgres/rows/target-tables.ts';
 import type { Following } from './following.ts';
@@ -16,11 +18,11 @@ import { withSourceRows, withTarget, type RowsRun } from './rows-run.ts';
 
 /** In ms. After this time the next table gets new snapshots, because old ones keep both sides from removing old rows. */
 const snapshotMs = 10_000;
-/**
- * A table counts as different in this many pairs of snapshots. One pair can be unequal without a fault: the source sends a
- * transaction that waits for a synchronous standby before its own sessions see it.
- */
-const mostDifferences = 3;
+/** After so many passes that could not compare a table, its writers are stopped for the snapshot. */
+const mostMisses = 5;
+/** For a table whose writers cannot be stopped. */
+const mostDifferences = 10;
+const againMs = 1000;
 
 interface Sessions {
   readonly source: SqlSession;
@@ -29,12 +31,18 @@ interface Sessions {
   readonly cluster: SqlSession;
 }
 
-/** Compares all rows of both sides while they change, in snapshots that contain the same transactions. */
+/**
+ * Compares all rows of both sides while they change, in snapshots that contain the same transactions.
+ *
+ * The source sends a transaction that waits for a synchronous standby before its own sessions see it. So a difference is
+ * certain only in a snapshot that was taken while the table had no writers.
+ */
 class Comparison {
   readonly #run: RowsRun;
   readonly #following: Following;
   readonly #sessions: Sessions;
   readonly #differences = new Map<TargetTable, number>();
+  readonly #misses = new Map<TargetTable, number>();
 
   constructor(run: RowsRun, following: Following, sessions: Sessions) {
     this.#run = run;
@@ -44,17 +52,17 @@ class Comparison {
 
   /** Compares some of the tables. Returns the numbers of rows of the equal ones, by the oids of the source. */
   async pass(tables: readonly TargetTable[]): Promise<ReadonlyMap<number, number>> {
-    const { source, marker, cluster } = this.#sessions;
-    const late = await this.#following.atOneMoment({
-      ofSource: () => beginSnapshot(source),
-      mark: () => markWal(marker, this.#run.name),
-      ofCluster: () => this.#run.progress.beginSnapshot(cluster),
-    });
+    const { source, cluster } = this.#sessions;
+    const suspect = tables.find(
+      (one) => this.#differences.has(one) || (this.#misses.get(one) ?? 0) >= mostMisses,
+    );
+    const { late, isExact } = await this.#takeSnapshots(suspect);
+    for (const table of late) this.#misses.set(table, (this.#misses.get(table) ?? 0) + 1);
     const equal = new Map<number, number>();
     const end = performance.now() + snapshotMs;
     try {
-      for (const table of tables.filter((one) => !late.has(one))) {
-        const rows = await this.#compare(table);
+      for (const table of tables.filter((one) => (isExact ? one === suspect : !late.has(one)))) {
+        const rows = await this.#compare(table, isExact);
         if (rows !== null) equal.set(table.source.oid, rows);
         if (performance.now() > end) break;
       }
@@ -63,11 +71,29 @@ class Comparison {
       if (!(error instanceof EngineSqlError) || error.sqlState !== '40001') throw error;
     }
     await Promise.all([source.query('ROLLBACK'), cluster.query('ROLLBACK')]);
+    if (suspect !== undefined && !isExact) await sleep(againMs, this.#run.signal);
     return equal;
   }
 
+  /** `isExact`: the snapshots serve only for the suspect, and certainly contain the same changes of it. */
+  async #takeSnapshots(suspect: TargetTable | undefined) {
+    const { source, marker, cluster } = this.#sessions;
+    let isExact = false;
+    const late = await this.#following.atOneMoment({
+      async ofSource() {
+        const quiet = suspect && (await withoutWriters(marker, suspect.source, () => beginSnapshot(source)));
+        if (quiet === undefined || quiet === null) return beginSnapshot(source);
+        isExact = true;
+        return { sees: ({ lsn }) => lsn < quiet.lsn };
+      },
+      mark: () => markWal(marker, this.#run.name),
+      ofCluster: () => this.#run.progress.beginSnapshot(cluster),
+    });
+    return { late, isExact };
+  }
+
   /** Null: it needs other snapshots. */
-  async #compare(table: TargetTable): Promise<number | null> {
+  async #compare(table: TargetTable, isExact: boolean): Promise<number | null> {
     const { source, cluster } = this.#sessions;
     const ofSource = (error: unknown): never => {
       throw sourceFault(error, table.source);
@@ -85,7 +111,7 @@ class Comparison {
     if (bucket === undefined) return rowsIn(original);
     const count = (this.#differences.get(table) ?? 0) + 1;
     this.#differences.set(table, count);
-    if (count < mostDifferences) return null;
+    if (!isExact && count < mostDifferences) return null;
     const key = await differentKey(sides, table.source, bucket);
     throw new KlusterError(
       'import_rows_differ',

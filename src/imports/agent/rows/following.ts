@@ -1,7 +1,7 @@
 import { SerialQueue } from '../../../core/serial-queue.ts';
 import { sleep } from '../../../core/timing.ts';
 import { Follower, type Read } from '../../../moves/core/pipeline/follow.ts';
-import type { Lsn, Snapshot } from '../../core/rows/snapshot.ts';
+import type { Lsn } from '../../core/rows/snapshot.ts';
 import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
 import type { TargetTable } from '../../engines/postgres/rows/target-tables.ts';
 import { ChangeApplier } from './change-applier.ts';
@@ -13,7 +13,7 @@ const shortestRoundMs = 40;
 
 /** Takes snapshots for `Following.atOneMoment`. */
 interface Moment {
-  readonly ofSource: () => Promise<Snapshot>;
+  readonly ofSource: () => Promise<Halt['snapshot']>;
   /** Commits a transaction on the source. */
   readonly mark: () => Promise<Lsn>;
   readonly ofCluster: () => Promise<void>;

@@ -1,8 +1,11 @@
 import type { Static } from 'typebox';
 import { linkedSignal } from '../../../core/abort.ts';
 import { sleep } from '../../../core/timing.ts';
+import { withPostgres } from '../../../engines/postgres/connection.ts';
+import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { RowsOptions } from '../../core/rows-progress.ts';
+import { endFormerSessions } from '../../engines/postgres/rows/former-sessions.ts';
 import { Progress, type CopiedTable, type Position } from '../../engines/postgres/rows/position.ts';
 import { publish, requirePublished } from '../../engines/postgres/rows/publication.ts';
 import { confirmedLsn, createSlot, takeSlot } from '../../engines/postgres/rows/slot.ts';
@@ -17,7 +20,6 @@ import { patiently, withTarget, type RowsRun } from './rows-run.ts';
 import { SourceChanges } from './source-changes.ts';
 
 export interface RowsOrder extends Omit<RowsRun, 'progress'>, Static<typeof RowsOptions> {
-  readonly turn: number;
   /** Throws if a definition of the source has changed. */
   readonly requireSameDefinitions: (source: SqlSession) => Promise<void>;
   /** Runs when all rows are copied, at least once. */
@@ -30,11 +32,29 @@ type Attempt = RowsOrder & RowsRun;
 const reportMs = 100;
 const definitionsMs = 5000;
 
+async function claim(run: Attempt): Promise<Position | null> {
+  try {
+    return await withTarget(run, async ({ session }) => {
+      await session.query("SET lock_timeout = '2s'");
+      return run.progress.claim(session, run.turn);
+    });
+  } catch (error) {
+    if (error instanceof EngineSqlError && error.sqlState === '55P03')
+      await Promise.allSettled(
+        run.comps.map((comp) =>
+          withPostgres(comp, run.signal, (session) => endFormerSessions(session, run.name, run.turn)),
+        ),
+      );
+    throw error;
+  }
+}
+
 /** Makes the publication and the slot, unless the cluster has a position: then they must be there. */
 async function begin(run: Attempt): Promise<Position> {
   const { name, progress, signal } = run;
-  const stored = await withTarget(run, ({ session }) => progress.claim(session, run.turn));
+  const stored = await claim(run);
   return withSource(run.source, signal, async (source) => {
+    await endFormerSessions(source, name, run.turn);
     await run.requireSameDefinitions(source);
     if (stored !== null) {
       await takeSlot(source, { name, stored: stored.lsn }, signal);

@@ -1,13 +1,20 @@
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../core/timing.ts';
-import { closePostgres, openPostgres, PostgresSession, type PostgresLink } from '../../../engines/postgres/connection.ts';
+import {
+  closePostgres,
+  openPostgres,
+  PostgresSession,
+  type PostgresLink,
+} from '../../../engines/postgres/connection.ts';
 import { settingsStatement } from '../../../engines/postgres/session-settings.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import type { RowsFacts } from '../../core/rows-progress.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
+import { clusterPass } from '../../engines/postgres/gate/cluster-gate.ts';
 import { pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
+import { sessionName } from '../../engines/postgres/rows/former-sessions.ts';
 import type { Progress } from '../../engines/postgres/rows/position.ts';
 import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
 import { rowSettings } from '../../engines/postgres/rows/source-tables.ts';
@@ -18,6 +25,7 @@ export type Facts = RowsFacts & { readonly bytes: number };
 /** One attempt of the operation `import-rows`. */
 export interface RowsRun {
   readonly name: string;
+  readonly turn: number;
   readonly plan: Pick<ImportPlan, 'tables' | 'searchPath'>;
   readonly source: SourceAddress;
   readonly comps: readonly SqlAddress[];
@@ -55,32 +63,40 @@ export async function patiently<T>(
   }
 }
 
-const settingsFor = ({ searchPath }: RowsRun['plan']): Readonly<Record<string, string>> => ({
+const settingsFor = ({ name, turn, plan: { searchPath } }: RowsRun): Readonly<Record<string, string>> => ({
   ...rowSettings,
+  application_name: sessionName(name, turn),
   // Functions in checks, indexes and generated columns may name others without a schema.
   search_path: searchPath === '' ? 'pg_catalog' : `pg_catalog, ${searchPath}`,
   jit: 'off',
 });
 
 /** A session on the source that reads rows. */
-export function withSourceRows<T>(run: RowsRun, work: (session: SqlSession, link: PostgresLink) => Promise<T>): Promise<T> {
-  return withSource(run.source, run.signal, work, { settings: settingsFor(run.plan), statementTimeoutMs: pieceTimeoutMs });
+export function withSourceRows<T>(
+  run: RowsRun,
+  work: (session: SqlSession, link: PostgresLink) => Promise<T>,
+): Promise<T> {
+  return withSource(run.source, run.signal, work, {
+    settings: settingsFor(run),
+    statementTimeoutMs: pieceTimeoutMs,
+  });
 }
 
-async function connect({ name, plan, signal }: RowsRun, comp: SqlAddress): Promise<TargetLink> {
+async function connect(run: RowsRun, comp: SqlAddress): Promise<TargetLink> {
+  const { name, signal } = run;
   const options = '-c kluster.foreign_key_checks=off';
   const address = { ...comp, options, connectTimeoutMs, statementTimeoutMs: pieceTimeoutMs };
   const link = await openPostgres(address, signal);
   const session = new PostgresSession(address, signal, link);
   const settings = {
-    ...settingsFor(plan),
+    ...settingsFor(run),
     session_replication_role: 'replica',
     xmloption: 'content',
     // The transaction of an agent whose machine is gone keeps the next one waiting.
     tcp_keepalives_idle: '5',
     tcp_keepalives_interval: '2',
     tcp_keepalives_count: '5',
-    'kluster.write_pass': `import ${name} following`,
+    'kluster.write_pass': clusterPass(name, 'following'),
   };
   try {
     await session.query(settingsStatement(settings));

@@ -22,7 +22,7 @@ export interface FollowedTable {
 
 /** Lets the cluster stand at the rows that a snapshot of the source sees. */
 export interface Halt {
-  readonly snapshot: Snapshot;
+  readonly snapshot: Pick<Snapshot, 'sees'>;
   /** While this is true, no transaction is passed on that the snapshot does not see. */
   isHolding: boolean;
   /**

@@ -9,6 +9,7 @@ import { EngineSqlError } from '../../../../engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import { shownName, type Relation } from '../../../core/plan.ts';
 import type { SourceTable, TableName } from '../../../core/rows/source-table.ts';
+import { endFormerSessions } from './former-sessions.ts';
 import { dropSlot } from './slot.ts';
 import { qualified, sourceFault } from './source-tables.ts';
 
@@ -195,6 +196,7 @@ export async function removeFromSource(
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
+  await endFormerSessions(session, name);
   await dropSlot(session, name, signal);
   const recorded = await recordedIdentities(session);
   const own = recorded.get(name);

@@ -75,6 +75,32 @@ export async function beginSnapshot(session: SqlSession): Promise<Snapshot> {
 }
 
 /**
+ * Runs `work` while nobody writes to the table. New writers wait for at most a tenth of a second beyond that.
+ * @returns null if the present writers did not end in this time
+ */
+export async function withoutWriters<T>(
+  session: SqlSession,
+  table: SourceTable,
+  work: () => Promise<T>,
+): Promise<T | null> {
+  const isLocked = await session
+    .query(
+      `BEGIN; SET LOCAL lock_timeout = 100; SET LOCAL idle_in_transaction_session_timeout = 1000;
+            LOCK TABLE ONLY ${qualified(table)} IN SHARE MODE`,
+    )
+    .then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof EngineSqlError && error.sqlState === '55P03') return false;
+        throw error;
+      },
+    );
+  const result = isLocked ? await work() : null;
+  await session.query('ROLLBACK');
+  return result;
+}
+
+/**
  * Locks the table that is read next, and releases the one before, so that the application's TRUNCATE waits only while its table
  * is read.
  * @returns false if the table has got new files since the snapshot, which then cannot read it
