@@ -113,6 +113,7 @@ kluster_array_text(KlusterCodec *codec, Datum value)
 typedef struct Reader
 {
 	KlusterCodec *element;
+	char delimiter;
 	StringInfoData items;
 	int depth;
 	bool in_from; /* inside of "from" */
@@ -127,7 +128,7 @@ static void
 begin_item(Reader *reader)
 {
 	if (!reader->first)
-		appendStringInfoChar(&reader->items, ',');
+		appendStringInfoChar(&reader->items, reader->delimiter);
 	reader->first = false;
 	if (reader->depth > 0 && reader->depth <= MAXDIM && !reader->counted[reader->depth - 1])
 		reader->sizes[reader->depth - 1]++;
@@ -216,7 +217,7 @@ Datum
 kluster_read_array(KlusterCodec *codec, char *text, unsigned long length)
 {
 	JsonLexContext *lex = kluster_json_lexer(text, length, PG_UTF8);
-	Reader reader = {.element = codec->element, .first = true};
+	Reader reader = {.element = codec->element, .delimiter = codec->element_delimiter, .first = true};
 	JsonSemAction actions = {
 		.semstate = &reader,
 		.array_start = on_array_start,

@@ -76,10 +76,11 @@ kluster_codec(Oid type, int32 typmod)
 	if (codec->mapped.form == KLUSTER_ARRAY)
 	{
 		Oid element = kluster_array_element(codec->mapped.type);
+		Oid element_param;
 
 		codec->element = kluster_codec(element, codec->mapped.typmod);
-		get_typlenbyvalalign(element, &codec->element_length, &codec->element_by_value,
-							 &codec->element_align);
+		get_type_io_data(element, IOFunc_input, &codec->element_length, &codec->element_by_value,
+						 &codec->element_align, &codec->element_delimiter, &element_param, &function);
 	}
 	if (codec->mapped.form == KLUSTER_OPAQUE && get_typtype(codec->mapped.type) == TYPTYPE_COMPOSITE)
 		codec->row = kluster_row_codec(codec->mapped.type);

@@ -29,6 +29,7 @@ typedef struct KlusterCodec
 	int16 element_length;
 	bool element_by_value;
 	char element_align;
+	char element_delimiter; /* in the text form: not a comma for box */
 	/* For composite types only. */
 	struct KlusterRowCodec *row;
 } KlusterCodec;

@@ -54,6 +54,8 @@ export class CurrentRows {
       numbered.set(part, await openNumbered(cluster, part, numbered.size));
     // An error is better than snapshots of different moments.
     await cluster.query('SET kluster.consistent_reads = on');
+    // If the old database hangs, the snapshot must not keep TRUNCATE and moves waiting for hours.
+    await cluster.query("SET idle_in_transaction_session_timeout = '2min'");
     return new CurrentRows(cluster, numbered);
   }
 
@@ -71,7 +73,8 @@ export class CurrentRows {
   async withKeys(part: Part, keys: readonly RowKey[]): Promise<readonly CurrentRow[]> {
     const numbered = this.#numbered.get(part);
     if (numbered === undefined) {
-      const { text, parameters } = hasOneOf(part.old.finders, keys);
+      const columns = part.old.finders.map((column) => ({ ...column, comparedAs: column.baseType }));
+      const { text, parameters } = hasOneOf(columns, keys);
       return rowsOf(part, await this.#cluster.rows(`${selectFrom(part)} WHERE ${text}`, parameters));
     }
     // This waits for DDL on the table, and fails if the snapshot is too old for it.

@@ -6,6 +6,8 @@ export interface KeyColumn {
   readonly name: string;
   /** Type name in PostgreSQL. */
   readonly type: string;
+  /** For a domain the type on which it is built. PostgreSQL has no operators for domains of enumerations. */
+  readonly comparedAs?: string | null;
 }
 
 /** A part of a statement with the values of its parameters, from $1 on. */
@@ -14,8 +16,11 @@ export interface Condition {
   readonly parameters: readonly string[];
 }
 
-const comparison = ({ name, type }: KeyColumn, operator: string, parameter: number): string =>
-  `entry.${quoteIdentifier(name)} ${operator} $${String(parameter)}::${type}`;
+const valueOf = ({ name, comparedAs = null }: KeyColumn): string =>
+  `entry.${quoteIdentifier(name)}${comparedAs === null ? '' : `::${comparedAs}`}`;
+
+const comparison = (column: KeyColumn, operator: string, parameter: number): string =>
+  `${valueOf(column)} ${operator} $${String(parameter)}::${column.comparedAs ?? column.type}`;
 
 /**
  * A condition for a list of keys, in a form that compute nodes can send to the shards: value lists, and
@@ -25,7 +30,7 @@ export function hasOneOf(columns: readonly KeyColumn[], keys: readonly RowKey[])
   const [only, ...others] = columns;
   if (only !== undefined && others.length === 0) {
     const values = keys.map(([value = '']) => value);
-    const text = `entry.${quoteIdentifier(only.name)} = ANY ($1::${only.type}[])`;
+    const text = `${valueOf(only)} = ANY ($1::${only.comparedAs ?? only.type}[])`;
     return { text, parameters: [textArray(values)] };
   }
   const alternatives = keys.map((_, index) => {

@@ -21,6 +21,8 @@ export class HiddenRows {
 
   /** Call it before the commit. */
   async hideAll(): Promise<void> {
+    // A table cannot be altered while deferred checks wait.
+    if (this.#shown.size > 0) await this.#source.query('SET CONSTRAINTS ALL IMMEDIATE');
     for (const { name } of this.#shown)
       await this.#source.query(`ALTER TABLE ONLY ${name} FORCE ROW LEVEL SECURITY`);
     this.#shown.clear();

@@ -11,6 +11,9 @@ import type { OldColumn, OldTable } from './old-tables.ts';
 /** @param prefix the alias of a row with its dot, or nothing */
 export type RowHash = (prefix: string) => string;
 
+/** The expression must fit into a row of the system catalogs. */
+const mostColumns = 32;
+
 const prefixOf = (name: string): string => `${name}_rows_`;
 
 /** SQLSTATEs: there is no hash function, or no array of the type. */
@@ -34,10 +37,12 @@ async function hashableForm(source: SqlSession, { type, baseType }: OldColumn): 
   return stable.length > 0 ? '::text' : null;
 }
 
-/** The session must be in a transaction. Null if no column can be hashed. */
+/** The session must be in a transaction. Null if no column can be hashed, or the role cannot create the index. */
 export async function indexRows(source: SqlSession, name: string, table: OldTable): Promise<RowHash | null> {
+  const allowed = "SELECT FROM pg_class WHERE oid = $1 AND has_schema_privilege(relnamespace, 'CREATE')";
+  if ((await source.rows(allowed, [table.oid])).length === 0) return null;
   const values: string[] = [];
-  for (const column of table.columns.filter(({ isGenerated }) => !isGenerated)) {
+  for (const column of table.columns.filter(({ isGenerated }) => !isGenerated).slice(0, mostColumns)) {
     const form = await hashableForm(source, column);
     if (form !== null) values.push(`${quoteIdentifier(column.name)}${form}`);
   }

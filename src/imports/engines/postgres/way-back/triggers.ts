@@ -54,9 +54,11 @@ export async function silenceTriggers(
   }
 }
 
+/** Except the tables that the writer alters in its rounds (hidden-rows.ts). */
 export async function lockSilenced(source: SqlSession, schema: string): Promise<void> {
   const rows = await source.query(
-    `SELECT oid::regclass::text AS name FROM pg_class WHERE oid IN (SELECT tab FROM ${schema}.undo) ORDER BY oid`,
+    `SELECT oid::regclass::text AS name FROM pg_class
+      WHERE oid IN (SELECT tab FROM ${schema}.undo) AND NOT row_security_active(oid) ORDER BY oid`,
   );
   const names = rows.map((row) => `ONLY ${textOf(row, 'name')}`);
   if (names.length > 0) await source.query(`LOCK TABLE ${names.join(', ')} IN SHARE UPDATE EXCLUSIVE MODE`);
