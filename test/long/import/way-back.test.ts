@@ -161,7 +161,9 @@ describe('the way back', { timeout: 120_000 }, () => {
     await cutOver(
       `CREATE TABLE person (id int PRIMARY KEY, mail text NOT NULL UNIQUE, nick text, boss int REFERENCES person ON DELETE SET NULL,
          team int, number int GENERATED ALWAYS AS IDENTITY, loud text GENERATED ALWAYS AS (upper(mail)) STORED UNIQUE)`,
-      'CREATE UNIQUE INDEX ON person (lower(nick)) WHERE id < 100',
+      "CREATE FUNCTION small(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1)'",
+      "CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT small($1)'",
+      'CREATE UNIQUE INDEX ON person (plain(nick)) WHERE id < 100',
       'CREATE TABLE team (id int PRIMARY KEY, head int NOT NULL REFERENCES person ON DELETE RESTRICT)',
       'ALTER TABLE person ADD FOREIGN KEY (team) REFERENCES team',
       'CREATE TABLE letter (id int PRIMARY KEY, mail text REFERENCES person (mail) ON UPDATE CASCADE ON DELETE CASCADE) PARTITION BY HASH (id)',

@@ -41,14 +41,16 @@ function openNumbered(cluster: SqlSession, part: Part, number: number): Promise<
 export class CurrentRows {
   readonly #cluster: SqlSession;
   readonly #numbered: ReadonlyMap<Part, SourcePart>;
+  readonly #searchPath: string;
   readonly #used = new Set<Part>();
 
-  private constructor(cluster: SqlSession, numbered: ReadonlyMap<Part, SourcePart>) {
+  private constructor(cluster: SqlSession, numbered: ReadonlyMap<Part, SourcePart>, searchPath: string) {
+    this.#searchPath = searchPath;
     this.#cluster = cluster;
     this.#numbered = numbered;
   }
 
-  static async open(cluster: SqlSession, parts: readonly Part[]): Promise<CurrentRows> {
+  static async open(cluster: SqlSession, parts: readonly Part[], searchPath: string): Promise<CurrentRows> {
     const numbered = new Map<Part, SourcePart>();
     for (const part of parts.filter(({ isNumbered }) => isNumbered))
       numbered.set(part, await openNumbered(cluster, part, numbered.size));
@@ -56,13 +58,14 @@ export class CurrentRows {
     await cluster.query('SET kluster.consistent_reads = on');
     // If the old database hangs, the snapshot must not keep TRUNCATE and moves waiting for hours.
     await cluster.query("SET idle_in_transaction_session_timeout = '2min'");
-    return new CurrentRows(cluster, numbered);
+    return new CurrentRows(cluster, numbered, searchPath);
   }
 
-  /** The snapshot is taken by the next statement that uses a shard. */
+  /** Takes the snapshot. A cluster with one shard does so with the first statement there. */
   async begin(): Promise<void> {
     this.#used.clear();
     await this.#cluster.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
+    await this.#cluster.rows("SELECT set_config('search_path', $1, true)", [this.#searchPath]);
   }
 
   async end(): Promise<void> {

@@ -1,10 +1,12 @@
 import { pause } from '../../../core/timing.ts';
 import type { PostgresLink } from '../../../engines/postgres/connection.ts';
 import { withTextSession } from '../../../engines/postgres/text-session.ts';
-import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../../engines/sql.ts';
 import { Follower } from '../../../moves/core/pipeline/follow.ts';
 import { SourceShards } from '../../../moves/engines/postgres/source-shards.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
+import { searchPath } from '../../engines/postgres/definitions/read-tables.ts';
+import { passSourceGate } from '../../engines/postgres/gate/source-gate.ts';
 import { withSource } from '../../engines/postgres/source-connection.ts';
 import { temporaryTables } from '../../engines/postgres/way-back/row-sql.ts';
 import {
@@ -47,6 +49,14 @@ const settings = {
   lock_timeout: '3s',
 };
 
+/** Functions in checks, indexes and generated columns may name others without a schema. Returns the path. */
+async function useSearchPath(source: SqlSession): Promise<string> {
+  const [row = {}] = await source.query(
+    `SELECT set_config('search_path', concat_ws(', ', 'pg_catalog', NULLIF(path, '')), false) AS path FROM (${searchPath}) AS own`,
+  );
+  return textOf(row, 'path');
+}
+
 async function runRounds(
   round: () => Promise<{ readonly read: string }>,
   { client }: PostgresLink,
@@ -68,7 +78,7 @@ async function follow(source: SqlSession, link: PostgresLink, following: Followi
   const { writer, comp, logAccount, signal } = following;
   const stored = await takeOver(source, writer);
   following.resumed(stored.position.currentAt);
-  await source.rows("SELECT set_config('kluster_import.pass', $1, false)", [writer.name]);
+  await passSourceGate(source, writer.name);
   await source.query(`${temporaryTables}; LISTEN ${schemaOf(writer.name)}`);
   return withTextSession(comp, signal, async (cluster) => {
     await cluster.query("SET lc_monetary = 'C'");
@@ -82,7 +92,7 @@ async function follow(source: SqlSession, link: PostgresLink, following: Followi
       tables.map(({ oid }) => oid),
     );
     await source.query('COMMIT');
-    const rows = await CurrentRows.open(cluster, parts);
+    const rows = await CurrentRows.open(cluster, parts, await useSearchPath(source));
     return ClusterLogs.with(
       { shards: new SourceShards(cluster), positions, parts, logAccount, signal },
       (logs) => {

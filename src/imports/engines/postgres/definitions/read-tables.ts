@@ -80,7 +80,7 @@ const sequences = `
    ORDER BY n.nspname, c.relname`;
 
 /** What the role of the import gets at its login, or else what the database sets. */
-const searchPath = `
+export const searchPath = `
   SELECT replace(reset_val, '"$user"', quote_ident(current_user)) AS path FROM pg_settings WHERE name = 'search_path'`;
 
 export type SourceTables = Pick<
