@@ -15,7 +15,8 @@ import { unpackPostgres } from '../../src/setup/unpacked-postgres.ts';
 /** Agents do not search here, so only one test uses the newer version. */
 const directory = (): string => join(enginesDirectory(), 'test-tools');
 
-async function unpacked(): Promise<PostgresInstallation | undefined> {
+/** Without the extension, it serves as a plain PostgreSQL. */
+export async function unpackedNewerPostgres(): Promise<PostgresInstallation | undefined> {
   const place = join(directory(), unpackedPostgres(newestPostgres), packagedPostgres(newestPostgres));
   return postgresIn(place).catch(() => undefined);
 }
@@ -27,7 +28,7 @@ export async function isNewestPostgresUsed(): Promise<boolean> {
 }
 
 export async function hasNewerPostgres(): Promise<boolean> {
-  return (await isNewestPostgresUsed()) || (await unpacked()) !== undefined;
+  return (await isNewestPostgresUsed()) || (await unpackedNewerPostgres()) !== undefined;
 }
 
 export async function installNewerPostgres(): Promise<void> {
@@ -40,7 +41,7 @@ export async function installNewerPostgres(): Promise<void> {
  * @throws Error with the command that installs it
  */
 export async function newerPostgres(): Promise<PostgresInstallation> {
-  const newer = await unpacked();
+  const newer = await unpackedNewerPostgres();
   if (newer === undefined) {
     throw new Error(
       `this test needs PostgreSQL ${String(newestPostgres)} in ${directory()}: run ` +

@@ -174,6 +174,8 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
   const counted = { tables: relations.tables, definitions: definitions.length, bytesPerSecond };
   if (isQuick) return { plan: null, report: reportOf({ ...counted, findings, definitionSeconds: 0 }) };
   const readable = relations.tables.filter(({ oid }) => !rights.closed.has(oid));
+  // The planner reads the bodies of functions in indexes, which may name others without their schema.
+  await source.rows("SELECT set_config('search_path', $1, false)", [`pg_catalog, ${relations.searchPath}`]);
   findings.push(...(await checkValues(source, readable, server, target)));
   const trial = await tryDefinitions(request, definitions, relations.searchPath);
   findings.push(...trial.findings);

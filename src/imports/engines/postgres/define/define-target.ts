@@ -211,7 +211,7 @@ async function emptyDatabase(session: TargetSession, target: PlannedTarget): Pro
   if (target.plan.isNewDatabase) return true;
   // The mark goes last. The other schemas of the import are removed by those who made them.
   for (const { name, drop } of objects.filter((one) => !one.name.startsWith(`schema ${target.name}_`)))
-    await mustRun(session, `to drop ${name}`, [drop]);
+    await mustRun(session, `to drop ${name}`, [drop], target.plan.searchPath);
   await session.query(endStatement(target));
   return true;
 }

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
-import type { SqlSession } from '../../../../engines/sql.ts';
+import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
 import { firstUserOid, inUserSchema, isImportName, typedRows } from './catalog-query.ts';
@@ -33,8 +33,10 @@ const relations = [
   'SELECT r.name, s::text FROM relation r JOIN pg_sequence s ON s.seqrelid = r.oid',
   'SELECT r.name, o::text FROM relation r JOIN pg_rewrite o ON o.ev_class = r.oid',
   `SELECT 'policy ' || quote_ident(o.polname) || ' on ' || r.oid::regclass, o::text FROM relation r JOIN pg_policy o ON o.polrelid = r.oid`,
-  `SELECT 'index ' || i.indexrelid::regclass, (i.indrelid, i.indisunique, i.indkey, i.indclass, i.indoption, i.indexprs IS NULL, i.indpred IS NULL)::text
-     FROM relation r JOIN pg_index i ON i.indrelid = r.oid WHERE i.indisvalid`,
+  `SELECT 'index ' || i.indexrelid::regclass, (i.indrelid, i.indisunique, i.indkey, i.indclass, i.indoption,
+          regexp_replace(concat(i.indexprs, i.indpred), ':location -?[0-9]+', '', 'g'))::text
+     FROM relation r JOIN pg_index i ON i.indrelid = r.oid
+    WHERE i.indisvalid AND i.indexrelid::regclass::text !~ '[.]kluster_import_'`,
   `SELECT 'trigger ' || quote_ident(t.tgname) || ' on ' || r.oid::regclass, (t.tgfoid, t.tgtype, t.tgenabled, t.tgattr, t.tgargs, t.tgqual)::text
      FROM relation r JOIN pg_trigger t ON t.tgrelid = r.oid WHERE NOT t.tgisinternal AND NOT ${isImportName('t.tgname')}`,
   `SELECT 'constraint ' || quote_ident(conname) || ' on ' || CASE conrelid WHEN 0 THEN contypid::regtype::text ELSE conrelid::regclass::text END,
@@ -110,11 +112,14 @@ async function readDigests(
   parameters: readonly string[],
 ): Promise<Omit<Fingerprint, 'lazyColumns'>> {
   const query = `SELECT ${whole} AS digest, json_object_agg(name, digest) AS objects FROM (${objects}) AS object`;
+  // The names of the objects depend on the search path.
+  const [path = {}] = await source.rows("SELECT current_setting('search_path') AS path");
+  await source.query("SET search_path = ''");
   const [row = { digest: '', objects: {} }] = await typedRows(source, Digests, query, parameters);
+  await source.rows("SELECT set_config('search_path', $1, false)", [textOf(path, 'path')]);
   return row;
 }
 
-/** The search path of the session must be empty. */
 export async function readFingerprint(source: SqlSession): Promise<Fingerprint> {
   const [row] = await typedRows(source, Type.Object({ lazyColumns: Texts, roles: Texts }), subjects);
   const { lazyColumns = [], roles = [] } = row ?? {};
@@ -124,7 +129,7 @@ export async function readFingerprint(source: SqlSession): Promise<Fingerprint> 
   };
 }
 
-/** What has changed since the fingerprint was read, in words. One query without locks if nothing has. */
+/** What has changed since the fingerprint was read, in words. If nothing has, and the search path is empty, this is one query without locks. */
 export async function changedDefinitions(
   source: SqlSession,
   fingerprint: Fingerprint,

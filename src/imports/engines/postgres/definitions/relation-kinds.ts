@@ -211,7 +211,8 @@ const tuning = (aspect: string, actions: readonly string[], further = `'{}'::tex
 
 const columnStatistics = tuning('statistics targets of', [
   `'SET STATISTICS ' || nullif(a.attstattarget, -1)`,
-  `'SET (' || ${optionList('a.attoptions')} || ')'`,
+  // Some versions of PostgreSQL keep options of their own there.
+  `'SET (' || ${optionList("ARRAY(SELECT one FROM unnest(a.attoptions) AS one WHERE starts_with(one, 'n_distinct'))")} || ')'`,
 ]);
 
 const storage = tuning(
