@@ -92,9 +92,9 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     const one = await importOf('special', `
       CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
       CREATE TABLE good (id int PRIMARY KEY, name text COLLATE caseless, place point); CREATE INDEX ON good USING gist (place);
-      CREATE TABLE bad (id int, what regclass) PARTITION BY LIST (id); CREATE TABLE bad_1 PARTITION OF bad DEFAULT; CREATE VIEW on_bad AS TABLE bad;
+      CREATE TABLE bad (id int, what regclass) PARTITION BY LIST (id); CREATE TABLE bad_1 PARTITION OF bad DEFAULT; CREATE VIEW on_bad AS TABLE bad_1;
       CREATE UNLOGGED TABLE cache (id serial); SELECT lo_create(0); CREATE PUBLICATION mine;
-      CREATE VIEW sample AS SELECT * FROM good TABLESAMPLE system (1);
+      CREATE VIEW sample AS SELECT * FROM good TABLESAMPLE system (1); CREATE VIEW versions AS SELECT xmin::text AS version FROM good;
       CREATE FUNCTION old() RETURNS void LANGUAGE sql AS 'DELETE FROM good WHERE ctid IS NULL';
       CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'`);
     await asSuperuser('special', `CREATE FOREIGN DATA WRAPPER far; CREATE SERVER there FOREIGN DATA WRAPPER far;
@@ -103,8 +103,8 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     const checked = await one.check();
     const obstacles = texts(errorsOf(checked));
     expect(obstacles).toEqual({
-      'table public.bad': has(/regclass.*view public\.on_bad.*--leave-out 'table public\.bad'/u),
-      'table public.bad_1': has('regclass'),
+      'table public.bad_1': has(/regclass.*view public\.on_bad.*--leave-out 'table public\.bad_1'/u),
+      'view public.sample': has('TABLESAMPLE'),
       'rows of table public.cache': has('SET LOGGED'),
       'large objects': has('bytea'),
       'foreign-data wrapper far': has('server there, foreign table public.remote'),
@@ -112,7 +112,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     });
     expect(texts(checked.report.findings)).toMatchObject({
       'index public.good_place_idx': has('makes no query faster'),
-      'view public.sample': has('TABLESAMPLE'),
+      'view public.versions': has('Its query fails'),
       'functions that use system columns': has('public.old()'),
       'publication mine': has('left out'),
       'event trigger watch': has('left out'),
@@ -122,11 +122,11 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       bad: has("Did you mean 'table public.bad'"),
       'collation public.caseless': has('table public.good cannot exist'),
     });
-    const accepted = await one.check({ leaveOut: Object.keys(obstacles).filter((name) => name !== 'table public.bad_1') });
+    const accepted = await one.check({ leaveOut: Object.keys(obstacles).map((name) => name.replace('bad_1', 'bad')) });
     await one.define(accepted);
     expect(accepted.plan?.tables.map(({ name }) => name)).toEqual(['good']);
     expect(await run(one.address, "SELECT string_agg(relname, ' ' ORDER BY relname) AS names FROM pg_class WHERE relnamespace = 'public'::regnamespace")).toEqual([
-      { names: 'cache cache_id_seq good good_pkey good_place_idx sample' },
+      { names: 'cache cache_id_seq good good_pkey good_place_idx versions' },
     ]);
     expect(await run(one.address, "SELECT 'a' = 'A' COLLATE public.caseless AS equal")).toEqual([{ equal: true }]);
   });

@@ -3,7 +3,7 @@ import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
-import { firstUserOid, inUserSchema, isImportName, typedRows } from './catalog-query.ts';
+import { firstUserOid, inUserSchema, isImportName, newerColumn, typedRows } from './catalog-query.ts';
 
 // The rows of the catalogs themselves are hashed: pg_get_viewdef and its kin take locks, and far more time.
 
@@ -44,6 +44,9 @@ const relations = [
      FROM pg_constraint WHERE ${inUserSchema('connamespace')} AND NOT ${isImportName('conname')}`,
 ];
 
+/** Since PostgreSQL 16, CREATE ROLE gives its user a membership that does not. */
+const givesPrivileges = `coalesce(${newerColumn('m', 'inherit_option')}::bool OR ${newerColumn('m', 'set_option')}::bool, true)`;
+
 const others = [
   `SELECT 'schema ' || quote_ident(nspname), o::text FROM pg_namespace o WHERE ${inUserSchema('oid')}`,
   `${inSchemas('pg_proc', 'pro', 'function')} AND NOT ${isImportName('proname')}`,
@@ -71,7 +74,7 @@ const others = [
   `SELECT 'settings of the database', (setrole, setconfig)::text FROM pg_db_role_setting
     WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())`,
   `SELECT 'role ' || rolname, (rolinherit, rolcanlogin, rolbypassrls, rolcreatedb, rolcreaterole, rolconfig,
-            ARRAY(SELECT DISTINCT (roleid, member) FROM pg_auth_members WHERE r.oid IN (roleid, member) ORDER BY 1))::text
+            ARRAY(SELECT DISTINCT (roleid, member) FROM pg_auth_members m WHERE r.oid IN (roleid, member) AND ${givesPrivileges} ORDER BY 1))::text
      FROM pg_roles r WHERE rolname IN (SELECT json_array_elements_text($2))`,
 ];
 
