@@ -1,7 +1,7 @@
 import { nearNames } from '../../core/near-names.ts';
 import { idOf, MissingDefinitions, someNames, type Definition } from './definitions.ts';
 import type { Finding } from './findings.ts';
-import type { PlannedTable } from './plan.ts';
+import { shownName, type PlannedTable } from './plan.ts';
 import { shellWord } from '../../core/shell-words.ts';
 
 /** The end of the advice for an obstacle that the user can accept. */
@@ -90,6 +90,29 @@ export function leaveOut(definitions: readonly Definition[], wanted: readonly st
   };
 }
 
+/** `emptied`: what was left out, by the oid of the table that lacks these rows. */
+function orphanFindings(
+  copied: readonly PlannedTable[],
+  emptied: ReadonlyMap<number, string>,
+): readonly Finding[] {
+  return copied.flatMap((table) =>
+    table.foreignKeys.flatMap(({ name, referenced }): readonly Finding[] => {
+      const object = emptied.get(referenced.oid);
+      if (object === undefined) return [];
+      const problem = `Rows of ${shownName(table)} refer to them by the foreign key ${name}.`;
+      return [
+        {
+          severity: 'error',
+          topic: 'definition',
+          object,
+          problem,
+          advice: 'Import them, or leave those rows out too.',
+        },
+      ];
+    }),
+  );
+}
+
 /** The tables whose rows are copied, and what there is to say about the others. */
 export function copiedTables(
   tables: readonly PlannedTable[],
@@ -97,11 +120,13 @@ export function copiedTables(
   left: LeftOut,
 ): { readonly tables: readonly PlannedTable[]; readonly findings: readonly Finding[] } {
   const findings: Finding[] = [];
-  const copied = tables.filter(({ oid, isUnlogged }) => {
+  const emptied = new Map<number, string>();
+  const copied = tables.filter(({ oid, root, isUnlogged }) => {
     const id = idOf('pg_class', oid);
     if (left.ids.has(id)) return false;
     const object = rowsOf(nameOf(id));
     if (left.names.has(object)) {
+      emptied.set(oid, object).set(root.oid, object);
       const problem = 'They are left out, as you have chosen.';
       findings.push({
         severity: 'warning',
@@ -119,5 +144,5 @@ export function copiedTables(
     }
     return true;
   });
-  return { tables: copied, findings };
+  return { tables: copied, findings: [...findings, ...orphanFindings(copied, emptied)] };
 }

@@ -9,7 +9,12 @@ import {
 } from '../../../src/imports/engines/postgres/define/define-target.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { DefinitionImport, dumpedDefinitions, otherSourceVersions, run } from '../../support/import/definition-ground.ts';
+import {
+  DefinitionImport,
+  dumpedDefinitions,
+  otherSourceVersions,
+  run,
+} from '../../support/import/definition-ground.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { variedRoles, variedSchema } from '../../support/import/varied-schema.ts';
 import { commonObjects } from '../../support/lifetime/column-types.ts';
@@ -21,7 +26,10 @@ let node: ComputeNode;
 let source: SourceServer;
 
 beforeAll(async () => {
-  [node, source] = await Promise.all([startComputeNode(22_941), scratchDirectory().then((at) => startSourceServer(at))]);
+  [node, source] = await Promise.all([
+    startComputeNode(22_941),
+    scratchDirectory().then((at) => startSourceServer(at)),
+  ]);
   await run(source.superuser, variedRoles);
   for (const part of variedSchema) await source.query(part);
 }, 180_000);
@@ -30,9 +38,12 @@ afterAll(() => source.stop());
 /** `reference`: the database of the source server that has the same definitions. */
 async function expectSameDefinitions({ address }: DefinitionImport, reference: string): Promise<void> {
   const [found, expected] = await Promise.all(
-    [address, { ...source.superuser, database: reference }].map((one) => dumpedDefinitions(one, source.installation)),
+    [address, { ...source.superuser, database: reference }].map((one) =>
+      dumpedDefinitions(one, source.installation),
+    ),
   );
-  const without = (some: readonly string[] = [], others: readonly string[] = []) => some.filter((one) => !others.includes(one));
+  const without = (some: readonly string[] = [], others: readonly string[] = []) =>
+    some.filter((one) => !others.includes(one));
   expect(without(found, expected)).toEqual(without(expected, found));
 }
 
@@ -54,7 +65,12 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
       expect(await databases()).toEqual(before);
       if (database === 'given') await createTargetDatabase(request);
       if (database === 'given') await undefineTarget(request);
-      expect(await run(node.address, "SELECT rolname FROM pg_roles WHERE rolname IN ('writers', 'keeper', 'Odd reader')")).toEqual([]);
+      expect(
+        await run(
+          node.address,
+          "SELECT rolname FROM pg_roles WHERE rolname IN ('writers', 'keeper', 'Odd reader')",
+        ),
+      ).toEqual([]);
     }
   });
 
@@ -69,7 +85,8 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
     for (let isDone = false; !isDone; attempts += 1) {
       const stop = new AbortController();
       let steps = 0;
-      const onProgress = (): void => void ((steps += 1) === 20 && setTimeout(() => stop.abort(), attempts * 3));
+      const onProgress = (): void =>
+        void ((steps += 1) === 20 && setTimeout(() => stop.abort(), attempts * 3));
       await createTargetDatabase(request);
       isDone = await defineTarget({ ...request, signal: stop.signal, onProgress }).then(
         () => true,
@@ -78,25 +95,39 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
     }
     expect(attempts).toBeGreaterThan(2);
 
-    await run(one.address, `SET session_replication_role = replica; SET search_path = public; INSERT INTO staff VALUES (1, 'a');
-      INSERT INTO booking VALUES (1); INSERT INTO line VALUES (NULL, NULL, ''); INSERT INTO customer (mail, part) VALUES ('A', 200)`);
+    await run(
+      one.address,
+      `SET session_replication_role = replica; SET search_path = public; INSERT INTO staff VALUES (1, 'a');
+      INSERT INTO booking VALUES (1); INSERT INTO line VALUES (NULL, NULL, ''); INSERT INTO customer (mail, part) VALUES ('A', 200)`,
+    );
     const owner = { ...one.address, user: 'owner', password: source.address.password };
     expect(await run(owner, 'TABLE log')).toEqual([]);
-    for (const step of [completeTarget, completeTarget, activateTarget, activateTarget]) expect(await step(request)).toEqual([]);
+    for (const step of [completeTarget, completeTarget, activateTarget, activateTarget])
+      expect(await step(request)).toEqual([]);
     await expectSameDefinitions(one, 'shop');
 
-    expect(await run(owner, "SELECT sum::int, current_setting('TimeZone') AS zone, current_setting('search_path') AS path FROM a_total")).toEqual([
-      { sum: 1, zone: 'Asia/Tokyo', path: '"Sales ö", public' },
-    ]);
+    expect(
+      await run(
+        owner,
+        "SELECT sum::int, current_setting('TimeZone') AS zone, current_setting('search_path') AS path FROM a_total",
+      ),
+    ).toEqual([{ sum: 1, zone: 'Asia/Tokyo', path: '"Sales ö", public' }]);
     await expect(run(owner, 'TABLE never')).rejects.toThrow('has not been populated');
     const roles = `SELECT rolname, rolinherit, rolcanlogin, rolconnlimit, rolvaliduntil, rolconfig, shobj_description(r.oid, 'pg_authid'),
         ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid ORDER BY 1)
       FROM pg_roles r WHERE rolname IN ('writers', 'keeper', 'Odd reader', 'owner') ORDER BY 1`;
-    const database = "SELECT datdba::regrole, datacl, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = 'shop'";
-    for (const query of [roles, database]) expect(await run(one.address, query)).toEqual(await run(source.superuser, query));
+    const database =
+      "SELECT datdba::regrole, datacl, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = 'shop'";
+    for (const query of [roles, database])
+      expect(await run(one.address, query)).toEqual(await run(source.superuser, query));
     expect(await run(one.address, "SELECT FROM pg_roles WHERE rolname = 'rdsadmin'")).toEqual([]);
-    expect(checked.report.findings.find(({ object }) => object === 'passwords')?.problem).toMatch(/: Odd reader\.$/u);
-    await run({ ...node.address, user: 'admin', password: 'Admin-test-1' }, `ALTER ROLE "Odd reader" PASSWORD 'New-test-1'`);
+    expect(checked.report.findings.find(({ object }) => object === 'passwords')?.problem).toMatch(
+      /: Odd reader\.$/u,
+    );
+    await run(
+      { ...node.address, user: 'admin', password: 'Admin-test-1' },
+      `ALTER ROLE "Odd reader" PASSWORD 'New-test-1'`,
+    );
     await run({ ...one.address, user: 'Odd reader', password: 'New-test-1' }, 'SELECT 1');
   });
 
@@ -107,7 +138,10 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
       const other = await startSourceServer(await scratchDirectory(), { installation });
       onTestFinished(() => other.stop());
       // As since PostgreSQL 15.
-      await run(other.superuser, `${variedRoles}; ALTER SCHEMA public OWNER TO owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC`);
+      await run(
+        other.superuser,
+        `${variedRoles}; ALTER SCHEMA public OWNER TO owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC`,
+      );
       await run(source.superuser, 'ALTER SCHEMA public OWNER TO owner');
       for (const part of variedSchema) await other.query(part);
       const one = new DefinitionImport(node, other.address, `version_${String(place)}`);
@@ -124,8 +158,13 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
     const tables = [...layouts, ...layouts].map((layout) => ({ layout, table: maker.table(5) }));
     for (const [place, { layout, table }] of tables.entries()) {
       for (const text of [...maker.create(table, layout, [1]), ...computedIndexes(table)]) await plain(text);
-      const parents = tables.slice(0, place).filter((other) => other.table.isReferable).slice(-1);
-      const additions = maker.additions(table).filter((text, at) => at % 6 === place % 6 && !text.includes('USING hash'));
+      const parents = tables
+        .slice(0, place)
+        .filter((other) => other.table.isReferable)
+        .slice(-1);
+      const additions = maker
+        .additions(table)
+        .filter((text, at) => at % 6 === place % 6 && !text.includes('USING hash'));
       // PostgreSQL refuses some of them, such as an index on a column of type json.
       for (const text of [...additions, ...parents.map((parent) => maker.foreignKey(table, parent.table))])
         await plain(text).catch(() => undefined);
@@ -143,7 +182,10 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
       const one = new DefinitionImport(node, address);
       const start = performance.now();
       const checked = await one.check();
-      console.log(JSON.stringify({ ...checked.report, tables: checked.report.tables.length }, null, 1), performance.now() - start);
+      console.log(
+        JSON.stringify({ ...checked.report, tables: checked.report.tables.length }, null, 1),
+        performance.now() - start,
+      );
       await one.define(checked);
       console.log(performance.now() - start);
       await expectSameDefinitions(one, address.database);

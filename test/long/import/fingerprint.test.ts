@@ -1,6 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findPostgres } from '../../../src/engines/installation/installation.ts';
-import { changedDefinitions, readFingerprint } from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
+import {
+  changedDefinitions,
+  readFingerprint,
+} from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
 import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
 import { otherSourceVersions, run } from '../../support/import/definition-ground.ts';
 import { startSourceServer } from '../../support/import/source-server.ts';
@@ -54,27 +57,31 @@ const noticed = [
 const installations = [await findPostgres(), ...(await otherSourceVersions())];
 
 describe.each(installations)('the fingerprint of a source in $directory', (installation) => {
-  it('names each object that DDL changes, and ignores maintenance and the import itself', { timeout: 240_000 }, async () => {
-    const source = await startSourceServer(await scratchDirectory(), { installation });
-    onTestFinished(() => source.stop());
-    await run(source.superuser, variedRoles);
-    const plain = `CREATE TABLE plain (id int PRIMARY KEY); CREATE INDEX ON plain ((id + 1)) WHERE id > 0 AND id < 9;
+  it(
+    'names each object that DDL changes, and ignores maintenance and the import itself',
+    { timeout: 240_000 },
+    async () => {
+      const source = await startSourceServer(await scratchDirectory(), { installation });
+      onTestFinished(() => source.stop());
+      await run(source.superuser, variedRoles);
+      const plain = `CREATE TABLE plain (id int PRIMARY KEY); CREATE INDEX ON plain ((id + 1)) WHERE id > 0 AND id < 9;
       INSERT INTO plain VALUES (1); ALTER TABLE plain ADD n int DEFAULT 5`;
-    for (const part of [...variedSchema, plain]) await source.query(part);
-    await withSource(source.address, AbortSignal.timeout(200_000), async (session) => {
-      const first = await readFingerprint(session);
-      await session.query('SET search_path = public');
-      for (const statement of harmless) {
-        await session.query(statement);
-        expect(await changedDefinitions(session, first), statement).toEqual([]);
-      }
-      await run(source.superuser, 'VACUUM (FULL, FREEZE) pg_attribute, pg_inherits, pg_class');
-      expect(await changedDefinitions(session, first)).toEqual([]);
-      for (const [statement, change] of noticed) {
-        const before = await readFingerprint(session);
-        await session.query(statement);
-        expect(await changedDefinitions(session, before), statement).toContain(change);
-      }
-    });
-  });
+      for (const part of [...variedSchema, plain]) await source.query(part);
+      await withSource(source.address, AbortSignal.timeout(200_000), async (session) => {
+        const first = await readFingerprint(session);
+        await session.query('SET search_path = public');
+        for (const statement of harmless) {
+          await session.query(statement);
+          expect(await changedDefinitions(session, first), statement).toEqual([]);
+        }
+        await run(source.superuser, 'VACUUM (FULL, FREEZE) pg_attribute, pg_inherits, pg_class');
+        expect(await changedDefinitions(session, first)).toEqual([]);
+        for (const [statement, change] of noticed) {
+          const before = await readFingerprint(session);
+          await session.query(statement);
+          expect(await changedDefinitions(session, before), statement).toContain(change);
+        }
+      });
+    },
+  );
 });

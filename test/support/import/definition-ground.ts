@@ -1,7 +1,11 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { unpackedNewerPostgres } from '../../../scripts/setup/newer-postgres.ts';
-import { engineUser, findPostgres, type PostgresInstallation } from '../../../src/engines/installation/installation.ts';
+import {
+  engineUser,
+  findPostgres,
+  type PostgresInstallation,
+} from '../../../src/engines/installation/installation.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
 import { noChoices, type Finding, type ImportChoices } from '../../../src/imports/core/findings.ts';
@@ -33,10 +37,15 @@ export async function otherSourceVersions(): Promise<readonly PostgresInstallati
 }
 
 export const run = (address: SqlAddress, text: string): Promise<readonly SqlRow[]> =>
-  withPostgres({ ...address, statementTimeoutMs: deadlineMs }, AbortSignal.timeout(deadlineMs), (session) => session.query(text));
+  withPostgres({ ...address, statementTimeoutMs: deadlineMs }, AbortSignal.timeout(deadlineMs), (session) =>
+    session.query(text),
+  );
 
 /** The statements of `pg_dump --schema-only`, sorted. */
-export async function dumpedDefinitions(address: SqlAddress, installation: PostgresInstallation): Promise<readonly string[]> {
+export async function dumpedDefinitions(
+  address: SqlAddress,
+  installation: PostgresInstallation,
+): Promise<readonly string[]> {
   const { hostaddr, port, user, password, database = 'postgres' } = address;
   const options = ['--schema-only', '-h', hostaddr, '-p', String(port), '-U', user, database];
   const stdout = await runProgram('pg_dump', {
@@ -55,7 +64,8 @@ export async function dumpedDefinitions(address: SqlAddress, installation: Postg
     .toSorted();
 }
 
-export const errorsOf = ({ report }: CheckResult): readonly Finding[] => report.findings.filter(({ severity }) => severity === 'error');
+export const errorsOf = ({ report }: CheckResult): readonly Finding[] =>
+  report.findings.filter(({ severity }) => severity === 'error');
 
 /** The definitions of one import, on a compute node without a manager. */
 export class DefinitionImport {
@@ -71,12 +81,22 @@ export class DefinitionImport {
   }
 
   get #target() {
-    return { name: 'kluster_import_1_test', comps: [this.address], signal: AbortSignal.timeout(deadlineMs), source: this.source };
+    return {
+      name: 'kluster_import_1_test',
+      comps: [this.address],
+      signal: AbortSignal.timeout(deadlineMs),
+      source: this.source,
+    };
   }
 
   check(choices: Partial<ImportChoices> = {}): Promise<CheckResult> {
     const shards = this.#node.topology.shards.map(({ id }) => id);
-    return checkImport({ ...this.#target, shards, choices: { ...noChoices, ...choices }, bytesPerSecond: null });
+    return checkImport({
+      ...this.#target,
+      shards,
+      choices: { ...noChoices, ...choices },
+      bytesPerSecond: null,
+    });
   }
 
   /** Fails the test if the check has found an obstacle. */

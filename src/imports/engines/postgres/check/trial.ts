@@ -26,7 +26,9 @@ const usualNotices = /already exists, skipping|^Merging |^Moving and merging |^T
 
 function refusalFinding(definition: Definition, refusal: Refusal, followers: readonly Definition[]): Finding {
   const common = { topic: 'definition', object: definition.name } as const;
-  const needing = followers.filter(({ isOptional, ids }) => isOptional !== true && ids.length > 0).map(({ name }) => name);
+  const needing = followers
+    .filter(({ isOptional, ids }) => isOptional !== true && ids.length > 0)
+    .map(({ name }) => name);
   if (definition.isOptional === true && needing.length === 0)
     return {
       ...common,
