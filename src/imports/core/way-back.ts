@@ -9,6 +9,16 @@ export const WayBackFacts = Type.Object({
 });
 export type WayBackFacts = Static<typeof WayBackFacts>;
 
+/** What the plan of the import says about the old database. Tables that both sides get later are followed too. */
+export const WayBackScope = Type.Object({
+  /** OIDs of the tables whose rows were copied. */
+  copied: Type.Array(Type.Integer()),
+  /** OIDs of the others. Their rows stay as they are, even if the cluster has the table. */
+  leftOut: Type.Array(Type.Integer()),
+  sequences: Type.Array(Type.Object({ schema: Type.String(), name: Type.String() })),
+});
+export type WayBackScope = Static<typeof WayBackScope>;
+
 /** How far the way back has come. It is committed together with the rows. */
 export const WayBackPosition = Type.Object({
   /** GTID sets by shard: the transactions that were read. */

@@ -318,6 +318,34 @@ describe('the way back with changes that no log names', { timeout: 120_000 }, ()
     await pair.expectEqual();
   });
 
+  it('keeps the rows of tables that were left out, and advances sequences', async () => {
+    await cutOver(
+      'CREATE TABLE item (id serial PRIMARY KEY, code int UNIQUE)',
+      'CREATE TABLE cache (n int)',
+      'INSERT INTO item (code) VALUES (1), (2)',
+    );
+    await pair.inSource((session) =>
+      session.query(`CREATE TABLE note (item int REFERENCES item ON DELETE CASCADE);
+        INSERT INTO note VALUES (1), (2); INSERT INTO cache VALUES (5)`),
+    );
+    await expect(pair.cutOver()).rejects.toThrow('the cluster has no table public.note');
+    await pair.cutOver(['note', 'cache']);
+    await pair.write(
+      'INSERT INTO cache VALUES (1)',
+      'UPDATE item SET code = -code',
+      'UPDATE item SET code = 3 + code',
+    );
+    await pair.start();
+    await pair.arrived();
+    const sums =
+      'SELECT (SELECT sum(item) FROM note) * 100 + (SELECT sum(n) FROM cache) * 10 + (SELECT code FROM item WHERE id = 1) AS n';
+    expect(await oldNumber(sums)).toBe(352);
+    await pair.write('INSERT INTO item (code) SELECT generate_series(3, 500)');
+    await expect
+      .poll(() => oldNumber('SELECT last_value AS n FROM item_id_seq'), { timeout: 30_000 })
+      .toBeGreaterThanOrEqual(500);
+  });
+
   it('reads all rows of a shard that has purged its logs', async () => {
     await cutOver('CREATE TABLE item (id int PRIMARY KEY)', 'INSERT INTO item VALUES (1), (2)');
     await pair.write('UPDATE item SET id = 3 WHERE id = 1');

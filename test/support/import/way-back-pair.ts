@@ -7,6 +7,7 @@ import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withTextSession } from '../../../src/engines/postgres/text-session.ts';
 import { textOf, type SqlAddress, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
 import { wayBackOperation } from '../../../src/imports/agent/operations/way-back.ts';
+import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
 import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
 import { prepareWayBack } from '../../../src/imports/engines/postgres/way-back/prepare.ts';
 import { awaitWayBack, markStart } from '../../../src/imports/engines/postgres/way-back/state.ts';
@@ -97,10 +98,13 @@ export class WayBackPair {
     });
   }
 
-  async cutOver(): Promise<void> {
+  /** @param leftOut tables of the old database whose rows the import has not copied */
+  async cutOver(leftOut: readonly string[] = []): Promise<void> {
     await withSource(this.#source, patience(), async (source) =>
       withTextSession(await this.comp(), patience(), async (cluster) => {
-        await prepareWayBack({ source, cluster }, this.name);
+        const { tables, sequences } = await readTables(source);
+        const copied = tables.filter(({ name }) => !leftOut.includes(name));
+        await prepareWayBack({ source, cluster }, this.name, { tables: copied, sequences });
         await markStart({ source, cluster }, this.name);
       }),
     );

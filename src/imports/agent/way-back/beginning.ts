@@ -6,11 +6,13 @@ import { SourceChanged, SourceShards } from '../../../moves/engines/postgres/sou
 import type { Layouts, WayBackPosition } from '../../core/way-back.ts';
 import { readClusterTables, type Part } from '../../engines/postgres/way-back/cluster-tables.ts';
 import { readOldTables, type OldTable } from '../../engines/postgres/way-back/old-tables.ts';
-import type { Sides } from '../../engines/postgres/way-back/state.ts';
+import type { Sides, Stored } from '../../engines/postgres/way-back/state.ts';
 
 /** With what the way back continues. It holds until a table or a shard changes. */
 export interface Beginning {
+  /** Those that are followed, and others whose rows may have to make way for a row to which they refer. */
   readonly tables: readonly OldTable[];
+  readonly sequences: Stored['scope']['sequences'];
   readonly parts: readonly Part[];
   readonly layouts: Layouts;
   /** Of all present shards. */
@@ -52,14 +54,14 @@ async function positionsOf(cluster: SqlSession, stored: WayBackPosition['read'],
 /** @throws KlusterError import_way_back_stopped; SourceChanged */
 export async function readBeginning(
   { source, cluster }: Sides,
-  stored: { readonly position: WayBackPosition; readonly layouts: Layouts },
+  stored: Stored,
   signal: AbortSignal,
 ): Promise<Beginning> {
   // First, so that a table that is not on a new shard below was not there at its position either.
   const { positions, unread } = await positionsOf(cluster, stored.position.read, signal);
   let definedAt = await ddlPosition(cluster);
-  const tables = await readOldTables(source);
-  const found = await readClusterTables(cluster, tables);
+  const all = await readOldTables(source);
+  const found = await readClusterTables(cluster, all, stored.scope);
   const { parts, layouts, misfits } = found;
   if (misfits.length > 0)
     throw new KlusterError(
@@ -73,17 +75,19 @@ export async function readBeginning(
       stored.position.stale.includes(oid) || [...before.shards, ...now.shards].some((one) => unread.has(one))
     );
   };
+  const referring = new Set(all.flatMap(({ references }) => references.map(({ child }) => child)));
   return {
-    tables,
+    tables: all.filter(({ oid, isOwned }) => oid in layouts || (isOwned && referring.has(oid))),
+    sequences: stored.scope.sequences,
     parts,
     layouts,
     positions,
-    stale: tables.map(({ oid }) => oid).filter(isStale),
+    stale: Object.keys(layouts).map(Number).filter(isStale),
     trustsMoves: unread.size === 0,
     async requireSameTables(mayDiffer) {
       const now = await ddlPosition(cluster);
       if (!mayDiffer && isDeepStrictEqual(now, definedAt)) return;
-      if (!isDeepStrictEqual(await readClusterTables(cluster, tables), found))
+      if (!isDeepStrictEqual(await readClusterTables(cluster, all, stored.scope), found))
         throw new SourceChanged('a table has been moved or changed');
       definedAt = now;
     },

@@ -45,6 +45,8 @@ const settings = {
   // The planner does not know how few rows the temporary tables have. Each of them must lead to a search by an index.
   enable_seqscan: 'off',
   jit: 'off',
+  // A return relies on the last round, also if the old database crashes then.
+  synchronous_commit: 'on',
   // Readers wait behind a statement that waits for a lock. Autovacuum gives way after a second.
   lock_timeout: '3s',
 };
@@ -98,7 +100,7 @@ async function follow(source: SqlSession, link: PostgresLink, following: Followi
       (logs) => {
         const follower = new Follower(
           logs,
-          new OldDatabase({ source, writer, beginning, logs, rows }),
+          new OldDatabase({ source, cluster, writer, beginning, logs, rows }),
           signal,
         );
         return runRounds(() => follower.round(), link, following);

@@ -1,6 +1,6 @@
-import type { SqlSession } from '../../../engines/sql.ts';
 import type { ChangedRows } from '../../../moves/core/binary-log/change-queue.ts';
 import type { ChangeTarget, Transaction } from '../../../moves/core/pipeline/follow.ts';
+import { copySequencesToSource } from '../../engines/postgres/gate/sequences.ts';
 import { applyChanges, type Applying } from '../../engines/postgres/way-back/apply-changes.ts';
 import { ChangedKeys } from '../../engines/postgres/way-back/changed-keys.ts';
 import { HiddenRows } from '../../engines/postgres/way-back/hidden-rows.ts';
@@ -9,6 +9,7 @@ import {
   beginAsWriter,
   commitPosition,
   lastAsked,
+  type Sides,
   type Writer,
 } from '../../engines/postgres/way-back/state.ts';
 import type { Beginning } from './beginning.ts';
@@ -17,8 +18,10 @@ import type { CurrentRows } from './current-rows.ts';
 import { KeyCollector, type Collecting } from './key-collector.ts';
 import { stageRows, type Staging } from './stage-rows.ts';
 
-export interface Writing {
-  readonly source: SqlSession;
+/** In ms; there can be thousands of sequences. */
+const sequencesMs = 1000;
+
+export interface Writing extends Sides {
   readonly writer: Writer;
   readonly beginning: Beginning;
   readonly logs: ClusterLogs;
@@ -42,6 +45,9 @@ export class OldDatabase implements ChangeTarget<ChangedRows<LoggedPart>, unknow
   #isFirst = true;
   #hasCarried = true;
   #answered = -1;
+  #sequencesAt = -Infinity;
+  /** Whether the old database may have rows with values that its sequences have not reached. */
+  #areSequencesBehind = false;
 
   constructor(writing: Writing) {
     const { source, writer, beginning, rows } = writing;
@@ -76,11 +82,16 @@ export class OldDatabase implements ChangeTarget<ChangedRows<LoggedPart>, unknow
     await logs.requireSamePrimaries();
     await beginning.requireSameTables(collector.hasDefinitions);
     collector.hasDefinitions = false;
-    const hasWork = this.#isOpen || this.#hasCarried || !collector.isEmpty || answered !== this.#answered;
-    if (!hasWork && !mustStore) return { isStored: false };
+    const hasChanges = this.#isOpen || this.#hasCarried || !collector.isEmpty;
+    this.#areSequencesBehind ||= hasChanges && beginning.sequences.length > 0;
+    const withSequences =
+      answered !== this.#answered ||
+      (this.#areSequencesBehind && performance.now() - this.#sequencesAt > sequencesMs);
+    if (!hasChanges && !withSequences && !mustStore) return { isStored: false };
     await this.#open();
     const currentAt = Date.now();
     await this.#write(collector);
+    if (withSequences) await this.#copySequences();
     const position = { read: logs.positions, stale: [...collector.staleLater], currentAt };
     await commitPosition(source, writer.name, {
       position,
@@ -91,6 +102,13 @@ export class OldDatabase implements ChangeTarget<ChangedRows<LoggedPart>, unknow
     this.#collector = new KeyCollector(this.#collecting, collector.staleLater, true);
     this.#collector.hasDefinitions = collector.hasDefinitions;
     return { isStored: true };
+  }
+
+  /** So the old database can take writes again without a return, as when the cluster is lost. */
+  async #copySequences(): Promise<void> {
+    const { source, cluster, beginning } = this.#writing;
+    await copySequencesToSource(cluster, source, beginning.sequences);
+    [this.#sequencesAt, this.#areSequencesBehind] = [performance.now(), false];
   }
 
   async #open(): Promise<void> {

@@ -79,7 +79,7 @@ export async function switchToCluster(
   const unchanged = (source: SqlSession): Promise<void> => requireSameDefinitions(source, plan.fingerprint);
   await sides.withSource(signal, async (source) => {
     await unchanged(source);
-    await sides.withCluster(signal, (cluster) => prepareWayBack({ source, cluster }, name));
+    await sides.withCluster(signal, (cluster) => prepareWayBack({ source, cluster }, name, plan));
   });
   const switched = await cutOver(
     sides,

@@ -1,3 +1,4 @@
+import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { numberOf, textOf, type SqlSession } from '../../../../engines/sql.ts';
 import type { HiddenRows } from './hidden-rows.ts';
@@ -129,6 +130,12 @@ async function readKinds({ source, tables }: Applying): Promise<Kinds> {
   return kinds;
 }
 
+const foreignChild = ({ name }: OldTable): KlusterError =>
+  new KlusterError(
+    'import_way_back_stopped',
+    `rows of ${name} must be inserted again, but a table of another owner or of an extension refers to it. Give that table to the role of the import, or drop its foreign key`,
+  );
+
 /** Finds the rows that must be deleted first. */
 async function planWaves({ source, tables, hidden }: Applying, kinds: Kinds): Promise<void> {
   let last = new Set([...kinds].flatMap(([table, own]) => (own.has('replace') ? [table] : [])));
@@ -151,7 +158,8 @@ async function planWaves({ source, tables, hidden }: Applying, kinds: Kinds): Pr
     for (const parent of parents)
       for (const { child: oid, pairs } of parent.references) {
         const child = tables.get(oid);
-        if (child !== undefined) await add(child, referring({ parent, child }, pairs, wave), wave + 1);
+        if (child === undefined) throw foreignChild(parent);
+        await add(child, referring({ parent, child }, pairs, wave), wave + 1);
       }
   }
 }

@@ -6,7 +6,7 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import type { RemoteTable } from '../../../../moves/core/binary-log/row-events.ts';
 import type { StoredType } from '../../../../moves/core/binary-log/stored-value.ts';
 import { SourceChanged, SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
-import type { Layouts } from '../../../core/way-back.ts';
+import type { Layouts, WayBackScope } from '../../../core/way-back.ts';
 import { isOwn, listOf } from './catalog-sql.ts';
 import { typedRows } from '../definitions/catalog-query.ts';
 import type { OldTable } from './old-tables.ts';
@@ -41,6 +41,7 @@ export interface Part extends RemoteTable {
 
 export interface ClusterTables {
   readonly parts: readonly Part[];
+  /** Only of the tables that are followed. */
   readonly layouts: Layouts;
   /** Why the tables of the cluster do not fit those of the old database. */
   readonly misfits: readonly string[];
@@ -173,7 +174,9 @@ function layoutOf(parts: readonly Part[]): Layouts[string] {
 export async function readClusterTables(
   cluster: SqlSession,
   tables: readonly OldTable[],
+  scope: WayBackScope,
 ): Promise<ClusterTables> {
+  const [copied, leftOut] = [new Set(scope.copied), new Set(scope.leftOut)];
   const shards = new SourceShards(cluster);
   const all = await typedRows(cluster, Found, selectParts);
   const ids = await shards.ids();
@@ -193,6 +196,7 @@ export async function readClusterTables(
       continue;
     }
     const { old, parts } = owner;
+    if (leftOut.has(old.oid)) continue;
     const { name, database, table } = found;
     const isMirrored = found.shard === 'all';
     const shard = isMirrored ? Math.min(...ids) : Number(found.shard);
@@ -201,7 +205,7 @@ export async function readClusterTables(
     const misfit = misfitOf(found, old, logged.isNumbered);
     if (misfit !== null) misfits.add(misfit);
   }
-  const owners = [...byName.values()];
+  const owners = [...byName.values()].filter(({ old, parts }) => parts.length > 0 || copied.has(old.oid));
   for (const { old, parts } of owners)
     if (parts.length === 0) misfits.add(`the cluster has no table ${old.name}`);
   return {

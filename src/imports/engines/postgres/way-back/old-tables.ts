@@ -49,6 +49,7 @@ const Reference = Type.Object({
 const Found = Type.Object({
   oid: Type.Integer(),
   name: Type.String(),
+  isOwned: Type.Boolean(),
   /** Whether row level security applies to this role, although it is the owner. */
   hidesRows: Type.Boolean(),
   columns: Type.Array(OldColumn),
@@ -112,9 +113,10 @@ const selectTables = `
   WITH link AS MATERIALIZED (
     SELECT parent.relid AS parent, json_agg(json_build_object('child', child.relid::bigint, 'pairs', ${listOf(selectPairs)})) AS links
       FROM pg_constraint, ${leavesOf('confrelid')} AS parent, ${leavesOf('conrelid')} AS child
-     WHERE contype = 'f' AND conparentid = 0 GROUP BY parent.relid)
+     WHERE contype = 'f' AND conparentid = 0 AND (SELECT relkind = 'r' FROM pg_class WHERE oid = child.relid)
+     GROUP BY parent.relid)
   SELECT relation.oid::bigint, format('%s.%I', relnamespace::regnamespace, relname) AS name,
-         row_security_active(relation.oid) AS "hidesRows", ${listOf(selectColumns)} AS columns,
+         pg_has_role(relowner, 'USAGE') AS "isOwned", row_security_active(relation.oid) AS "hidesRows", ${listOf(selectColumns)} AS columns,
          ${listOf(selectIndexes)} AS indexes, COALESCE(links, '[]') AS references
     FROM pg_class AS relation LEFT JOIN link ON parent = relation.oid
    WHERE relkind = 'r' AND ${isOwn('relation')} ORDER BY relation.oid`;

@@ -3,6 +3,8 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import { violatedLogRules } from '../../../../moves/engines/mysql/move-obstacles.ts';
 import { logSettings } from '../../../../moves/engines/postgres/log-settings.ts';
 import { SourceChanged, SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
+import type { Relation } from '../../../core/plan.ts';
+import type { WayBackScope } from '../../../core/way-back.ts';
 import { readClusterTables } from './cluster-tables.ts';
 import { readOldTables } from './old-tables.ts';
 import { dropRowIndexes } from './row-index.ts';
@@ -21,12 +23,21 @@ async function logObstacles(cluster: SqlSession): Promise<readonly string[]> {
  * Creates the state of the way back in the old database. It takes too long for the pause of a cut-over.
  * @throws KlusterError import_obstacles, before anything is changed
  */
-export async function prepareWayBack({ source, cluster }: Sides, name: string): Promise<void> {
-  const { layouts, misfits } = await readClusterTables(cluster, await readOldTables(source)).catch(
-    (error: unknown) => {
-      throw error instanceof SourceChanged ? new KlusterError('tables_in_use', error.message) : error;
-    },
-  );
+export async function prepareWayBack(
+  { source, cluster }: Sides,
+  name: string,
+  plan: { readonly tables: readonly Pick<Relation, 'oid'>[]; readonly sequences: WayBackScope['sequences'] },
+): Promise<void> {
+  const tables = await readOldTables(source);
+  const copied = new Set(plan.tables.map(({ oid }) => oid));
+  const scope: WayBackScope = {
+    copied: [...copied],
+    leftOut: tables.map(({ oid }) => oid).filter((oid) => !copied.has(oid)),
+    sequences: plan.sequences.map((sequence) => ({ schema: sequence.schema, name: sequence.name })),
+  };
+  const { layouts, misfits } = await readClusterTables(cluster, tables, scope).catch((error: unknown) => {
+    throw error instanceof SourceChanged ? new KlusterError('tables_in_use', error.message) : error;
+  });
   const [rights] = await source.query(
     `SELECT has_database_privilege(current_database(), 'TEMPORARY') AS has_temporary`,
   );
@@ -38,8 +49,9 @@ export async function prepareWayBack({ source, cluster }: Sides, name: string): 
   if (obstacles.length > 0)
     throw new KlusterError('import_obstacles', `there would be no way back: ${obstacles.join('; ')}`);
   if (!(await hasState(source, name))) await source.query(stateDefinitions(name));
-  await source.execute(`UPDATE ${schemaOf(name)}.state SET layouts = $1 WHERE turn = 0`, [
+  await source.execute(`UPDATE ${schemaOf(name)}.state SET layouts = $1, scope = $2 WHERE turn = 0`, [
     JSON.stringify(layouts),
+    JSON.stringify(scope),
   ]);
 }
 

@@ -4,7 +4,7 @@ import { sleep } from '../../../../core/timing.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import { SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
-import { Layouts, WayBackPosition } from '../../../core/way-back.ts';
+import { Layouts, WayBackPosition, WayBackScope } from '../../../core/way-back.ts';
 import { lockSilenced, restoreTriggers } from './triggers.ts';
 
 /** The way back keeps its state in the old database, so that any agent can continue it. */
@@ -22,6 +22,12 @@ export interface Writer {
   readonly turn: number;
 }
 
+export interface Stored {
+  readonly position: WayBackPosition;
+  readonly layouts: Layouts;
+  readonly scope: WayBackScope;
+}
+
 const askMs = 3;
 /** In ms; after this time the answer is not imminent. */
 const imminentMs = 1000;
@@ -36,7 +42,7 @@ export const stateDefinitions = (name: string): string => `
     CREATE SEQUENCE asked MINVALUE 0
     CREATE TABLE state (
       only_row boolean PRIMARY KEY DEFAULT true, turn bigint NOT NULL DEFAULT 0, has_ended boolean NOT NULL DEFAULT false,
-      answered bigint NOT NULL DEFAULT 0, position jsonb, layouts jsonb)
+      answered bigint NOT NULL DEFAULT 0, position jsonb, layouts jsonb, scope jsonb)
     CREATE TABLE carried (tab oid, part integer, id text, key text[], old text[], bytes bigint, PRIMARY KEY (tab, part, id))
     CREATE TABLE undo (number serial PRIMARY KEY, tab oid NOT NULL, statement text NOT NULL);
   INSERT INTO ${schemaOf(name)}.state DEFAULT VALUES;
@@ -85,16 +91,13 @@ export async function lastAsked(source: SqlSession, { name, turn }: Writer): Pro
  * Shuts out all earlier writers.
  * @throws KlusterError import_way_back_ended, import_way_back_stopped
  */
-export async function takeOver(
-  source: SqlSession,
-  writer: Writer,
-): Promise<{ readonly position: WayBackPosition; readonly layouts: Layouts }> {
+export async function takeOver(source: SqlSession, writer: Writer): Promise<Stored> {
   const { name, turn } = writer;
   if (!(await hasState(source, name))) throw ended();
   await lastAsked(source, writer);
   await endWriters(source, name);
   const [row] = await source.rows(
-    `UPDATE ${schemaOf(name)}.state SET turn = $1 WHERE turn <= $1 AND NOT has_ended RETURNING position, layouts`,
+    `UPDATE ${schemaOf(name)}.state SET turn = $1 WHERE turn <= $1 AND NOT has_ended RETURNING position, layouts, scope`,
     [turn],
   );
   if (row === undefined) throw ended();
@@ -103,6 +106,7 @@ export async function takeOver(
   return {
     position: Value.Parse(WayBackPosition, JSON.parse(position)),
     layouts: Value.Parse(Layouts, JSON.parse(textOf(row, 'layouts'))),
+    scope: Value.Parse(WayBackScope, JSON.parse(textOf(row, 'scope'))),
   };
 }
 
