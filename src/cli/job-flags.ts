@@ -100,6 +100,9 @@ export function addJobFlags(command: Command, job: JobCommand, shortFlags: Short
     // Only for completion and help. The parameter parser ignores case and reports all errors together.
     if (Array.isArray(words)) option.argChoices = words.map(String);
     if (parsesJson(schema)) option.argParser((argument) => jsonArgument(parameter, argument));
+    // Otherwise a repeated flag would silently replace its first value.
+    if (placeholder(schema) === '<list>')
+      option.argParser((items, earlier: string | undefined) => (earlier === undefined ? items : `${earlier},${items}`));
     command.addOption(option);
   }
 }

@@ -134,6 +134,17 @@ export function databaseOf(paras: CheckParas): string {
   throw parasError('database', name, 'must be a name of at most 63 bytes', code);
 }
 
+/** A list that was sent as text is split at all commas, also at those in `function f(integer,text)`. */
+function rejoined(items: readonly string[]): readonly string[] {
+  const names: string[] = [];
+  for (const item of items) {
+    const last = names.at(-1)?.replaceAll(/"[^"]*"/gu, '') ?? '';
+    const isOpen = last.split('(').length > last.split(')').length;
+    names.push(isOpen ? `${names.pop() ?? ''},${item}` : item);
+  }
+  return names;
+}
+
 /** @throws KlusterError invalid_parameters */
 export function choicesOf({
   distribute = [],
@@ -146,5 +157,5 @@ export function choicesOf({
     if (table !== '' && by.length > 0 && !by.includes('') && more.length === 0) return { table, by };
     throw parasError('distribute', item, 'must be table=column, or table=column+column', code);
   });
-  return { distribute: keys, mirror, leaveOut };
+  return { distribute: keys, mirror, leaveOut: rejoined(leaveOut) };
 }

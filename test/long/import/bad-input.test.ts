@@ -72,10 +72,10 @@ it('a wrong password, a missing file, and an unknown CA', async () => {
 it('missing rights', async () => {
   await rowsAt(
     source.superuser,
-    'ALTER ROLE owner NOREPLICATION; CREATE TABLE foreign_items (id int PRIMARY KEY)',
+    'ALTER ROLE owner NOREPLICATION; CREATE TABLE public.foreign_items (id int PRIMARY KEY)',
   );
   onTestFinished(async () => {
-    await rowsAt(source.superuser, 'ALTER ROLE owner REPLICATION; DROP TABLE foreign_items');
+    await rowsAt(source.superuser, 'ALTER ROLE owner REPLICATION; DROP TABLE public.foreign_items');
   });
   await expectRefusal(login(), /^(?=[^]*REPLICATION)(?=[^]*foreign_items)/);
 });

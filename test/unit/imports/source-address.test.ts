@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { parseParameters } from '../../../src/core/parameters/parse.ts';
 import { parseSourceUrl } from '../../../src/imports/core/source-address.ts';
 import { checkParas, choicesOf, sourceOf } from '../../../src/imports/missions/parameters.ts';
 import { shownParas } from '../../../src/jobs/secrets.ts';
@@ -65,4 +66,9 @@ it('keys for the distribution may have several columns, and quotes', () => {
   expect(of('sales.orders = tenant + id')).toEqual([{ table: 'sales.orders', by: ['tenant', 'id'] }]);
   expect(of('"a=b"="c+d"')).toEqual([{ table: '"a=b"', by: ['"c+d"'] }]);
   for (const item of ['orders', 'orders=', '=id', 'a=b=c']) expect(() => of(item)).toThrow(/table=column/);
+});
+
+it('the name of a function keeps the commas between its arguments', () => {
+  const parsed = parseParameters(checkParas, { cluster_id: 1, from: 'x', leave_out: 'function f(text,text,integer), table "(", table t' });
+  expect(parsed.ok && choicesOf(parsed.value).leaveOut).toEqual(['function f(text,text,integer)', 'table "("', 'table t']);
 });

@@ -11,10 +11,13 @@ import type { ManagerApi } from '../../../cli/manager-api.ts';
 import { printJson, printLine, remark } from '../../../cli/terminal.ts';
 import { outcomeLine, watchJob } from '../../../cli/watch-job.ts';
 import type { JobJson } from '../../../core/api/rest-types.ts';
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import type { JsonObject } from '../../../core/json.ts';
+import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
+import type { Json, JsonObject } from '../../../core/json.ts';
+import { withoutUrlPassword } from '../../../core/parameters/address.ts';
+import { shownValue } from '../../../core/parameters/parse.ts';
 import { CheckReport } from '../../core/findings.ts';
 import { ImportList, type ImportStatus } from '../../core/import-status.ts';
+import { parseSourceUrl } from '../../core/source-address.ts';
 import { reportText, statusText } from '../import-text.ts';
 
 interface ImportOptions extends GlobalOptions {
@@ -74,11 +77,21 @@ function addSubcommand(command: Command, job: JobCommand, context: CliContext): 
   command.action(async () => {
     const options = command.optsWithGlobals<ImportOptions>();
     const paras = await parasFromFlags(job, command, { cluster_id: '--cluster' });
+    requireUrl(paras['from']);
     const call = { context, api: await connectManager(context, options), options, jobType, paras };
     if (jobType === jobTypes.status) return showStatus(call);
     if (options.dryRun !== true) return run(call);
     return jobType === jobTypes.start ? check(call) : preview(call);
   });
+}
+
+/** Before anything is sent, because it may contain a password. */
+function requireUrl(url: Json | undefined): void {
+  if (typeof url !== 'string') return;
+  const place = parseSourceUrl(url);
+  if (!('rule' in place)) return;
+  const value = shownValue(withoutUrlPassword(url, '********'));
+  throw violationsError([{ field: '--from', value, rule: place.rule, code: 70_027 }]);
 }
 
 const requestOf = ({ jobType, paras }: Pick<Call, 'jobType' | 'paras'>) => ({
