@@ -68,8 +68,8 @@ export async function requireParsedClusters<Services>(
   { paras, server }: { readonly paras: Json; readonly server: Server<Services> },
 ): Promise<void> {
   if (caller.clusters === undefined) return;
-  const { jobType, paras: schema } = definition.kind === 'mission' ? definition.mission : definition.job;
-  if (definition.kind === 'mission' && definition.mission.isForInstallation === true)
+  const { jobType, paras: schema, isForInstallation } = definition.kind === 'mission' ? definition.mission : definition.job;
+  if (isForInstallation === true)
     throw new KlusterError('forbidden', `${limitOf(caller)}, but ${jobType} needs a token for the whole installation`);
   const concerned = await server.clustersNamed(schema, paras);
   if (maySee(caller, concerned)) return;

@@ -12,6 +12,8 @@ export interface ImmediateJob<Services, Paras extends Type.TObject = Type.TObjec
    * Whether it changes anything. Then it uses POST instead of GET in REST, and is written to the audit log.
    */
   readonly changes: boolean;
+  /** See `Mission.isForInstallation`. */
+  readonly isForInstallation?: true;
   /**
    * The attachment of the reply.
    * @throws KlusterError if there is none

@@ -17,6 +17,7 @@ CREATE TABLE kluster_imports (
   has_slot tinyint NOT NULL DEFAULT 1,
   is_activated tinyint NOT NULL DEFAULT 0,
   source_end enum('usual', 'open', 'lost') NOT NULL DEFAULT 'usual',
+  is_cluster_lost tinyint NOT NULL DEFAULT 0,
   slot_limit_bytes bigint unsigned NOT NULL,
   bytes_per_second bigint unsigned NULL,
   comparison bigint unsigned NOT NULL DEFAULT 0,
@@ -28,6 +29,8 @@ CREATE TABLE kluster_imports (
   -- JSON: what the manager has seen last.
   work_seen text NULL,
   slot_seen text NULL,
+  -- JSON: the last errors of the manager's watches.
+  watch_errors text NOT NULL DEFAULT ('{}'),
   pause_ms int unsigned NULL,
   started_at timestamp(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   compared_at timestamp(3) NULL,

@@ -203,6 +203,7 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   'cut_over_import.timeout': ['Time for attempts', '尝试的总时长', '单位秒。默认：60。'],
   'return_import.timeout': ['Time for attempts', '尝试的总时长', '单位秒。默认：60。'],
   open_source: ['Let the source accept writes', '让源库接受写入', '此后两边的数据会不一致。默认：否。'],
+  without_cluster: ['The cluster is lost', '集群已丢失', '不在集群上做任何清理。默认：否。'],
   without_source: ['The source is lost', '源库已丢失', '不在源库上做任何清理。默认：否。'],
   move_id: ['Job of the move', '表移动的任务编号', ''],
   'set_cutover.move_id': ['Job that waits', '等待中的任务编号', '表移动或更新的任务。'],

@@ -61,6 +61,8 @@ interface Changeable {
   readonly isActivated: boolean;
   /** What happens to the source at the end. `open`: it accepts writes in any case. `lost`: nothing. */
   readonly sourceEnd: (typeof sourceEnds)[number];
+  /** Nothing happens to the cluster at the end. */
+  readonly isClusterLost: boolean;
   readonly slotLimitBytes: number;
   readonly bytesPerSecond: number | null;
   /** The number of the last comparison that was asked for. */
@@ -84,6 +86,8 @@ export interface ImportRecord extends Changeable {
   readonly name: string;
   readonly sourceUrl: string;
   readonly totalRows: number;
+  /** By the subject of the watch. */
+  readonly watchErrors: Readonly<Record<string, string>>;
   readonly startedAt: Date;
   readonly endedAt: Date | null;
 }
@@ -103,6 +107,7 @@ const columns: Readonly<Record<keyof Changeable, string>> = {
   hasSlot: 'has_slot',
   isActivated: 'is_activated',
   sourceEnd: 'source_end',
+  isClusterLost: 'is_cluster_lost',
   slotLimitBytes: 'slot_limit_bytes',
   bytesPerSecond: 'bytes_per_second',
   comparison: 'comparison',
@@ -116,7 +121,7 @@ const columns: Readonly<Record<keyof Changeable, string>> = {
   returnedAt: 'returned_at',
 };
 
-const selectImports = `SELECT id, cluster_id, db_name, name, source_url, total_rows, started_at, ended_at,
+const selectImports = `SELECT id, cluster_id, db_name, name, source_url, total_rows, watch_errors, started_at, ended_at,
   ${Object.values(columns).join(', ')} FROM kluster_imports`;
 
 /** In characters. A text column has 64 KiB. */
@@ -145,6 +150,8 @@ function parseImport(row: SqlRow): ImportRecord {
     hasSlot: numberOf(row, 'has_slot') === 1,
     isActivated: numberOf(row, 'is_activated') === 1,
     sourceEnd: oneOf(row, 'source_end', sourceEnds),
+    isClusterLost: numberOf(row, 'is_cluster_lost') === 1,
+    watchErrors: json('watch_errors', Type.Record(Type.String(), Type.String())),
     slotLimitBytes: numberOf(row, 'slot_limit_bytes'),
     bytesPerSecond: optional('bytes_per_second', numberOf),
     comparison: numberOf(row, 'comparison'),
@@ -244,6 +251,12 @@ export class Imports {
       [...set.map(([member]) => stored(values.get(member) ?? null)), id, phases.join(',')],
     );
     return affectedRows > 0;
+  }
+
+  /** @param error null if the check has succeeded */
+  async setWatchError(sql: Sql, id: number, subject: string, error: string | null): Promise<void> {
+    const patch = JSON.stringify({ [subject]: error?.slice(0, longestText / 4) ?? null });
+    await sql.execute('UPDATE kluster_imports SET watch_errors = JSON_MERGE_PATCH(watch_errors, ?) WHERE id = ?', [patch, id]);
   }
 
   /** Forgets the password and the plan. */

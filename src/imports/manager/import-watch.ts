@@ -4,7 +4,7 @@ import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
 import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
-import { checkSlot } from '../missions/keep/slot.ts';
+import { keepSlot } from '../missions/keep/slot.ts';
 import { activate, needsActivation } from '../missions/keep/target.ts';
 import { keepWorker } from '../missions/keep/worker.ts';
 
@@ -26,8 +26,8 @@ const duties: readonly Duty[] = [
   {
     subject: 'slots of imports',
     intervalMs: 3000,
-    isNeeded: ({ hasSlot, failure, phase }) => hasSlot && failure === null && phase !== 'defining',
-    check: checkSlot,
+    isNeeded: ({ hasSlot }) => hasSlot,
+    check: (scope, { id }) => keepSlot(scope, id),
   },
   {
     subject: 'unsettled imports',
@@ -46,6 +46,23 @@ const duties: readonly Duty[] = [
 const refreshMs = 3000;
 const afterFailureMs = 4000;
 
+/** Users see the error as the problem of the import, until a check succeeds. */
+async function perform(scope: Scope, duty: Duty, id: number): Promise<void> {
+  const { database, imports } = scope.services.catalog;
+  const one = await importNow(scope, id);
+  const store = async (error: string | null): Promise<void> => {
+    if (error !== (one.watchErrors[duty.subject] ?? null))
+      await database.write((sql) => imports.setWatchError(sql, id, duty.subject, error), scope.signal);
+  };
+  try {
+    if (duty.isNeeded(one)) await duty.check(scope, one);
+  } catch (error) {
+    await store(errorText(error));
+    throw error;
+  }
+  await store(null);
+}
+
 /** Keeps the changes of imports flowing while no job runs, and protects the disks of their sources. */
 export function watchImports(
   context: WatchContext,
@@ -62,8 +79,7 @@ export function watchImports(
         loop.removeOthers(new Set(all.map(({ id }) => id)));
       },
       async check(id, { signal }) {
-        const one = await importNow({ services, signal }, id);
-        if (duty.isNeeded(one)) await duty.check({ services, signal }, one);
+        await perform({ services, signal }, duty, id);
         return spread(duty.intervalMs);
       },
       failed(id, error) {

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { jobsUnderLock } from '../../catalog/jobs.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { withDeadline } from '../../core/abort.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { flag } from '../../core/parameters/fields.ts';
 import { parasError } from '../../core/parameters/violation.ts';
 import { defineMission } from '../../jobs/mission.ts';
@@ -8,9 +9,10 @@ import { serial, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
 import { beforeCutOver, hasEnded } from '../core/import-status.ts';
-import { advance, alone, settled } from './keep/advance.ts';
-import { changeImport, importNow } from './keep/sides.ts';
-import { settleByCluster } from './keep/switch.ts';
+import { awaitWayBack } from '../engines/postgres/way-back/state.ts';
+import { advance, alone, isSwitching, settled } from './keep/advance.ts';
+import { changeImport, importNow, onSource } from './keep/sides.ts';
+import { abandonSwitch, settleByCluster } from './keep/switch.ts';
 import { codes, importFields } from './parameters.ts';
 import {
   importAttachment,
@@ -36,13 +38,20 @@ const finishRule: PhaseRule = {
     'an import is finished only after its cut-over. Before it, `kluster import cancel` ends the import',
 };
 
-const withoutSource = Type.Optional(
-  flag({
-    description: '1: the source is lost for ever, so nothing is removed there. Default: 0.',
-    codes,
-    example: '0',
-  }),
-);
+const lostFields = {
+  without_source: Type.Optional(
+    flag({ description: '1: the source is lost for ever, so nothing is removed there. Default: 0.', codes, example: '0' }),
+  ),
+  without_cluster: Type.Optional(
+    flag({ description: '1: the cluster is lost for ever, so nothing is removed there. Default: 0.', codes, example: '0' }),
+  ),
+};
+
+interface EndParas {
+  readonly without_source?: boolean;
+  readonly without_cluster?: boolean;
+  readonly open_source?: boolean;
+}
 
 /** A job that copies or waits for its window would never give up its lock. */
 async function cancelOtherJobs(
@@ -61,43 +70,61 @@ async function cancelOtherJobs(
   for (const job of others) await jobs.waitFor(job, signal);
 }
 
-interface Ending {
-  readonly rule: PhaseRule;
-  readonly phase: 'cancelling' | 'finishing';
-  readonly sourceEnd: ImportRecord['sourceEnd'];
+/** In ms. */
+const lastChangesMs = 30_000;
+
+/** A source that is behind is no reason to keep the import. */
+async function awaitLastChanges(context: Context, { id, name }: ImportRecord): Promise<void> {
+  await withDeadline(lastChangesMs, context.signal, (signal) =>
+    onSource({ ...context, signal }, id, (session) => awaitWayBack(session, name, signal)),
+  ).catch(async (error: unknown) => {
+    context.signal.throwIfAborted();
+    await context.note(`the source may lack the last changes of the cluster: ${errorText(error)}`);
+  });
+}
+
+/** Finds out which side has the writes, from the sides that are not lost. */
+function settleWithout(context: Context, id: number, paras: EndParas): Promise<ImportRecord> {
+  if (paras.without_source !== true && paras.without_cluster !== true) return settled(context, id);
+  return alone(context, id, async (one) => {
+    if (!isSwitching(one)) return one;
+    return paras.without_cluster === true ? abandonSwitch(context, one) : settleByCluster(context, one);
+  });
 }
 
 /** When the step has recorded the wish and fails, the watch goes on with it. */
-const endStep = (id: number, { rule, phase, sourceEnd }: Ending): Step<Services> => ({
+const endStep = (id: number, phase: 'cancelling' | 'finishing', paras: EndParas): Step<Services> => ({
   kind: 'step',
   key: 'remove',
   title: 'remove what the import has made',
   deadlineMs: longMs,
   retry: { attempts: 8, firstDelayMs: 500, maximumDelayMs: 5000 },
   async run(context) {
+    const { without_source: isSourceLost = false, without_cluster: isClusterLost = false, open_source: opens = false } = paras;
     const found = await importNow(context, id);
     if (hasEnded(found.phase)) return null;
-    if (sourceEnd === 'lost') {
-      await changeImport(context, id, { sourceEnd });
-      await context.note(
-        `objects whose names begin with ${found.name} stay on the source. If it comes back, drop its replication slot`,
-      );
+    const wishes = {
+      ...(opens && { sourceEnd: 'open' as const }),
+      ...(isSourceLost && { sourceEnd: 'lost' as const }),
+      ...(isClusterLost && { isClusterLost }),
+    };
+    if (phase === 'cancelling') {
+      // The undo of the import's own job needs them.
+      await changeImport(context, id, wishes, beforeCutOver);
+      await cancelOtherJobs(context, found);
     }
-    if (phase === 'cancelling') await cancelOtherJobs(context, found);
-    if (['cutting_over', 'returning'].includes((await importNow(context, id)).phase))
-      await (sourceEnd === 'lost'
-        ? alone(context, id, (one) => settleByCluster(context, one))
-        : settled(context, id));
+    const now = await settleWithout(context, id, paras);
+    if (now.phase === 'cut_over' && phase === 'finishing' && !isSourceLost && !isClusterLost) await awaitLastChanges(context, now);
     await alone(context, id, async (one) => {
       if (hasEnded(one.phase)) return;
-      requirePhase(one, {
-        ...rule,
-        phases: rule.phases.filter((known) => known !== 'cutting_over' && known !== 'returning'),
-      });
-      await changeImport(context, id, { phase, sourceEnd });
+      const rule = phase === 'cancelling' ? cancelRule : finishRule;
+      requirePhase(one, isSwitching(one) ? { ...rule, phases: [] } : rule);
+      await changeImport(context, id, { phase, ...wishes });
     });
     context.faultPoint('recorded');
     await advance(context, id);
+    if (isSourceLost)
+      await context.note(`objects whose names begin with ${found.name} stay on the source. If it comes back, drop its replication slot`);
     return null;
   },
 });
@@ -114,7 +141,7 @@ export const cancelImport = defineMission<Services>()({
   ...common,
   jobType: 'cancel_import',
   summary: 'Undo an import before its cut-over: remove all that it has made on the source and in the cluster',
-  paras: Type.Object({ ...importFields, without_source: withoutSource }),
+  paras: Type.Object({ ...importFields, ...lostFields }),
   async admit(services, paras) {
     const { id } = await requireImport(services, paras, cancelRule);
     return { admitted: true, locks: [`import-end:${String(id)}`] };
@@ -122,14 +149,7 @@ export const cancelImport = defineMission<Services>()({
   prepare: async ({ services }, paras) => ({
     importId: (await requireImport(services, paras, cancelRule)).id,
   }),
-  plan: ({ without_source: isLost }, { importId }) =>
-    serial('cancel_import', 'cancel an import', [
-      endStep(importId, {
-        rule: cancelRule,
-        phase: 'cancelling',
-        sourceEnd: isLost === true ? 'lost' : 'usual',
-      }),
-    ]),
+  plan: (paras, { importId }) => serial('cancel_import', 'cancel an import', [endStep(importId, 'cancelling', paras)]),
 });
 
 export const finishImport = defineMission<Services>()({
@@ -145,7 +165,7 @@ export const finishImport = defineMission<Services>()({
         example: '0',
       }),
     ),
-    without_source: withoutSource,
+    ...lostFields,
   }),
   async admit(services, paras) {
     if (paras.open_source === true && paras.without_source === true)
@@ -156,14 +176,5 @@ export const finishImport = defineMission<Services>()({
   prepare: async ({ services }, paras) => ({
     importId: (await requireImport(services, paras, finishRule)).id,
   }),
-  plan({ open_source: opens, without_source: isLost }, { importId }) {
-    const sourceEnd = opens === true ? 'open' : 'usual';
-    return serial('finish_import', 'finish an import', [
-      endStep(importId, {
-        rule: finishRule,
-        phase: 'finishing',
-        sourceEnd: isLost === true ? 'lost' : sourceEnd,
-      }),
-    ]);
-  },
+  plan: (paras, { importId }) => serial('finish_import', 'finish an import', [endStep(importId, 'finishing', paras)]),
 });

@@ -69,7 +69,7 @@ export type CheckParas = Static<typeof checkParas>;
 export const limitFields = {
   pv_limit: Type.Optional(
     integer({
-      description: 'Maximum speed of the copy, MiB per second. 0: no limit, as at the start.',
+      description: 'Maximum speed of the copy, MiB per second. 0: no limit, as at the start. After a change, the tables that are being copied begin again.',
       unit: 'MiB/s',
       codes,
       minimum: 0,
@@ -80,7 +80,7 @@ export const limitFields = {
   slot_limit: Type.Optional(
     integer({
       description:
-        'The most WAL that the source may keep for the import, in MiB. Beyond it the import stops. At the start: a quarter of the data, and at least 4 GiB.',
+        'The most WAL that the source may keep for the import, in MiB. Beyond it the import stops. At the start: a quarter of the data, and at least 4096.',
       unit: 'MiB',
       codes,
       minimum: 1,
@@ -135,7 +135,7 @@ export function databaseOf(paras: CheckParas): string {
 }
 
 /** A list that was sent as text is split at all commas, also at those in `function f(integer,text)`. */
-function rejoined(items: readonly string[]): readonly string[] {
+function rejoined(items: readonly string[]): string[] {
   const names: string[] = [];
   for (const item of items) {
     const last = names.at(-1)?.replaceAll(/"[^"]*"/gu, '') ?? '';

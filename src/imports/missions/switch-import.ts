@@ -7,9 +7,10 @@ import { defineMission } from '../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cutoverField, cutoverTime, isDue } from '../../moves/missions/expand-cluster/cutover.ts';
-import { advance, alone, settled } from './keep/advance.ts';
+import { alone, settled } from './keep/advance.ts';
 import { changeImport, importNow } from './keep/sides.ts';
 import { switchToCluster, switchToSource } from './keep/switch.ts';
+import { keepSlot } from './keep/slot.ts';
 import { activate } from './keep/target.ts';
 import { keepWorker, throwIfStopped } from './keep/worker.ts';
 import { codes, importFields } from './parameters.ts';
@@ -190,7 +191,7 @@ const wayBackStep = (id: number): Step<Services> => ({
   title: 'remove the slot, and start the way back',
   deadlineMs: longMs,
   async run(context) {
-    if ((await advance(context, id)).phase !== 'cut_over') return null;
+    await keepSlot(context, id);
     await awaitFlow(context, id).catch(async (error: unknown) => {
       // The cut-over has succeeded. The watch keeps trying, and raises an alarm.
       if (!(error instanceof KlusterError && error.kind === 'import_not_flowing')) throw error;

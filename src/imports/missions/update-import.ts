@@ -59,6 +59,7 @@ export const updateImport = defineImmediateJob<Services>()({
   paras: updateParas,
   example: { cluster_id: '1', slot_limit: '20480' },
   changes: true,
+  isForInstallation: true,
   async answer(services, paras, signal) {
     const { catalog } = services;
     const { pv_limit: rate, slot_limit: limit } = paras;

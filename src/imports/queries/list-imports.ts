@@ -31,6 +31,13 @@ function figuresOf(one: ImportRecord) {
   };
 }
 
+function problemOf({ phase, failure, endedAt, workSeen, watchErrors }: ImportRecord): string | null {
+  if (endedAt !== null) return failure;
+  const [ofWatch = null] = Object.values(watchErrors);
+  if (phase === 'returned' || phase === 'cancelling' || phase === 'finishing') return ofWatch;
+  return failure ?? workSeen?.problem ?? ofWatch;
+}
+
 export function importStatus(one: ImportRecord): ImportStatus {
   const { workSeen, failure, endedAt } = one;
   return {
@@ -41,7 +48,7 @@ export function importStatus(one: ImportRecord): ImportStatus {
     phase: one.phase,
     writes: writingSide(one),
     is_stopped: failure !== null && beforeCutOver.includes(one.phase),
-    problem: failure ?? (endedAt === null ? (workSeen?.problem ?? null) : null),
+    problem: problemOf(one),
     copied_rows: workSeen?.copiedRows ?? 0,
     estimated_rows: one.totalRows,
     compared_rows: workSeen?.comparedRows ?? 0,

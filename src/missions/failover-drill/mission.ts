@@ -39,6 +39,9 @@ export const failoverDrill = defineMission<Services>()({
   doneText: 'OK',
 
   async admit(services, paras) {
+    const { database, imports } = services.catalog;
+    // The drill makes its table there.
+    await database.read((sql) => imports.requireNone(sql, paras.cluster_id, 'postgres'));
     await requireDrillable(services, paras, AbortSignal.timeout(admitMs));
     return { admitted: true, locks: [`cluster:${String(paras.cluster_id)}`] };
   },

@@ -124,8 +124,7 @@ describe('an import', { timeout }, () => {
   });
 
   it('is cancelled during the copy and while it waits for its window, and starts again', async () => {
-    const { old, words, database, before } = await shop();
-    await rowsAt(old, 'INSERT INTO log SELECT repeat(md5(n::text), 30) FROM generate_series(1, 30000) n');
+const { old, fresh, words, database, before } = await shop(); INTO log SELECT repeat(md5(n::text), 30) FROM generate_series(1, 30000) n');
     const expectNothing = async (): Promise<void> => {
       expect(await definitionsOf(source, database)).toEqual(before);
       expect(await ground.databases()).not.toContain(database);
@@ -144,7 +143,10 @@ describe('an import', { timeout }, () => {
     await expectNothing();
 
     expect(await ground.succeeds(...words, '--cutover', 'automatic')).toMatch(/phase +cut over/);
+    await write(fresh, 'last');
     await ground.succeeds('finish', '--open-source');
+    await write(old, 'opened');
+    expect(await count(old, 'last')).toBe(1);
     expect(await definitionsOf(source, database)).toEqual(before);
   });
 
@@ -211,12 +213,33 @@ describe('an import', { timeout }, () => {
     await expect
       .poll(() => metadata("SELECT 1 FROM kluster_imports WHERE workers <> '[]'"), patience)
       .toEqual([]);
-    expect(await definitionsOf(source, database)).toEqual(before);
+    expect(await slots()).toBe(0);
     expect(await doctor()).toMatch(/import_stopped/);
     const alarms = async () => (await installation.client.alarms()).alarms.map(({ type }) => type);
     await expect.poll(alarms, patience).toContain('import_exception');
     expect(await ground.fails('cut-over')).toMatch(/the limit is/);
     await ground.succeeds('cancel');
+    expect(await definitionsOf(source, database)).toEqual(before);
+  });
+
+  it('is ended without a side that is lost', async () => {
+    const first = await shop();
+    await ground.succeeds(...first.words, '--cutover', 'automatic');
+    await ground.succeeds('finish', '--without-cluster', '--open-source');
+    expect(await definitionsOf(source, first.database)).toEqual(first.before);
+
+    const { words, database } = await shop();
+    await ground.succeeds(...words);
+    await rowsAt(source.superuser, `DROP DATABASE ${database} WITH (FORCE)`).catch(async () => {
+      // A database with an active slot cannot be dropped.
+      await rowsAt(source.superuser, `ALTER DATABASE ${database} ALLOW_CONNECTIONS false`);
+      await source.restart();
+      await rowsAt(source.superuser, `DROP DATABASE ${database} WITH (FORCE)`);
+    });
+    expect(await ground.fails('cancel')).toMatch(/does not exist/);
+    await ground.when(({ phase, problem }) => phase === 'cancelling' && problem !== null);
+    await ground.succeeds('cancel', '--without-source');
+    expect(await ground.databases()).not.toContain(database);
   });
 
   it('stops after DDL on the source', async () => {

@@ -53,6 +53,14 @@ const byTheTimeOfDay = new Set([
   'http/rest/moment.ts',
   'missions/nodes/life-cycle.ts',
   'setup/mysql.ts',
+  'imports/agent/operations/way-back.ts',
+  'imports/agent/way-back/follow-back.ts',
+  'imports/agent/way-back/old-database.ts',
+  'imports/engines/postgres/rows/wal-stream.ts',
+  'imports/engines/postgres/way-back/state.ts',
+  'imports/missions/keep/slot.ts',
+  'imports/missions/keep/worker.ts',
+  'imports/queries/list-imports.ts',
 ]);
 
 it('only the listed files use the time of day', async () => {

@@ -25,7 +25,9 @@ function unknownWord(line: string): string | undefined {
     if (word === '--' || word === '"$@"') return undefined;
     if (isValue) isValue = false;
     else if (word.startsWith('--')) {
-      const option = path.flatMap(({ options }) => options).find(({ long }) => long === word);
+      // `kluster import --from …` is short for `kluster import start --from …`.
+      if (command.name() === 'import' && command.commands[0] !== undefined) path.unshift(command.commands[0]);
+      const option = path.flatMap(({ options }) => options).find(({ long, short }) => long === word || short === word);
       if (option === undefined && word !== '--help') return word;
       isValue = option?.required === true;
     } else if (command.commands.length > 0) {

@@ -3,12 +3,13 @@ import type { SqlSession } from '../../../engines/sql.ts';
 import type { ImportRecord } from '../../catalog/imports.ts';
 import { undefineTarget } from '../../engines/postgres/define/define-target.ts';
 import { openCluster, passClusterGate, type Stage } from '../../engines/postgres/gate/cluster-gate.ts';
+import { copySequencesToSource } from '../../engines/postgres/gate/sequences.ts';
 import { sealSourceGate } from '../../engines/postgres/gate/source-gate.ts';
 import { removeSourceGate } from '../../engines/postgres/gate/source-triggers.ts';
 import { removeFromTarget } from '../../engines/postgres/rows/position.ts';
 import { removeFromSource } from '../../engines/postgres/rows/publication.ts';
 import { removeWayBack } from '../../engines/postgres/way-back/prepare.ts';
-import { onCluster, onSource, type Scope } from './sides.ts';
+import { onCluster, onSource, planOf, readImports, type Scope } from './sides.ts';
 import { activate, targetOf } from './target.ts';
 import { keepWorker } from './worker.ts';
 
@@ -23,6 +24,7 @@ function inDatabase(
   one: ImportRecord,
   run: (session: SqlSession) => Promise<void>,
 ): Promise<void> {
+  if (one.isClusterLost) return Promise.resolve();
   return onCluster(scope, one, run).catch((error: unknown) => {
     if (!(error instanceof EngineSqlError && error.sqlState === '3D000')) throw error;
   });
@@ -34,15 +36,31 @@ async function cleanSource(scope: Scope, one: ImportRecord): Promise<void> {
   await onSource(scope, id, async (session) => {
     await removeFromSource(session, name, scope.signal);
     await removeWayBack(session, name);
+    if (sourceEnd === 'open' && stageOf(one) === 'cut over') {
+      // Otherwise its next rows would get numbers that the way back has written.
+      const { sequences } = await planOf(scope, id);
+      await inDatabase(scope, one, (cluster) => copySequencesToSource(cluster, session, sequences));
+    }
     const staysClosed = phase === 'finishing' && stageOf(one) === 'cut over' && sourceEnd !== 'open';
     await (staysClosed ? sealSourceGate(session, name) : removeSourceGate(session, name, scope.signal));
   });
 }
 
+/** Another import may have found the roles of this one, and its applications may log in with them. */
+async function sharesRoles(scope: Scope, { id, cluster, startedAt }: ImportRecord): Promise<boolean> {
+  const all = await readImports(scope, (imports, sql) => imports.list(sql, cluster));
+  return all.some((other) => other.id !== id && other.phase !== 'cancelled' && (other.endedAt === null || other.endedAt > startedAt));
+}
+
 async function cleanCluster(scope: Scope, one: ImportRecord): Promise<void> {
-  const { name, phase } = one;
+  const { name, phase, isClusterLost } = one;
+  if (isClusterLost) return;
   const stage = stageOf(one);
-  if (phase === 'cancelling') await undefineTarget(await targetOf(scope, one, stage));
+  if (phase === 'cancelling') {
+    const target = await targetOf(scope, one, stage);
+    const newRoles = (await sharesRoles(scope, one)) ? [] : target.plan.newRoles;
+    await undefineTarget({ ...target, plan: { ...target.plan, newRoles } });
+  }
   await activate(scope, one.id);
   // After a return the copy is outdated. An application that still connects to it must not write there.
   if (stage !== 'returned') await inDatabase(scope, one, (session) => openCluster(session, name));

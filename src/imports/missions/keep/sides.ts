@@ -8,6 +8,7 @@ import type { ImportChange, ImportRecord, Imports } from '../../catalog/imports.
 import type { ImportPhase } from '../../core/import-status.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
+import { passSourceGate } from '../../engines/postgres/gate/source-gate.ts';
 import { withSource } from '../../engines/postgres/source-connection.ts';
 
 /** Of a step of a job, or of a check of the watch. */
@@ -48,12 +49,13 @@ export function changeImport(
   return catalog.database.write((sql) => catalog.imports.change(sql, id, change, phases), signal);
 }
 
-export async function onSource<T>(
-  scope: Scope,
-  id: number,
-  run: (session: SqlSession) => Promise<T>,
-): Promise<T> {
-  return withSource(await addressOf(scope, id), scope.signal, run);
+/** With the pass, because an event trigger of the source may write a row for each of our DDL statements. */
+export async function onSource<T>(scope: Scope, id: number, run: (session: SqlSession) => Promise<T>): Promise<T> {
+  const [address, { name }] = await Promise.all([addressOf(scope, id), importNow(scope, id)]);
+  return withSource(address, scope.signal, async (session) => {
+    await passSourceGate(session, name);
+    return run(session);
+  });
 }
 
 export function onCluster<T>(

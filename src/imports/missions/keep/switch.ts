@@ -9,6 +9,7 @@ import {
   type Sides,
   type Switched,
 } from '../../engines/postgres/gate/switch.ts';
+import { passSourceGate } from '../../engines/postgres/gate/source-gate.ts';
 import { awaitApplied } from '../../engines/postgres/rows/slot.ts';
 import { withSource } from '../../engines/postgres/source-connection.ts';
 import { prepareWayBack } from '../../engines/postgres/way-back/prepare.ts';
@@ -30,7 +31,10 @@ async function sidesOf(scope: Scope, one: ImportRecord) {
   const sides: Sides = {
     name: one.name,
     plan,
-    withSource: (signal, run) => withSource(source, signal, run),
+    withSource: (signal, run) => withSource(source, signal, async (session) => {
+ await passSourceGate(session, one.name);
+ return run(session);
+ }),
     withCluster: (signal, run) => onCluster({ services, signal }, one, run),
   };
   return { sides, plan };
@@ -61,11 +65,15 @@ export async function settle(scope: Scope, one: ImportRecord): Promise<ImportRec
   return record(scope, one, await settleSwitch(sides, { restore }, scope.signal), null);
 }
 
+/** For a cluster that is lost: the import is treated as if the switch had not begun. */
+export function abandonSwitch(scope: Scope, one: ImportRecord): Promise<ImportRecord> {
+  return record(scope, one, one.cutOverAt === null ? 'following' : 'cut over', null);
+}
+
 /** For a source that is lost. */
 export async function settleByCluster(scope: Scope, one: ImportRecord): Promise<ImportRecord> {
   const stage = await onCluster(scope, one, (session) => beginClusterChange(session, one.name));
-  const before = one.cutOverAt === null ? 'following' : 'cut over';
-  return record(scope, one, stage === null || stage === 'other' ? before : stage, null);
+  return stage === null || stage === 'other' ? abandonSwitch(scope, one) : record(scope, one, stage, null);
 }
 
 export async function switchToCluster(

@@ -136,7 +136,7 @@ async function keep(
     }
   }
   const failures = worker === undefined ? 0 : await judgeFailure(scope, one, worker, view?.error ?? null);
-  if (failures === null || (worker !== undefined && Date.now() - worker.startedAt < againMs[kind]))
+  if (failures === null || (worker !== undefined && Math.abs(Date.now() - worker.startedAt) < againMs[kind]))
     return null;
   // In turns, because a machine may be unable to reach the source, or have an agent of an earlier version.
   const machine = machines[one.turn % machines.length];
@@ -272,6 +272,6 @@ async function see(scope: Scope, { id, workSeen }: ImportRecord, news: Partial<W
   const before = workSeen ?? { at: 0, copiedRows: 0, comparedRows: 0, lagMs: null, problem: null };
   const now = { ...before, ...news };
   now.problem = now.problem?.slice(0, longestProblem) ?? null;
-  if (Value.Equal(now, before) && Date.now() - before.at < storeMs) return;
+  if (Value.Equal(now, before) && Math.abs(Date.now() - before.at) < storeMs) return;
   await changeImport(scope, id, { workSeen: { ...now, at: Date.now() } });
 }

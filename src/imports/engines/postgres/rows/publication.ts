@@ -190,18 +190,24 @@ async function restoreIdentity(
   await setIdentity(session, { table, identity: kind === 'd' ? 'DEFAULT' : other }, signal);
 }
 
+/** Drops the slot, and lets the publication publish nothing. It waits for no reader of a table. Can be repeated. */
+export async function stopPublishing(session: SqlSession, name: string, signal: AbortSignal): Promise<void> {
+  await endFormerSessions(session, name);
+  await dropSlot(session, name, signal);
+  if ((await recordedIdentities(session)).has(name))
+    await session.query(`ALTER PUBLICATION ${quoteIdentifier(name)} SET (publish = '')`);
+}
+
 /** Drops the slot and the publication, and sets the replica identities back. Can be repeated. */
 export async function removeFromSource(
   session: SqlSession,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
-  await endFormerSessions(session, name);
-  await dropSlot(session, name, signal);
+  await stopPublishing(session, name, signal);
   const recorded = await recordedIdentities(session);
   const own = recorded.get(name);
   if (own === undefined) return;
-  await session.query(`ALTER PUBLICATION ${quoteIdentifier(name)} SET (publish = '')`);
   const others = [...recorded].filter(([other]) => other !== name);
   for (const entry of Object.entries(own))
     if (!others.some(([, identities]) => entry[0] in identities))
