@@ -102,7 +102,9 @@ export function addJobFlags(command: Command, job: JobCommand, shortFlags: Short
     if (parsesJson(schema)) option.argParser((argument) => jsonArgument(parameter, argument));
     // Otherwise a repeated flag would silently replace its first value.
     if (placeholder(schema) === '<list>')
-      option.argParser((items, earlier: string | undefined) => (earlier === undefined ? items : `${earlier},${items}`));
+      option.argParser((items, earlier: string | undefined) =>
+        earlier === undefined ? items : `${earlier},${items}`,
+      );
     command.addOption(option);
   }
 }

@@ -68,9 +68,16 @@ export async function requireParsedClusters<Services>(
   { paras, server }: { readonly paras: Json; readonly server: Server<Services> },
 ): Promise<void> {
   if (caller.clusters === undefined) return;
-  const { jobType, paras: schema, isForInstallation } = definition.kind === 'mission' ? definition.mission : definition.job;
+  const {
+    jobType,
+    paras: schema,
+    isForInstallation,
+  } = definition.kind === 'mission' ? definition.mission : definition.job;
   if (isForInstallation === true)
-    throw new KlusterError('forbidden', `${limitOf(caller)}, but ${jobType} needs a token for the whole installation`);
+    throw new KlusterError(
+      'forbidden',
+      `${limitOf(caller)}, but ${jobType} needs a token for the whole installation`,
+    );
   const concerned = await server.clustersNamed(schema, paras);
   if (maySee(caller, concerned)) return;
   if (concerned.length > 0) throw hiddenCluster(caller, `${jobType} names another one`);

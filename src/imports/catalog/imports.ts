@@ -256,7 +256,10 @@ export class Imports {
   /** @param error null if the check has succeeded */
   async setWatchError(sql: Sql, id: number, subject: string, error: string | null): Promise<void> {
     const patch = JSON.stringify({ [subject]: error?.slice(0, longestText / 4) ?? null });
-    await sql.execute('UPDATE kluster_imports SET watch_errors = JSON_MERGE_PATCH(watch_errors, ?) WHERE id = ?', [patch, id]);
+    await sql.execute(
+      'UPDATE kluster_imports SET watch_errors = JSON_MERGE_PATCH(watch_errors, ?) WHERE id = ?',
+      [patch, id],
+    );
   }
 
   /** Forgets the password and the plan. */

@@ -40,10 +40,18 @@ const finishRule: PhaseRule = {
 
 const lostFields = {
   without_source: Type.Optional(
-    flag({ description: '1: the source is lost for ever, so nothing is removed there. Default: 0.', codes, example: '0' }),
+    flag({
+      description: '1: the source is lost for ever, so nothing is removed there. Default: 0.',
+      codes,
+      example: '0',
+    }),
   ),
   without_cluster: Type.Optional(
-    flag({ description: '1: the cluster is lost for ever, so nothing is removed there. Default: 0.', codes, example: '0' }),
+    flag({
+      description: '1: the cluster is lost for ever, so nothing is removed there. Default: 0.',
+      codes,
+      example: '0',
+    }),
   ),
 };
 
@@ -100,7 +108,11 @@ const endStep = (id: number, phase: 'cancelling' | 'finishing', paras: EndParas)
   deadlineMs: longMs,
   retry: { attempts: 8, firstDelayMs: 500, maximumDelayMs: 5000 },
   async run(context) {
-    const { without_source: isSourceLost = false, without_cluster: isClusterLost = false, open_source: opens = false } = paras;
+    const {
+      without_source: isSourceLost = false,
+      without_cluster: isClusterLost = false,
+      open_source: opens = false,
+    } = paras;
     const found = await importNow(context, id);
     if (hasEnded(found.phase)) return null;
     const wishes = {
@@ -114,7 +126,8 @@ const endStep = (id: number, phase: 'cancelling' | 'finishing', paras: EndParas)
       await cancelOtherJobs(context, found);
     }
     const now = await settleWithout(context, id, paras);
-    if (now.phase === 'cut_over' && phase === 'finishing' && !isSourceLost && !isClusterLost) await awaitLastChanges(context, now);
+    if (now.phase === 'cut_over' && phase === 'finishing' && !isSourceLost && !isClusterLost)
+      await awaitLastChanges(context, now);
     await alone(context, id, async (one) => {
       if (hasEnded(one.phase)) return;
       const rule = phase === 'cancelling' ? cancelRule : finishRule;
@@ -124,7 +137,9 @@ const endStep = (id: number, phase: 'cancelling' | 'finishing', paras: EndParas)
     context.faultPoint('recorded');
     await advance(context, id);
     if (isSourceLost)
-      await context.note(`objects whose names begin with ${found.name} stay on the source. If it comes back, drop its replication slot`);
+      await context.note(
+        `objects whose names begin with ${found.name} stay on the source. If it comes back, drop its replication slot`,
+      );
     return null;
   },
 });
@@ -149,7 +164,8 @@ export const cancelImport = defineMission<Services>()({
   prepare: async ({ services }, paras) => ({
     importId: (await requireImport(services, paras, cancelRule)).id,
   }),
-  plan: (paras, { importId }) => serial('cancel_import', 'cancel an import', [endStep(importId, 'cancelling', paras)]),
+  plan: (paras, { importId }) =>
+    serial('cancel_import', 'cancel an import', [endStep(importId, 'cancelling', paras)]),
 });
 
 export const finishImport = defineMission<Services>()({
@@ -176,5 +192,6 @@ export const finishImport = defineMission<Services>()({
   prepare: async ({ services }, paras) => ({
     importId: (await requireImport(services, paras, finishRule)).id,
   }),
-  plan: (paras, { importId }) => serial('finish_import', 'finish an import', [endStep(importId, 'finishing', paras)]),
+  plan: (paras, { importId }) =>
+    serial('finish_import', 'finish an import', [endStep(importId, 'finishing', paras)]),
 });

@@ -69,7 +69,8 @@ export type CheckParas = Static<typeof checkParas>;
 export const limitFields = {
   pv_limit: Type.Optional(
     integer({
-      description: 'Maximum speed of the copy, MiB per second. 0: no limit, as at the start. After a change, the tables that are being copied begin again.',
+      description:
+        'Maximum speed of the copy, MiB per second. 0: no limit, as at the start. After a change, the tables that are being copied begin again.',
       unit: 'MiB/s',
       codes,
       minimum: 0,

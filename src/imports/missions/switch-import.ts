@@ -94,36 +94,39 @@ const toSource: Direction = {
   perform: switchToSource,
 };
 
+/** Null while no changes flow. */
+async function lagOf(
+  context: Context,
+  id: number,
+): Promise<{ readonly lagMs: number | null; readonly problem: string | null }> {
+  const facts = await keepWorker(context, id);
+  const one = await importNow(context, id);
+  if (one.cutOverAt === null) throwIfStopped(one);
+  return { lagMs: facts?.error === null ? facts.lagMs : null, problem: one.workSeen?.problem ?? null };
+}
+
 /**
- * Waits until changes flow with little lag.
+ * Waits until changes flow with little lag. It gives up when the lag has not shrunk for some time.
  * @param isTime whether to go on; until then problems do not count
  */
 async function awaitFlow(context: Context, id: number, isTime: () => boolean = () => true): Promise<void> {
-  let wellAt = performance.now();
-  let leastLagMs = Infinity;
+  let best = { lagMs: Infinity, at: performance.now() };
   for (;;) {
-    const facts = await keepWorker(context, id);
-    const one = await importNow(context, id);
-    if (one.cutOverAt === null) throwIfStopped(one);
-    const lagMs = facts?.error === null ? facts.lagMs : null;
-    const isNow = isTime();
-    if (isNow && lagMs !== null && lagMs <= smallLagMs) return;
-    // A lag that never shrinks ends the job too.
-    if (!isNow || (lagMs !== null && lagMs < leastLagMs)) wellAt = performance.now();
-    leastLagMs = isNow ? Math.min(leastLagMs, lagMs ?? Infinity) : Infinity;
-    if (performance.now() - wellAt > patienceMs)
+    const { lagMs, problem } = await lagOf(context, id);
+    if (!isTime()) {
+      await sleep(windowPollMs, context.signal);
+      best = { lagMs: Infinity, at: performance.now() };
+      continue;
+    }
+    if (lagMs !== null && lagMs <= smallLagMs) return;
+    if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
+    if (performance.now() - best.at > patienceMs)
       throw new KlusterError(
         'import_not_flowing',
-        `the changes of import ${String(id)} do not flow: ${one.workSeen?.problem ?? 'the lag does not shrink'}`,
+        `the changes of import ${String(id)} do not flow: ${problem ?? 'the lag does not shrink'}`,
       );
-    if (isNow)
-      context.work({
-        doing: one.workSeen?.problem ?? 'catching up',
-        done: 0,
-        total: 0,
-        ...(lagMs !== null && { lagMs }),
-      });
-    await sleep(isNow ? pollMs : windowPollMs, context.signal);
+    context.work({ doing: problem ?? 'catching up', done: 0, total: 0, ...(lagMs !== null && { lagMs }) });
+    await sleep(pollMs, context.signal);
   }
 }
 

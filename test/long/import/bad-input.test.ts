@@ -33,8 +33,12 @@ async function saved(name: string, content: string | Buffer): Promise<string> {
 }
 
 const login = (url = source.url, password = source.passwordFile): readonly string[] => [
-  '--from', url, '--password-file', password,
-  '--ssl-ca-file', source.caFile ?? '',
+  '--from',
+  url,
+  '--password-file',
+  password,
+  '--ssl-ca-file',
+  source.caFile ?? '',
 ];
 
 /** With and without --dry-run. */

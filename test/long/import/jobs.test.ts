@@ -124,7 +124,8 @@ describe('an import', { timeout }, () => {
   });
 
   it('is cancelled during the copy and while it waits for its window, and starts again', async () => {
-const { old, fresh, words, database, before } = await shop(); INTO log SELECT repeat(md5(n::text), 30) FROM generate_series(1, 30000) n');
+    const { old, fresh, words, database, before } = await shop();
+    await rowsAt(old, 'INSERT INTO log SELECT repeat(md5(n::text), 30) FROM generate_series(1, 30000) n');
     const expectNothing = async (): Promise<void> => {
       expect(await definitionsOf(source, database)).toEqual(before);
       expect(await ground.databases()).not.toContain(database);

@@ -27,7 +27,9 @@ function unknownWord(line: string): string | undefined {
     else if (word.startsWith('--')) {
       // `kluster import --from …` is short for `kluster import start --from …`.
       if (command.name() === 'import' && command.commands[0] !== undefined) path.unshift(command.commands[0]);
-      const option = path.flatMap(({ options }) => options).find(({ long, short }) => long === word || short === word);
+      const option = path
+        .flatMap(({ options }) => options)
+        .find(({ long, short }) => long === word || short === word);
       if (option === undefined && word !== '--help') return word;
       isValue = option?.required === true;
     } else if (command.commands.length > 0) {

@@ -69,6 +69,14 @@ it('keys for the distribution may have several columns, and quotes', () => {
 });
 
 it('the name of a function keeps the commas between its arguments', () => {
-  const parsed = parseParameters(checkParas, { cluster_id: 1, from: 'x', leave_out: 'function f(text,text,integer), table "(", table t' });
-  expect(parsed.ok && choicesOf(parsed.value).leaveOut).toEqual(['function f(text,text,integer)', 'table "("', 'table t']);
+  const parsed = parseParameters(checkParas, {
+    cluster_id: 1,
+    from: 'x',
+    leave_out: 'function f(text,text,integer), table "(", table t',
+  });
+  expect(parsed.ok && choicesOf(parsed.value).leaveOut).toEqual([
+    'function f(text,text,integer)',
+    'table "("',
+    'table t',
+  ]);
 });

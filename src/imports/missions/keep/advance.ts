@@ -16,7 +16,8 @@ export async function alone<T>(
   return turns.run(name, async () => work(await importNow(scope, id)));
 }
 
-export const isSwitching = ({ phase }: ImportRecord): boolean => phase === 'cutting_over' || phase === 'returning';
+export const isSwitching = ({ phase }: ImportRecord): boolean =>
+  phase === 'cutting_over' || phase === 'returning';
 const isEnding = ({ phase }: ImportRecord): boolean => phase === 'cancelling' || phase === 'finishing';
 
 /** Whether `advance` has something to do. */

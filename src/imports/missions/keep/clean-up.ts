@@ -49,7 +49,10 @@ async function cleanSource(scope: Scope, one: ImportRecord): Promise<void> {
 /** Another import may have found the roles of this one, and its applications may log in with them. */
 async function sharesRoles(scope: Scope, { id, cluster, startedAt }: ImportRecord): Promise<boolean> {
   const all = await readImports(scope, (imports, sql) => imports.list(sql, cluster));
-  return all.some((other) => other.id !== id && other.phase !== 'cancelled' && (other.endedAt === null || other.endedAt > startedAt));
+  return all.some(
+    (other) =>
+      other.id !== id && other.phase !== 'cancelled' && (other.endedAt === null || other.endedAt > startedAt),
+  );
 }
 
 async function cleanCluster(scope: Scope, one: ImportRecord): Promise<void> {

@@ -50,7 +50,11 @@ export function changeImport(
 }
 
 /** With the pass, because an event trigger of the source may write a row for each of our DDL statements. */
-export async function onSource<T>(scope: Scope, id: number, run: (session: SqlSession) => Promise<T>): Promise<T> {
+export async function onSource<T>(
+  scope: Scope,
+  id: number,
+  run: (session: SqlSession) => Promise<T>,
+): Promise<T> {
   const [address, { name }] = await Promise.all([addressOf(scope, id), importNow(scope, id)]);
   return withSource(address, scope.signal, async (session) => {
     await passSourceGate(session, name);

@@ -31,10 +31,11 @@ async function sidesOf(scope: Scope, one: ImportRecord) {
   const sides: Sides = {
     name: one.name,
     plan,
-    withSource: (signal, run) => withSource(source, signal, async (session) => {
- await passSourceGate(session, one.name);
- return run(session);
- }),
+    withSource: (signal, run) =>
+      withSource(source, signal, async (session) => {
+        await passSourceGate(session, one.name);
+        return run(session);
+      }),
     withCluster: (signal, run) => onCluster({ services, signal }, one, run),
   };
   return { sides, plan };
