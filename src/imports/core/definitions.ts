@@ -17,6 +17,8 @@ export interface Definition {
   readonly probe?: string | undefined;
   /** They must wait until no more changes of the source arrive. */
   readonly last?: readonly string[] | undefined;
+  /** They come after these, and may fail. */
+  readonly validations?: readonly string[] | undefined;
   /** It is created after the rows. */
   readonly isLate?: boolean | undefined;
   /** Queries give the same results without it. So it stays behind with a warning if the cluster refuses it. */

@@ -110,8 +110,10 @@ export const Fingerprint = Type.Object({
   digest: Type.String(),
   /** A digest for the name of each object. */
   objects: Type.Record(Type.String(), Type.String()),
-  /** Columns whose row in pg_attribute VACUUM FULL would change, as `oid.number`. */
+  /** Columns whose row in pg_attribute VACUUM FULL would change, and whose default shows a new type instead; as `oid.number`. */
   lazyColumns: Names,
+  /** The names of objects that may change. */
+  ignored: Type.Optional(Names),
 });
 export type Fingerprint = Static<typeof Fingerprint>;
 
@@ -133,6 +135,8 @@ export const ImportPlan = Type.Object({
   isNewDatabase: Type.Boolean(),
   /** Statements for the cluster that must wait until no more changes of the source arrive. */
   lastStatements: Names,
+  /** Statements that come after these, and may fail. */
+  validations: Type.Optional(Names),
   /** The materialized views that have rows, quoted, in the order in which they can be filled. */
   filledViews: Type.Optional(Names),
   fingerprint: Fingerprint,

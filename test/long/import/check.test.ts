@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { unpackedNewerPostgres } from '../../../scripts/setup/newer-postgres.ts';
 import type { Finding } from '../../../src/imports/core/findings.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
@@ -36,7 +37,12 @@ const has = (text: string | RegExp): unknown =>
 describe('the check of an import', { timeout: 480_000 }, () => {
   it('names wrong settings, missing rights and a target that is not empty, and changes nothing', async () => {
     const other = await startSourceServer(await scratchDirectory(), {
-      parameters: ['wal_level=replica', 'max_replication_slots=0'],
+      parameters: [
+        'wal_level=replica',
+        'max_replication_slots=0',
+        'synchronous_standby_names=*',
+        'synchronous_commit=local',
+      ],
     });
     onTestFinished(() => other.stop());
     await other.query(
@@ -56,6 +62,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     expect(checked.plan).toBeNull();
     expect(errorsOf(checked).map(({ advice }) => advice)).toEqual([
       has('ALTER SYSTEM SET wal_level = logical'),
+      has('List the standbys'),
       has('Drop an unused slot'),
       has('GRANT CREATE ON DATABASE shop TO owner'),
       has('ALTER ROLE owner REPLICATION'),
@@ -152,6 +159,25 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       'table public.u': has('u_x_check'),
     });
     expect(texts(checked.report.findings)['collation']).toContain('orders text by de');
+  });
+
+  it('finds what only a newer PostgreSQL has', async () => {
+    const installation = (await unpackedNewerPostgres()) ?? expect.fail('there is no newer PostgreSQL');
+    const other = await startSourceServer(await scratchDirectory(), { installation });
+    onTestFinished(() => other.stop());
+    await other.query(`CREATE TABLE keyless (n int, twice int GENERATED ALWAYS AS (n * 2));
+      CREATE TABLE keyed (n int PRIMARY KEY, twice int GENERATED ALWAYS AS (n * 2), wait interval, id uuid DEFAULT uuidv7());
+      INSERT INTO keyed (n, wait) VALUES (1, 'infinity'); CREATE ROLE helper; GRANT MAINTAIN ON keyed TO helper`);
+    const checked = await new DefinitionImport(node, other.address).check();
+    expect(texts(errorsOf(checked))).toEqual({
+      'table public.keyless': has('virtual column twice'),
+      'column public.keyed.wait': has('infinite intervals'),
+      'table public.keyed': has('uuidv7'),
+    });
+    expect(texts(checked.report.findings)).toMatchObject({
+      'privilege MAINTAIN': has('keyed'),
+      memberships: has('owner in helper'),
+    });
   });
 
   it('names what the cluster would not get, and imports the rest when the user leaves it out', async () => {

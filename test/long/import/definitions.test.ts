@@ -32,6 +32,8 @@ beforeAll(async () => {
   ]);
   await run(source.superuser, variedRoles);
   for (const part of variedSchema) await source.query(part);
+  await source.query(`ALTER DATABASE shop SET search_path = "Sales ö", public; ALTER DATABASE shop SET timezone = 'Asia/Tokyo';
+      REVOKE TEMP ON DATABASE shop FROM PUBLIC; COMMENT ON DATABASE shop IS 'sells'`);
 }, 180_000);
 afterAll(() => source.stop());
 
@@ -51,32 +53,92 @@ const databases = async (): Promise<readonly unknown[]> =>
   (await run(node.address, 'SELECT datname FROM pg_database ORDER BY 1')).map((row) => row['datname']);
 
 describe('the definitions of an import', { timeout: 480_000 }, () => {
-  it('are removed with their roles by a cancel, also from a database that was there before', async () => {
+  it('are removed with their roles by a cancel, which sets a database back that was there before', async () => {
+    const given = new DefinitionImport(node, source.address, 'given');
     await run(node.address, 'CREATE DATABASE given');
+    await run(
+      given.address,
+      `CREATE ROLE former; ALTER DATABASE given OWNER TO former; ALTER DATABASE given SET work_mem = '7MB';
+      GRANT CREATE ON SCHEMA public TO former; CREATE EXTENSION citext SCHEMA public`,
+    );
+    const state = async () => [
+      await databases(),
+      await dumpedDefinitions(given.address, source.installation),
+      await run(
+        node.address,
+        `SELECT datdba::regrole, datconnlimit, shobj_description(oid, 'pg_database'),
+          ARRAY(SELECT one::text FROM unnest(coalesce(datacl, acldefault('d', datdba))) AS one ORDER BY 1) AS privileges,
+          ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setdatabase = d.oid ORDER BY 1) AS settings,
+          ARRAY(SELECT rolname FROM pg_roles ORDER BY 1) AS roles FROM pg_database d WHERE datname = 'given'`,
+      ),
+    ];
+    const before = await state();
+    const request = given.request(await given.check());
+    await createTargetDatabase(request);
+    await defineTarget(request);
+    for (const again of [request, request]) expect(await undefineTarget(again)).toEqual([]);
+    expect(await state()).toEqual(before);
+  });
+
+  it('leave all roles to another import that uses one of them', async () => {
+    const addresses = await Promise.all(['first', 'second'].map((name) => source.addDatabase(name)));
     const before = await databases();
-    for (const database of ['given', 'made']) {
-      const one = new DefinitionImport(node, source.address, database);
-      const request = one.request(await one.check());
-      expect(await databases()).toEqual(before);
-      await createTargetDatabase(request);
-      await defineTarget(request);
-      await undefineTarget(request);
-      await undefineTarget(request);
-      expect(await databases()).toEqual(before);
-      if (database === 'given') await createTargetDatabase(request);
-      if (database === 'given') await undefineTarget(request);
-      expect(
-        await run(
-          node.address,
-          "SELECT rolname FROM pg_roles WHERE rolname IN ('writers', 'keeper', 'Odd reader')",
-        ),
-      ).toEqual([]);
+    const requests = [];
+    for (const address of addresses) {
+      const one = new DefinitionImport(node, address);
+      requests.push(one.request(await one.check()));
     }
+    for (const request of requests) await createTargetDatabase(request).then(() => defineTarget(request));
+    const outcomes = [];
+    for (const request of requests)
+      outcomes.push([
+        await undefineTarget(request),
+        await run(node.address, "SELECT FROM pg_roles WHERE rolname = 'Odd reader'"),
+      ]);
+    expect(outcomes).toEqual([
+      [[expect.stringContaining('stay in the cluster')], [{}]],
+      [[], []],
+    ]);
+    expect(await databases()).toEqual(before);
+  });
+
+  it('keep the order of inherited columns, and a check that old rows violate', async () => {
+    const address = await source.addDatabase('aged');
+    await source.query(
+      `CREATE TABLE parent (id int DEFAULT 3, due date CHECK (due >= current_date)); CREATE TABLE child (own text) INHERITS (parent);
+      ALTER TABLE parent ADD late int; CREATE TABLE nightly (id int PRIMARY KEY)`,
+      'aged',
+    );
+    const one = new DefinitionImport(node, address);
+    const request = one.request(await one.check({ leaveOut: ['table public.nightly'] }));
+    await source.query(
+      'DROP TABLE nightly; CREATE TABLE nightly (id int UNIQUE); CREATE INDEX ON nightly (id)',
+      'aged',
+    );
+    await createTargetDatabase(request);
+    await defineTarget(request);
+    await run(
+      one.address,
+      "SET session_replication_role = replica; INSERT INTO public.child (due) VALUES ('2001-01-01')",
+    );
+    expect(await activateTarget(request)).toEqual([expect.stringContaining('stays NOT VALID')]);
+    expect(await run(one.address, 'SELECT child::text FROM public.child')).toEqual([
+      { child: '(3,2001-01-01,,)' },
+    ]);
+    expect(Object.keys((await run(one.address, 'TABLE public.child'))[0] ?? {})).toEqual([
+      'id',
+      'due',
+      'own',
+      'late',
+    ]);
+    await expect(run(one.address, "INSERT INTO public.child (due) VALUES ('2001-01-01')")).rejects.toThrow(
+      'parent_due_check',
+    );
+    await run(node.address, 'DROP DATABASE aged WITH (FORCE)');
+    await undefineTarget(request);
   });
 
   it('equal those of the source, although their creation is interrupted again and again', async () => {
-    await source.query(`ALTER DATABASE shop SET search_path = "Sales ö", public; ALTER DATABASE shop SET timezone = 'Asia/Tokyo';
-      REVOKE TEMP ON DATABASE shop FROM PUBLIC; COMMENT ON DATABASE shop IS 'sells'`);
     await run(node.address, "CREATE ROLE admin LOGIN CREATEROLE PASSWORD 'Admin-test-1'");
     const one = new DefinitionImport(node, source.address);
     const checked = await one.check();
@@ -97,11 +159,12 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
 
     await run(
       one.address,
-      `SET session_replication_role = replica; SET search_path = public; INSERT INTO staff VALUES (1, 'a');
-      INSERT INTO booking VALUES (1); INSERT INTO line VALUES (NULL, NULL, ''); INSERT INTO customer (mail, part) VALUES ('A', 200)`,
+      `SET session_replication_role = replica; SET search_path = public; INSERT INTO booking VALUES (1);
+      INSERT INTO staff VALUES (1, 'a'); INSERT INTO line VALUES (NULL, NULL, ''); INSERT INTO customer (mail, part) VALUES ('A', 200)`,
     );
     const owner = { ...one.address, user: 'owner', password: source.address.password };
     expect(await run(owner, 'TABLE log')).toEqual([]);
+    await expect(run(owner, 'INSERT INTO booking VALUES (2)')).rejects.toThrow('"staffed"');
     for (const step of [completeTarget, completeTarget, activateTarget, activateTarget])
       expect(await step(request)).toEqual([]);
     await expectSameDefinitions(one, 'shop');

@@ -30,7 +30,12 @@ const noticed = [
   ['CREATE TABLE fresh (id int)', 'table public.fresh (created)'],
   ['ALTER TABLE fresh ADD more int; ALTER TABLE fresh DROP more', 'table public.fresh (changed)'],
   ['ALTER TABLE fresh ALTER id TYPE int USING id + 1', 'table public.fresh (changed)'],
-  ['ALTER TABLE plain ALTER n TYPE int USING n + 1', 'table public.plain (changed)'],
+  ['ALTER TABLE plain ALTER m TYPE int USING m + 1', 'table public.plain (changed)'],
+  [
+    'ALTER TABLE plain ADD k int DEFAULT 1; ALTER TABLE plain ALTER k DROP DEFAULT',
+    'table public.plain (changed)',
+  ],
+  ['ALTER TABLE plain ALTER k TYPE int USING k + 1', 'table public.plain (changed)'],
   ['ALTER TABLE fresh ALTER id SET DEFAULT 1', 'table public.fresh (changed)'],
   ['GRANT SELECT (id) ON fresh TO writers', 'table public.fresh (changed)'],
   ['GRANT SELECT ON fresh TO writers', 'table public.fresh (changed)'],
@@ -76,6 +81,7 @@ describe.each(installations)('the fingerprint of a source in $directory', (insta
         }
         await run(source.superuser, 'VACUUM (FULL, FREEZE) pg_attribute, pg_inherits, pg_class');
         expect(await changedDefinitions(session, first)).toEqual([]);
+        await session.query('ALTER TABLE plain ADD m int DEFAULT 1');
         for (const [statement, change] of noticed) {
           const before = await readFingerprint(session);
           await session.query(statement);

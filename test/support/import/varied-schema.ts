@@ -1,7 +1,7 @@
 /** Roles for `variedSchema`. A superuser runs this once on the source. */
 export const variedRoles = `
-  CREATE ROLE writers; CREATE ROLE "Odd reader" LOGIN NOINHERIT CONNECTION LIMIT 5 PASSWORD 'Reader-test-1' VALID UNTIL '2099-01-01';
-  CREATE ROLE keeper; CREATE ROLE rdsadmin LOGIN;
+  CREATE ROLE "Odd reader" LOGIN NOINHERIT CONNECTION LIMIT 5 PASSWORD 'Reader-test-1' VALID UNTIL '2099-01-01';
+  CREATE ROLE writers; CREATE ROLE keeper; CREATE ROLE rdsadmin LOGIN;
   GRANT keeper TO owner; GRANT writers TO "Odd reader" WITH ADMIN OPTION; GRANT pg_monitor TO writers;
   COMMENT ON ROLE writers IS 'it''s a group';
   ALTER ROLE writers SET work_mem = '12MB'`;
@@ -50,10 +50,9 @@ const tables = String.raw`
   CREATE TABLE line (order_id int, day date, item text, UNIQUE (order_id, item) DEFERRABLE INITIALLY DEFERRED,
     FOREIGN KEY (order_id, day) REFERENCES "Sales ö"."Order" DEFERRABLE);
   ALTER TABLE line REPLICA IDENTITY FULL, ADD CONSTRAINT named CHECK (item <> '') NOT VALID;
-  CREATE TABLE booking (room int NOT NULL, during tsrange, EXCLUDE USING gist (room WITH =, during WITH &&)) WITH (fillfactor = 70);
+  CREATE TABLE booking (room int NOT NULL, during tsrange, EXCLUDE USING gist (room WITH =, during WITH &&));
   CREATE UNIQUE INDEX one_room ON booking (room); ALTER TABLE booking REPLICA IDENTITY USING INDEX one_room;
   CREATE TABLE event (id serial PRIMARY KEY, what text DEFAULT 'a' CHECK (what <> ''));
-  CREATE TABLE early_event (place text) INHERITS (event);
   ALTER TABLE event ADD seen boolean;
   CREATE TABLE late_event (place text CHECK (place <> '')) INHERITS (event);
   ALTER TABLE late_event ALTER what SET DEFAULT 'b', ALTER seen SET NOT NULL;
@@ -66,6 +65,9 @@ const routines = String.raw`
   REVOKE ALL ON FUNCTION label FROM PUBLIC; GRANT EXECUTE ON FUNCTION label TO writers WITH GRANT OPTION;
   CREATE FUNCTION some_event() RETURNS event LANGUAGE sql STABLE AS $$SELECT * FROM public.event LIMIT 1$$;
   ALTER TABLE ONLY event ALTER seen SET DEFAULT (some_event()).seen;
+  CREATE FUNCTION is_staff(int) RETURNS boolean LANGUAGE sql STABLE AS 'SELECT EXISTS (SELECT FROM public.staff WHERE id = $1)';
+  ALTER TABLE booking ADD CONSTRAINT staffed CHECK (is_staff(room)); COMMENT ON CONSTRAINT staffed ON booking IS 'reads another table';
+  ALTER TABLE "Sales ö"."Order" ADD CONSTRAINT due CHECK (day < current_date + 99);
   CREATE FUNCTION inner_key(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1)';
   CREATE FUNCTION outer_key(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT public.inner_key($1)';
   CREATE INDEX ON log (outer_key(what));

@@ -45,7 +45,7 @@ export interface CheckResult {
   readonly report: CheckReport;
 }
 
-const Filled = Type.Object({ oid: Type.Integer(), name: Type.String() });
+const Named = Type.Object({ oid: Type.Integer(), name: Type.String() });
 
 async function readAll(source: SqlSession) {
   const filled = `SELECT oid::int8, format('%s."%s"', relnamespace::regnamespace, replace(relname, '"', '""')) AS name
@@ -59,7 +59,12 @@ async function readAll(source: SqlSession) {
       Extension,
       'SELECT extname AS name, extversion AS version FROM pg_extension',
     ),
-    filledViews: await typedRows(source, Filled, filled),
+    filledViews: await typedRows(source, Named, filled),
+    virtualTables: await typedRows(
+      source,
+      Named,
+      "SELECT attrelid::int8 AS oid, attname AS name FROM pg_attribute WHERE attgenerated = 'v' AND NOT attisdropped",
+    ),
   };
 }
 type Read = Awaited<ReturnType<typeof readAll>>;
@@ -81,9 +86,12 @@ function extensionFindings({ extensions }: Read, target: TargetState): readonly 
   });
 }
 
+const hasUsableKey = ({ rowKey, columns }: PlannedTable): boolean =>
+  rowKey !== null && !columns.some(({ name, isGenerated }) => isGenerated && rowKey.includes(name));
+
 function keyFindings(tables: readonly PlannedTable[]): readonly Finding[] {
   const names = tables
-    .filter(({ rowKey, replicaIdentity }) => rowKey === null && replicaIdentity !== 'full')
+    .filter((table) => !hasUsableKey(table) && table.replicaIdentity !== 'full')
     .map(shownName);
   if (names.length === 0) return [];
   return [
@@ -95,6 +103,26 @@ function keyFindings(tables: readonly PlannedTable[]): readonly Finding[] {
       advice: 'A primary key makes their UPDATE and DELETE faster to follow.',
     },
   ];
+}
+
+/** PostgreSQL refuses updates of a published table whose replica identity has a virtual column. */
+function virtualFindings(
+  tables: readonly PlannedTable[],
+  columns: Read['virtualTables'],
+): readonly Finding[] {
+  const names = new Map(columns.map(({ oid, name }) => [oid, name]));
+  return tables
+    .filter(
+      (table) =>
+        names.has(table.oid) && (!hasUsableKey(table) || ['full', 'nothing'].includes(table.replicaIdentity)),
+    )
+    .map((table) => ({
+      severity: 'error',
+      topic: 'definition',
+      object: `table ${shownName(table)}`,
+      problem: `It has the virtual column ${names.get(table.oid) ?? ''}, so its changes can only be followed by a key.`,
+      advice: 'Give it a primary key without generated columns, and REPLICA IDENTITY DEFAULT.',
+    }));
 }
 
 async function checkValues(
@@ -110,6 +138,7 @@ async function checkValues(
   const byteCollation = usual === undefined ? 'C' : 'C.utf8';
   const limits = {
     packetBytes: target.packetBytes,
+    targetVersion: target.version,
     hasUncheckedText: server.encoding !== 'UTF8',
     byteCollation: ordersByBytes(server) ? null : byteCollation,
   };
@@ -158,7 +187,9 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
   const { bytesPerSecond, isQuick = false } = request;
   const server = await readServer(source);
   const target = await readTargetState(request);
-  const { result: read, fingerprint } = await readSteadily(source, () => readAll(source));
+  const { result: read, fingerprint } = await readSteadily(source, request.choices.leaveOut, () =>
+    readAll(source),
+  );
   const { relations, definitions, left, newRoles, ...arranged } = arrange(request, read, target);
   const rights = await rightFindings(source, relations, server.role);
   const findings = [
@@ -169,6 +200,7 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
     ...arranged.findings,
     ...roleFindings(read.definitions, target, request.source.password !== ''),
     ...read.differences.map((finding) => accepted(finding, left)),
+    ...virtualFindings(relations.tables, read.virtualTables),
     ...extensionFindings(read, target),
   ];
   const counted = { tables: relations.tables, definitions: definitions.length, bytesPerSecond };
@@ -187,6 +219,7 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
     newRoles,
     isNewDatabase: target.isNewDatabase,
     lastStatements: definitions.flatMap(({ last = [] }) => last),
+    validations: definitions.flatMap(({ validations = [] }) => validations),
     filledViews: viewsInOrder(read, definitions),
     fingerprint,
   };

@@ -3,7 +3,9 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { largeObjects, orLeaveOut } from '../../../core/left-out.ts';
 import { firstUserOid, inUserSchema, isUserRelation, typedRows } from '../definitions/catalog-query.ts';
+import { isUnprovenCheck } from '../definitions/check-kinds.ts';
 import { ownRoutine } from '../definitions/routine-kinds.ts';
+import { hiddenSettings } from '../definitions/settings.ts';
 import { hasUnprovenNotNull } from '../definitions/table-shapes.ts';
 
 /** Something that the cluster treats differently without saying so. The query returns the names of the objects concerned. */
@@ -96,6 +98,21 @@ const differences: readonly Difference[] = [
     advice: 'Validate the constraints on the source.',
     query: columns(`a.attnotnull AND ${hasUnprovenNotNull}`),
   },
+  {
+    severity: 'warning',
+    object: 'checks that depend on more than the row',
+    problem: 'They are validated after the cut-over, and stay NOT VALID if old rows violate them then:',
+    advice: 'They hold for all writes of applications in any case.',
+    query: `SELECT format('%I on %s', k.conname, coalesce(nullif(k.conrelid, 0)::regclass::text, k.contypid::regtype::text)) FROM pg_constraint k
+             WHERE k.contype = 'c' AND k.conislocal AND k.convalidated AND ${inUserSchema('k.connamespace')} AND ${isUnprovenCheck}`,
+  },
+  {
+    severity: 'warning',
+    object: 'settings of the server',
+    problem: "Their values are not copied, because the import's role has its own ones and cannot see them:",
+    advice: 'If other roles rely on them, set them on the source with ALTER DATABASE … SET.',
+    query: hiddenSettings,
+  },
   usesUnsupported('MERGE', String.raw`\mmerge\s+into\M`, 'Use INSERT … ON CONFLICT.'),
   usesUnsupported('TABLESAMPLE', String.raw`\mtablesample\M`, 'Use a condition with random().'),
   usesUnsupported('WHERE CURRENT OF', String.raw`\mwhere\s+current\s+of\M`, 'Name the row by its key.'),
@@ -123,6 +140,23 @@ const differences: readonly Difference[] = [
     query: relations(
       `(c.reltablespace <> 0 OR c.relkind IN ('r', 'm') AND c.relam >= ${String(firstUserOid)})`,
     ),
+  },
+  {
+    severity: 'note',
+    object: 'storage parameters',
+    problem: 'They mean nothing on shards, so these tables do not get theirs:',
+    advice: nothing,
+    query: relations("c.relkind = 'r' AND c.reloptions <> '{}'"),
+  },
+  {
+    severity: 'note',
+    object: 'inherited columns',
+    problem:
+      'To keep the order of their columns, these tables have the columns of their parents as their own too:',
+    advice: 'DROP COLUMN of a parent then leaves the column in the child.',
+    query: relations(`EXISTS (SELECT FROM pg_attribute own JOIN pg_attribute later USING (attrelid)
+      WHERE attrelid = c.oid AND NOT c.relispartition AND own.attnum > 0 AND NOT own.attisdropped AND own.attinhcount = 0
+        AND later.attnum > own.attnum AND NOT later.attisdropped AND later.attinhcount > 0)`),
   },
   {
     severity: 'note',

@@ -28,6 +28,7 @@ const Server = Type.Object({
   isStandby: Type.Boolean(),
   isReadOnly: Type.Boolean(),
   walLevel: Type.String(),
+  synchronous: Type.String(),
   freeSlots: Type.Integer(),
   freeSenders: Type.Integer(),
   prepared: Type.Integer(),
@@ -43,7 +44,7 @@ const server = `
          current_setting('default_transaction_read_only')::bool AS "isReadOnly", current_setting('wal_level') AS "walLevel",
          current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots) AS "freeSlots",
          current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication) AS "freeSenders",
-         (SELECT count(*) FROM pg_prepared_xacts) AS prepared,
+         (SELECT count(*) FROM pg_prepared_xacts) AS prepared, current_setting('synchronous_standby_names') AS synchronous,
          ARRAY(SELECT needed FROM unnest('{CREATE,TEMPORARY}'::text[]) AS needed WHERE NOT has_database_privilege(d.oid, needed)) AS lacking,
          pg_encoding_to_char(encoding) AS encoding, datctype AS ctype,
          coalesce(${newerColumn('d', 'datlocale')}, ${newerColumn('d', 'daticulocale')}, datcollate::text) AS collation
@@ -83,6 +84,13 @@ const obstacleRules = (it: Server): readonly Rule[] => [
     'setting wal_level',
     `It is ${it.walLevel}, but the import needs logical.`,
     `Run ALTER SYSTEM SET wal_level = logical, ${restart}. A hosted service has a parameter for it, such as rds.logical_replication.`,
+  ],
+  [
+    it.synchronous.includes('*'),
+    'error',
+    'setting synchronous_standby_names',
+    'It has *, so the source would take the import for a synchronous standby: commits would wait for it instead of a real one.',
+    'List the standbys by their names.',
   ],
   [
     it.freeSlots < 1,

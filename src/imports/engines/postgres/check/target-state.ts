@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { numberOf } from '../../../../engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
+import { sharedDatabase } from '../define/database-state.ts';
 import { readTargetObjects } from '../define/target-objects.ts';
 import {
   hasDatabase,
@@ -28,6 +29,15 @@ const packets = `SELECT min(answer[1]::int8) AS bytes
 
 export const Extension = Type.Object({ name: Type.String(), version: Type.String() });
 
+const sharedFinding: Finding = {
+  severity: 'warning',
+  topic: 'target',
+  object: `database ${sharedDatabase}`,
+  problem:
+    'Kluster uses it too. It keeps its owner and its limit of connections, and all roles can still connect to it.',
+  advice: 'Name another database with --database if applications can use another name.',
+};
+
 async function databaseFindings(target: Target, exists: boolean): Promise<readonly Finding[]> {
   const database = targetDatabase(target);
   const common = { severity: 'error', object: `database ${database}` } as const;
@@ -42,7 +52,7 @@ async function databaseFindings(target: Target, exists: boolean): Promise<readon
       },
     ];
   const objects = exists ? await withTarget(target, database, readTargetObjects) : [];
-  if (objects.length === 0) return [];
+  if (objects.length === 0) return database === sharedDatabase ? [sharedFinding] : [];
   const problem = `It is not empty in the cluster. It has ${someNames(objects.map(({ name }) => name))}.`;
   return [{ ...common, topic: 'target', problem, advice: `${another}, or drop these objects.` }];
 }

@@ -6,6 +6,7 @@ import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engin
 import type { Finding } from '../../../core/findings.ts';
 import { shownName, type PlannedColumn, type PlannedTable } from '../../../core/plan.ts';
 import { typedRows } from '../definitions/catalog-query.ts';
+import { isSeparateCheck } from '../definitions/check-kinds.ts';
 
 /** A kind of row that the cluster would refuse. */
 interface Test {
@@ -20,6 +21,8 @@ interface Test {
 export interface ValueLimits {
   /** The smallest max_allowed_packet of the shards. */
   readonly packetBytes: number;
+  /** server_version_num of the compute nodes. */
+  readonly targetVersion: number;
   /** Nothing has made sure that the texts of the source can be converted to UTF-8. */
   readonly hasUncheckedText: boolean;
   /** The collation of the source that equals the cluster's, if the default one does not. */
@@ -82,6 +85,22 @@ function valueRule({
   }
 }
 
+const infiniteIntervalsVersion = 170_000;
+
+/** Arrays are searched as text, because an older source does not know such values. */
+function intervalRule(
+  { name, baseType }: PlannedColumn,
+  targetVersion: number,
+): ReturnType<typeof valueRule> {
+  if (targetVersion >= infiniteIntervalsVersion || !/^_?interval$/u.test(baseType)) return null;
+  const column = quoteIdentifier(name);
+  return {
+    condition: baseType === 'interval' ? `NOT isfinite(${column})` : `${column}::text ~ 'infinity'`,
+    problem: 'The PostgreSQL of the cluster has no infinite intervals',
+    advice: 'Replace the values on the source, or use a cluster with PostgreSQL 17 or newer.',
+  };
+}
+
 const shortTypes = /^(?:bool|int[248]|float[48]|date|time.*|uuid|oid|money|interval)$/u;
 /** `octet_length` reads only the header of their values. */
 const textTypes = /^(?:text|varchar|bpchar)$/u;
@@ -123,10 +142,8 @@ const Facts = Type.Object({
 const facts = `
   SELECT coalesce(pg_relation_size(nullif(c.reltoastrelid, 0)), 0) AS "toastBytes", ordered,
          ARRAY(SELECT json_build_object('name', name, 'text', text) FROM (
-                 SELECT 'the check ' || quote_ident(conname), pg_get_expr(conbin, conrelid) FROM pg_constraint
-                  WHERE conrelid = c.oid AND contype = 'c' AND convalidated AND conkey && numbers
-                    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_constraint'::regclass AND objid = pg_constraint.oid
-                                       AND refclassid = 'pg_proc'::regclass)
+                 SELECT 'the check ' || quote_ident(conname), pg_get_expr(conbin, conrelid) FROM pg_constraint k
+                  WHERE conrelid = c.oid AND contype = 'c' AND conkey && numbers AND NOT ${isSeparateCheck}
                  UNION ALL
                  SELECT 'the bounds of the partition', bounds FROM pg_get_partition_constraintdef(c.oid) AS bounds
                   WHERE bounds ~ '::(text|bpchar|character)'
@@ -193,7 +210,7 @@ export async function valueFindings(
   const object = `table ${shownName(table)}`;
   const tests: readonly Test[] = [
     ...table.columns.flatMap((column) => {
-      const rule = valueRule(column);
+      const rule = valueRule(column) ?? intervalRule(column, limits.targetVersion);
       const name = quotedName([table.schema, table.name, column.name]);
       return rule === null
         ? []

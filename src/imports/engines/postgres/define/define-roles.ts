@@ -1,5 +1,6 @@
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
+import { someNames } from '../../../core/definitions.ts';
 import {
   membershipObstacle,
   membershipStatement,
@@ -32,10 +33,11 @@ export interface RoleRequest {
 /** Creates the roles that are missing. Those that the cluster had before stay as they are. */
 export async function defineRoles(session: TargetSession, request: RoleRequest): Promise<void> {
   const { roles, password, administrator } = request;
-  const newRoles = new Set(request.newRoles);
   const before = await readTargetRoles(session);
-  for (const role of roles.roles.filter(({ name }) => newRoles.has(name) && !before.roles.has(name)))
-    await mustRun(session, `role ${role.name}`, roleStatements(role, password));
+  // Another import may have taken roles away that the check has seen.
+  const missing = roles.roles.filter(({ name }) => !before.roles.has(name));
+  const newRoles = new Set([...request.newRoles, ...missing.map(({ name }) => name)]);
+  for (const role of missing) await mustRun(session, `role ${role.name}`, roleStatements(role, password));
   const target = await readTargetRoles(session);
   const grants = roles.memberships
     .filter(({ role, member }) => (newRoles.has(role) || newRoles.has(member)) && target.roles.has(member))
@@ -46,7 +48,7 @@ export async function defineRoles(session: TargetSession, request: RoleRequest):
   if (grants.length > 0) await mustRun(session, 'the memberships of roles', grants);
   if (administrator === null || !target.roles.has(administrator)) return;
   // As if the user of the cluster had created the roles. Otherwise nobody could give them passwords.
-  for (const role of request.newRoles.filter((name) => target.roles.has(name))) {
+  for (const role of [...newRoles].filter((name) => target.roles.has(name))) {
     const circles = await session.rows("SELECT WHERE pg_has_role($1::name, $2::name, 'MEMBER')", [
       role,
       administrator,
@@ -57,9 +59,17 @@ export async function defineRoles(session: TargetSession, request: RoleRequest):
   }
 }
 
-/** A role stays if something in the cluster has come to depend on it. */
-export async function dropRoles(session: TargetSession, names: readonly string[]): Promise<void> {
+/**
+ * Drops all these roles or none. If another database of the same source uses one, it also needs the members of this role, on
+ * which nothing depends. Returns warnings.
+ */
+export async function dropRoles(
+  session: TargetSession,
+  names: readonly string[],
+): Promise<readonly string[]> {
   const { roles } = await readTargetRoles(session);
-  for (const name of names.filter((one) => roles.get(one) === false))
-    await session.attempt([`DROP ROLE IF EXISTS ${quoteIdentifier(name)}`]);
+  const present = names.filter((one) => roles.get(one) === false);
+  if (present.length === 0) return [];
+  const refusal = await session.attempt([`DROP ROLE IF EXISTS ${present.map(quoteIdentifier).join(', ')}`]);
+  return refusal === null ? [] : [`The roles ${someNames(present)} stay in the cluster. ${refusal.problem}`];
 }

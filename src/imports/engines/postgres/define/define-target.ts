@@ -1,6 +1,6 @@
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
-import { quoteIdentifier, quoteText } from '../../../../engines/postgres/quote.ts';
-import { someNames, type Definition } from '../../../core/definitions.ts';
+import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
+import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
 import type { SourceAddress } from '../../../core/source-address.ts';
 import { inSnapshot, serverVersion } from '../definitions/catalog-query.ts';
@@ -11,10 +11,10 @@ import {
   settingDefinitions,
   type SourceDefinitions,
 } from '../definitions/read-source.ts';
-import { rightsStatements } from '../definitions/rights.ts';
 import { withSource } from '../source-connection.ts';
+import { databaseStatements, readFormerState, restoringStatements } from './database-state.ts';
 import { defineRoles, dropRoles, mustRun } from './define-roles.ts';
-import { endStatement, progressStatement, readProgress, startStatements, type Progress } from './progress.ts';
+import { endStatement, progressStatement, readProgress, startStatements } from './progress.ts';
 import { readTargetObjects } from './target-objects.ts';
 import {
   dropDatabase,
@@ -64,7 +64,8 @@ export async function createTargetDatabase(target: PlannedTarget): Promise<void>
         'import_target_not_empty',
         `database ${database} of the cluster has ${someNames(names)}`,
       );
-    await mustRun(session, `database ${database}`, startStatements(target));
+    const former = target.plan.isNewDatabase ? null : await readFormerState(session, database);
+    await mustRun(session, `database ${database}`, startStatements(target, former));
   });
 }
 
@@ -79,9 +80,15 @@ function readAgain({ source, signal, plan }: DefineRequest): Promise<SourceDefin
   });
 }
 
+/** A table that is left out may have got other indexes since the check. */
 function wanted(definitions: readonly Definition[], { leftOut }: ImportPlan): readonly Definition[] {
   const names = new Set(leftOut);
-  return definitions.filter(({ name, refusal }) => refusal === undefined && !names.has(name));
+  const missing = new MissingDefinitions();
+  return definitions.filter((one) => {
+    if (one.refusal === undefined && !names.has(one.name)) return !missing.follows(one);
+    missing.add(one);
+    return false;
+  });
 }
 
 type Step = Pick<Definition, 'name' | 'statements' | 'rights'>;
@@ -89,7 +96,7 @@ type Step = Pick<Definition, 'name' | 'statements' | 'rights'>;
 async function runSteps(
   session: TargetSession,
   request: PlannedTarget & Pick<DefineRequest, 'onProgress'>,
-  part: keyof Progress,
+  part: 'early' | 'late' | 'last',
   steps: readonly Step[],
 ): Promise<void> {
   const progress = await readProgress(session, request);
@@ -104,25 +111,6 @@ async function runSteps(
     await mustRun(session, name, [...statements, ...rights, mark], request.plan.searchPath);
     request.onProgress?.(place + 1, steps.length);
   }
-}
-
-/** Poolers and the manager log in to `postgres`, so it keeps its owner, its privileges and its limit. */
-function databaseStatements(
-  read: SourceDefinitions,
-  database: string,
-  targetVersion: number,
-): readonly string[] {
-  const rights = read.catalogs.rights.find(({ alterAs }) => alterAs === 'DATABASE');
-  if (rights === undefined || database === 'postgres') return [];
-  const identity = quoteIdentifier(database);
-  const { comment, connectionLimit } = read.database;
-  return [
-    ...rightsStatements({ ...rights, identity }, targetVersion),
-    ...(comment === null ? [] : [`COMMENT ON DATABASE ${identity} IS ${quoteText(comment)}`]),
-    ...(connectionLimit < 0
-      ? []
-      : [`ALTER DATABASE ${identity} CONNECTION LIMIT ${String(connectionLimit)}`]),
-  ];
 }
 
 /**
@@ -192,13 +180,20 @@ export async function completeTarget(request: DefineRequest): Promise<readonly s
   });
 }
 
-/** After the cut-over: gives triggers and rules their final states, and refreshes the materialized views. Returns warnings. */
+/** After the cut-over: gives checks, triggers and rules their final form, and refreshes the materialized views. Returns warnings. */
 export function activateTarget(target: PlannedTarget): Promise<readonly string[]> {
   return withPrepared(target, async (session) => {
     if ((await readProgress(session, target)) === null) return [];
     const steps = target.plan.lastStatements.map((text) => ({ name: text, statements: [text], rights: [] }));
     await runSteps(session, target, 'last', steps);
-    const warnings = await fillViews(session, target.plan);
+    const warnings = [...(await fillViews(session, target.plan))];
+    for (const statement of target.plan.validations ?? []) {
+      const refusal = await session.attempt([statement], target.plan.searchPath);
+      if (refusal !== null)
+        warnings.push(
+          `A check stays NOT VALID, and holds only for new rows. ${statement}: ${refusal.problem}`,
+        );
+    }
     await session.query(endStatement(target));
     return warnings;
   });
@@ -207,23 +202,29 @@ export function activateTarget(target: PlannedTarget): Promise<readonly string[]
 /** Says whether the database may be dropped: it has the mark of this import, or nothing at all. */
 async function emptyDatabase(session: TargetSession, target: PlannedTarget): Promise<boolean> {
   const objects = await readTargetObjects(session);
-  if ((await readProgress(session, target)) === null) return objects.length === 0;
-  if (target.plan.isNewDatabase) return true;
+  const progress = await readProgress(session, target);
+  if (progress === null) return objects.length === 0;
+  if (progress.former === null) return true;
   // The mark goes last. The other schemas of the import are removed by those who made them.
   for (const { name, drop } of objects.filter((one) => !one.name.startsWith(`schema ${target.name}_`)))
     await mustRun(session, `to drop ${name}`, [drop], target.plan.searchPath);
-  await session.query(endStatement(target));
+  const database = targetDatabase(target);
+  const restoring = await restoringStatements(session, database, progress.former);
+  await mustRun(session, `to set database ${database} back`, [...restoring, endStatement(target)]);
   return true;
 }
 
-/** Removes what the import has defined: the database if the import has created it, otherwise its objects; and the new roles. */
-export async function undefineTarget(target: PlannedTarget): Promise<void> {
+/**
+ * Removes what the import has defined: the database if the import has created it, otherwise its objects; and the new roles.
+ * Returns warnings.
+ */
+export function undefineTarget(target: PlannedTarget): Promise<readonly string[]> {
   const database = targetDatabase(target);
-  await withMaintenance(target, async (session) => {
+  return withMaintenance(target, async (session) => {
     if (await hasDatabase(session, database)) {
-      if (!(await withPrepared(target, (inside) => emptyDatabase(inside, target)))) return;
+      if (!(await withPrepared(target, (inside) => emptyDatabase(inside, target)))) return [];
       if (target.plan.isNewDatabase) await dropDatabase(session, database);
     }
-    await dropRoles(session, target.plan.newRoles);
+    return dropRoles(session, target.plan.newRoles);
   });
 }

@@ -2,23 +2,29 @@ import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { quoteIdentifier, quoteText } from '../../../../engines/postgres/quote.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
+import { FormerState } from './database-state.ts';
 import type { Target } from './target-session.ts';
 
 // How far the definitions are is the comment of an empty schema. It changes in the transaction that creates a definition,
 // and reaches all compute nodes with it. The schema also shows that the database belongs to the import.
 
-/** The number of steps that are done in each part. */
-const Progress = Type.Object({ early: Type.Integer(), late: Type.Integer(), last: Type.Integer() });
-export type Progress = Static<typeof Progress>;
+/** The number of steps that are done in each part. `former`: null if the import has created the database. */
+const Progress = Type.Object({
+  early: Type.Integer(),
+  late: Type.Integer(),
+  last: Type.Integer(),
+  former: Type.Union([FormerState, Type.Null()]),
+});
+type Progress = Static<typeof Progress>;
 
 const schemaOf = ({ name }: Target): string => `${name}_defined`;
 
 export const progressStatement = (target: Target, progress: Progress): string =>
   `COMMENT ON SCHEMA ${quoteIdentifier(schemaOf(target))} IS ${quoteText(JSON.stringify(progress))}`;
 
-export const startStatements = (target: Target): readonly string[] => [
+export const startStatements = (target: Target, former: FormerState | null): readonly string[] => [
   `CREATE SCHEMA ${quoteIdentifier(schemaOf(target))}`,
-  progressStatement(target, { early: 0, late: 0, last: 0 }),
+  progressStatement(target, { early: 0, late: 0, last: 0, former }),
 ];
 
 export const endStatement = (target: Target): string =>

@@ -23,12 +23,13 @@ const inDatabase = (catalog: string, name: string, word: string): string =>
 const relations = [
   `SELECT name, (oid, relkind, relowner, relacl, relpersistence, relrowsecurity, relforcerowsecurity, relpartbound, reloftype,
                  CASE WHEN relkind = 'v' THEN reloptions END)::text FROM relation`,
-  // A new type with USING can change the values and nothing else, and the log has no changes for it. It leaves a new xmin.
+  // A new type with USING can change the values and nothing else, and the log has no changes for it. It leaves a new xmin,
+  // and a default with a new oid.
   `SELECT r.name, (a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attidentity, a.attgenerated, a.attcollation, a.attacl,
                    CASE WHEN r.relkind = 'r' AND lazy IS NULL THEN a.xmin END)::text
      FROM relation r JOIN pg_attribute a ON a.attrelid = r.oid AND a.attnum > 0
      LEFT JOIN json_array_elements_text($1) AS lazy ON lazy = a.attrelid || '.' || a.attnum`,
-  'SELECT r.name, (d.adnum, d.adbin)::text FROM relation r JOIN pg_attrdef d ON d.adrelid = r.oid',
+  'SELECT r.name, (d.oid, d.adnum)::text FROM relation r JOIN pg_attrdef d ON d.adrelid = r.oid',
   'SELECT r.name, (h.inhparent, h.xmin)::text FROM relation r JOIN pg_inherits h ON h.inhrelid = r.oid',
   'SELECT r.name, s::text FROM relation r JOIN pg_sequence s ON s.seqrelid = r.oid',
   'SELECT r.name, o::text FROM relation r JOIN pg_rewrite o ON o.ev_class = r.oid',
@@ -41,7 +42,8 @@ const relations = [
      FROM relation r JOIN pg_trigger t ON t.tgrelid = r.oid WHERE NOT t.tgisinternal AND NOT ${isImportName('t.tgname')}`,
   `SELECT 'constraint ' || quote_ident(conname) || ' on ' || CASE conrelid WHEN 0 THEN contypid::regtype::text ELSE conrelid::regclass::text END,
           (contype, condeferrable, condeferred, convalidated, confrelid, confupdtype, confdeltype, confmatchtype, conkey, confkey, conbin)::text
-     FROM pg_constraint WHERE ${inUserSchema('connamespace')} AND NOT ${isImportName('conname')}`,
+     FROM pg_constraint WHERE ${inUserSchema('connamespace')} AND (conrelid = 0 OR conrelid IN (SELECT oid FROM relation))
+      AND NOT ${isImportName('conname')}`,
 ];
 
 /** Since PostgreSQL 16, CREATE ROLE gives its user a membership that does not. */
@@ -78,13 +80,15 @@ const others = [
      FROM pg_roles r WHERE rolname IN (SELECT json_array_elements_text($2))`,
 ];
 
+const isWatched = 'name NOT IN (SELECT json_array_elements_text($3))';
+
 const objects = `
   WITH relation AS MATERIALIZED (
-    SELECT *, CASE relkind WHEN 'S' THEN 'sequence ' WHEN 'v' THEN 'view ' WHEN 'm' THEN 'materialized view ' WHEN 'c' THEN 'type '
-                           ELSE 'table ' END || oid::regclass AS name
-      FROM pg_class WHERE relkind NOT IN ('i', 'I', 't') AND ${inUserSchema('relnamespace')} AND NOT ${isImportName('relname')})
+    SELECT * FROM pg_class, concat(CASE relkind WHEN 'S' THEN 'sequence ' WHEN 'v' THEN 'view ' WHEN 'm' THEN 'materialized view '
+                                                WHEN 'c' THEN 'type ' ELSE 'table ' END, oid::regclass) AS name
+     WHERE relkind NOT IN ('i', 'I', 't') AND ${inUserSchema('relnamespace')} AND NOT ${isImportName('relname')} AND ${isWatched})
   SELECT name, sum(hashtextextended(content COLLATE "C", 0))::text AS digest
-    FROM (${[...relations, ...others].join(' UNION ALL ')}) AS part (name, content) GROUP BY name`;
+    FROM (${[...relations, ...others].join(' UNION ALL ')}) AS part (name, content) WHERE ${isWatched} GROUP BY name`;
 
 const whole = `sum(hashtextextended((name || ' ' || digest) COLLATE "C", 0))::text`;
 
@@ -94,7 +98,7 @@ const Digests = Type.Object({ digest: Type.String(), objects: Type.Record(Type.S
 
 /** Roles belong to the whole server. Those count that this database names, and the members of these. */
 const subjects = `
-  SELECT ARRAY(SELECT attrelid || '.' || attnum FROM pg_attribute WHERE atthasmissing) AS "lazyColumns",
+  SELECT ARRAY(SELECT attrelid || '.' || attnum FROM pg_attribute WHERE atthasmissing AND atthasdef) AS "lazyColumns",
          ARRAY(WITH RECURSIVE used (oid) AS (
                  SELECT refobjid FROM pg_shdepend, pg_database d
                   WHERE d.datname = current_database() AND d.oid IN (dbid, objid) AND refclassid = 'pg_authid'::regclass
@@ -105,15 +109,17 @@ const rolePrefix = 'role ';
 
 function parametersOf(fingerprint: Fingerprint): readonly string[] {
   const roles = Object.keys(fingerprint.objects).filter((name) => name.startsWith(rolePrefix));
-  return [fingerprint.lazyColumns, roles.map((name) => name.slice(rolePrefix.length))].map((list) =>
-    JSON.stringify(list),
-  );
+  return [
+    fingerprint.lazyColumns,
+    roles.map((name) => name.slice(rolePrefix.length)),
+    fingerprint.ignored ?? [],
+  ].map((list) => JSON.stringify(list));
 }
 
 async function readDigests(
   source: SqlSession,
   parameters: readonly string[],
-): Promise<Omit<Fingerprint, 'lazyColumns'>> {
+): Promise<Pick<Fingerprint, 'digest' | 'objects'>> {
   const query = `SELECT ${whole} AS digest, json_object_agg(name, digest) AS objects FROM (${objects}) AS object`;
   // The names of the objects depend on the search path.
   const [path = {}] = await source.rows("SELECT current_setting('search_path') AS path");
@@ -123,12 +129,20 @@ async function readDigests(
   return row;
 }
 
-export async function readFingerprint(source: SqlSession): Promise<Fingerprint> {
+/** `ignored`: the names of objects that may change. */
+export async function readFingerprint(
+  source: SqlSession,
+  ignored: readonly string[] = [],
+): Promise<Fingerprint> {
   const [row] = await typedRows(source, Type.Object({ lazyColumns: Texts, roles: Texts }), subjects);
   const { lazyColumns = [], roles = [] } = row ?? {};
   return {
-    ...(await readDigests(source, [JSON.stringify(lazyColumns), JSON.stringify(roles)])),
+    ...(await readDigests(
+      source,
+      [lazyColumns, roles, ignored].map((list) => JSON.stringify(list)),
+    )),
     lazyColumns,
+    ignored: [...ignored],
   };
 }
 

@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox';
+import { inUserSchema, standsAlone } from './catalog-query.ts';
 
 const Texts = Type.Array(Type.String());
 
@@ -15,7 +16,7 @@ export const ObjectRow = Type.Object({
   trial: Type.Optional(Texts),
   probe: Type.Optional(Type.String()),
   last: Type.Optional(Texts),
-  isLate: Type.Optional(Type.Boolean()),
+  validations: Type.Optional(Texts),
   /** It is built faster after the rows of this table than with them. */
   fasterAfter: Type.Optional(Type.Union([Type.Integer(), Type.Null()])),
 });
@@ -32,6 +33,10 @@ export interface ObjectKind {
   readonly refusal?: { readonly problem: string; readonly advice: string };
   readonly query: string;
 }
+
+/** A condition for a row of a catalog whose objects are in schemas. */
+export const isOwn = (catalog: string, alias: string, schema: string): string =>
+  `${inUserSchema(`${alias}.${schema}`)} AND ${standsAlone(catalog, `${alias}.oid`)}`;
 
 /** The name of an object in statements, with its schema. */
 export const identity = (catalog: string, oid: string): string =>

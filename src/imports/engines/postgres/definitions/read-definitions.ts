@@ -129,16 +129,14 @@ function ofKind(
 ): readonly Bare[] {
   const { catalog, aspect, isOptional, refusal } = kind;
   return sorted(
-    rows.map(
-      ({ oid, also = [], needs = [], statements = [], isLate = false, fasterAfter, ...rest }): Bare => {
-        const id = idOf(catalog, oid);
-        const name = read.names.get(id) ?? id;
-        const common = { statements, isOptional, refusal, isLate: isLate || large.has(fasterAfter) };
-        return aspect === undefined
-          ? Object.assign(rest, common, { name, ids: [id, ...also], needs })
-          : Object.assign(rest, common, { name: `${aspect} ${name}`, ids: [], needs: [id, ...needs] });
-      },
-    ),
+    rows.map(({ oid, also = [], needs = [], statements = [], fasterAfter, ...rest }): Bare => {
+      const id = idOf(catalog, oid);
+      const name = read.names.get(id) ?? id;
+      const common = { statements, isOptional, refusal, isLate: large.has(fasterAfter) };
+      return aspect === undefined
+        ? Object.assign(rest, common, { name, ids: [id, ...also], needs })
+        : Object.assign(rest, common, { name: `${aspect} ${name}`, ids: [], needs: [id, ...needs] });
+    }),
   );
 }
 
@@ -197,15 +195,16 @@ function completed(
   );
   const comments = groupBy(read.comments, ({ id }) => id);
   const rights = groupBy(read.rights, ({ id }) => id);
+  const commentsOf = ({ ids }: Bare): readonly string[] =>
+    ids.flatMap((id) => comments.get(id) ?? []).map(({ text }) => text);
   return bare.map((one) => ({
     ...one,
     needs: [...one.needs, ...one.ids.flatMap((id) => needs.get(id) ?? []).map(({ on }) => on)].map((id) =>
       wholeOf(id),
     ),
-    statements: [
-      ...one.statements,
-      ...one.ids.flatMap((id) => comments.get(id) ?? []).map(({ text }) => text),
-    ],
+    statements: [...one.statements, ...commentsOf(one)],
+    // They can replace the object.
+    last: one.last?.length ? [...one.last, ...commentsOf(one)] : [],
     rights:
       one.rights ??
       one.ids.flatMap((id) => rights.get(id) ?? []).flatMap((own) => rightsStatements(own, targetVersion)),

@@ -13,27 +13,32 @@ const Database = Type.Object({
   comment: Type.Union([Type.String(), Type.Null()]),
   connectionLimit: Type.Integer(),
 });
+export type Database = Static<typeof Database>;
 
 const database = `SELECT shobj_description(oid, 'pg_database') AS comment, datconnlimit AS "connectionLimit"
                     FROM pg_database WHERE datname = current_database()`;
+
+export async function readDatabase(session: SqlSession): Promise<Database> {
+  const [own = { comment: null, connectionLimit: -1 }] = await typedRows(session, Database, database);
+  return own;
+}
 
 /** All that the import creates in the cluster. It can contain verifiers of passwords, so it is never stored. */
 export interface SourceDefinitions {
   readonly catalogs: SourceCatalogs;
   readonly roles: SourceRoles;
   readonly settings: readonly Setting[];
-  readonly database: Static<typeof Database>;
+  readonly database: Database;
 }
 
 /** Needs a transaction of `inSnapshot`. */
 export async function readSourceDefinitions(source: SqlSession): Promise<SourceDefinitions> {
   const catalogs = await readCatalogs(source);
-  const [own = { comment: null, connectionLimit: -1 }] = await typedRows(source, Database, database);
   return {
     catalogs,
     roles: await readRoles(source, catalogs),
     settings: await readSettings(source),
-    database: own,
+    database: await readDatabase(source),
   };
 }
 
@@ -46,10 +51,11 @@ const attempts = 3;
  */
 export async function readSteadily<T>(
   source: SqlSession,
+  ignored: readonly string[],
   read: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly fingerprint: ImportPlan['fingerprint'] }> {
   for (let attempt = 1; ; attempt += 1) {
-    const fingerprint = await readFingerprint(source);
+    const fingerprint = await readFingerprint(source, ignored);
     const [ended] = await Promise.allSettled([inSnapshot(source, read)]);
     // An object that was dropped meanwhile can make the reading fail in many ways.
     const changes = await changedDefinitions(source, fingerprint);

@@ -1,6 +1,6 @@
 import { isImportName, isUserRelation, newerColumn, standsAlone } from './catalog-query.ts';
-import { calledFunctions, depthOf, identity, optionList, type ObjectKind } from './object-kind.ts';
-import { isOwn } from './type-kinds.ts';
+import { tableChecks } from './check-kinds.ts';
+import { calledFunctions, depthOf, identity, isOwn, optionList, type ObjectKind } from './object-kind.ts';
 
 const own = isUserRelation('c');
 const ownTable = `c.relkind IN ('r', 'p') AND ${own}`;
@@ -12,9 +12,8 @@ const tableAlone = `CASE WHEN c.relkind = 'p' THEN 'ONLY ' ELSE '' END || c.oid:
 export const sequenceOptions = `format('INCREMENT %s MINVALUE %s MAXVALUE %s START %s CACHE %s %s', s.seqincrement, s.seqmin,
   s.seqmax, s.seqstart, s.seqcache, CASE WHEN s.seqcycle THEN 'CYCLE' ELSE 'NO CYCLE' END)`;
 
-/** A default (`d`) or check (`k`) that calls a function is no part of CREATE TABLE, because the function can need the table. */
+/** A default (`d`) that calls a function is no part of CREATE TABLE, because the function can need the table. */
 export const isSeparateDefault = `EXISTS (${calledFunctions('pg_attrdef', 'd.oid')})`;
-export const isSeparateCheck = `(NOT k.convalidated OR EXISTS (${calledFunctions('pg_constraint', 'k.oid')}))`;
 
 export const sequences: ObjectKind = {
   catalog: 'pg_class',
@@ -56,15 +55,6 @@ const defaults: ObjectKind = {
 
 const addConstraint = (table: string): string =>
   `ARRAY[format('ALTER TABLE %s ADD CONSTRAINT %I %s', ${table}, k.conname, pg_get_constraintdef(k.oid))] AS statements`;
-
-/** Rows may violate a check that is NOT VALID. A function that is not immutable may read rows that are not there yet. */
-const checks: ObjectKind = {
-  catalog: 'pg_constraint',
-  query: `SELECT k.oid::int8, ${addConstraint('c.oid::regclass')},
-                 NOT k.convalidated OR EXISTS (${calledFunctions('pg_constraint', 'k.oid')} AND called.provolatile <> 'i') AS "isLate"
-            FROM pg_constraint k JOIN pg_class c ON c.oid = k.conrelid
-           WHERE k.contype = 'c' AND k.conislocal AND ${isSeparateCheck} AND ${ownTable}`,
-};
 
 const uniqueConstraints: ObjectKind = {
   catalog: 'pg_constraint',
@@ -195,8 +185,8 @@ const statistics: ObjectKind = {
             FROM pg_statistic_ext s WHERE ${isOwn('pg_statistic_ext', 's', 'stxnamespace')}`,
 };
 
-/** For each table: the statements that these expressions give for its columns (`a`), and the given further ones. */
-const tuning = (aspect: string, actions: readonly string[], further = `'{}'::text[]`): ObjectKind => ({
+/** For each table: the statements that these expressions give for its columns (`a`). */
+const tuning = (aspect: string, actions: readonly string[]): ObjectKind => ({
   catalog: 'pg_class',
   aspect,
   isOptional: true,
@@ -204,8 +194,7 @@ const tuning = (aspect: string, actions: readonly string[], further = `'{}'::tex
             SELECT c.oid::int8, ARRAY(
                      SELECT format('ALTER TABLE %s%s ALTER COLUMN %I %s', CASE WHEN ${hasHeirs} THEN 'ONLY ' END, c.oid::regclass, a.attname, action)
                        FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid, unnest(ARRAY[${actions.join(', ')}]) AS action
-                      WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND action IS NOT NULL ORDER BY a.attnum)
-                   || ${further} AS statements
+                      WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND action IS NOT NULL ORDER BY a.attnum) AS statements
               FROM pg_class c WHERE c.relkind IN ('r', 'p', 'm') AND ${own} OFFSET 0) AS tuned WHERE statements <> '{}'`,
 });
 
@@ -215,21 +204,17 @@ const columnStatistics = tuning('statistics targets of', [
   `'SET (' || ${optionList("ARRAY(SELECT one FROM unnest(a.attoptions) AS one WHERE starts_with(one, 'n_distinct'))")} || ')'`,
 ]);
 
-const storage = tuning(
-  'storage parameters of',
-  [
-    `'SET STORAGE ' || CASE nullif(a.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END`,
-    `'SET COMPRESSION ' || CASE ${newerColumn('a', 'attcompression')} WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END`,
-  ],
-  `ARRAY(SELECT format('ALTER TABLE %s SET (%s)', c.oid::regclass, ${optionList('c.reloptions')}) WHERE c.relkind = 'r' AND c.reloptions <> '{}')`,
-);
+const storage = tuning('storage of the columns of', [
+  `'SET STORAGE ' || CASE nullif(a.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END`,
+  `'SET COMPRESSION ' || CASE ${newerColumn('a', 'attcompression')} WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END`,
+]);
 
 /** What follows the tables, in the order of its creation. */
 export const relationKinds: readonly ObjectKind[] = [
   sequenceColumns,
   partitions,
   defaults,
-  checks,
+  tableChecks,
   uniqueConstraints,
   indexesOf(ownTable),
   partitionIndexes,

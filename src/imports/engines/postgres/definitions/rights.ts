@@ -85,7 +85,11 @@ export const defaultRightsQuery = `
 /** server_version_num of the first PostgreSQL with the privilege MAINTAIN. */
 export const maintainVersion = 170_000;
 
-function grantStatements(grants: readonly Grant[], on: string, targetVersion: number): readonly string[] {
+export function grantStatements(
+  grants: readonly Grant[],
+  on: string,
+  targetVersion: number,
+): readonly string[] {
   const known = grants.filter(
     ({ privilege }) => privilege !== 'MAINTAIN' || targetVersion >= maintainVersion,
   );

@@ -1,6 +1,5 @@
 import { firstUserOid, standsAlone } from './catalog-query.ts';
-import type { ObjectKind } from './object-kind.ts';
-import { isOwn } from './type-kinds.ts';
+import { isOwn, type ObjectKind } from './object-kind.ts';
 
 export const ownRoutine = isOwn('pg_proc', 'p', 'pronamespace');
 

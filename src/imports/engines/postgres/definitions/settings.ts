@@ -45,11 +45,19 @@ const ofServer = `
      AND NOT EXISTS (SELECT FROM (${stored}) AS own WHERE own.name = pg_settings.name AND coalesce(own.role = session_user, true))
    ORDER BY name`;
 
+export const readStoredSettings = (session: SqlSession): Promise<readonly Setting[]> =>
+  typedRows(session, Setting, stored);
+
+/** A query for the settings whose value of the server is unknown, because the import's role has its own. */
+export const hiddenSettings = `
+  SELECT name FROM (${stored}) AS own WHERE name IN (${Object.keys(meaningful).map(quoteText).join(', ')})
+   GROUP BY name HAVING bool_or(role = session_user) AND NOT bool_or(role IS NULL)`;
+
 export async function readSettings(source: SqlSession): Promise<readonly Setting[]> {
   const server = await typedRows(source, Setting, ofServer, [JSON.stringify(Object.keys(meaningful))]);
   return [
     ...server.filter(({ name, value }) => meaningful[name]?.test(value) === false),
-    ...(await typedRows(source, Setting, stored)),
+    ...(await readStoredSettings(source)),
   ];
 }
 

@@ -2,8 +2,9 @@ import Type, { type Static } from 'typebox';
 import { quoteIdentifier, quoteText } from '../../../../engines/postgres/quote.ts';
 import type { Placement } from '../../../core/plan.ts';
 import { isUserRelation } from './catalog-query.ts';
+import { isSeparateCheck } from './check-kinds.ts';
 import { collateClause } from './object-kind.ts';
-import { isSeparateCheck, isSeparateDefault, sequenceOptions } from './relation-kinds.ts';
+import { isSeparateDefault, sequenceOptions } from './relation-kinds.ts';
 
 const TextOrNull = Type.Union([Type.String(), Type.Null()]);
 

@@ -1,9 +1,6 @@
-import { firstUserOid, inUserSchema, newerColumn, standsAlone } from './catalog-query.ts';
-import { collateClause, identity, type ObjectKind } from './object-kind.ts';
-
-/** A condition for a row of a catalog whose objects are in schemas. */
-export const isOwn = (catalog: string, alias: string, schema: string): string =>
-  `${inUserSchema(`${alias}.${schema}`)} AND ${standsAlone(catalog, `${alias}.oid`)}`;
+import { firstUserOid, newerColumn } from './catalog-query.ts';
+import { domainChecks } from './check-kinds.ts';
+import { collateClause, identity, isOwn, type ObjectKind } from './object-kind.ts';
 
 const ownType = isOwn('pg_type', 't', 'typnamespace');
 
@@ -49,15 +46,6 @@ const domains: ObjectKind = {
                  ${collateClause('t.typcollation', 't.typbasetype')}, 'DEFAULT ' || pg_get_expr(t.typdefaultbin, 0),
                  CASE WHEN t.typnotnull THEN 'NOT NULL' END)] AS statements
             FROM pg_type t WHERE t.typtype = 'd' AND ${ownType}`,
-};
-
-/** Apart from their domain, because they can call a function that takes it. Rows may violate one that is NOT VALID. */
-const domainChecks: ObjectKind = {
-  catalog: 'pg_constraint',
-  query: `SELECT k.oid::int8, NOT k.convalidated AS "isLate",
-                 ARRAY[format('ALTER DOMAIN %s ADD CONSTRAINT %I %s', t.oid::regtype, k.conname, pg_get_constraintdef(k.oid))]
-                 AS statements
-            FROM pg_constraint k JOIN pg_type t ON t.oid = k.contypid WHERE k.contype = 'c' AND ${ownType}`,
 };
 
 const composites: ObjectKind = {

@@ -1,6 +1,5 @@
 import { firstUserOid, isImportName, isUserRelation, standsAlone } from './catalog-query.ts';
-import type { ObjectKind } from './object-kind.ts';
-import { isOwn } from './type-kinds.ts';
+import { isOwn, type ObjectKind } from './object-kind.ts';
 
 const byHand = 'Create it in the cluster when the import is finished.';
 
