@@ -180,7 +180,7 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
         ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid ORDER BY 1)
       FROM pg_roles r WHERE rolname IN ('writers', 'keeper', 'Odd reader', 'owner') ORDER BY 1`;
     const database =
-      "SELECT datdba::regrole, datacl, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = 'shop'";
+      "SELECT datdba::regrole, ARRAY(SELECT unnest(datacl)::text ORDER BY 1), shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = 'shop'";
     for (const query of [roles, database])
       expect(await run(one.address, query)).toEqual(await run(source.superuser, query));
     expect(await run(one.address, "SELECT FROM pg_roles WHERE rolname = 'rdsadmin'")).toEqual([]);
