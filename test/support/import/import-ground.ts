@@ -36,16 +36,14 @@ export async function definitionsOf(source: SourceServer, database: string): Pro
 /** An installation whose processes can be killed, with the cluster `main`, used through the command line. */
 export class ImportGround {
   readonly installation: ProcessInstallation;
-  readonly #probe: CatalogProbe;
 
-  private constructor(installation: ProcessInstallation, probe: CatalogProbe) {
+  private constructor(installation: ProcessInstallation) {
     this.installation = installation;
-    this.#probe = probe;
   }
 
   static async start(network: string, machines: number): Promise<ImportGround> {
     const installation = await ProcessInstallation.start(await scratchDirectory(), { network, machines });
-    return new ImportGround(installation, await CatalogProbe.open(installation.home));
+    return new ImportGround(installation);
   }
 
   async done(jobType: string, paras: JsonObject): Promise<JsonObject> {
@@ -104,7 +102,10 @@ export class ImportGround {
   async address(database: string, cluster = 'main'): Promise<SqlAddress> {
     const { cluster_id: id, comps } = await this.installation.client.cluster(cluster);
     const { hostaddr, port } = comps[0] ?? expect.fail('the cluster has no compute node');
-    return { hostaddr, port, ...(await this.#probe.account(id, 'application')), database };
+    // Not kept, because tests replace the password of the metadata server.
+    const probe = await CatalogProbe.open(this.installation.home);
+    const account = await probe.account(id, 'application').finally(() => probe.close());
+    return { hostaddr, port, ...account, database };
   }
 
   async databases(): Promise<readonly string[]> {
@@ -113,7 +114,6 @@ export class ImportGround {
   }
 
   async close(): Promise<void> {
-    await this.#probe.close();
     await this.installation.close();
   }
 }
