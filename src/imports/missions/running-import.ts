@@ -1,4 +1,4 @@
-import Type, { type Static } from 'typebox';
+import Type from 'typebox';
 import Value from 'typebox/value';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { JsonObject } from '../../core/json.ts';
@@ -13,7 +13,6 @@ import { codes } from './parameters.ts';
 
 /** What the jobs of an existing import prepare. */
 export const namedImport = Type.Object({ importId: Type.Integer() });
-export type NamedImport = Static<typeof namedImport>;
 
 export const importAttachment = ({ prepared }: JobView): JsonObject | null =>
   Value.Check(namedImport, prepared) ? { import_id: String(prepared.importId) } : null;

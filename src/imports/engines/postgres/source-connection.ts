@@ -140,10 +140,10 @@ function explained(error: EngineSqlError): KlusterError {
 
 /**
  * Connects to the source. Values have the same text as in the sessions that Kluster opens on compute nodes, and the
- * search path is empty. The caller ends the connection with `closePostgres`.
+ * search path is empty.
  * @throws KlusterError import_source_unreachable, import_source_refused
  */
-export async function openSource(
+async function openSource(
   address: SourceAddress,
   signal: AbortSignal,
   options: SourceOptions = {},
