@@ -137,9 +137,10 @@ describe('the cut-over', () => {
       /table public.log of the source is in use: process \d+ of owner/u,
     );
     await writer.query('COMMIT');
-    let calls = 0;
-    const arrived = (): Promise<void> => (++calls === 1 ? nothing() : new Promise(() => undefined));
-    await expect(cutOver(sides, { ...impatient, arrived }, signal)).rejects.toThrow(
+    const places: string[] = [];
+    const reached = (place: string): void => void places.push(place);
+    const arrived = (): Promise<void> => (places.length === 0 ? nothing() : new Promise(() => undefined));
+    await expect(cutOver(sides, { ...impatient, arrived, reached }, signal)).rejects.toThrow(
       /waited for the last changes/u,
     );
     await writer.query(`BEGIN; ${insert}; PREPARE TRANSACTION 'slow'`);

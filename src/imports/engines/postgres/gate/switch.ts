@@ -83,8 +83,9 @@ export interface Switched {
 
 const defaults = { pauseMs: 1000, patienceMs: 60_000 };
 
-/** The parts of the pause for the end of the writers, and for all before the decision. The rest is for two commits. */
-const share = { writers: 0.5, undecided: 0.75 };
+/** Parts of the pause: for a lag that counts as small, for the end of the writers, and for all before the decision. The rest is for two commits. */
+const share = { approach: 0.2, writers: 0.5, undecided: 0.75 };
+const approachRounds = 5;
 
 /** In ms; for the lag to end before the pause, and for transactions that hold no writers. */
 const preparationMs = 20_000;
@@ -171,6 +172,18 @@ async function limited(
   }
 }
 
+/** Right before the pause. Each round has only the changes of the one before it, so the pause gets the shortest. */
+function approach(steps: Steps, sessions: Sessions, signal: AbortSignal): Promise<void> {
+  const shortMs = (steps.pauseMs ?? defaults.pauseMs) * share.approach;
+  return limited(preparationMs / 2, signal, async (inner) => {
+    for (let round = 0; round < approachRounds; round++) {
+      const start = performance.now();
+      await steps.arrived(inner, sessions);
+      if (performance.now() - start < shortMs) return;
+    }
+  });
+}
+
 /** `free` is for the steps; the sessions of `held` have the two transactions. Returns the pause. */
 async function tryCutOver(
   sides: Sides,
@@ -191,6 +204,7 @@ async function tryCutOver(
     throw new GaveUp('the gate of the cluster has changed');
   await awaitSourceWriters(free.source, name, signal);
   await setClusterStage(held.cluster, name, 'cut over');
+  await approach(steps, free, signal);
 
   const start = performance.now();
   await limited(pauseMs * share.undecided, signal, async (inner, note) => {
@@ -243,6 +257,7 @@ async function tryReturn(
     throw new GaveUp('the gate of the cluster has changed');
   await holdSourceWriters(held.source, name, { lockMs: preparationMs / 2, idleMs: preparationMs });
   await steps.lock?.(held.source);
+  await approach(steps, free, signal);
   const writersMs = Math.ceil(pauseMs * share.writers);
   await held.cluster.query(
     `SET LOCAL statement_timeout = ${String(writersMs)}; SET LOCAL idle_in_transaction_session_timeout = ${String(Math.ceil(pauseMs))}`,
