@@ -68,6 +68,7 @@ test.for(seeds)(
       { side: 'source', address: configOf(source.address) },
       ...nodes('shop').map((address) => ({ side: 'cluster' as const, address })),
     ]);
+    onTestFinished(() => application.close());
     const trial = new Twins(application.plain, nodes('postgres').slice(0, 1));
     await trial.reconnect();
     onTestFinished(() => trial.close());

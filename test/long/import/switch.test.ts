@@ -151,6 +151,16 @@ describe('the cut-over', () => {
     expect(await accepting()).toEqual([refused, 'done']);
   });
 
+  it('is refused while another import has the writes of the same source', async () => {
+    const [first, second] = [await pair(), await pair()];
+    await cutOver(first.sides, steps, signal);
+    const sides = { ...first.sides, name: second.name, withCluster: second.sides.withCluster };
+    await expect(cutOver(sides, steps, signal)).rejects.toThrow(/another import has taken the writes/u);
+    await returnToSource(first.sides, steps, signal);
+    await cutOver(sides, steps, signal);
+    expect(await first.accepting()).toEqual([refused, refused]);
+  });
+
   it('succeeds while writers queue for a row that they have locked first', async () => {
     const { sides, old } = await pair('', insert);
     const hot = 'BEGIN; SELECT FROM log FOR UPDATE; SELECT pg_sleep(0.005); UPDATE log SET n = 1; COMMIT';

@@ -200,7 +200,12 @@ describe('a closed database', () => {
       .poll(async () => stateOf(await other.session(), 'INSERT INTO two VALUES (22)'), patiently)
       .toBe(refused);
     const added = await (await startSecondComputeNode(node, 3, 22_943)).session();
-    await expect.poll(() => valueOf(added, 'SELECT following FROM kluster.ddl_position()'), { timeout: 180_000, interval: 500 }).toBe(true);
+    await expect
+      .poll(() => valueOf(added, 'SELECT following FROM kluster.ddl_position()'), {
+        timeout: 180_000,
+        interval: 500,
+      })
+      .toBe(true);
     expect(await stateOf(added, 'INSERT INTO two VALUES (23)')).toBe(refused);
     expect(await valueOf(admin, 'SELECT count(*)::int FROM two WHERE id > 20')).toBe(0);
   });

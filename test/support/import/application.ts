@@ -16,15 +16,34 @@ export interface Door {
   readonly address: ClientConfig;
 }
 
-async function through<T>({ address }: Door, use: (session: Client) => Promise<T>): Promise<T> {
-  const options = '-c timezone=UTC -c lc_monetary=C';
-  const session = new Client({ ...address, options, query_timeout: patienceMs });
-  session.on('error', () => undefined);
-  try {
+/** Keeps a session with each server as long as it works, so that sessions live through the switches. */
+class Sessions {
+  readonly #open = new Map<Door, Client>();
+
+  async through<T>(door: Door, use: (session: Client) => Promise<T>): Promise<T> {
+    const session = this.#open.get(door) ?? (await this.#connect(door));
+    try {
+      return await use(session);
+    } catch (error) {
+      await session.query('ROLLBACK').catch(() => {
+        this.#open.delete(door);
+        return session.end();
+      });
+      throw error;
+    }
+  }
+
+  async #connect(door: Door): Promise<Client> {
+    const options = '-c timezone=UTC -c lc_monetary=C -c client_min_messages=error';
+    const session = new Client({ ...door.address, options, query_timeout: patienceMs });
+    session.on('error', () => undefined);
     await session.connect();
-    return await use(session);
-  } finally {
-    await session.end();
+    this.#open.set(door, session);
+    return session;
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#open.values()].map((session) => session.end()));
   }
 }
 
@@ -42,6 +61,8 @@ export class Application {
   /** The sides that have accepted writes, in the order of time and without repetitions. */
   readonly sides: Door['side'][] = [];
   readonly #doors: readonly Door[];
+  readonly #writing = new Sessions();
+  readonly #watching = new Sessions();
   #turn = 0;
   #transactions = 0;
 
@@ -84,9 +105,9 @@ export class Application {
         await session.query('COMMIT');
         return found;
       }
+      await session.query('ROLLBACK');
       if (mayBeCommitted && found.constraint === 'ledger_pkey') {
         // Its parts on other shards may still be prepared.
-        await session.query('ROLLBACK');
         await this.expectEqual(side);
         return expected;
       }
@@ -98,12 +119,12 @@ export class Application {
 
   async #anywhere<T>(use: (session: Client, side: Door['side']) => Promise<T>): Promise<T> {
     const deadline = performance.now() + patienceMs;
-    for (; ; await sleep(20)) {
+    for (; ; await sleep(100)) {
       const door = this.#doors[this.#turn % this.#doors.length] ?? expect.fail('there is no server');
       // Compute nodes take turns.
       if (door.side === 'cluster') this.#turn += 1;
       try {
-        return await through(door, (session) => use(session, door.side));
+        return await this.#writing.through(door, (session) => use(session, door.side));
       } catch (error) {
         if (performance.now() > deadline || (error instanceof Error && error.name === 'AssertionError'))
           throw error;
@@ -114,12 +135,14 @@ export class Application {
 
   /** Tries a write on one server after the other, until the signal is aborted, and records the sides that accept it. */
   async watchSides(signal: AbortSignal): Promise<void> {
-    for (; !signal.aborted; await sleep(50))
+    for (; !signal.aborted; await sleep(100))
       for (const door of this.#doors) {
-        const isAccepted = await through(door, (session) => session.query(emptyWrite)).then(
-          () => true,
-          () => false,
-        );
+        const isAccepted = await this.#watching
+          .through(door, (session) => session.query(emptyWrite))
+          .then(
+            () => true,
+            () => false,
+          );
         if (isAccepted && this.sides.at(-1) !== door.side) this.sides.push(door.side);
       }
   }
@@ -129,8 +152,13 @@ export class Application {
     const expected = await contentOf(this.plain);
     for (const door of this.#doors.filter((one) => one.side === side))
       await eventually(
-        async () => expect(withoutGate(await through(door, contentOf)), `the ${side}`).toEqual(expected),
+        async () =>
+          expect(withoutGate(await this.#writing.through(door, contentOf)), `the ${side}`).toEqual(expected),
         withinMs,
       );
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#writing.close(), this.#watching.close()]);
   }
 }

@@ -95,9 +95,12 @@ export class Striker {
     const [row = {}] =
       victim === 'primary'
         ? [await probe.storageRow(random.pick(shards).primary, 'SELECT @@pid_file AS file')]
-        : await probe.onCompute(random.pick(comps), (session) =>
-            session.query("SELECT current_setting('data_directory') || '/postmaster.pid' AS file"),
-           'compute_superuser');
+        : await probe.onCompute(
+            random.pick(comps),
+            (session) =>
+              session.query("SELECT current_setting('data_directory') || '/postmaster.pid' AS file"),
+            'compute_superuser',
+          );
     return Number.parseInt(await readFile(textOf(row, 'file'), 'utf8'), 10);
   }
 }

@@ -59,14 +59,18 @@ export async function beginClusterChange(session: SqlSession, name: string): Pro
 }
 
 /** In such a transaction. It waits for the transactions that have written, and holds new writers until its own end. */
-export async function setClusterStage(session: SqlSession, name: string, stage: Stage): Promise<void> {
+export async function setClusterStage(
+  session: SqlSession,
+  name: string,
+  stage: Stage,
+  writersMs = 0,
+): Promise<void> {
   const [refuses, reason, hint] = gates[stage];
-  await session.rows('SELECT kluster.set_write_gate($1, $2, $3, $4)', [
-    refuses,
-    clusterPass(name, stage),
-    reason,
-    hint,
-  ]);
+  await session.rows(
+    'SELECT kluster.set_write_gate($1, $2, $3, $4)',
+    [refuses, clusterPass(name, stage), reason, hint],
+    { timeoutMs: writersMs + preparationMs },
+  );
 }
 
 /** The commit waits for a job that keeps DDL out, and for the other compute nodes. */

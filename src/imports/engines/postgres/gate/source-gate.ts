@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
+import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../../core/timing.ts';
 import { quoteIdentifier, quoteText } from '../../../../engines/postgres/quote.ts';
 import { textArray } from '../../../../engines/postgres/text-array.ts';
-import { numberOf, textOf, type SqlSession } from '../../../../engines/sql.ts';
+import { defaultStatementTimeoutMs, numberOf, textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { GaveUp } from './attempts.ts';
 
 // Lets the source refuse writes, without a superuser. A statement trigger on each table (source-triggers.ts) takes a shared
@@ -17,18 +17,15 @@ export const gateName = (name: string): string => `${name}_gate`;
 export const gateFunction = (name: string): string => `${quoteIdentifier(gateName(name))}.refuse_write()`;
 const stateSequence = (name: string): string => `${quoteIdentifier(gateName(name))}.state`;
 
-/** Both keys of the advisory lock are positive, so pg_locks shows them as they are. */
-function lockKeys(name: string): readonly [number, number] {
-  const digest = createHash('sha256').update(gateName(name)).digest();
-  return [digest.readUInt32BE(0) >>> 1, digest.readUInt32BE(4) >>> 1];
-}
+/** All imports of a database use the same advisory lock, so that two of them cannot cut over at the same time. */
+const lockKeys = [0x6b_6c_75_73, 0x67_61_74_65] as const;
 
 /**
  * A transaction that has an id before its first write has locked rows. If it waited behind the cut-over while a writer waits
  * for such a row, the cut-over could never succeed under load. Only this one is refused before the decision.
  */
 function triggerBody(name: string): string {
-  const keys = lockKeys(name).join(', ');
+  const keys = lockKeys.join(', ');
   const read = `pg_catalog.pg_sequence_last_value(${quoteText(stateSequence(name))})`;
   const refuse = (reason: string, hint: string): string =>
     `RAISE EXCEPTION 'cannot execute % on table %: ${reason}', TG_OP, TG_RELID::pg_catalog.regclass
@@ -73,8 +70,23 @@ export async function sourceState(session: SqlSession, name: string): Promise<So
 
 /** The same, after the end of a switch whose session is still there. */
 export async function settledSourceState(session: SqlSession, name: string): Promise<SourceState | null> {
-  await session.rows('SELECT pg_advisory_xact_lock_shared($1, $2)', lockKeys(name));
+  await session.rows('SELECT pg_advisory_xact_lock_shared($1, $2)', lockKeys);
   return sourceState(session, name);
+}
+
+/** Otherwise two clusters would accept the writes of one database. */
+export async function requireNoOtherCutOver(session: SqlSession, name: string): Promise<void> {
+  const [other] = await session.rows(
+    `SELECT nspname FROM pg_class AS state JOIN pg_namespace AS gate ON gate.oid = relnamespace
+      WHERE relname = 'state' AND nspname <> $1
+        AND CASE WHEN relkind = 'S' AND nspname ~ '^kluster_import_.*_gate$' THEN pg_sequence_last_value(state.oid) IN ($2, $3) END`,
+    [gateName(name), states['cut over'], states.sealed],
+  );
+  if (other === undefined) return;
+  throw new KlusterError(
+    'import_obstacles',
+    `another import has taken the writes of the source. Return that import, or, if it is finished, run DROP SCHEMA ${textOf(other, 'nspname')} CASCADE there`,
+  );
 }
 
 /** It takes effect at once, and no rollback undoes it. It is durable after the commit. */
@@ -116,13 +128,13 @@ export async function sealSourceGate(session: SqlSession, name: string): Promise
  */
 export async function holdSourceWriters(
   session: SqlSession,
-  name: string,
   { lockMs, idleMs }: { readonly lockMs: number; readonly idleMs: number },
 ): Promise<void> {
   await session.query(
     `BEGIN; SET LOCAL lock_timeout = ${String(Math.ceil(lockMs))};
      SET LOCAL idle_in_transaction_session_timeout = ${String(Math.ceil(idleMs))};
-     SELECT pg_advisory_xact_lock(${lockKeys(name).join(', ')})`,
+     SELECT pg_advisory_xact_lock(${lockKeys.join(', ')})`,
+    { timeoutMs: lockMs + defaultStatementTimeoutMs },
   );
 }
 
@@ -136,14 +148,13 @@ export const holderText = `
 /** The transactions that have passed the gate, with a text for each. */
 export async function sourceWriters(
   session: SqlSession,
-  name: string,
   among: Iterable<string> | null = null,
 ): Promise<ReadonlyMap<string, string>> {
   const rows = await session.rows(
     `SELECT virtualtransaction, ${holderText} AS what FROM pg_locks AS held
       WHERE locktype = 'advisory' AND classid = $1 AND objid = $2 AND objsubid = 2 AND granted AND mode = 'ShareLock'
         AND ($3::text[] IS NULL OR virtualtransaction = ANY ($3))`,
-    [...lockKeys(name), among === null ? null : textArray([...among])],
+    [...lockKeys, among === null ? null : textArray([...among])],
   );
   return new Map(rows.map((row) => [textOf(row, 'virtualtransaction'), textOf(row, 'what')]));
 }
@@ -157,16 +168,12 @@ const oldWritersMs = 2000;
 const lookMs = 25;
 
 /** Waits for the present writers without holding new ones, so that a long transaction causes no pause at all. */
-export async function awaitSourceWriters(
-  session: SqlSession,
-  name: string,
-  signal: AbortSignal,
-): Promise<void> {
+export async function awaitSourceWriters(session: SqlSession, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + oldWritersMs;
-  let writers = await sourceWriters(session, name);
+  let writers = await sourceWriters(session);
   while (writers.size > 0) {
     if (performance.now() >= deadline) throw stillWriting(writers);
     await sleep(lookMs, signal);
-    writers = await sourceWriters(session, name, writers.keys());
+    writers = await sourceWriters(session, writers.keys());
   }
 }

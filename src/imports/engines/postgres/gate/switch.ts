@@ -15,6 +15,7 @@ import {
   awaitSourceWriters,
   createSourceGate,
   holdSourceWriters,
+  requireNoOtherCutOver,
   setSourceState,
   settledSourceState,
   sourceState,
@@ -100,6 +101,9 @@ function withSessions<T>(
   );
 }
 
+const idleLimit = (milliseconds: number): string =>
+  `SET LOCAL idle_in_transaction_session_timeout = ${String(Math.ceil(milliseconds))}`;
+
 const wrongStage = (wanted: string, stage: string): KlusterError =>
   new KlusterError('import_wrong_phase', `cannot ${wanted}: ${stage}`);
 
@@ -127,10 +131,10 @@ async function settle(
   }
   await cluster.query('ROLLBACK');
   if (state === 'cut over' && stage === 'returned') {
-    await holdSourceWriters(source, name, { lockMs: preparationMs, idleMs: preparationMs });
+    await holdSourceWriters(source, { lockMs: preparationMs, idleMs: preparationMs });
     if ((await sourceState(source, name)) === 'cut over') {
-      await copySequencesToSource(cluster, source, plan.sequences);
       await restore?.(source);
+      await copySequencesToSource(cluster, source, plan.sequences);
       await openSource(sides, source);
     } else await source.query('ROLLBACK');
   }
@@ -194,6 +198,7 @@ async function tryCutOver(
   const { name, plan } = sides;
   const { pauseMs = defaults.pauseMs } = steps;
   const tables = [...plan.tables, ...plan.partitionedTables];
+  await requireNoOtherCutOver(held.source, name);
   await steps.unchanged(held.source);
   await createSourceGate(held.source, name);
   await guardTables(held.source, name, tables, attempt);
@@ -202,16 +207,17 @@ async function tryCutOver(
   await limited(preparationMs, signal, (inner) => steps.arrived(inner, free));
   if ((await beginClusterChange(held.cluster, name)) !== 'following')
     throw new GaveUp('the gate of the cluster has changed');
-  await awaitSourceWriters(free.source, name, signal);
+  await held.cluster.query(idleLimit(preparationMs + pauseMs));
+  await awaitSourceWriters(free.source, signal);
   await setClusterStage(held.cluster, name, 'cut over');
   await approach(steps, free, signal);
 
   const start = performance.now();
   await limited(pauseMs * share.undecided, signal, async (inner, note) => {
     note('the writers of the source');
-    await holdSourceWriters(held.source, name, { lockMs: pauseMs * share.writers, idleMs: pauseMs }).catch(
+    await holdSourceWriters(held.source, { lockMs: pauseMs * share.writers, idleMs: pauseMs }).catch(
       async (error: unknown) => {
-        throw isConflict(error) ? stillWriting(await sourceWriters(free.source, name)) : error;
+        throw isConflict(error) ? stillWriting(await sourceWriters(free.source)) : error;
       },
     );
     await steps.reached?.('held');
@@ -222,6 +228,7 @@ async function tryCutOver(
       await steps.markStart(inner, free);
     };
     const checking = async (): Promise<void> => {
+      await requireNoOtherCutOver(held.source, name);
       await steps.unchanged(held.source);
       const [unguarded] = await unguardedTables(held.source, name, tables);
       if (unguarded !== undefined) throw new GaveUp(`the trigger of the import on ${unguarded} was disabled`);
@@ -230,6 +237,8 @@ async function tryCutOver(
       await copySequencesToCluster(held.source, held.cluster, plan.sequences);
     };
     await Promise.all([arriving(), checking()]);
+    // Without this session both sides would stay closed until the next attempt.
+    await held.cluster.query('SELECT');
   });
   await steps.reached?.('arrived');
   await setSourceState(held.source, name, 'cut over');
@@ -255,16 +264,16 @@ async function tryReturn(
   await limited(preparationMs, signal, (inner) => steps.arrived(inner, free));
   if ((await beginClusterChange(held.cluster, name)) !== 'cut over')
     throw new GaveUp('the gate of the cluster has changed');
-  await holdSourceWriters(held.source, name, { lockMs: preparationMs / 2, idleMs: preparationMs });
+  await holdSourceWriters(held.source, { lockMs: preparationMs / 2, idleMs: preparationMs + pauseMs });
   await steps.lock?.(held.source);
   await approach(steps, free, signal);
   const writersMs = Math.ceil(pauseMs * share.writers);
   await held.cluster.query(
-    `SET LOCAL statement_timeout = ${String(writersMs)}; SET LOCAL idle_in_transaction_session_timeout = ${String(Math.ceil(pauseMs))}`,
+    `SET LOCAL statement_timeout = ${String(writersMs)}; SET LOCAL lock_timeout = 0; ${idleLimit(pauseMs)}`,
   );
 
   const start = performance.now();
-  await setClusterStage(held.cluster, name, 'returned').catch(async (error: unknown) => {
+  await setClusterStage(held.cluster, name, 'returned', writersMs).catch(async (error: unknown) => {
     if (!isConflict(error)) throw error;
     const old = await oldClusterTransactions(free.cluster, writersMs);
     throw new GaveUp(
@@ -274,12 +283,11 @@ async function tryReturn(
   await limited(pauseMs * share.undecided - (performance.now() - start), signal, async (inner, note) => {
     await steps.reached?.('held');
     await held.cluster.query('SET LOCAL statement_timeout = 0');
-    await Promise.all([
-      steps.arrived(inner, free),
-      copySequencesToSource(held.cluster, held.source, plan.sequences),
-    ]);
-    note('the triggers of the source');
+    await steps.arrived(inner, free);
+    note('the triggers and sequences of the source');
     await steps.restore?.(held.source);
+    // Last, because the way back sets them too.
+    await copySequencesToSource(held.cluster, held.source, plan.sequences);
   });
   await steps.reached?.('arrived');
   await commitClusterChange(held.cluster);
