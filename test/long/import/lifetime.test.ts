@@ -82,7 +82,7 @@ test.for(seeds)(
     );
     const job = async (jobType: string, paras: JsonObject = {}): Promise<void> => {
       log(`${jobType}, after ${String(writer.committed)} commits`);
-      await striker.during(() => runJob(installation, { jobType, paras: { cluster_id: cluster, ...paras } }));
+      await runJob(installation, { jobType, paras: { cluster_id: cluster, ...paras } });
     };
     const flow = async (phase: string): Promise<void> => {
       for (let strikes = 0; strikes < 2; strikes += 1) {
@@ -102,14 +102,15 @@ test.for(seeds)(
     const over = new AbortController();
     onTestFinished(() => over.abort());
     const watching = application.watchSides(over.signal);
-    await writer.during(async () => {
+    const live = async (): Promise<void> => {
       await job('import_database', { from: source.url, password: source.address.password, mirror: mirrored });
       await flow('following');
       await job('cut_over_import');
       await flow('cut over');
       await job('return_import');
       await job('finish_import');
-    });
+    };
+    await striker.during(() => writer.during(live));
     over.abort();
     await watching;
 

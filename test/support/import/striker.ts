@@ -60,12 +60,12 @@ export class Striker {
       const pid = installation.managerPid ?? expect.fail('there is no manager');
       if (!/^State:\s+T/mu.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) continue;
       const point = (await readFile(this.#faults.file, 'utf8')).trim().split('\n').at(-1) ?? '';
-      if (point.includes('import')) await this.strike(point, this.#faults);
+      if (point.includes('import')) await this.strike(point);
       if (installation.managerPid === pid) process.kill(pid, 'SIGCONT');
     }
   }
 
-  async strike(when: string, faults?: Faults): Promise<void> {
+  async strike(when: string): Promise<void> {
     const { installation, source, random, log } = this.#scene;
     if (this.#coming.length === 0) this.#coming = [...random.shuffled(victims)];
     const victim = this.#coming.pop() ?? 'manager';
@@ -74,7 +74,7 @@ export class Striker {
     switch (victim) {
       case 'manager':
         await installation.killManager();
-        return installation.startManager(faults);
+        return installation.startManager(this.#faults);
       case 'agents':
         return killAgents(installation);
       case 'source':
