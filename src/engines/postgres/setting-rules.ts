@@ -26,5 +26,6 @@ export const settingRules: SettingRules = {
   ssl: on('the manager could not connect'),
   'kluster.local_ddl': off(definitions),
   'kluster.allow_moves': off('applications could change where their tables are stored'),
+  'kluster.write_pass': oneOf([''], 'all sessions could write to a database that is being imported'),
   'kluster.fault_point': oneOf([''], 'the server would fail on purpose'),
 };

@@ -5,6 +5,7 @@ import { textOf } from '../../../src/engines/sql.ts';
 import { outcomeOf, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { whileFrozen } from '../../support/clusters/frozen-postgres.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { besideEarlierNode } from '../../support/earlier-node.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
 /** A database of the cluster that refuses writes or DDL, on two compute nodes. */
@@ -208,6 +209,10 @@ describe('a closed database', () => {
       .toBe(true);
     expect(await stateOf(added, 'INSERT INTO two VALUES (23)')).toBe(refused);
     expect(await valueOf(admin, 'SELECT count(*)::int FROM two WHERE id > 20')).toBe(0);
+  });
+
+  it('needs extension 1.7 on all compute nodes', async () => {
+    await besideEarlierNode(node, () => expect(admin.query(close)).rejects.toThrow(/extension before 1.7/u));
   });
 
   it('continues sequences on all nodes', async () => {

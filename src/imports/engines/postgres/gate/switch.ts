@@ -282,7 +282,8 @@ async function tryReturn(
   });
   await limited(pauseMs * share.undecided - (performance.now() - start), signal, async (inner, note) => {
     await steps.reached?.('held');
-    await held.cluster.query('SET LOCAL statement_timeout = 0');
+    // The source need not wait for the other compute nodes: each holds its writers until it has the decision.
+    await held.cluster.query('SET LOCAL statement_timeout = 0; SET LOCAL kluster.ddl_follow_timeout = 0');
     await steps.arrived(inner, free);
     note('the triggers and sequences of the source');
     await steps.restore?.(held.source);
