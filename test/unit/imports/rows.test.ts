@@ -6,6 +6,7 @@ import {
   KeylessChanges,
   type Row,
 } from '../../../src/imports/core/rows/net-changes.ts';
+import { referencedFirst, withReferring } from '../../../src/imports/core/rows/references.ts';
 import { lsnText, parseLsn, Snapshot } from '../../../src/imports/core/rows/snapshot.ts';
 import { pgoutputReader } from '../../../src/imports/engines/postgres/rows/pgoutput.ts';
 
@@ -97,4 +98,17 @@ test('values of pgoutput keep their text', () => {
   expect(read(bytes('I\0\0\0\x01N\0\x01t\0\0\0\x06\xEF\xBB\xBF1.0'))).toMatchObject({
     new: { c: '\uFEFF1.0' },
   });
+});
+
+test('tables are copied behind those that they refer to, and truncated with those that refer to them', () => {
+  const relation = (oid: number) => ({ oid, schema: 's', name: 't' });
+  const rest = { name: 'k', columns: [], referencedColumns: [], isDeferrable: false };
+  const table = (oid: number, ...referenced: readonly number[]) => ({
+    oid,
+    root: relation(oid),
+    foreignKeys: referenced.map((other) => ({ ...rest, referenced: relation(other), onDelete: 'a' as const, onUpdate: 'a' as const })),
+  });
+  const all = [table(1, 2), table(2, 3, 2), table(3), table(4, 5), table(5, 4)];
+  expect(referencedFirst(all).map(({ oid }) => oid)).toEqual([3, 2, 1, 4, 5]);
+  expect(withReferring(all.slice(2, 3), all).map(({ oid }) => oid)).toEqual([3, 2, 1]);
 });

@@ -4,6 +4,8 @@ import { sleep } from '../../../core/timing.ts';
 import { closePostgres, type PostgresLink } from '../../../engines/postgres/connection.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { copyRows, type RowSource, type RowTarget, type Size } from '../../../moves/core/pipeline/copy.ts';
+import type { PlannedTable } from '../../core/plan.ts';
+import { referencedFirst, withReferring } from '../../core/rows/references.ts';
 import { sourceUrl } from '../../core/source-address.ts';
 import { copyOut, countLines } from '../../engines/postgres/rows/copy-streams.ts';
 import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
@@ -145,10 +147,10 @@ export class InitialCopy {
   ): Promise<void> {
     const { plan, progress, signal, report } = this.#run;
     const known = new Set(copied.map(({ table }) => qualified(table)));
-    const names = plan.tables.filter((table) => !known.has(qualified(table)));
-    const sources = await readSourceTables(from.session, names);
+    const planned = referencedFirst(plan.tables.filter((table) => !known.has(qualified(table))));
+    const sources = await readSourceTables(from.session, planned);
     const tables = await this.#control.use(({ session }) => readTargetTables(session, sources));
-    await this.#control.use((to) => this.#clear(to, tables));
+    await this.#control.use((to) => this.#clear(to, planned, tables));
     const pieces = this.#pieces(from, tables);
     const source: RowSource<Mark, Piece> = {
       next: async () => (await pieces.next()).value ?? { rows: null, upTo: null },
@@ -177,12 +179,18 @@ export class InitialCopy {
     });
   }
 
-  /** Removes what an earlier attempt has copied from its snapshot. */
-  async #clear(to: TargetLink, tables: readonly TargetTable[]): Promise<void> {
-    const begun: TargetTable[] = [];
-    for (const table of tables)
-      if ((await to.session.query(`SELECT FROM ${table.rows} LIMIT 1`)).length > 0) begun.push(table);
-    await emptyTables(to, begun, () => this.#run.progress.store(to.session, this.#position));
+  /**
+   * Removes what an earlier attempt has copied from its snapshot. TRUNCATE can do this, because the tables that refer to an
+   * unfinished one are copied after it.
+   * @param tables in the order of `planned`
+   */
+  async #clear(to: TargetLink, planned: readonly PlannedTable[], tables: readonly TargetTable[]): Promise<void> {
+    const pairs = tables.flatMap((target, place) => (planned[place] === undefined ? [] : [{ ...planned[place], target }]));
+    const begun: typeof pairs = [];
+    for (const pair of pairs)
+      if ((await to.session.query(`SELECT FROM ${pair.target.rows} LIMIT 1`)).length > 0) begun.push(pair);
+    const emptied = withReferring(begun, pairs).map(({ target }) => target);
+    await emptyTables(to, emptied, () => this.#run.progress.store(to.session, this.#position));
   }
 
   async *#pieces(
