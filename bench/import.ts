@@ -56,12 +56,17 @@ export async function benchImport(options: BenchOptions): Promise<Result> {
   const megabytes = options.megabytes ?? size.megabytes;
   return withWorkspace(addresses.machines, async (directory) => {
     const sides = await Sides.start(await BenchInstallation.start(directory, addresses), directory);
-    const figures = {
-      ...(await measureCopies(sides, scale)),
-      ...(await measureFollowing(sides, seconds)),
-      ...(await measureLargeTransaction(sides, megabytes)),
-      ...(await measurePauses(sides)),
-    };
+    const figures: Record<string, number> = {};
+    for (const measure of [
+      () => measureCopies(sides, scale),
+      () => measureFollowing(sides, seconds),
+      () => measureLargeTransaction(sides, megabytes),
+      () => measurePauses(sides),
+    ]) {
+      const measured = await measure();
+      console.error(measured);
+      Object.assign(figures, measured);
+    }
     await sides.source.stop();
     report('import', figures, targets);
     return {

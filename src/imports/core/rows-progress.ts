@@ -27,7 +27,7 @@ export const RowsFacts = Type.Object({
   copiedTables: Type.Integer(),
   /** Copied rows, without later changes. */
   rows: Type.Integer(),
-  /** Age of the oldest transaction that has arrived and is not applied yet. Null while no changes can arrive. */
+  /** Age of the oldest change that is not applied yet. Null while no changes can arrive. */
   lagMs: Type.Union([Type.Integer(), Type.Null()]),
   /** Those that this operation has applied. */
   transactions: Type.Integer(),

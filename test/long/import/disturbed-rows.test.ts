@@ -273,6 +273,15 @@ describe('the slot of an import', () => {
     expect(await rows.start().failure).toMatchObject({ kind: 'import_slot_lost' });
   });
 
+  test('stops the import if the source has another history', async () => {
+    const rows = await create('CREATE TABLE item (id int PRIMARY KEY)');
+    const first = rows.start();
+    await first.catchUp();
+    await first.stop();
+    await rows.onCluster(`UPDATE ${rows.name}.writer SET lsn = 'FF/0'`);
+    expect(await rows.start().failure).toMatchObject({ kind: 'import_slot_lost' });
+  });
+
   test('leaves a replica identity to another import that needs it', async () => {
     const rows = await create('CREATE TABLE bag (n int)');
     await rows.start().catchUp();

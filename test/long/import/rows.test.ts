@@ -262,6 +262,16 @@ describe('the rows of an import', () => {
     expect(await operation.failure).toMatchObject({ kind, message: expect.stringMatching(message) });
   });
 
+  test('stop at a change of a row that the cluster lacks', async () => {
+    const rows = await create({ tables: 'CREATE TABLE item (id int PRIMARY KEY, n int)' });
+    await rows.onSource('INSERT INTO item VALUES (1, 1)');
+    const operation = rows.start();
+    await operation.catchUp();
+    await rows.onCluster('DELETE FROM item');
+    await rows.onSource('UPDATE item SET n = 2');
+    expect(await operation.failure).toMatchObject({ kind: 'import_rows_differ' });
+  });
+
   test('are not copied in part where a policy hides some', async () => {
     const rows = await create({ tables: 'CREATE TABLE secret (id int PRIMARY KEY)' });
     await rows.onSource(`INSERT INTO secret VALUES (1), (2); CREATE POLICY few ON secret USING (id = 1);

@@ -8,6 +8,7 @@ import {
 } from '../../../src/imports/core/rows/net-changes.ts';
 import { referencedFirst, withReferring } from '../../../src/imports/core/rows/references.ts';
 import { lsnText, parseLsn, Snapshot } from '../../../src/imports/core/rows/snapshot.ts';
+import { WalAges } from '../../../src/imports/core/rows/wal-ages.ts';
 import { pgoutputReader } from '../../../src/imports/engines/postgres/rows/pgoutput.ts';
 
 describe('a snapshot of the source', () => {
@@ -106,9 +107,27 @@ test('tables are copied behind those that they refer to, and truncated with thos
   const table = (oid: number, ...referenced: readonly number[]) => ({
     oid,
     root: relation(oid),
-    foreignKeys: referenced.map((other) => ({ ...rest, referenced: relation(other), onDelete: 'a' as const, onUpdate: 'a' as const })),
+    foreignKeys: referenced.map((other) => ({
+      ...rest,
+      referenced: relation(other),
+      onDelete: 'a' as const,
+      onUpdate: 'a' as const,
+    })),
   });
   const all = [table(1, 2), table(2, 3, 2), table(3), table(4, 5), table(5, 4)];
   expect(referencedFirst(all).map(({ oid }) => oid)).toEqual([3, 2, 1, 4, 5]);
   expect(withReferring(all.slice(2, 3), all).map(({ oid }) => oid)).toEqual([3, 2, 1]);
+});
+
+test('the lag is the age of the oldest WAL that is not passed, and unknown while the source is silent', () => {
+  const ages = new WalAges();
+  for (const [lsn, at] of [
+    [10n, 0],
+    [20n, 1000],
+    [20n, 2000],
+    [30n, 3000],
+  ] as const)
+    ages.add(lsn, at);
+  expect([10n, 20n, 30n].map((lsn) => ages.ageBehind(lsn, 3500))).toEqual([2500, 500, 0]);
+  expect(ages.ageBehind(30n, 60_000)).toBeNull();
 });

@@ -18,6 +18,8 @@ import { withSourceRows, withTarget, type RowsRun } from './rows-run.ts';
 
 /** In ms. After this time the next table gets new snapshots, because old ones keep both sides from removing old rows. */
 const snapshotMs = 10_000;
+/** Such a table begins a pass, because the cluster keeps earlier tables locked, and their TRUNCATE would stop the follower. */
+const largeBytes = 64 * 1024 * 1024;
 /** After so many passes that could not compare a table, its writers are stopped for the snapshot. */
 const mostMisses = 5;
 /** For a table whose writers cannot be stopped. */
@@ -42,12 +44,14 @@ class Comparison {
   readonly #following: Following;
   readonly #sessions: Sessions;
   readonly #differences = new Map<TargetTable, number>();
+  readonly #large: ReadonlySet<number>;
   readonly #misses = new Map<TargetTable, number>();
 
   constructor(run: RowsRun, following: Following, sessions: Sessions) {
     this.#run = run;
     this.#following = following;
     this.#sessions = sessions;
+    this.#large = new Set(run.plan.tables.filter(({ bytes }) => bytes > largeBytes).map(({ oid }) => oid));
   }
 
   /** Compares some of the tables. Returns the numbers of rows of the equal ones, by the oids of the source. */
@@ -62,6 +66,7 @@ class Comparison {
     const end = performance.now() + snapshotMs;
     try {
       for (const table of tables.filter((one) => (isExact ? one === suspect : !late.has(one)))) {
+        if (equal.size > 0 && this.#large.has(table.source.oid)) break;
         const rows = await this.#compare(table, isExact);
         if (rows !== null) equal.set(table.source.oid, rows);
         if (performance.now() > end) break;

@@ -5,10 +5,18 @@ import { withPostgres } from '../../../engines/postgres/connection.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { RowsOptions } from '../../core/rows-progress.ts';
-import { endFormerSessions } from '../../engines/postgres/rows/former-sessions.ts';
-import { Progress, type CopiedTable, type Position } from '../../engines/postgres/rows/position.ts';
+import { WalAges } from '../../core/rows/wal-ages.ts';
+import { endFormerSessions, sessionName } from '../../engines/postgres/rows/former-sessions.ts';
+import {
+  awaitPrepared,
+  Progress,
+  type CopiedTable,
+  type Position,
+  type Start,
+} from '../../engines/postgres/rows/position.ts';
 import { publish, requirePublished } from '../../engines/postgres/rows/publication.ts';
-import { confirmedLsn, createSlot, takeSlot } from '../../engines/postgres/rows/slot.ts';
+import { MissingRows } from '../../engines/postgres/rows/row-writer.ts';
+import { confirmedLsn, createSlot, readWal, takeSlot } from '../../engines/postgres/rows/slot.ts';
 import { readSourceTables, sourceFault } from '../../engines/postgres/rows/source-tables.ts';
 import { readTargetTables } from '../../engines/postgres/rows/target-tables.ts';
 import { WalStream } from '../../engines/postgres/rows/wal-stream.ts';
@@ -26,13 +34,14 @@ export interface RowsOrder extends Omit<RowsRun, 'progress'>, Static<typeof Rows
   readonly afterCopy: (source: SqlSession, cluster: SqlSession) => Promise<void>;
 }
 
-type Attempt = RowsOrder & RowsRun;
+type Attempt = RowsOrder & RowsRun & { readonly ages: WalAges };
 
 /** In ms. */
 const reportMs = 100;
+const sampleMs = 1000;
 const definitionsMs = 5000;
 
-async function claim(run: Attempt): Promise<Position | null> {
+async function claim(run: Attempt): Promise<Start | null> {
   try {
     return await withTarget(run, async ({ session }) => {
       await session.query("SET lock_timeout = '2s'");
@@ -49,47 +58,65 @@ async function claim(run: Attempt): Promise<Position | null> {
   }
 }
 
+/** Its name lets a later turn end it. */
+const withControl = <T>(run: Attempt, work: (source: SqlSession) => Promise<T>): Promise<T> =>
+  withSource(run.source, run.signal, work, { applicationName: sessionName(run.name, run.turn) });
+
+const takeOwnSlot = (run: Attempt, source: SqlSession, { position, timeline }: Start): Promise<void> =>
+  takeSlot(source, { name: run.name, stored: position.lsn, timeline }, run.signal);
+
 /** Makes the publication and the slot, unless the cluster has a position: then they must be there. */
-async function begin(run: Attempt): Promise<Position> {
+async function begin(run: Attempt): Promise<Start> {
   const { name, progress, signal } = run;
   const stored = await claim(run);
-  return withSource(run.source, signal, async (source) => {
-    await endFormerSessions(source, name, run.turn);
+  return withControl(run, async (source) => {
+    await withTarget(run, async ({ session }) => {
+      // From here on, a later turn finds the session on the source.
+      await progress.requireOwn(session);
+      await endFormerSessions(source, name, run.turn);
+      if (stored !== null) await awaitPrepared(session, signal);
+    });
     await run.requireSameDefinitions(source);
     if (stored !== null) {
-      await takeSlot(source, { name, stored: stored.lsn }, signal);
+      await takeOwnSlot(run, source, stored);
       return stored;
     }
+    const { timeline } = await readWal(source);
     const tables = await readSourceTables(source, run.plan.tables);
     await withTarget(run, ({ session }) => readTargetTables(session, tables));
-    try {
-      await publish(source, { name, tables }, signal);
-      const position = { lsn: await createSlot(source, name, signal), begun: null };
-      await withTarget(run, ({ session }) => progress.store(session, position));
-      return position;
-    } catch (error) {
-      throw sourceFault(error);
-    }
+    const lsn = await publish(source, { name, tables }, signal)
+      .then(() => createSlot(source, name, signal))
+      .catch((error: unknown) => {
+        throw sourceFault(error);
+      });
+    const start = { position: { lsn, begun: null }, timeline };
+    await withTarget(run, ({ session }) => progress.storeStart(session, start));
+    return start;
   });
 }
 
 /** Logical replication tells nothing of DDL, and stays silent about a table that has left the publication. */
 function watchSource(run: Attempt): Promise<never> {
-  return withSource(run.source, run.signal, async (source) => {
-    for (;;) {
-      const begun = performance.now();
+  return withControl(run, async (source) => {
+    for (let checkAt = 0; ; await sleep(sampleMs, run.signal)) {
+      const { lsn } = await readWal(source);
+      const now = performance.now();
+      run.ages.add(lsn, now);
+      if (now < checkAt) continue;
       await run.requireSameDefinitions(source);
       await requirePublished(source, run.name, run.plan.tables);
       await confirmedLsn(source, run.name);
-      await sleep(Math.max(definitionsMs, 50 * (performance.now() - begun)), run.signal);
+      checkAt = now + Math.max(definitionsMs, 50 * (performance.now() - now));
     }
   });
 }
 
-async function reportLag({ report, signal }: Attempt, source: SourceChanges): Promise<never> {
+async function reportLag({ report, signal, ages }: Attempt, source: SourceChanges): Promise<never> {
   for (;;) {
     await sleep(reportMs, signal);
-    report({ stage: 'following', lagMs: source.lagMs, transactions: source.transactions });
+    const unread = ages.ageBehind(source.position.lsn, performance.now());
+    const lagMs = unread === null ? null : Math.max(unread, source.lagMs);
+    report({ stage: 'following', lagMs, transactions: source.transactions });
   }
 }
 
@@ -116,27 +143,42 @@ function follow(run: Attempt, position: Position, copied: readonly CopiedTable[]
   });
 }
 
-async function copyAndFollow(run: Attempt, position: Position): Promise<void> {
+async function copyAndFollow(run: Attempt, start: Start): Promise<void> {
+  const { position } = start;
   const copied = await InitialCopy.run(run, position, run.bytesPerSecond);
-  // Otherwise an earlier attempt has followed already.
-  if (copied.every(({ snapshot }) => position.lsn <= snapshot.lsn))
-    await withSource(run.source, run.signal, (source) =>
-      withTarget(run, ({ session }) => run.afterCopy(source, session)),
-    );
+  await withControl(run, async (source) => {
+    // Otherwise an earlier attempt has followed already.
+    if (copied.every(({ snapshot }) => position.lsn <= snapshot.lsn)) {
+      await withTarget(run, async ({ session }) => {
+        await run.afterCopy(source, session);
+        await awaitPrepared(session, run.signal);
+      });
+    }
+    // The copy may have taken hours.
+    await takeOwnSlot(run, source, start);
+  });
   await follow(run, position, copied);
 }
 
 /** Copies the rows, follows their changes and compares them, from where earlier attempts have ended. Ends only with an error. */
 export function importRows(order: RowsOrder): Promise<void> {
-  return patiently(order, async () => {
-    const attempt = linkedSignal(order.signal);
-    const run = { ...order, signal: attempt.signal, progress: new Progress(order.name) };
+  const ages = new WalAges();
+  const attempt = async (): Promise<void> => {
+    const linked = linkedSignal(order.signal);
+    const run = { ...order, ages, signal: linked.signal, progress: new Progress(order.name) };
     try {
-      const position = await begin(run);
-      await Promise.all([copyAndFollow(run, position), watchSource(run)]);
+      const start = await begin(run);
+      await Promise.all([copyAndFollow(run, start), watchSource(run)]);
     } finally {
-      attempt.abort(new Error('the attempt has ended'));
-      attempt.release();
+      linked.abort(new Error('the attempt has ended'));
+      linked.release();
     }
-  });
+  };
+  return patiently(order, () =>
+    attempt().catch((error: unknown) => {
+      // The next attempt waits for unfinished commits.
+      if (error instanceof MissingRows) return attempt();
+      throw error;
+    }),
+  );
 }

@@ -184,8 +184,14 @@ export class InitialCopy {
    * unfinished one are copied after it.
    * @param tables in the order of `planned`
    */
-  async #clear(to: TargetLink, planned: readonly PlannedTable[], tables: readonly TargetTable[]): Promise<void> {
-    const pairs = tables.flatMap((target, place) => (planned[place] === undefined ? [] : [{ ...planned[place], target }]));
+  async #clear(
+    to: TargetLink,
+    planned: readonly PlannedTable[],
+    tables: readonly TargetTable[],
+  ): Promise<void> {
+    const pairs = tables.flatMap((target, place) =>
+      planned[place] === undefined ? [] : [{ ...planned[place], target }],
+    );
     const begun: typeof pairs = [];
     for (const pair of pairs)
       if ((await to.session.query(`SELECT FROM ${pair.target.rows} LIMIT 1`)).length > 0) begun.push(pair);

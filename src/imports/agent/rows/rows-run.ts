@@ -92,6 +92,7 @@ async function connect(run: RowsRun, comp: SqlAddress): Promise<TargetLink> {
     ...settingsFor(run),
     session_replication_role: 'replica',
     xmloption: 'content',
+    client_connection_check_interval: '2s',
     // The transaction of an agent whose machine is gone keeps the next one waiting.
     tcp_keepalives_idle: '5',
     tcp_keepalives_interval: '2',

@@ -11,7 +11,7 @@ const oidsOf = (tables: readonly Linked[]): ReadonlySet<number> =>
 /** Tables come behind those that they refer to, except in circles. */
 export function referencedFirst<Table extends Linked>(tables: readonly Table[]): readonly Table[] {
   const levels: (readonly Table[])[] = [];
-  for (let left = tables; left.length > 0; ) {
+  for (let left = tables; left.length > 0;) {
     const waiting = oidsOf(left);
     const isFree = ({ root, foreignKeys }: Table): boolean =>
       foreignKeys.every(({ referenced: { oid } }) => oid === root.oid || !waiting.has(oid));
@@ -23,9 +23,12 @@ export function referencedFirst<Table extends Linked>(tables: readonly Table[]):
 }
 
 /** With those of `all` that refer to them, also through others: TRUNCATE needs them too. */
-export function withReferring<Table extends Linked>(some: readonly Table[], all: readonly Table[]): readonly Table[] {
+export function withReferring<Table extends Linked>(
+  some: readonly Table[],
+  all: readonly Table[],
+): readonly Table[] {
   const found = new Set(some);
-  for (let last = some; last.length > 0; ) {
+  for (let last = some; last.length > 0;) {
     const oids = oidsOf(last);
     last = all.filter((table) => !found.has(table) && refersTo(table, oids));
     for (const table of last) found.add(table);

@@ -81,14 +81,14 @@ export class SourceShards {
     for (const shard of shards) {
       position.applied[shard] = (await this.executed(shard)).toString();
       // The changes of a prepared branch are in the log before this position, but become visible after it.
-      await this.#untilDecided(shard, signal);
+      await this.untilDecided(shard, signal);
       position.begun[shard] = (await this.executed(shard)).toString();
     }
     return position;
   }
 
   /** Waits until all branches that are prepared now have ended. */
-  async #untilDecided(shard: number, signal: AbortSignal): Promise<void> {
+  async untilDecided(shard: number, signal: AbortSignal): Promise<void> {
     const waiting = new Set(await this.#prepared(shard));
     const deadline = performance.now() + branchesMs;
     while (waiting.size > 0) {

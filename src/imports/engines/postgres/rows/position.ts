@@ -4,6 +4,7 @@ import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
+import { SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
 import { lsnText, parseLsn, Snapshot, type Lsn } from '../../../core/rows/snapshot.ts';
 import { SourceTable } from '../../../core/rows/source-table.ts';
 
@@ -13,6 +14,12 @@ export interface Position {
   readonly lsn: Lsn;
   /** Also so many changes of the next transaction, which is too large for one commit. */
   readonly begun: { readonly lsn: Lsn; readonly changes: number } | null;
+}
+
+export interface Start {
+  readonly position: Position;
+  /** That of the source's WAL. */
+  readonly timeline: string;
 }
 
 /** A table whose rows are all copied. */
@@ -54,7 +61,7 @@ export class Progress {
    * Shuts all former writers out. It waits for their open transactions, also for those whose commit is in doubt.
    * @returns null if the slot is not made yet
    */
-  async claim(session: SqlSession, turn: number): Promise<Position | null> {
+  async claim(session: SqlSession, turn: number): Promise<Start | null> {
     const { affectedRows } = await session.execute(
       `UPDATE ${this.#writers} SET turn = $1, token = $2, step = 0 WHERE turn <= $1`,
       [turn, this.#token],
@@ -63,10 +70,27 @@ export class Progress {
     const [row = {}] = await session.rows(`SELECT * FROM ${this.#writers} WHERE number = 0`);
     const [lsn, begun] = [textOrNull(row, 'lsn'), textOrNull(row, 'begun_lsn')];
     if (lsn === null) return null;
-    return {
+    const position = {
       lsn: parseLsn(lsn),
       begun: begun === null ? null : { lsn: parseLsn(begun), changes: numberOf(row, 'begun_changes') },
     };
+    return { position, timeline: textOf(row, 'timeline') };
+  }
+
+  /** Throws if another writer has taken over. */
+  async requireOwn(session: SqlSession): Promise<void> {
+    const rows = await session.rows(`SELECT FROM ${this.#writers} WHERE number = 0 AND token = $1`, [
+      this.#token,
+    ]);
+    if (rows.length === 0) throw superseded(this.#name);
+  }
+
+  async storeStart(session: SqlSession, { position, timeline }: Start): Promise<void> {
+    await session.execute(`UPDATE ${this.#writers} SET timeline = $2 WHERE number = 0 AND token = $1`, [
+      this.#token,
+      timeline,
+    ]);
+    await this.store(session, position);
   }
 
   /** Throws if another writer has taken over. */
@@ -148,7 +172,7 @@ export async function createProgress(session: SqlSession, name: string): Promise
   await session.query(`
       CREATE SCHEMA IF NOT EXISTS ${quoteIdentifier(name)};
       CREATE TABLE IF NOT EXISTS ${writersOf(name)} (number int PRIMARY KEY, turn int NOT NULL DEFAULT 0, token text,
-        step bigint NOT NULL DEFAULT 0, lsn text, begun_lsn text, begun_changes bigint);
+        step bigint NOT NULL DEFAULT 0, timeline text, lsn text, begun_lsn text, begun_changes bigint);
       CREATE TABLE IF NOT EXISTS ${tablesOf(name)} (source_oid bigint PRIMARY KEY, definition text NOT NULL,
         snapshot text NOT NULL, lsn text NOT NULL, rows bigint NOT NULL, bytes bigint NOT NULL,
         comparison int NOT NULL DEFAULT 0, compared_rows bigint NOT NULL DEFAULT 0)`);
@@ -156,6 +180,15 @@ export async function createProgress(session: SqlSession, name: string): Promise
     `INSERT INTO ${writersOf(name)} (number) SELECT generate_series(0, $1::int) ON CONFLICT DO NOTHING`,
     [copyingWriters],
   );
+}
+
+/**
+ * Waits for the transactions that are prepared on the shards now. One of them may have stored its position on one shard, while
+ * its rows on another one cannot be read yet.
+ */
+export async function awaitPrepared(session: SqlSession, signal: AbortSignal): Promise<void> {
+  const shards = new SourceShards(session);
+  for (const shard of await shards.ids()) await shards.untilDecided(shard, signal);
 }
 
 /** Drops the tables of `Progress`. Can be repeated. */

@@ -14,6 +14,13 @@ export interface TargetLink extends CopyLink {
   readonly session: SqlSession;
 }
 
+/** A change has not found its rows. They may be in a transaction that one shard has not finished yet. */
+export class MissingRows extends KlusterError {
+  constructor(message: string) {
+    super('import_rows_differ', message);
+  }
+}
+
 /** Collects the parameters of a statement. */
 class Parameters {
   readonly values: (string | null)[] = [];
@@ -176,8 +183,7 @@ export class RowWriter {
       values,
     );
     if (affectedRows === expected) return;
-    throw new KlusterError(
-      'import_rows_differ',
+    throw new MissingRows(
       `the source has changed ${String(expected)} rows of ${shownName(source)}, but the cluster has ${String(affectedRows)} of them`,
     );
   }

@@ -75,15 +75,40 @@ export async function createSlot(session: SqlSession, name: string, signal: Abor
 }
 
 /**
+ * The end of the WAL that the source can send.
+ * @throws KlusterError import_source_refused while the import could count as a synchronous standby
+ */
+export async function readWal(
+  session: SqlSession,
+): Promise<{ readonly lsn: Lsn; readonly timeline: string }> {
+  const [row = {}] = await session.rows(
+    `SELECT lsn::text, left(pg_walfile_name(lsn), 8) AS timeline, current_setting('synchronous_standby_names') AS standbys
+       FROM pg_current_wal_flush_lsn() AS lsn`,
+  );
+  if (textOf(row, 'standbys').includes('*'))
+    throw new KlusterError(
+      'import_source_refused',
+      'synchronous_standby_names of the source has *, so its commits would wait for the import instead of a standby. Name the standbys there; the import waits for that',
+    );
+  return { lsn: parseLsn(textOf(row, 'lsn')), timeline: textOf(row, 'timeline') };
+}
+
+/**
  * Makes sure that the slot is free, and still has all changes after the position that the cluster has stored.
  * @throws KlusterError import_slot_lost
  */
 export async function takeSlot(
   session: SqlSession,
-  slot: { readonly name: string; readonly stored: Lsn },
+  slot: { readonly name: string; readonly stored: Lsn; readonly timeline: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const { name, stored } = slot;
+  const { name, stored, timeline } = slot;
+  const wal = await readWal(session);
+  if (wal.timeline !== timeline || wal.lsn < stored)
+    throw lost(
+      name,
+      'has another history since a failover or a restore, so the cluster may have changes that the source has lost',
+    );
   await releaseSlot(session, name, signal);
   const confirmed = await confirmedLsn(session, name);
   if (confirmed > stored)
