@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { OwnLag, restMs } from '../../../src/agent/operations/copy-pace.ts';
+import { OwnLag } from '../../../src/agent/operations/copy-pace.ts';
+import { restMs } from '../../../src/moves/core/pipeline/pace.ts';
 import { replicationChannel } from '../../../src/engines/mysql/replication/channel.ts';
 
 it('a copy of table files rests to keep its limit, and longer while the replica is behind', () => {

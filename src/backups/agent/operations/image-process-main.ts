@@ -7,7 +7,7 @@ import { pause } from '../../../core/timing.ts';
 import { lowerPriority } from '../../../system/low-priority.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { withBackupPlace } from './backup-place.ts';
-import { restMs } from '../../../agent/operations/copy-pace.ts';
+import { restMs } from '../../../moves/core/pipeline/pace.ts';
 import { directoryDescriptor, ImageOrder, StoreUpdate, type ImageMessage } from './image-order.ts';
 import { storeCopy, type CopyStoring, type TestedCopy } from './store-copy.ts';
 import { yieldToServers } from './yield-to-servers.ts';

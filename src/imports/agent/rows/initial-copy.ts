@@ -1,4 +1,4 @@
-import { restMs } from '../../../agent/operations/copy-pace.ts';
+import { restMs } from '../../../moves/core/pipeline/pace.ts';
 import { SerialQueue } from '../../../core/serial-queue.ts';
 import { sleep } from '../../../core/timing.ts';
 import { closePostgres, type PostgresLink } from '../../../engines/postgres/connection.ts';

@@ -8,7 +8,7 @@ import { freezeReads } from '../../../engines/mysql/table-digest.ts';
 import type { Size } from '../../core/pipeline/copy.ts';
 import { copyInRanges, prepareSession, type SessionPair } from '../../engines/mysql/copy-in-ranges.ts';
 import { withPatientLocks } from '../../engines/mysql/patient-locks.ts';
-import { restMs } from '../../../agent/operations/copy-pace.ts';
+import { restMs } from '../../core/pipeline/pace.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
 import { addressesOf, ServerPair, Table, type Addresses } from './server-pair.ts';
 

@@ -6,7 +6,8 @@ import { instanceId } from '../../../core/ids.ts';
 import { unseal } from '../../../trust/core/seal.ts';
 import { sleep } from '../../../core/timing.ts';
 import { copiesOf } from '../../../agent/operations/copies.ts';
-import { OwnLag, restMs } from '../../../agent/operations/copy-pace.ts';
+import { OwnLag } from '../../../agent/operations/copy-pace.ts';
+import { restMs } from '../../core/pipeline/pace.ts';
 import { defineOperation } from '../../../agent/operations/operation.ts';
 import { tableFilesOf } from './table-files-of.ts';
 
