@@ -40,7 +40,7 @@ const connectTimeoutMs = 10_000;
 const againMs = 500;
 
 /** Errors in data, names, permissions or features stay. Servers that are away come back, and locks are released. */
-export function mayPass(error: unknown): boolean {
+function mayPass(error: unknown): boolean {
   if (error instanceof EngineSqlError) return !/^(?:0A|22|23|3D|3F|42|54)/u.test(error.sqlState ?? '');
   const passing = ['import_source_unreachable', 'import_source_refused', 'step_deadline'];
   return error instanceof KlusterError && passing.includes(error.kind);
