@@ -3,7 +3,7 @@ import { Client, DatabaseError, type ClientConfig } from 'pg';
 import { expect } from 'vitest';
 import { errorText } from '../../../src/core/errors/kluster-error.ts';
 import { eventually } from '../catalog/catalog-probe.ts';
-import { contentOf, type Content } from '../lifetime/content.ts';
+import { contentOf } from '../lifetime/content.ts';
 import { attempt, isPassing, selectSerials, shown, type Outcome } from '../lifetime/twins.ts';
 
 const patienceMs = 240_000;
@@ -46,11 +46,6 @@ class Sessions {
     await Promise.allSettled([...this.#open.values()].map((session) => session.end()));
   }
 }
-
-const withoutGate = (content: Content): Content => ({
-  ...content,
-  definitions: (content['definitions'] ?? []).filter((line) => !line.includes('kluster_import_')),
-});
 
 /**
  * An application that is not told where the writes are: it tries the source and all compute nodes until one accepts them. A plain
@@ -152,8 +147,7 @@ export class Application {
     const expected = await contentOf(this.plain);
     for (const door of this.#doors.filter((one) => one.side === side))
       await eventually(
-        async () =>
-          expect(withoutGate(await this.#writing.through(door, contentOf)), `the ${side}`).toEqual(expected),
+        async () => expect(await this.#writing.through(door, contentOf), `the ${side}`).toEqual(expected),
         withinMs,
       );
   }

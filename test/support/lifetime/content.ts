@@ -6,14 +6,17 @@ export type Content = Readonly<Record<string, readonly string[]>>;
 
 const own = "relnamespace IN ('public'::regnamespace, '\"Other schema\"'::regnamespace)";
 
+/** Without what an import keeps on its source until it ends. */
 const definitions = `
   WITH own AS (SELECT oid, oid::regclass || ' ' AS name FROM pg_class WHERE ${own} AND relkind IN ('r', 'p'))
   SELECT name || attname || ' ' || format_type(atttypid, atttypmod) || ' ' || attnotnull AS v
     FROM own JOIN pg_attribute ON attrelid = own.oid WHERE attnum > 0 AND NOT attisdropped
   UNION ALL SELECT name || 'index ' || indisunique FROM own JOIN pg_index ON indrelid = own.oid
+    WHERE indexrelid::regclass::text !~ 'kluster_import_'
   UNION ALL SELECT name || pg_get_constraintdef(c.oid) FROM own JOIN pg_constraint c ON conrelid = own.oid
     WHERE conparentid = 0
-  UNION ALL SELECT name || tgname FROM own JOIN pg_trigger ON tgrelid = own.oid WHERE NOT tgisinternal`;
+  UNION ALL SELECT name || tgname FROM own JOIN pg_trigger ON tgrelid = own.oid
+    WHERE NOT tgisinternal AND tgname !~ 'kluster_import_'`;
 
 async function texts(session: Client, query: string): Promise<readonly string[]> {
   const { rows } = await session.query<{ v: string }>(query);
