@@ -9,7 +9,7 @@ export const orLeaveOut = (object: string): string =>
   `To import without it, add --leave-out ${shellWord(object)}.`;
 
 export const largeObjects = 'large objects';
-export const rowsOf = (table: string): string => `rows of ${table}`;
+const rowsOf = (table: string): string => `rows of ${table}`;
 
 /** What the user has left out, with all that needs it. */
 export interface LeftOut {

@@ -105,7 +105,7 @@ export type PlannedSequence = Static<typeof PlannedSequence>;
 export const PartitionedTable = Type.Object({ ...Relation.properties, owner: Type.String() });
 
 /** What the definitions of the source were at the check. */
-export const Fingerprint = Type.Object({
+const Fingerprint = Type.Object({
   /** Of all `objects`. */
   digest: Type.String(),
   /** A digest for the name of each object. */
@@ -115,7 +115,6 @@ export const Fingerprint = Type.Object({
   /** The names of objects that may change. */
   ignored: Type.Optional(Names),
 });
-export type Fingerprint = Static<typeof Fingerprint>;
 
 export const ImportPlan = Type.Object({
   /** server_version_num of the source. */
@@ -146,7 +145,3 @@ export type ImportPlan = Static<typeof ImportPlan>;
 /** For messages, and as users write it. */
 export const shownName = ({ schema, name }: Pick<Relation, 'schema' | 'name'>): string =>
   quotedName([schema, name]);
-
-/** The columns that statements write. */
-export const writtenColumns = (table: PlannedTable): readonly PlannedColumn[] =>
-  table.columns.filter((column) => !column.isGenerated);
