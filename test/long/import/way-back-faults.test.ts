@@ -161,7 +161,7 @@ describe('the way back', { timeout: 3 * patienceMs }, () => {
       running = await pair.start();
     }));
 
-  it('follows a split, and the deletion of its shard', () =>
+  it('follows a split', () =>
     whileWriting(async () => {
       const from = await shardOf('purse');
       const paras = {
@@ -171,11 +171,5 @@ describe('the way back', { timeout: 3 * patienceMs }, () => {
         reverse_window: '0',
       };
       await installation.done('split_shard', paras);
-      const added = await shardOf('purse');
-      await pair.arrived(patienceMs);
-      await running.kill();
-      await move('purse', from);
-      await installation.done('delete_shard', { cluster_id: cluster, shard_id: added });
-      running = await pair.start();
     }));
 });

@@ -346,6 +346,37 @@ describe('the way back with changes that no log names', { timeout: 120_000 }, ()
       .toBeGreaterThanOrEqual(500);
   });
 
+  it('reads all rows of a table that has changed on a shard which is gone', async () => {
+    await cutOver('CREATE TABLE item (id int PRIMARY KEY)', 'INSERT INTO item VALUES (1), (2)');
+    const cluster = { cluster_id: String(clusterId) };
+    const move = (from: string, to: string) =>
+      installation.done('expand_cluster', {
+        ...cluster,
+        src_shard_id: from,
+        dst_shard_id: to,
+        table_list: `back_${String(databases)}.public.item`,
+        drop_old_table: '1',
+        reverse_window: '0',
+      });
+    const [place = {}] = await pair.inCluster((session) =>
+      session.query("SELECT relshardid FROM kluster.pg_class WHERE relname = 'item'"),
+    );
+    await pair.start();
+    await installation.done('add_shards', { ...cluster, shards: '1', nodes: '1' });
+    const [home, added] = [
+      textOf(place, 'relshardid'),
+      String((await pair.cluster()).shards.at(-1)?.shard_id),
+    ];
+    await move(home, added);
+    await pair.write('INSERT INTO item VALUES (3)');
+    await pair.expectEqual();
+    await pair.stop();
+    await pair.write('DELETE FROM item WHERE id = 1');
+    await move(added, home);
+    await installation.done('delete_shard', { ...cluster, shard_id: added });
+    await inOneRound('INSERT INTO item VALUES (4)');
+  });
+
   it('reads all rows of a shard that has purged its logs', async () => {
     await cutOver('CREATE TABLE item (id int PRIMARY KEY)', 'INSERT INTO item VALUES (1), (2)');
     await pair.write('UPDATE item SET id = 3 WHERE id = 1');
