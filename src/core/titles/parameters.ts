@@ -175,11 +175,7 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
     'automatic（自动）、manual（手动），或 UTC 时间段，如 02:00-04:30。',
   ],
   pv_limit: ['Speed limit of the copy', '复制限速', '单位 MiB/s。默认：不限速。'],
-  from: [
-    'URL of the source',
-    '源库的 URL',
-    '例如 postgres://owner@db.example.com/shop?sslmode=require，不含密码。',
-  ],
+  from: ['URL of the source', '源库的 URL', '要导入的数据库，URL 中不含密码。'],
   password: ['Password', '密码', 'URL 中角色的密码。'],
   ssl_ca: ['Certificate of the CA', 'CA 证书', 'PEM 格式。默认：公共 CA。'],
   database: [

@@ -108,7 +108,7 @@ function Import({ one }: { readonly one: ImportStatus }) {
             }}
           />
         ))}
-        <Link to="/jobs/$job" params={{ job: String(one.import_id) }}>
+        <Link className="button" to="/jobs/$job" params={{ job: String(one.import_id) }}>
           {words.job}
         </Link>
       </div>
