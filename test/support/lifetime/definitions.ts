@@ -9,7 +9,7 @@ export type Workshop = Pick<Life, 'maker' | 'random' | 'tables' | 'writer' | 'sh
   readonly twins: Pick<Life['twins'], 'define'>;
 };
 
-export async function createTable(life: Workshop, layout: Layout, columns: number): Promise<Table> {
+async function createTable(life: Workshop, layout: Layout, columns: number): Promise<Table> {
   const table = life.maker.table(columns);
   await life.twins.define(life.maker.create(table, layout, await life.shardIds()));
   await addSome(life, table);

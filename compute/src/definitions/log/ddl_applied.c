@@ -19,12 +19,11 @@
 
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
 #include "definitions/log/ddl_session.h"
-#include "definitions/sequences/sequence_block.h"
-#include "definitions/write_gate/write_gate.h"
 #include "base/elevation.h"
 #include "cluster/locks/lock.h"
 #include "topology/freshness.h"
@@ -169,8 +168,6 @@ execute_source(const char *source)
 			if (ActiveSnapshotSet())
 				PopActiveSnapshot();
 			CommandCounterIncrement();
-			if (kluster_changes_write_gate(statement->utilityStmt) && kluster_has_no_writers())
-				kluster_forget_blocks();
 		}
 	}
 }

@@ -18,6 +18,7 @@
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_session.h"
 #include "definitions/log/ddl_temporary.h"
+#include "table/table_shape.h"
 
 /* Kinds of objects that exist separately on each server. */
 static bool
@@ -272,4 +273,11 @@ kluster_read_entry(PlannedStmt *planned, const char *source)
 	entry.source = without_password(planned->utilityStmt, source, text, (int) (start - source));
 	entry.settings = kluster_session_settings();
 	return entry;
+}
+
+bool
+kluster_changes_write_gate(const Node *statement)
+{
+	return IsA(statement, AlterForeignServerStmt) &&
+		   strcmp(((const AlterForeignServerStmt *) statement)->servername, KLUSTER_SERVER) == 0;
 }

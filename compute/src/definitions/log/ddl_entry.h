@@ -22,4 +22,7 @@ extern bool kluster_is_logged(Node *statement);
  */
 extern KlusterLogEntry kluster_read_entry(PlannedStmt *planned, const char *source);
 
+/* See write_gate/write_gate.h. */
+extern bool kluster_changes_write_gate(const Node *statement);
+
 #endif

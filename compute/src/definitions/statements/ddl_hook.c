@@ -312,4 +312,10 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);
 	else
 		define_and_log(&call);
+	if (kluster_changes_write_gate(planned->utilityStmt))
+	{
+		CommandCounterIncrement();
+		if (kluster_has_no_writers())
+			kluster_forget_blocks();
+	}
 }

@@ -281,10 +281,3 @@ kluster_are_rows_followed(void)
 {
 	return current_gate()->refused == CHANGES_DEFINITIONS || (gate.refused == CHANGES_ROWS && !has_pass());
 }
-
-bool
-kluster_changes_write_gate(const Node *statement)
-{
-	return IsA(statement, AlterForeignServerStmt) &&
-		   strcmp(((const AlterForeignServerStmt *) statement)->servername, KLUSTER_SERVER) == 0;
-}

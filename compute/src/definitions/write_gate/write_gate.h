@@ -53,6 +53,4 @@ extern bool kluster_has_no_writers(void);
  */
 extern bool kluster_are_rows_followed(void);
 
-extern bool kluster_changes_write_gate(const Node *statement);
-
 #endif

@@ -1,5 +1,5 @@
 /*
- * gate_change.c: the SQL functions that close and open the gate of a database (see write_gate.h).
+ * gate_change.c: the SQL functions that close and open the gate of a database (see write_gate/write_gate.h).
  */
 #include "postgres.h"
 
