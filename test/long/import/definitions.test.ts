@@ -243,14 +243,7 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
       const address = await source.addDatabase(`application_${String(place)}`);
       await source.query(await readFile(file, 'utf8'), address.database);
       const one = new DefinitionImport(node, address);
-      const start = performance.now();
-      const checked = await one.check();
-      console.log(
-        JSON.stringify({ ...checked.report, tables: checked.report.tables.length }, null, 1),
-        performance.now() - start,
-      );
-      await one.define(checked);
-      console.log(performance.now() - start);
+      await one.define(await one.check());
       await expectSameDefinitions(one, address.database);
     });
   }
