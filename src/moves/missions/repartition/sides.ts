@@ -1,4 +1,3 @@
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
 import type { ComputeNode } from '../../../core/model.ts';
 import { withTextSession } from '../../../engines/postgres/text-session.ts';
@@ -23,7 +22,9 @@ export async function servingComps(
   );
   const found = comps.filter(({ status }) => status === 'active');
   if (found.length > 0) return found;
-  throw new KlusterError('engine_sql', `cluster ${String(cluster)} has no active compute node`);
+  // Like a lost connection, so that steps wait for the restart of the node.
+  const fault = { code: undefined, errno: undefined, sqlState: undefined, lost: true };
+  throw new EngineSqlError(`cluster ${String(cluster)} has no active compute node`, fault);
 }
 
 /**
