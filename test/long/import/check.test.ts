@@ -270,7 +270,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       checked.report.findings.filter(
         ({ severity, topic }) => severity === 'warning' && topic === 'definition',
       ),
-    ).toEqual([]);
+    ).toMatchObject([{ object: 'checks that depend on more than the row' }]);
     expect(
       await run(
         one.address,
