@@ -119,7 +119,11 @@ const defineStep = (place: Place): Step<Services> => ({
     context.faultPoint('created');
     await onCluster(context, place, (session) => closeCluster(session, place.name));
     context.faultPoint('closed');
-    await defineTarget({ ...defining, onProgress: (done, total) => context.work({ doing: `${String(done)} of ${String(total)} definitions`, done: 0, total: 0 }) });
+    await defineTarget({
+      ...defining,
+      onProgress: (done, total) =>
+        context.work({ doing: `${String(done)} of ${String(total)} definitions`, done: 0, total: 0 }),
+    });
     await onCluster(context, place, async (session) => {
       await defining.prepare(session);
       await createProgress(session, place.name);
@@ -150,7 +154,8 @@ const completeStep: Step<Services> = {
   title: 'create the remaining indexes and constraints',
   weight: 4,
   async run(context) {
-    for (const warning of await completeTarget(await definingOf(context, context.jobId))) await context.note(warning);
+    for (const warning of await completeTarget(await definingOf(context, context.jobId)))
+      await context.note(warning);
     return null;
   },
 };

@@ -179,7 +179,9 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       memberships: has('owner in helper'),
     });
   });
+});
 
+describe('the check with choices of the user', { timeout: 480_000 }, () => {
   it('names what the cluster would not get, and imports the rest when the user leaves it out', async () => {
     const one = await importOf(
       'special',

@@ -104,8 +104,11 @@ export class ImportGround {
     const { hostaddr, port } = comps[0] ?? expect.fail('the cluster has no compute node');
     // Not kept, because tests replace the password of the metadata server.
     const probe = await CatalogProbe.open(this.installation.home);
-    const account = await probe.account(id, 'application').finally(() => probe.close());
-    return { hostaddr, port, ...account, database };
+    try {
+      return { hostaddr, port, ...(await probe.account(id, 'application')), database };
+    } finally {
+      await probe.close();
+    }
   }
 
   async databases(): Promise<readonly string[]> {

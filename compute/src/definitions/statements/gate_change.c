@@ -159,7 +159,7 @@ execute_and_log(const char *source)
 Datum
 kluster_set_write_gate(PG_FUNCTION_ARGS)
 {
-	char *values[lengthof(option_names)];
+	char *values[lengthof(option_names)] = {NULL};
 	bool closes;
 	char *source;
 

@@ -28,7 +28,8 @@ export async function activate(scope: Scope, id: number): Promise<readonly strin
     const one = await importNow(scope, id);
     if (!needsActivation(one)) return [];
     const warnings = await activateTarget(await targetOf(scope, one, 'cut over'));
-    for (const reason of warnings) scope.services.logger.warn({ import: id, reason }, 'an import has left a view unfilled');
+    for (const reason of warnings)
+      scope.services.logger.warn({ import: id, reason }, 'an import has left a view unfilled');
     await changeImport(scope, id, { isActivated: true });
     return warnings;
   });
