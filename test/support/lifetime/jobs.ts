@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
@@ -29,7 +30,9 @@ export async function runJob(
   { jobType, paras }: { readonly jobType: string; readonly paras: JsonObject },
   disturbance: Disturbance | null = null,
 ): Promise<JobJson> {
-  const id = await answered(jobMs, () => installation.submit(jobType, paras));
+  // The manager may die when it has stored the job, and before it has answered.
+  const key = randomUUID();
+  const id = await answered(jobMs, () => installation.submit(jobType, paras, key));
   const deadline = performance.now() + jobMs;
   for (let coming = disturbance; ; await sleep(pollMs)) {
     const job = await answered(jobMs, () => installation.client.job(id));
