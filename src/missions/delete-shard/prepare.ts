@@ -37,11 +37,13 @@ export async function prepareDeleteShard(
 ): Promise<DeleteShardPrepared> {
   const { services, signal } = context;
   const { cluster, shards, comps } = await requireWholeCluster(services, deleteShardRules(paras), signal);
+  const { catalog } = services;
+  // The way back of an import may not have read the logs of the shard yet.
+  await catalog.database.read((sql) => catalog.imports.requireNone(sql, cluster.id), signal);
   const id = shardId(paras.shard_id);
   const shardName = shards.find((shard) => shard.id === id)?.name ?? '';
   const dropsOld = paras.drop_old_tables ?? false;
   await requireEmpty(context, { clusterId: cluster.id, shardId: id, shardName, dropsOld });
-  const { catalog } = services;
   const nodes = await catalog.readStorageNodes({ shardId: id }, signal);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, cluster.id), signal);
   return {

@@ -116,6 +116,8 @@ describe('an import', { timeout }, () => {
     expect(await ground.succeeds('cut-over')).toMatch(/writes +go to the cluster/);
     expect([await slots(), await isRefused(old)]).toEqual([0, true]);
     await expectFlow(fresh, old, 'back');
+    const deletion = await ground.installation.run('delete_shard', { cluster_id: 'main', shard_id: '2' });
+    expect(deletion.error?.kind).toBe('import_under_way');
     expect(await ground.fails('cancel')).toMatch(/kluster import return/);
     expect(await ground.succeeds('finish')).toMatch(/phase +finished/);
     expect(await isRefused(old)).toBe(true);
