@@ -43,21 +43,21 @@ export async function persistWhenever(
 const isReadOnlyVariable = (error: unknown): boolean =>
   error instanceof EngineSqlError && error.errno === 1238;
 
-/**
- * Whether a change of the variable needs a restart. Tries to set it to its current value, which changes
- * nothing.
- */
+/** Whether a change of the variable needs a restart. */
 export async function needsRestart(session: SqlSession, name: string): Promise<boolean> {
-  const { found } = await globalVariable(session, name);
-  const quoted = componentName(found);
+  return (await refusalOf(session, (await globalVariable(session, name)).found)) !== null;
+}
+
+/** The server's error if the variable is read-only. Tries to set it to its current value, which changes nothing. */
+async function refusalOf(session: SqlSession, name: string): Promise<EngineSqlError | null> {
+  const quoted = componentName(name);
   try {
     await session.query(`SET GLOBAL ${quoted} = @@GLOBAL.${quoted}`);
-    return false;
+    return null;
   } catch (error) {
-    if (isReadOnlyVariable(error)) return true;
+    if (!(error instanceof EngineSqlError) || error.connectionLost) throw error;
     // Another error, for example about the value, shows that the variable can be set.
-    if (error instanceof EngineSqlError && !error.connectionLost) return false;
-    throw error;
+    return isReadOnlyVariable(error) ? error : null;
   }
 }
 
@@ -95,6 +95,9 @@ async function setVariable(
   { value: given, valueType }: SettingChange,
 ): Promise<void> {
   const present = await globalVariable(session, name);
+  // MySQL 8.4 accepts SET PERSIST of a read-only variable with a parameter, and fails to set it at each start.
+  const refusal = scope === 'PERSIST' ? await refusalOf(session, present.found) : null;
+  if (refusal !== null) throw refusal;
   const value = variableValue(present, given);
   const numeric =
     valueType === 'number' || ((valueType === undefined || value !== given) && isNumber(present.value));
