@@ -58,8 +58,8 @@ const sqlStateLike = /^(?=.*\d)[0-9A-Z]{5}$/;
 
 /**
  * The original error is not kept as the cause, because drivers add the statement and its parameters to it. An
- * error from the server always has an SQLSTATE; class 08 and 57P0x mean that the session has ended. `logged`:
- * related lines from the server's log.
+ * error from the server always has an SQLSTATE; class 08, 57P0x and the timeouts of transactions (25P03, 25P04) mean that
+ * the session has ended. `logged`: related lines from the server's log.
  */
 export function sqlError(
   server: string,
@@ -75,7 +75,7 @@ export function sqlError(
     code,
     errno: typeof number === 'number' && number > 0 ? number : undefined,
     sqlState,
-    lost: sqlState === undefined || /^(08|57P0)/.test(sqlState) || sessionEnded.has(number),
+    lost: sqlState === undefined || /^(08|57P0|25P0[34])/.test(sqlState) || sessionEnded.has(number),
   });
 }
 

@@ -14,6 +14,8 @@ describe('sqlError', () => {
     ],
     ['a MySQL server that shuts down', { code: 'ER_SERVER_SHUTDOWN', errno: 1053, sqlState: '08S01' }],
     ['a PostgreSQL server that shuts down', { code: '57P01' }],
+    ['an idle transaction that PostgreSQL has ended', { code: '25P03' }],
+    ['a transaction that PostgreSQL has ended at its time limit', { code: '25P04' }],
   ])('detects a lost connection: %s', (_what, properties) => {
     expect(sqlError('server', 'statement', thrown(properties)).connectionLost).toBe(true);
   });
