@@ -23,7 +23,7 @@ export { localFiles } from './diagnostics/local-files.ts';
 
 export type LocalServers = Pick<
   Instances,
-  'create' | 'find' | 'letGo' | 'list' | 'recordOf' | 'remove' | 'startAt' | 'subscribe'
+  'create' | 'find' | 'letGo' | 'list' | 'recordOf' | 'remove' | 'setAccounts' | 'startAt' | 'subscribe'
 >;
 
 export interface EmbeddedAgent {

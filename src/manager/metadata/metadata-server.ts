@@ -13,6 +13,7 @@ import type { MysqlInstanceSpec } from '../../engines/mysql/spec.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../../core/ids.ts';
 import { sameAddress, type HostPort } from '../../core/model.ts';
+import { SerialQueue } from '../../core/serial-queue.ts';
 import { generatePassword, localAccountPassword, seal, unseal } from '../../trust/core/seal.ts';
 import { withMysql } from '../../engines/mysql/session/connection.ts';
 import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
@@ -111,6 +112,9 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
             management: metadataManagement(cluster.accounts(record).management, machineSecret),
           };
     const operations = await agent.openOperations([readPast]);
+    const changes = new SerialQueue();
+    const storeAccounts = (): Promise<void> =>
+      changes.take(() => storePresentAccounts(instances, options, management));
     return {
       at,
       hasReplicas: record !== undefined,
@@ -119,10 +123,15 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
       monitor: monitorAccount(machineSecret),
       backups: {
         instanceId: metadataInstance,
-        operations: { ...managersSeal(secret), ...operations },
+        operations: {
+          ...managersSeal(secret),
+          ...operations,
+          beginOperation: (key, request) =>
+            storeAccounts().then(() => operations.beginOperation(key, request)),
+        },
         accounts: { management, monitor: monitorAccount(machineSecret) },
         workshop: () => workshop(instances, { options, management }),
-        instanceRecord: () => Promise.resolve(instances.recordOf(metadataInstance)),
+        instanceRecord: () => storeAccounts().then(() => instances.recordOf(metadataInstance)),
         letGo: () => instances.letGo(metadataInstance),
         server: async () => ({
           view: instances.find(metadataInstance).view(),
@@ -139,6 +148,25 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
     throw error;
   }
 }
+
+/** A backup logs in with the accounts of the instance's record, and `rotate_secrets` changes their passwords. */
+async function storePresentAccounts(
+  instances: LocalServers,
+  { secret, machineSecret }: MetadataServerOptions,
+  management: Credential,
+): Promise<void> {
+  if (instances.recordOf(metadataInstance) === null) return;
+  const present = accountsText(management, machineSecret);
+  const { sealedAccounts } = instances.find(metadataInstance).record.spec;
+  if (unseal(secret, 'agent-accounts', sealedAccounts) !== present)
+    await instances.setAccounts(metadataInstance, seal(secret, 'agent-accounts', present));
+}
+
+const accountsText = (management: Credential, machineSecret: MachineSecret): string =>
+  JSON.stringify([
+    { purpose: 'management', ...management },
+    { purpose: 'monitor', ...monitorAccount(machineSecret) },
+  ]);
 
 /** Makes the server writable now and after each restart. */
 async function openedAlone(
@@ -301,10 +329,6 @@ function specification(
   management: Credential,
 ): MysqlInstanceSpec {
   const directory = join(home.metadataDirectory, 'data');
-  const accounts = [
-    { purpose: 'management', ...management },
-    { purpose: 'monitor', ...monitorAccount(machineSecret) },
-  ];
   return {
     engine: 'mysql',
     hostaddr: config.hostaddr,
@@ -317,6 +341,6 @@ function specification(
     profile: 'small',
     maxConnections: leastMetadataConnections,
     labels: { role: 'metadata' },
-    sealedAccounts: seal(secret, 'agent-accounts', JSON.stringify(accounts)),
+    sealedAccounts: seal(secret, 'agent-accounts', accountsText(management, machineSecret)),
   };
 }
