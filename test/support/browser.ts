@@ -75,7 +75,8 @@ export class TestBrowser {
         const isCut = height > box.height.baseVal.value || lines.some((line) => line.scrollWidth > line.clientWidth);
         return isCut ? [box.textContent] : [];
       }),
-      ...(document.documentElement.scrollWidth > window.innerWidth ? ['the page is too wide'] : []),
+      ...(document.documentElement.scrollWidth > window.innerWidth ? ['the page is too wide: ' + [...document.querySelectorAll('body *')]
+        .filter((one) => one.getBoundingClientRect().right > window.innerWidth).slice(0, 5).map((one) => one.outerHTML.slice(0, 100))] : []),
     ]`);
   }
 
