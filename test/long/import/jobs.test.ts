@@ -260,6 +260,8 @@ describe('an import', { timeout }, () => {
     const path = join(await ownDirectory(), 'backups');
     await ground.done('create_backup_storage', { name: 'disk', stype: 'LOCAL', path });
     await ground.succeeds(...words);
+    // The backup includes the metadata server, whose passwords change here.
+    await ground.done('rotate_secrets', {});
     await ground.done('manual_backup_cluster', { cluster_id: 'main' });
     await expectFlow(old, fresh, 'before');
     const following = await timeAfterCommits();
@@ -281,8 +283,11 @@ describe('an import', { timeout }, () => {
       expect([await count(copy, 'before'), await count(copy, 'after')]).toEqual([1, after]);
       await rowsAt(
         copy,
-        "INSERT INTO orders VALUES (-1, 'restored'); ALTER TABLE orders ADD COLUMN later int",
+        "INSERT INTO orders (note) VALUES ('restored'); ALTER TABLE orders ADD COLUMN later int",
       );
+      expect(await rowsAt(copy, 'SELECT note FROM orders ORDER BY id DESC LIMIT 1')).toEqual([
+        { note: 'restored' },
+      ]);
       await ground.done('delete_cluster', { cluster_id: 'copy' });
     }
     await expectFlow(fresh, old, 'last');

@@ -113,7 +113,7 @@ export class ImportedRows {
     const failure = importRows({
       name: this.name,
       turn: this.#turn,
-      plan: { tables: [...this.#tables], searchPath: 'public' },
+      plan: { tables: [...this.#tables], sequences: [], searchPath: 'public' },
       source: this.source,
       comps: [this.cluster],
       bytesPerSecond: null,
@@ -121,7 +121,6 @@ export class ImportedRows {
       signal: abort.signal,
       report: (changed) => Object.assign(facts, changed),
       requireSameDefinitions: () => Promise.resolve(),
-      afterCopy: () => Promise.resolve(),
       ...options,
     }).catch((error: unknown) => {
       abort.abort(error);

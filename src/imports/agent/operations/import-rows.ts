@@ -4,7 +4,6 @@ import { ImportRequest } from '../../core/import-request.ts';
 import { ImportPlan } from '../../core/plan.ts';
 import { RowsOptions } from '../../core/rows-progress.ts';
 import { requireSameDefinitions } from '../../engines/postgres/definitions/fingerprint.ts';
-import { copySequencesToCluster } from '../../engines/postgres/gate/sequences.ts';
 import { importRows } from '../rows/import-rows.ts';
 import type { Facts } from '../rows/rows-run.ts';
 import { openRequest } from './open-request.ts';
@@ -44,7 +43,6 @@ export const importRowsOperation = defineOperation({
       signal,
       report: reportFacts,
       requireSameDefinitions: (source) => requireSameDefinitions(source, plan.fingerprint),
-      afterCopy: (source, cluster) => copySequencesToCluster(source, cluster, plan.sequences),
     });
     return null;
   },

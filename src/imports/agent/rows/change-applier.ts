@@ -1,5 +1,6 @@
 import type { ChangeTarget } from '../../../moves/core/pipeline/follow.ts';
 import { isWhole, KeyedChanges, KeylessChanges } from '../../core/rows/net-changes.ts';
+import type { FollowedSequences } from '../../engines/postgres/gate/sequences.ts';
 import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
 import type { Position, Progress } from '../../engines/postgres/rows/position.ts';
 import { RowWriter, type TargetLink } from '../../engines/postgres/rows/row-writer.ts';
@@ -17,6 +18,7 @@ export class ChangeApplier implements ChangeTarget<RowChange, never> {
   readonly #to: TargetLink;
   readonly #progress: Progress;
   readonly #source: Pick<SourceChanges, 'position' | 'transactions'>;
+  readonly #sequences: FollowedSequences;
   #changes = new Map<TargetTable, KeyedChanges | KeylessChanges>();
   #truncated: readonly TargetTable[] = [];
   /** At the end of the last round. */
@@ -26,7 +28,13 @@ export class ChangeApplier implements ChangeTarget<RowChange, never> {
   /** Whether the open transaction may violate a deferrable key until that of the source ends. */
   #isDeferring = false;
 
-  constructor(to: TargetLink, progress: Progress, source: Pick<SourceChanges, 'position' | 'transactions'>) {
+  constructor(
+    to: TargetLink,
+    progress: Progress,
+    source: Pick<SourceChanges, 'position' | 'transactions'>,
+    sequences: FollowedSequences,
+  ) {
+    this.#sequences = sequences;
     this.#to = to;
     this.#progress = progress;
     this.#source = source;
@@ -87,6 +95,8 @@ export class ChangeApplier implements ChangeTarget<RowChange, never> {
     if (!this.#isOpen) await session.query('BEGIN');
     this.#isOpen = true;
     await this.#progress.store(session, position);
+    // After the position, whose lock keeps an agent that was given up from setting them back.
+    if (this.#changes.size > 0) await this.#sequences.copyTo(session);
     for (const [table, changes] of this.#changes) {
       if (table.hasDeferrableKey && !this.#isDeferring) {
         await session.query('SET CONSTRAINTS ALL DEFERRED');

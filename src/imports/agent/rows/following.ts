@@ -2,6 +2,7 @@ import { SerialQueue } from '../../../core/serial-queue.ts';
 import { sleep } from '../../../core/timing.ts';
 import { Follower, type Read } from '../../../moves/core/pipeline/follow.ts';
 import type { Lsn } from '../../core/rows/snapshot.ts';
+import type { FollowedSequences } from '../../engines/postgres/gate/sequences.ts';
 import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
 import type { TargetTable } from '../../engines/postgres/rows/target-tables.ts';
 import { ChangeApplier } from './change-applier.ts';
@@ -26,10 +27,10 @@ export class Following {
   readonly #follower: Follower<RowChange, never>;
   readonly #turns = new SerialQueue();
 
-  constructor(run: RowsRun, source: SourceChanges, to: TargetLink) {
+  constructor(run: RowsRun, source: SourceChanges, to: TargetLink, sequences: FollowedSequences) {
     this.#run = run;
     this.#source = source;
-    this.#follower = new Follower(source, new ChangeApplier(to, run.progress, source), run.signal);
+    this.#follower = new Follower(source, new ChangeApplier(to, run.progress, source, sequences), run.signal);
   }
 
   /** Ends only with an error. */

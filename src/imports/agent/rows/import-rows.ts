@@ -6,6 +6,7 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { RowsOptions } from '../../core/rows-progress.ts';
 import { WalAges } from '../../core/rows/wal-ages.ts';
+import { copySequencesToCluster, FollowedSequences } from '../../engines/postgres/gate/sequences.ts';
 import { endFormerSessions, sessionName } from '../../engines/postgres/rows/former-sessions.ts';
 import {
   awaitPrepared,
@@ -30,8 +31,6 @@ import { SourceChanges } from './source-changes.ts';
 export interface RowsOrder extends Omit<RowsRun, 'progress'>, Static<typeof RowsOptions> {
   /** Throws if a definition of the source has changed. */
   readonly requireSameDefinitions: (source: SqlSession) => Promise<void>;
-  /** Runs when all rows are copied, at least once. */
-  readonly afterCopy: (source: SqlSession, cluster: SqlSession) => Promise<void>;
 }
 
 type Attempt = RowsOrder & RowsRun & { readonly ages: WalAges };
@@ -120,7 +119,12 @@ async function reportLag({ report, signal, ages }: Attempt, source: SourceChange
   }
 }
 
-function follow(run: Attempt, position: Position, copied: readonly CopiedTable[]): Promise<void> {
+function follow(
+  run: Attempt,
+  position: Position,
+  copied: readonly CopiedTable[],
+  sequences: FollowedSequences,
+): Promise<void> {
   return withTarget(run, async (to) => {
     const tables = await readTargetTables(
       to.session,
@@ -132,7 +136,7 @@ function follow(run: Attempt, position: Position, copied: readonly CopiedTable[]
     });
     await WalStream.with(run.source, { name: run.name, from: position.lsn }, run.signal, async (stream) => {
       const source = new SourceChanges(stream, followed, position);
-      const following = new Following(run, source, to);
+      const following = new Following(run, source, to, sequences);
       run.report({ error: null });
       await Promise.all([
         following.run(),
@@ -150,14 +154,16 @@ async function copyAndFollow(run: Attempt, start: Start): Promise<void> {
     // Otherwise an earlier attempt has followed already.
     if (copied.every(({ snapshot }) => position.lsn <= snapshot.lsn)) {
       await withTarget(run, async ({ session }) => {
-        await run.afterCopy(source, session);
+        await copySequencesToCluster(source, session, run.plan.sequences);
         await awaitPrepared(session, run.signal);
       });
     }
     // The copy may have taken hours.
     await takeOwnSlot(run, source, start);
   });
-  await follow(run, position, copied);
+  await withControl(run, (source) =>
+    follow(run, position, copied, new FollowedSequences(source, run.plan.sequences)),
+  );
 }
 
 /** Copies the rows, follows their changes and compares them, from where earlier attempts have ended. Ends only with an error. */

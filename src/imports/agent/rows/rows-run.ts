@@ -26,7 +26,7 @@ export type Facts = RowsFacts & { readonly bytes: number };
 export interface RowsRun {
   readonly name: string;
   readonly turn: number;
-  readonly plan: Pick<ImportPlan, 'tables' | 'searchPath'>;
+  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath'>;
   readonly source: SourceAddress;
   readonly comps: readonly SqlAddress[];
   readonly progress: Progress;

@@ -163,7 +163,7 @@ const createPolicy = (roles: string): string =>
 const policies: ObjectKind = {
   catalog: 'pg_policy',
   query: `SELECT p.oid::int8, ${createPolicy(`'PUBLIC'`)} AS trial,
-                 ${createPolicy(`(SELECT string_agg(role::regrole::text, ', ') FROM unnest(p.polroles) AS role WHERE role <> 0)`)} AS statements
+                 ${createPolicy(`(SELECT string_agg(role::regrole::text, ', ' ORDER BY role::regrole::text COLLATE "C") FROM unnest(p.polroles) AS role WHERE role <> 0)`)} AS statements
             FROM pg_policy p JOIN pg_class c ON c.oid = p.polrelid WHERE ${ownTable}`,
 };
 

@@ -1,6 +1,12 @@
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { textArray } from '../../../../engines/postgres/text-array.ts';
-import { textOf, type SqlParameter, type SqlRow, type SqlSession } from '../../../../engines/sql.ts';
+import {
+  textOf,
+  textOrNull,
+  type SqlParameter,
+  type SqlRow,
+  type SqlSession,
+} from '../../../../engines/sql.ts';
 
 // A position is last_value with is_called, as setval() takes them. So the direction, the bounds and cycles do not matter.
 
@@ -39,6 +45,41 @@ export async function copySequencesToCluster(
     positions.push(...(await source.query(`${parts.join(' UNION ALL ')} ORDER BY place`)));
   }
   await cluster.rows('SELECT kluster.continue_sequences($1, $2, $3)', asArrays(sequences, positions));
+}
+
+/**
+ * Keeps the cluster's sequences ahead of its rows while it follows, so that a restore to any moment repeats no value.
+ * It is cheap enough for each round: one query on the source, and the cluster gets only the sequences that have moved.
+ */
+export class FollowedSequences {
+  readonly #source: SqlSession;
+  readonly #names: readonly string[];
+  readonly #stored = new Map<string, string>();
+
+  constructor(source: SqlSession, sequences: readonly Sequence[]) {
+    this.#source = source;
+    this.#names = sequences.map(nameOf);
+  }
+
+  async copyTo(cluster: SqlSession): Promise<void> {
+    if (this.#names.length === 0) return;
+    // A sequence that is gone is left to the check of the definitions, which has the clear message.
+    const rows = await this.#source.rows(
+      'SELECT name, pg_sequence_last_value(to_regclass(name))::text AS value FROM unnest($1::text[]) AS name',
+      [textArray(this.#names)],
+    );
+    const moved = rows.flatMap((row) => {
+      const [name, value] = [textOf(row, 'name'), textOrNull(row, 'value')];
+      return value === null || value === this.#stored.get(name) ? [] : [{ name, value }];
+    });
+    if (moved.length === 0) return;
+    await cluster.rows('SELECT kluster.continue_sequences($1, $2, $3)', [
+      textArray(moved.map(({ name }) => name)),
+      textArray(moved.map(({ value }) => value)),
+      textArray(moved.map(() => 'true')),
+    ]);
+    for (const { name, value } of moved) this.#stored.set(name, value);
+  }
 }
 
 /** The source continues behind the last block that a compute node has reserved. */

@@ -234,9 +234,10 @@ async function tryCutOver(
       if (unguarded !== undefined) throw new GaveUp(`the trigger of the import on ${unguarded} was disabled`);
       if ((await sourceState(held.source, name)) !== 'open')
         throw new GaveUp('the gate of the source has changed');
-      await copySequencesToCluster(held.source, held.cluster, plan.sequences);
     };
     await Promise.all([arriving(), checking()]);
+    // Last, because the rounds with changes set them too.
+    await copySequencesToCluster(held.source, held.cluster, plan.sequences);
     // Without this session both sides would stay closed until the next attempt.
     await held.cluster.query('SELECT');
   });
