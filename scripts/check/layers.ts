@@ -59,6 +59,7 @@ const houses: readonly House[] = [
     ],
     // A move copies from images, and a restore settles the moves that ran at the restored time.
     wings: {
+      standby: ['moves', 'backups', 'trust'],
       imports: ['moves', 'backups', 'trust'],
       moves: ['backups', 'trust'],
       backups: ['moves', 'trust'],

@@ -36,6 +36,7 @@ import { Proxies } from './nodes/proxies.ts';
 import { shardKinds } from './shard-kinds/registry.ts';
 import { ShardRecords } from './shard-records.ts';
 import { Shards } from './nodes/shards.ts';
+import { Sides } from '../standby/catalog/sides.ts';
 import { StorageNodes, type StorageNodeFilter } from './nodes/storage-nodes.ts';
 import { TableBackups } from '../backups/catalog/table-backups.ts';
 import { Topologies } from './topology.ts';
@@ -89,6 +90,7 @@ export class Catalog {
   readonly backupRetentions = backupRetentions;
   readonly backupKeys: BackupKeys;
   readonly imports: Imports;
+  readonly sides: Sides;
   readonly credentials: Credentials;
   readonly topologies: Topologies;
   /** Each shard with its nodes and their accounts. */
@@ -118,6 +120,7 @@ export class Catalog {
     this.backupStorages = new BackupStorages(key);
     this.backupKeys = new BackupKeys(key);
     this.imports = new Imports(key);
+    this.sides = new Sides(key);
     this.credentials = new Credentials(database, key, tlsOf);
     this.topologies = new Topologies(this.credentials, this.metadataNodes, database.name);
     this.shardRecords = new ShardRecords(shardKinds.map((open) => open(this)));

@@ -48,8 +48,11 @@ export const senderInClear =
       outgoing.once('response', resolve).on('error', reject).end(request.body);
     });
 
-/** Not with fetch, which knows no such keys, and needs twice the CPU time for the streams of a thousand agents. */
-export function senderWithTls(to: HostPort, key: TlsKey): Send {
+/**
+ * Not with fetch, which knows no such keys, and needs twice the CPU time for the streams of a thousand agents.
+ * @param handshakeMs limits the time for a new connection; default: only the signal of the request does
+ */
+export function senderWithTls(to: HostPort, key: TlsKey, handshakeMs?: number): Send {
   const tls = {
     ...agentTls,
     pskCallback: () => key,
@@ -60,11 +63,19 @@ export function senderWithTls(to: HostPort, key: TlsKey): Send {
   const kept = new TlsAgent({ keepAlive: true, maxCachedSessions: 0 });
   return (request) => {
     const agent = request.isStream ? false : kept;
-    return afterHandshake(requestWithTls({ ...optionsOf(to, request), ...tls, agent }), request.body);
+    return afterHandshake(
+      requestWithTls({ ...optionsOf(to, request), ...tls, agent }),
+      request.body,
+      handshakeMs,
+    );
   };
 }
 
-function afterHandshake(outgoing: ClientRequest, body: string): Promise<IncomingMessage> {
+function afterHandshake(
+  outgoing: ClientRequest,
+  body: string,
+  handshakeMs?: number,
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     let isInHandshake = false;
     const send = (): void => {
@@ -73,6 +84,13 @@ function afterHandshake(outgoing: ClientRequest, body: string): Promise<Incoming
     };
     outgoing.once('socket', (socket) => {
       if (outgoing.reusedSocket) return send();
+      if (handshakeMs !== undefined) {
+        const timer = setTimeout(() => {
+          isInHandshake = false;
+          outgoing.destroy(new Error(`no connection within ${String(handshakeMs)} ms`));
+        }, handshakeMs);
+        for (const event of ['secureConnect', 'close']) socket.once(event, () => clearTimeout(timer));
+      }
       socket.once('connect', () => {
         isInHandshake = true;
       });

@@ -21,6 +21,7 @@ import type { AccessConfig, Caller } from './access.ts';
 import type { EventDirectory } from './event-directory.ts';
 import type { Leadership, ManagerInvitations, OtherManagers } from './leadership.ts';
 import type { TopologyDirectory } from './topology.ts';
+import type { Carrier } from '../standby/core/peer.ts';
 import type { DiagnosticsRequest } from '../core/api/diagnostics-json.ts';
 
 /** The certificate of the API with its key. It can change while the server runs. */
@@ -48,6 +49,8 @@ export interface ServerOptions<Services> {
   /** Missing if this can only be a single manager. */
   readonly others?: OtherManagers;
   readonly invitations?: ManagerInvitations;
+  /** Missing if no cluster can be in a pair with one of another installation. */
+  readonly pairs?: PairCalls;
   readonly topology: TopologyDirectory;
   /** Missing if nobody can run SQL statements. */
   readonly sql?: Pick<SqlConsole, 'run' | 'end'>;
@@ -78,6 +81,13 @@ export interface ServerOptions<Services> {
   readonly agents: AgentRegistration;
   readonly tokens: TokenDirectory;
   readonly audit: AuditLog;
+}
+
+/** Calls from the other sides of pairs. They use TLS with pre-shared keys, also if the API has no certificate. */
+export interface PairCalls {
+  /** The key that a client with this identity must have; null if there is none. */
+  tlsKeyOf(identity: string): Uint8Array | null;
+  readonly answer: Carrier;
 }
 
 export interface AlarmDirectory {

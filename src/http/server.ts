@@ -1,5 +1,6 @@
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { createSecureContext } from 'node:tls';
 import swagger from '@fastify/swagger';
 import Fastify, {
   LogController,
@@ -7,7 +8,9 @@ import Fastify, {
   type FastifyReply,
   type FastifyRequest,
 } from 'fastify';
-import { TlsServer, transportOf } from '../trust/system/tls-server.ts';
+import { addPeerCalls } from '../standby/http/peer-calls.ts';
+import { agentTls } from '../trust/core/agent-tls.ts';
+import { TlsServer, transportOf, type ServerIdentity } from '../trust/system/tls-server.ts';
 import { bearerToken } from '../trust/core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
@@ -21,7 +24,7 @@ import { bodyLimit, parseJsonBody } from './json-body.ts';
 import { LocalCallers } from './local-callers.ts';
 import { addMetrics } from './metrics.ts';
 import { completeDocument } from './openapi.ts';
-import type { ServerCertificate, ServerOptions, TokenDirectory } from './options.ts';
+import type { PairCalls, ServerCertificate, ServerOptions, TokenDirectory } from './options.ts';
 import { originGuard } from './origin-guard.ts';
 import { addPassingOn } from './pass-on.ts';
 import { addActivityRoutes } from './rest/activity.ts';
@@ -201,16 +204,51 @@ function openServer(
   handler: RequestListener,
   {
     certificate,
+    pairs,
     onAccepted,
   }: {
     readonly certificate: ServerCertificate | undefined;
+    readonly pairs: PairCalls | undefined;
     readonly onAccepted: (socket: Socket) => void;
   },
 ): Server {
   const limits = { requestTimeout: requestTimeoutMs, keepAliveTimeout: keepAliveMs };
-  if (certificate === undefined) return createHttpServer(limits, handler).on('connection', onAccepted);
-  const identity = () => ({ secureContext: certificate.context });
+  if (certificate === undefined && pairs === undefined)
+    return createHttpServer(limits, handler).on('connection', onAccepted);
+  const withoutCertificate = createSecureContext(agentTls);
+  const identity = (): ServerIdentity => ({
+    secureContext: certificate?.context ?? withoutCertificate,
+    pskCallback: (_socket, name) => pairs?.tlsKeyOf(name) ?? null,
+  });
   return new TlsServer(limits, handler, identity).on('accepted', onAccepted);
+}
+
+function addRestRoutes<Services>(
+  rest: FastifyInstance,
+  options: ServerOptions<Services>,
+  {
+    jobTypes,
+    streams,
+    callers,
+  }: { readonly jobTypes: JobTypes<Services>; readonly streams: OpenStreams; readonly callers: Callers },
+): void {
+  addTypedInput(rest, options);
+  addJobRoutes(rest, { server: options, jobTypes, streams });
+  addTopologyRoutes(rest, options);
+  addTableRoutes(rest, options);
+  addScrapeTargets(rest, options);
+  addSeriesRoutes(rest, options);
+  addEventRoutes(rest, { server: options, streams });
+  addAgentRoutes(rest, options);
+  addSessionRoutes(rest, callers);
+  addTokenRoutes(rest, options);
+  addAuditRoutes(rest, options);
+  addDiagnosticsRoute(rest, options);
+  const { invitations, audit, sql, activity } = options;
+  if (activity !== undefined) addActivityRoutes(rest, { ...options, activity });
+  if (sql !== undefined) addSqlRoutes(rest, { server: options, console: sql });
+  if (options.alarms !== undefined) addAlarmRoutes(rest, options, options.alarms);
+  if (invitations !== undefined) addManagerRoutes(rest, { invitations, audit });
 }
 
 /**
@@ -220,7 +258,10 @@ function openServer(
  */
 export async function createServer<Services>(options: ServerOptions<Services>): Promise<FastifyInstance> {
   checkAccess(options.config.access);
-  const { access, certificate } = options.config;
+  const {
+    config: { access, certificate },
+    pairs,
+  } = options;
   const localCallers = await LocalCallers.of(access);
   const sessions = new Sessions(() => options.agents.secret(), access);
   const tokenAttempts = new TokenAttempts(
@@ -230,7 +271,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
   const jobTypes = new JobTypes(options.missions, options.immediateJobs);
   const app: FastifyInstance = Fastify({
     serverFactory: (handler) =>
-      openServer(handler, { certificate, onAccepted: (socket) => localCallers.accepted(socket) }),
+      openServer(handler, { certificate, pairs, onAccepted: (socket) => localCallers.accepted(socket) }),
     loggerInstance: options.logger,
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit,
@@ -271,29 +312,11 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
     );
     addHealth(scope, options);
     addConsole(scope);
+    if (pairs !== undefined) addPeerCalls(scope, pairs);
     addOpenApi(scope, jobTypes);
-    await scope.register(
-      async (rest) => {
-        addTypedInput(rest, options);
-        addJobRoutes(rest, { server: options, jobTypes, streams });
-        addTopologyRoutes(rest, options);
-        addTableRoutes(rest, options);
-        addScrapeTargets(rest, options);
-        addSeriesRoutes(rest, options);
-        addEventRoutes(rest, { server: options, streams });
-        addAgentRoutes(rest, options);
-        addSessionRoutes(rest, callers);
-        addTokenRoutes(rest, options);
-        addAuditRoutes(rest, options);
-        addDiagnosticsRoute(rest, options);
-        const { invitations, audit, sql, activity } = options;
-        if (activity !== undefined) addActivityRoutes(rest, { ...options, activity });
-        if (sql !== undefined) addSqlRoutes(rest, { server: options, console: sql });
-        if (options.alarms !== undefined) addAlarmRoutes(rest, options, options.alarms);
-        if (invitations !== undefined) addManagerRoutes(rest, { invitations, audit });
-      },
-      { prefix: '/api/v1' },
-    );
+    await scope.register(async (rest) => addRestRoutes(rest, options, { jobTypes, streams, callers }), {
+      prefix: '/api/v1',
+    });
   });
   return app;
 }

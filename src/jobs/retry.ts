@@ -47,6 +47,7 @@ const passingKinds: ReadonlySet<ErrorName> = new Set([
   'agent_no_answer',
   'metadata',
   'managers_unavailable',
+  'pair_unreachable',
   'step_deadline',
 ] as const);
 
@@ -54,6 +55,7 @@ const absenceKinds: ReadonlySet<ErrorName> = new Set([
   'agent_unreachable',
   'metadata',
   'managers_unavailable',
+  'pair_unreachable',
 ] as const);
 
 /**

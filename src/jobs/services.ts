@@ -7,6 +7,7 @@ import type { AgentDescription, InstanceView } from '../core/agent-protocol.ts';
 import type { InstanceId, JobId, ShardId, StorageNodeId } from '../core/ids.ts';
 import type { JsonObject } from '../core/json.ts';
 import type { AgentPlace, HostPort, StorageNode } from '../core/model.ts';
+import type { Carrier } from '../standby/core/peer.ts';
 import type { JobSubmission } from './directory.ts';
 import type { JobView } from './mission.ts';
 
@@ -32,6 +33,8 @@ export interface Services {
   readonly apiScheme: 'http' | 'https';
   readonly managers: ManagerGroup;
   readonly certificates: CertificateKeeper;
+  /** Answers the calls that a cluster of this installation gets from the other side of its pair. */
+  readonly answerPeer: Carrier;
 }
 
 /** Gives machines the certificates with which their database servers prove their identity. */
@@ -57,6 +60,8 @@ export interface SilentMachine {
 /** The authority that signs the certificates of database servers. All changes can be repeated. */
 interface ReplaceableAuthority {
   readonly id: string;
+  /** PEM. Clients verify the servers with these certificates. */
+  readonly trusted: string;
   /** Makes a new authority, unless the one with this id has been replaced already. Clients accept both. */
   replace(id: string, signal: AbortSignal): Promise<void>;
   /** Undoes `replace`. */

@@ -14,7 +14,7 @@ import { ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import { WatchMetrics } from '../ha/watch/watch-metrics.ts';
 import { checkAccess } from '../http/access.ts';
 import type { EventDirectory } from '../http/event-directory.ts';
-import type { ServerOptions } from '../http/options.ts';
+import type { PairCalls, ServerOptions } from '../http/options.ts';
 import { logRedaction } from '../http/request-log.ts';
 import { createServer } from '../http/server.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
@@ -26,6 +26,7 @@ import { SqlConsole } from '../queries/sql/sql-console.ts';
 import { SeriesReader } from '../queries/series.ts';
 import { LiveTopology } from '../queries/topology.ts';
 import { managerDiagnostics } from './diagnostics/manager-diagnostics.ts';
+import { channelKeyOf } from '../standby/core/channel-key.ts';
 import { Peers } from './peers.ts';
 import { ensureHome, homeAt, type Home } from './home.ts';
 import { ApiCertificate } from '../trust/manager/api-certificate.ts';
@@ -179,6 +180,7 @@ async function assemble({ home, config, logger, resources }: Assembly): Promise<
       reading,
       certificate,
       machines,
+      pairs: { tlsKeyOf: (identity) => channelKeyOf(key, identity), answer: services.answerPeer },
       metrics: [...metrics.all, ...jobMetrics.all],
     },
   );
@@ -193,6 +195,7 @@ interface Parts {
   readonly reading: Pick<Services, 'catalog'>;
   readonly certificate: Awaited<ReturnType<typeof keptCertificate>>;
   readonly machines: MachineSecret;
+  readonly pairs: PairCalls;
   readonly metrics: readonly Metric[];
 }
 
@@ -217,6 +220,7 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
     leadership: elector,
     series: new SeriesReader(services),
     others: peers,
+    pairs: parts.pairs,
     invitations: new Invitations({
       home,
       config,
@@ -317,6 +321,7 @@ function newestServices(elector: LeaderElector): Services {
     get certificates() {
       return newest().certificates;
     },
+    answerPeer: (envelope, signal) => newest().answerPeer(envelope, signal),
     get targetsFile() {
       return newest().targetsFile;
     },

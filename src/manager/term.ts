@@ -46,6 +46,7 @@ import { withStartRetries } from './start-retries.ts';
 import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
 import { watchImports } from '../imports/manager/import-watch.ts';
+import { answerPeer } from '../standby/manager/answer-peer.ts';
 import { makeWatches, type Watches } from './watches.ts';
 
 export interface TermOptions {
@@ -164,6 +165,7 @@ export class Term {
       apiScheme: apiScheme(options.config),
       managers: options.peers,
       certificates: this.#watches.certificates,
+      answerPeer: (envelope, signal) => answerPeer(this.services, envelope, signal),
       jobs: {
         submit: (submission) => this.jobs.submit(submission),
         waitFor: (id, signal) => this.jobs.waitFor(id, signal),

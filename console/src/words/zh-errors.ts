@@ -1,9 +1,11 @@
 import type { ErrorName } from '../../../src/core/errors/catalogue.ts';
 import { zhImportErrors } from './zh-import-errors.ts';
+import { zhStandbyErrors } from './zh-standby-errors.ts';
 
 /** Meaning and hint for each error. The message of the manager itself is shown beside them, in English. */
 export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hint: string]>> = {
   ...zhImportErrors,
+  ...zhStandbyErrors,
   bad_request: ['无法理解该请求。', '发送包含 job_type 和 paras 的 JSON 对象。'],
   body_too_large: ['请求体超过服务器接受的大小。', '发送更小的请求；上限为 1 MiB。'],
   unknown_job_type: ['任务类型不存在。', '此服务器的任务类型见 /api/openapi.json。'],

@@ -1,10 +1,8 @@
-import { backupErrors } from '../../backups/core/errors/backup-errors.ts';
-import { importErrors } from '../../imports/core/errors/import-errors.ts';
-import { copyErrors, moveErrors } from '../../moves/core/errors/move-errors.ts';
 import { managerErrors } from './manager-errors.ts';
 import { monitoringErrors } from './monitoring-errors.ts';
 import { nodeErrors } from './node-errors.ts';
 import { sqlErrors } from './sql-errors.ts';
+import { wingErrors } from './wing-errors.ts';
 
 /**
  * The catalogue of all errors. `code` is the number in the API (70000 + n); several entries can have the same
@@ -385,11 +383,8 @@ export const errorCatalogue = {
       'Remove the cause that the message names. On the compute node, kluster.ddl_failure() shows the statement, ' +
       'and kluster.skip_ddl() skips it.',
   },
-  ...backupErrors,
-  ...copyErrors,
-  ...importErrors,
+  ...wingErrors,
   ...managerErrors,
-  ...moveErrors,
   ...monitoringErrors,
   ...sqlErrors,
   operation_not_found: {

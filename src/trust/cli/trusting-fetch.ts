@@ -69,8 +69,10 @@ async function connected(url: URL, signal: AbortSignal, trust: ServerTrust): Pro
   );
 }
 
+/** An API without a certificate knows TLS only with the keys of pairs, and ends other handshakes. */
 const isWithoutTls = (error: unknown): boolean =>
-  error instanceof Error && /wrong version number|packet length too long/.test(error.message);
+  error instanceof Error &&
+  /wrong version number|packet length too long|alert handshake failure/.test(error.message);
 
 function isTrusted(socket: TLSSocket, { fingerprints, isPinned }: ServerTrust): boolean {
   if (socket.authorized && !isPinned) return true;

@@ -21,6 +21,7 @@ export type SealPurpose =
   | 'managers-authority'
   | 'metadata-accounts'
   | 'operation-passwords'
+  | 'pair-keys'
   | 'table-pass'
   | 'vault-address';
 
@@ -39,6 +40,7 @@ export function derivedKey(
     | 'audit'
     | 'machine'
     | 'orders'
+    | 'pair-channel'
     | 'server-authority'
     | 'tls',
 ): Buffer {

@@ -202,11 +202,12 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
     certificates: {
       prepare: () => Promise.resolve(),
       problems: [],
-      authority: { id: '', replace: notHere, restore: notHere, endFormer: notHere },
+      authority: { id: '', trusted: '', replace: notHere, restore: notHere, endFormer: notHere },
       renewAll: notHere,
     },
     targetsFile: join(directory, 'targets.json'),
     apiScheme: 'http',
+    answerPeer: notHere,
     jobs: { submit: notHere, waitFor: notHere, cancel: notHere },
     managers: {
       self: { hostaddr, port: 1 },

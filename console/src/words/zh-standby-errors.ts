@@ -1,0 +1,23 @@
+import type { standbyErrors } from '../../../src/standby/core/errors/standby-errors.ts';
+
+export const zhStandbyErrors: Readonly<
+  Record<keyof typeof standbyErrors, readonly [meaning: string, hint: string]>
+> = {
+  pair_not_found: [
+    '该集群不属于任何主备关系，或不属于请求所指的主备关系。',
+    '查看现有的主备关系，或用 create_rcr 创建。',
+  ],
+  pair_unreachable: ['主备关系的另一方没有响应。', '检查另一站点的管理器，并确认本站点能够访问其 API 端口。'],
+  pair_refused: [
+    '另一方不认识该主备关系：它已删除该关系，或已重新安装。',
+    '在本方也用 delete_rcr 结束该关系。',
+  ],
+  pair_invitation_refused: ['邀请已被使用、已过期或被改动。', '在主集群所在站点用 invite_rcr 生成新的邀请。'],
+  pair_wrong_state: ['主备关系在当前状态下无法执行此操作。', '查看双方的角色和状态。'],
+  cluster_in_pair: ['集群处于主备关系中时无法执行该任务。', '先用 delete_rcr 结束主备关系。'],
+  cluster_is_standby: ['备集群的行、表和分片跟随其主集群。', '在主集群上执行该任务。'],
+  standby_unsuited: [
+    '该集群不能成为此主集群的备集群。没有任何更改。',
+    '创建一个空集群，其分片数量和引擎版本与主集群相同。',
+  ],
+};

@@ -1,0 +1,51 @@
+/** Part of the catalogue: errors of standby clusters. */
+export const standbyErrors = {
+  pair_not_found: {
+    code: 70001,
+    status: 404,
+    meaning: 'The cluster is in no pair, or not in the pair that the request names.',
+    hint: '`kluster standby status` shows the pairs. create_rcr makes one.',
+  },
+  pair_unreachable: {
+    code: 70001,
+    status: 502,
+    meaning: 'The other side of the pair does not answer.',
+    hint: 'Check the managers of the other site, and that their API port can be reached from this site.',
+  },
+  pair_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'The other side does not know this pair: it has deleted the pair, or was set up anew.',
+    hint: 'End the pair on this side too, with delete_rcr.',
+  },
+  pair_invitation_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'The invitation was used before, has expired, or was altered.',
+    hint: 'Make a new one at the site of the primary cluster, with invite_rcr.',
+  },
+  pair_wrong_state: {
+    code: 70001,
+    status: 409,
+    meaning: 'The pair cannot do this in its present state.',
+    hint: '`kluster standby status` shows the role and the state of each side.',
+  },
+  cluster_in_pair: {
+    code: 70001,
+    status: 409,
+    meaning: 'The job is not possible while the cluster is in a pair.',
+    hint: 'End the pair first, with delete_rcr.',
+  },
+  cluster_is_standby: {
+    code: 70001,
+    status: 409,
+    meaning: 'The rows, tables and shards of a standby cluster follow its primary cluster.',
+    hint: 'Run the job on the primary cluster.',
+  },
+  standby_unsuited: {
+    code: 70001,
+    status: 409,
+    meaning: 'The cluster cannot become the standby of this primary cluster. Nothing was changed.',
+    hint: 'Create an empty cluster with as many shards as the primary cluster, and with the same versions of the engines.',
+  },
+} as const;

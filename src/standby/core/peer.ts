@@ -1,0 +1,98 @@
+import Type, { type Static, type TSchema } from 'typebox';
+import Value from 'typebox/value';
+import { withDeadline, isDeadlineError } from '../../core/abort.ts';
+import { errorCatalogue, type ErrorName } from '../../core/errors/catalogue.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { Address } from './side.ts';
+
+/**
+ * A question or an order to the other side of a pair. It must be idempotent: a call whose answer is lost may be sent again.
+ * A request has at most 1 MiB as JSON.
+ */
+export interface PeerCall<Request extends TSchema = TSchema, Answer extends TSchema = TSchema> {
+  readonly name: string;
+  readonly request: Request;
+  readonly answer: Answer;
+  /** For the whole call, on both sides. */
+  readonly deadlineMs: number;
+}
+
+export const definePeerCall = <Request extends TSchema, Answer extends TSchema>(
+  call: PeerCall<Request, Answer>,
+): PeerCall<Request, Answer> => call;
+
+/** The other side of a pair. */
+export interface Peer {
+  /**
+   * @throws KlusterError pair_unreachable, after which the peer may or may not have done the work; pair_refused; or the error of
+   *   the peer
+   */
+  call<Request extends TSchema, Answer extends TSchema>(
+    call: PeerCall<Request, Answer>,
+    request: Static<Request>,
+    signal: AbortSignal,
+  ): Promise<Static<Answer>>;
+}
+
+/** A pre-shared key of TLS, which all managers of one installation can derive from its name. */
+export const ChannelKey = Type.Object({ identity: Type.String(), key: Type.String() });
+export type ChannelKey = Static<typeof ChannelKey>;
+
+/** All that is needed to call a side. It holds secrets. */
+export const PeerAccess = Type.Object({
+  pair: Type.String(),
+  /** The cluster of the side that is called. */
+  cluster: Type.Integer(),
+  secret: Type.String(),
+  managers: Type.Array(Address),
+  channel: ChannelKey,
+});
+export type PeerAccess = Static<typeof PeerAccess>;
+
+export const peerCallPath = '/api/v1/pairs/calls';
+
+export const CallEnvelope = Type.Object({
+  ...Type.Pick(PeerAccess, ['pair', 'cluster', 'secret']).properties,
+  name: Type.String(),
+  request: Type.Unknown(),
+});
+export type CallEnvelope = Static<typeof CallEnvelope>;
+
+export const CallReply = Type.Union([
+  Type.Object({ answer: Type.Unknown() }),
+  Type.Object({ error: Type.Object({ kind: Type.String(), message: Type.String() }) }),
+]);
+export type CallReply = Static<typeof CallReply>;
+
+/** Takes a call to the side that it names. */
+export type Carrier = (envelope: CallEnvelope, signal: AbortSignal) => Promise<CallReply>;
+
+const isKnown = (kind: string): kind is ErrorName => Object.hasOwn(errorCatalogue, kind);
+
+export function peerThrough(
+  { pair, cluster, secret }: Pick<PeerAccess, 'pair' | 'cluster' | 'secret'>,
+  carry: Carrier,
+): Peer {
+  return {
+    async call({ name, answer, deadlineMs }, request, signal) {
+      const reply = await withDeadline(deadlineMs, signal, (bounded) =>
+        carry({ pair, cluster, secret, name, request }, bounded),
+      ).catch((error: unknown) => {
+        if (signal.aborted || !isDeadlineError(error)) throw error;
+        throw new KlusterError(
+          'pair_unreachable',
+          `the other side has not answered the call ${name} within ${String(deadlineMs / 1000)} s`,
+        );
+      });
+      if ('error' in reply) {
+        const { kind, message } = reply.error;
+        throw new KlusterError(isKnown(kind) ? kind : 'internal', `the other side says: ${message}`);
+      }
+      if (Value.Check(answer, reply.answer)) return reply.answer;
+      throw new KlusterError(
+        'pair_wrong_state',
+        `the answer to the call ${name} has an unknown form: update Kluster at both sites to the same version`,
+      );
+    },
+  };
+}

@@ -1,0 +1,62 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
+import Value from 'typebox/value';
+import { isDeadlineError, withDeadline } from '../../core/abort.ts';
+import { errorText, KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
+import { isStaleEpoch } from '../../jobs/environment.ts';
+import { isPassingFault } from '../../jobs/retry.ts';
+import type { Services } from '../../jobs/services.ts';
+import type { CallEnvelope, CallReply } from '../core/peer.ts';
+import type { Side } from '../core/side.ts';
+import { readSides, type Scope } from '../missions/pair/sides.ts';
+import { peerHandlers } from './peer-handlers.ts';
+
+const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
+
+/** All refusals are equal, so that a stranger learns nothing about the clusters. */
+async function calledSide(scope: Scope, { cluster, pair, secret }: CallEnvelope): Promise<Side> {
+  const side = await readSides(scope, async (sides, sql) => {
+    const found = await sides.find(sql, cluster);
+    if (found?.pair !== pair) return undefined;
+    const known = await sides.keys(sql, found.cluster);
+    return timingSafeEqual(digest(known.secret), digest(secret)) ? found : undefined;
+  });
+  if (side !== undefined) return side;
+  throw new KlusterError('pair_refused', `cluster ${String(cluster)} is not in this pair`);
+}
+
+async function answer(scope: Scope, envelope: CallEnvelope): Promise<unknown> {
+  const { name, request } = envelope;
+  const side = await calledSide(scope, envelope);
+  const handler = peerHandlers.find(({ call }) => call.name === name);
+  if (handler === undefined || !Value.Check(handler.call.request, request)) {
+    throw new KlusterError(
+      'pair_wrong_state',
+      `the call ${name} is unknown in this form: update Kluster at both sites to the same version`,
+    );
+  }
+  return withDeadline(handler.call.deadlineMs, scope.signal, (signal) =>
+    handler.answer({ services: scope.services, signal, side }, request),
+  );
+}
+
+/** Answers a call of the other side of a pair, which may belong to this installation. */
+export async function answerPeer(
+  services: Services,
+  envelope: CallEnvelope,
+  signal: AbortSignal,
+): Promise<CallReply> {
+  try {
+    return { answer: (await answer({ services, signal }, envelope)) ?? null };
+  } catch (error) {
+    signal.throwIfAborted();
+    // The caller must not take a lost term of this manager for its own.
+    const mayPass =
+      isPassingFault(error) ||
+      isDeadlineError(error) ||
+      isStaleEpoch(error) ||
+      (error instanceof KlusterError && error.kind === 'not_leader');
+    return {
+      error: { kind: mayPass ? 'pair_unreachable' : toKlusterError(error).kind, message: errorText(error) },
+    };
+  }
+}

@@ -1,0 +1,45 @@
+import Value from 'typebox/value';
+import { shardId } from '../../../core/ids.ts';
+import { definePeerCall } from '../../core/peer.ts';
+import { SideView, type Side } from '../../core/side.ts';
+import { definePeerHandler } from './peer-handler.ts';
+import { changeSide, peerOf, sideNow, type Scope } from './sides.ts';
+import { sideView } from './views.ts';
+
+const greeting = definePeerCall({ name: 'greet', request: SideView, answer: SideView, deadlineMs: 5000 });
+
+/** In ms; a view that has not changed is stored this often, so that readers can tell its age. */
+const storeMs = 5000;
+
+async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
+  const peerSeenAt = new Date();
+  const isSame = Value.Equal(peer, side.peer);
+  // An answer can overtake an older one.
+  if (peer.term < side.peer.term) return;
+  if (isSame && Math.abs(peerSeenAt.getTime() - side.peerSeenAt.getTime()) < storeMs) return;
+  const repeats = side.role === 'primary' && peer.role === 'standby' && peer.term === side.term;
+  const decided = {
+    isStopped: peer.isStopped,
+    delaySeconds: peer.delaySeconds,
+    shards: peer.shardPairs.map((pair) => ({ own: shardId(pair.peer), peer: pair.own, state: pair.state })),
+    lagLimitSeconds: peer.lagLimitSeconds,
+    following: peer.following,
+  };
+  const { cluster, pair, role, term } = side;
+  await changeSide(scope, cluster, { peer, peerSeenAt, ...(repeats && decided) }, { pair, role, term });
+}
+
+export const greetingHandler = definePeerHandler(greeting, async (scope, peer) => {
+  await hear(scope, scope.side, peer);
+  return sideView(scope, await sideNow(scope, scope.side.cluster));
+});
+
+/**
+ * The sides tell each other their roles, terms, managers and shards. Both store what they have heard.
+ * @returns the side afterwards
+ */
+export async function greet(scope: Scope, side: Side): Promise<Side> {
+  const peer = await (await peerOf(scope, side)).call(greeting, await sideView(scope, side), scope.signal);
+  await hear(scope, await sideNow(scope, side.cluster), peer);
+  return { ...(await sideNow(scope, side.cluster)), peer };
+}

@@ -1,0 +1,53 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import { colonAddress, isInUse, type HostPort } from '../../../core/model.ts';
+import type { ClusterView, Side, SideView } from '../../core/side.ts';
+import type { Scope } from './sides.ts';
+
+const addressOf = ({ hostaddr, port }: HostPort): HostPort => ({ hostaddr, port });
+
+/** @throws KlusterError cluster_not_found */
+export async function clusterView({ services, signal }: Scope, id: ClusterId): Promise<ClusterView> {
+  const { catalog, managers, certificates } = services;
+  const members = await managers.members();
+  return catalog.database.read(async (sql) => {
+    const cluster = await catalog.clusters.find(sql, id);
+    if (cluster === undefined)
+      throw new KlusterError('cluster_not_found', `there is no cluster ${String(id)}`);
+    const nodes = (await catalog.storageNodes.list(sql, { clusterId: id })).filter(isInUse);
+    return {
+      cluster: id,
+      clusterName: cluster.name,
+      nickName: cluster.nickName,
+      haMode: cluster.haMode,
+      metaDb: (await catalog.metadataNodes.list(sql)).map(colonAddress).join(','),
+      managers: members.map(addressOf),
+      authority: certificates.authority.trusted,
+      shards: (await catalog.shards.list(sql, id)).map((shard) => {
+        const own = nodes.filter(({ shardId }) => shardId === shard.id);
+        const primary = own.find(({ memberState }) => memberState === 'source');
+        return {
+          id: shard.id,
+          name: shard.name,
+          primary: primary === undefined ? null : addressOf(primary),
+          nodes: own.map(addressOf),
+        };
+      }),
+    };
+  }, signal);
+}
+
+export async function sideView(scope: Scope, side: Side): Promise<SideView> {
+  const { role, term, state, isStopped, delaySeconds, lagLimitSeconds, following, shards } = side;
+  return {
+    ...(await clusterView(scope, side.cluster)),
+    role,
+    term,
+    state,
+    isStopped,
+    delaySeconds,
+    lagLimitSeconds,
+    following,
+    shardPairs: [...shards],
+  };
+}
