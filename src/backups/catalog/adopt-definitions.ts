@@ -8,14 +8,10 @@ import { definitionLogTable, initialDefinition } from '../../catalog/logs/cluste
 import { metadataPurpose } from '../../catalog/compute-access.ts';
 import { clusterScope, type Credential } from '../../trust/catalog/credentials.ts';
 import { definitionsLock, lockDefinitions } from '../../catalog/logs/definitions-lock.ts';
-import {
-  columnsOf,
-  DefinitionIntent,
-  LoggedDefinition,
-  SharedSequence,
-  type ClusterDefinitions,
-} from '../../catalog/logs/definitions.ts';
-import { restoredLog, type ShardNumbers } from './restored-log.ts';
+import { columnsOf, type ClusterDefinitions } from '../../catalog/logs/definitions.ts';
+import { DefinitionIntent, LoggedDefinition, SharedSequence } from '../../core/definition-rows.ts';
+import type { ShardNumbers } from '../core/shard-numbers.ts';
+import { restoredLog } from './restored-log.ts';
 
 export interface AdoptingCluster {
   readonly id: ClusterId;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { furthest } from '../../../src/catalog/logs/definitions.ts';
-import { restoredLog, withShardNumbers } from '../../../src/backups/catalog/restored-log.ts';
+import { restoredLog } from '../../../src/backups/catalog/restored-log.ts';
+import { withShardNumbers } from '../../../src/backups/core/shard-numbers.ts';
 import { shardId } from '../../../src/core/ids.ts';
 
 const shards = new Map([

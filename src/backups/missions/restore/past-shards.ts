@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
-import type { LoggedDefinition } from '../../../catalog/logs/definitions.ts';
+import type { LoggedDefinition } from '../../../core/definition-rows.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
 import { expandPrepared } from '../../../moves/missions/expand-cluster/prepared.ts';
