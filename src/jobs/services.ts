@@ -99,6 +99,8 @@ export interface ManagerGroup {
   readonly self: HostPort;
   /** All managers, including this one. */
   members(): Promise<readonly ManagerPeer[]>;
+  /** Where other machines reach the APIs of all managers. */
+  apis(): Promise<readonly HostPort[]>;
   /** A manager that waits to be added, found by the port of its API or of its consensus protocol. */
   candidate(named: HostPort): Promise<ManagerPeer | undefined>;
   /** Whether it answers and could lead. */

@@ -132,6 +132,9 @@ export const apiScheme = ({ tls }: Pick<HomeConfig, 'tls'>): 'http' | 'https' =>
  * health, can always use `http`.
  */
 export function managerUrl(config: HomeConfig, scheme = apiScheme(config)): string {
-  const anyAddress = config.bind === '0.0.0.0' || config.bind === '::';
-  return `${scheme}://${urlHost(anyAddress ? config.hostaddr : config.bind)}:${String(config.port)}`;
+  return `${scheme}://${urlHost(apiHost(config))}:${String(config.port)}`;
 }
+
+/** An address at which the API listens. */
+export const apiHost = ({ bind, hostaddr }: HomeConfig): string =>
+  bind === '0.0.0.0' || bind === '::' ? hostaddr : bind;

@@ -66,10 +66,11 @@ import { compareImport } from '../imports/missions/follow-steps.ts';
 import { importDatabase } from '../imports/missions/import-database.ts';
 import { cutOverImport, returnImport } from '../imports/missions/switch-import.ts';
 import { updateImport } from '../imports/missions/update-import.ts';
+import { inviteRcr } from '../standby/missions/pair/invite.ts';
+import { respectingPairs } from '../standby/missions/pair/other-jobs.ts';
 import { queries } from '../queries/all.ts';
 
-/** Every job type of this version. The API, OpenAPI and the command line are derived from these two lists. */
-export const missions: readonly AnyMission<Services>[] = [
+const plainMissions: readonly AnyMission<Services>[] = [
   createMachine,
   updateMachine,
   deleteMachine,
@@ -124,6 +125,9 @@ export const missions: readonly AnyMission<Services>[] = [
   raftMission,
 ];
 
+/** Every job type of this version. The API, OpenAPI and the command line are derived from these two lists. */
+export const missions = plainMissions.map(respectingPairs);
+
 export const immediateJobs: readonly ImmediateJob<Services>[] = [
   ...queries,
   renameCluster,
@@ -137,6 +141,7 @@ export const immediateJobs: readonly ImmediateJob<Services>[] = [
   pauseMove,
   resumeMove,
   updateImport,
+  inviteRcr,
   takeBackupKey,
   updateBackupRetention,
   findBackupsJob,

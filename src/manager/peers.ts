@@ -24,7 +24,7 @@ import { Membership } from '../leadership/membership.ts';
 import { sharedRecord, sharedRecords, type SharedRecordName } from '../leadership/shared-record.ts';
 import { groupPorts, readGroupState, writeGroupState } from './group-file.ts';
 import type { Home } from './home.ts';
-import type { HomeConfig } from './home-config.ts';
+import { apiHost, type HomeConfig } from './home-config.ts';
 import { serveHost, type HostCall } from './host-call.ts';
 import { outsideFile } from './outside-file.ts';
 
@@ -216,6 +216,14 @@ export class Peers implements OtherManagers, ManagerGroup {
   async members(): Promise<readonly ManagerPeer[]> {
     if (this.#group === undefined) return [{ ...this.self, channelPort: 0, consensusPort: 0 }];
     return this.#membership().members();
+  }
+
+  async apis(): Promise<readonly HostPort[]> {
+    const { config } = this.#options;
+    return (await this.members()).map(({ hostaddr, port }) => ({
+      hostaddr: hostaddr === config.hostaddr && this.#group === undefined ? apiHost(config) : hostaddr,
+      port,
+    }));
   }
 
   async candidate(named: HostPort): Promise<ManagerPeer | undefined> {

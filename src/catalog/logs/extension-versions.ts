@@ -1,13 +1,20 @@
 import { clusterId, type ClusterId } from '../../core/ids.ts';
-import { numberOf, type Sql } from '../database/sql.ts';
+import { isAtLeast } from '../../core/versions/version-order.ts';
+import { numberOf, textOf, type Sql } from '../database/sql.ts';
+
+/** Clusters with a compute node that has last run an earlier extension. */
+export async function clustersWithExtensionBefore(
+  sql: Sql,
+  version: string,
+): Promise<ReadonlySet<ClusterId>> {
+  const found = await sql.rows(
+    `SELECT DISTINCT cluster_id, COALESCE(extension_version, '1.0') AS version FROM kluster_all_ddl_progress`,
+    [],
+    (row) => ({ cluster: clusterId(numberOf(row, 'cluster_id')), own: textOf(row, 'version') }),
+  );
+  return new Set(found.filter(({ own }) => !isAtLeast(own, version)).map(({ cluster }) => cluster));
+}
 
 /** Clusters with a compute node that has last run an extension without index columns. */
-export async function clustersWithEarlierNodes(sql: Sql): Promise<ReadonlySet<ClusterId>> {
-  const clusters = await sql.rows(
-    `SELECT DISTINCT cluster_id FROM kluster_all_ddl_progress
-      WHERE COALESCE(extension_version, '1.0') IN ('1.0', '1.1', '1.2', '1.3')`,
-    [],
-    (row) => clusterId(numberOf(row, 'cluster_id')),
-  );
-  return new Set(clusters);
-}
+export const clustersWithEarlierNodes = (sql: Sql): Promise<ReadonlySet<ClusterId>> =>
+  clustersWithExtensionBefore(sql, '1.4');

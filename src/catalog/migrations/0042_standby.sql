@@ -37,6 +37,27 @@ CREATE TABLE kluster_side_notes (
   FOREIGN KEY (cluster_id) REFERENCES kluster_sides (cluster_id) ON DELETE CASCADE
 ) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin
 -- next
+-- Machines that may have the operation and the spool of a follower.
+CREATE TABLE kluster_followers (
+  spool varchar(100) NOT NULL PRIMARY KEY,
+  cluster_id int unsigned NOT NULL,
+  hostaddr varchar(255) NOT NULL,
+  agent_port smallint unsigned NOT NULL,
+  turn int unsigned NOT NULL,
+  digest varchar(32) NOT NULL,
+  -- It waits for its removal.
+  is_retired tinyint NOT NULL,
+  KEY cluster_id (cluster_id)
+) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin
+-- next
+-- With an invitation, a cluster of another installation can become the standby of this cluster.
+CREATE TABLE kluster_pair_invitations (
+  cluster_id int unsigned NOT NULL PRIMARY KEY,
+  -- SHA-256 of its secret.
+  digest char(64) CHARACTER SET ascii NOT NULL,
+  valid_until timestamp NOT NULL
+)
+-- next
 ALTER TABLE cluster_rcr_infos MODIFY status
   enum('creating', 'running', 'manual_stop', 'manual_rcrsw', 'deleted') NOT NULL DEFAULT 'creating'
 -- next

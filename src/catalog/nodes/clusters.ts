@@ -43,6 +43,7 @@ const removals = [
   'DELETE FROM cluster_logicalbackup_record WHERE cluster_id = ?',
   'DELETE FROM cluster_scheduler_jobs WHERE cluster_id = ?',
   "DELETE FROM kluster_imports WHERE cluster_id = ? AND ended_at IS NOT NULL AND workers = '[]'",
+  'DELETE FROM kluster_pair_invitations WHERE cluster_id = ?',
   'DELETE FROM cluster_alarm_info WHERE cluster_id = ?',
   'DELETE FROM rbr_consfailover WHERE cluster_id = ?',
   'DELETE FROM node_map_master WHERE cluster_id = ?',

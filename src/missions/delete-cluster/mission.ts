@@ -47,8 +47,7 @@ export const deleteCluster = defineMission<Services>()({
   async admit(services, paras) {
     const found = await services.catalog.database.read(async (sql) => {
       const cluster = await findCluster(services, sql, paras);
-      // Nobody would watch its slot on the source, or open the source again.
-      if (!('rule' in cluster)) await services.catalog.imports.requireNone(sql, cluster.id);
+      if (!('rule' in cluster)) await requireUnbound(services, sql, cluster);
       return 'rule' in cluster ? cluster : ((await inTheMaking(sql, cluster, paras)) ?? cluster);
     });
     return 'rule' in found
@@ -60,6 +59,13 @@ export const deleteCluster = defineMission<Services>()({
   plan: (_, prepared) => deleteClusterPlan(prepared),
   attachment: deleteClusterAttachment,
 });
+
+/** @throws KlusterError import_under_way, cluster_in_pair */
+async function requireUnbound({ catalog }: Services, sql: Sql, { id }: Cluster): Promise<void> {
+  // Nobody would watch its slot on the source, or open the source again.
+  await catalog.imports.requireNone(sql, id);
+  await catalog.sides.requireNone(sql, id);
+}
 
 /**
  * A cluster that is still being created cannot be deleted: `cancel` on its job is faster and removes
@@ -114,7 +120,7 @@ async function readCluster(
   if ('rule' in cluster) {
     throw new KlusterError('cluster_not_found', 'the cluster was deleted while this job was waiting');
   }
-  await catalog.imports.requireNone(sql, cluster.id);
+  await requireUnbound(services, sql, cluster);
   const nodes = await catalog.storageNodes.list(sql, { clusterId: cluster.id });
   const comps = await catalog.computeNodes.list(sql, { clusterId: cluster.id });
   const proxies = await catalog.proxies.list(sql, cluster.id);

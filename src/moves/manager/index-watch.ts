@@ -71,10 +71,11 @@ export class IndexWatch {
 
   async #refresh(signal: AbortSignal): Promise<void> {
     const { catalog, liveness } = this.#services;
-    const { all, earlier, jobs } = await catalog.database.read(
+    const { all, earlier, unwritable, jobs } = await catalog.database.read(
       async (sql) => ({
         all: await catalog.computeNodes.list(sql),
         earlier: await clustersWithEarlierNodes(sql),
+        unwritable: await catalog.sides.unwritable(sql),
         jobs: await unfinishedJobs(sql),
       }),
       signal,
@@ -83,7 +84,10 @@ export class IndexWatch {
     for (const gone of this.#loop.removeOthers(new Set(clusters.keys()))) this.#clusters.delete(gone);
     for (const [id, nodes] of clusters) {
       const isBusy = jobs.some((job) => copiesTablesOf(id, job) || job.locks.includes(indexLock(id)));
-      const comps = isBusy || earlier.has(id) ? [] : nodes.filter(({ status }) => status === 'active');
+      const comps =
+        isBusy || earlier.has(id) || unwritable.has(id)
+          ? []
+          : nodes.filter(({ status }) => status === 'active');
       const processes = comps.map((comp) => liveness.instance(comp)?.pid ?? 0).join();
       const watched = this.#clusters.get(id) ?? { comps, processes, failedLooks: 0, attempts: new Map() };
       this.#clusters.set(id, watched);

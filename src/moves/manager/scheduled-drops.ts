@@ -10,8 +10,10 @@ export function startScheduledDrops(services: Services, resources: Resources): v
   const { catalog, jobs } = services;
   const work = async (signal: AbortSignal): Promise<void> => {
     const later = await catalog.database.read((sql) => catalog.formerTables.list(sql), signal);
+    const unwritable = await catalog.database.read((sql) => catalog.sides.unwritable(sql), signal);
     for (const { job, clusterId, status, info } of later) {
       if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
+      if (unwritable.has(clusterId)) continue;
       const paras = { cluster_id: String(clusterId), table_partition_id: String(job) };
       await jobs.submit(ownJob('del_table_partition_source_table', paras));
     }

@@ -19,12 +19,15 @@ import {
   sideRoles,
   sideStates,
   SideView,
+  takesWrites,
   type ChangeableSide,
   type Side,
   type SideNote,
   type SideRole,
   type SideState,
 } from '../core/side.ts';
+import { clusterText } from '../core/suitability.ts';
+import { addPublicPair, endPublicPair, publishPair } from './public-pairs.ts';
 
 const SideKeys = Type.Object({
   /** The same on both sides. It opens the calls of the pair, and the password of its account on the shards follows from it. */
@@ -44,7 +47,10 @@ export interface SideCondition {
   readonly states?: readonly SideState[];
 }
 
-export type NewSide = Omit<Side, 'watchErrors' | 'createdAt' | 'peerSeenAt' | 'isStopped' | 'following'> & {
+export type NewSide = Omit<
+  Side,
+  'rcrId' | 'watchErrors' | 'createdAt' | 'peerSeenAt' | 'isStopped' | 'following'
+> & {
   readonly keys: SideKeys;
 };
 
@@ -118,6 +124,9 @@ export class Sides {
   }
 
   async add(sql: Sql, { keys, ...side }: NewSide): Promise<void> {
+    const twin = await firstRow(sql, 'SELECT rcr_id FROM kluster_sides WHERE pair = ?', [side.pair], (row) =>
+      numberOf(row, 'rcr_id'),
+    );
     await sql.execute(
       `INSERT INTO kluster_sides
          (cluster_id, pair, rcr_id, role, term, state, delay_seconds, lag_limit_seconds, shards, is_local, peer, sealed_keys)
@@ -125,7 +134,7 @@ export class Sides {
       [
         side.cluster,
         side.pair,
-        side.rcrId,
+        twin ?? (await addPublicPair(sql)),
         side.role,
         side.term,
         side.state,
@@ -137,6 +146,7 @@ export class Sides {
         seal(this.#key, 'pair-keys', JSON.stringify(keys)),
       ],
     );
+    await this.#publish(sql, side.cluster);
   }
 
   find(sql: Sql, cluster: number): Promise<Side | undefined> {
@@ -171,11 +181,37 @@ export class Sides {
       `UPDATE kluster_sides SET ${set.map(({ column }) => `${column} = ?`).join(', ')} WHERE cluster_id = ?`,
       [...set.map(({ value }) => value), cluster],
     );
+    await this.#publish(sql, cluster);
     return true;
   }
 
   async remove(sql: Sql, cluster: ClusterId): Promise<void> {
+    const side = await this.lock(sql, cluster);
+    if (side === undefined) return;
     await sql.execute('DELETE FROM kluster_sides WHERE cluster_id = ?', [cluster]);
+    if ((await this.#twin(sql, side)) === undefined) await endPublicPair(sql, side.rcrId);
+  }
+
+  /** The clusters that jobs and watches must not write to. */
+  async unwritable(sql: Sql): Promise<ReadonlySet<number>> {
+    return new Set((await this.list(sql)).filter((side) => !takesWrites(side)).map(({ cluster }) => cluster));
+  }
+
+  /** @throws KlusterError cluster_in_pair */
+  async requireNone(sql: Sql, cluster: number): Promise<void> {
+    const side = await this.find(sql, cluster);
+    if (side === undefined) return;
+    throw new KlusterError(
+      'cluster_in_pair',
+      `cluster ${String(cluster)} is the ${side.role} cluster in a pair with ${clusterText(side.peer)}`,
+    );
+  }
+
+  async setKeys(sql: Sql, cluster: ClusterId, keys: SideKeys): Promise<void> {
+    await sql.execute('UPDATE kluster_sides SET sealed_keys = ? WHERE cluster_id = ?', [
+      seal(this.#key, 'pair-keys', JSON.stringify(keys)),
+      cluster,
+    ]);
   }
 
   /** @throws KlusterError pair_not_found */
@@ -196,6 +232,7 @@ export class Sides {
       'UPDATE kluster_sides SET watch_errors = JSON_MERGE_PATCH(watch_errors, ?) WHERE cluster_id = ?',
       [JSON.stringify({ [subject]: error?.slice(0, longestError) ?? null }), cluster],
     );
+    await this.#publish(sql, cluster);
   }
 
   note<Schema extends TSchema>(
@@ -231,5 +268,21 @@ export class Sides {
        ON DUPLICATE KEY UPDATE note = given.note`,
       [cluster, name, JSON.stringify(value)],
     );
+  }
+
+  /** The other side, if it belongs to this installation. */
+  async #twin(sql: Sql, { isLocal, peer, pair }: Side): Promise<Side | undefined> {
+    const found = isLocal ? await this.find(sql, peer.cluster) : undefined;
+    return found?.pair === pair ? found : undefined;
+  }
+
+  /** Two sides within one installation share a row. It shows the side with the newer term, or else the standby. */
+  async #publish(sql: Sql, cluster: ClusterId): Promise<void> {
+    const side = await this.find(sql, cluster);
+    if (side === undefined) return;
+    const twin = await this.#twin(sql, side);
+    const isTwins =
+      twin !== undefined && (twin.term === side.term ? twin.role === 'standby' : twin.term > side.term);
+    await publishPair(sql, isTwins ? twin : side);
   }
 }

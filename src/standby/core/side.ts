@@ -1,5 +1,5 @@
 import Type, { type Static, type TSchema } from 'typebox';
-import type { ClusterId, ShardId } from '../../core/ids.ts';
+import { shardId, type ClusterId, type ShardId } from '../../core/ids.ts';
 import { haModes } from '../../core/model.ts';
 
 export const sideRoles = ['primary', 'standby'] as const;
@@ -39,6 +39,8 @@ export interface ShardPair {
   readonly peer: number;
   /** The follower leaves a shard alone while it is copied. */
   readonly state: (typeof shardPairStates)[number];
+  /** Names the copy or the switch since which the shard of the standby follows; empty before. */
+  readonly start: string;
 }
 
 export const ShardView = Type.Object({
@@ -48,6 +50,8 @@ export const ShardView = Type.Object({
   primary: orNull(Address),
   /** The nodes that are in use, with the primary. */
   nodes: Type.Array(Address),
+  /** MySQL of the primary; null while its agent is silent. */
+  version: orNull(Type.String()),
 });
 export type ShardView = Static<typeof ShardView>;
 
@@ -64,6 +68,8 @@ export const ClusterView = Type.Object({
   /** PEM. The database servers have certificates of these CAs. */
   authority: Type.String(),
   shards: Type.Array(ShardView),
+  /** The versions of the compute nodes whose agents answer. */
+  postgres: Type.Array(Type.String()),
 });
 export type ClusterView = Static<typeof ClusterView>;
 
@@ -94,7 +100,12 @@ export const SideView = Type.Object({
   following: orNull(FollowingSeen),
   /** `own` is a shard of the side that speaks. */
   shardPairs: Type.Array(
-    Type.Object({ own: Type.Integer(), peer: Type.Integer(), state: Type.Enum(shardPairStates) }),
+    Type.Object({
+      own: Type.Integer(),
+      peer: Type.Integer(),
+      state: Type.Enum(shardPairStates),
+      start: Type.String(),
+    }),
   ),
 });
 export type SideView = Static<typeof SideView>;
@@ -130,6 +141,14 @@ export interface Side extends ChangeableSide {
   readonly watchErrors: Readonly<Record<string, string>>;
   readonly createdAt: Date;
 }
+
+/** The shard map of the peer, as this side sees it. */
+export const mirrored = (pairs: SideView['shardPairs']): readonly ShardPair[] =>
+  pairs.map(({ own, peer, ...rest }) => ({ ...rest, own: shardId(peer), peer: own }));
+
+/** Whether jobs may change the rows, definitions and shards of the cluster. */
+export const takesWrites = ({ role, state }: Pick<Side, 'role' | 'state'>): boolean =>
+  role === 'primary' && (state === 'creating' || state === 'running' || state === 'alone');
 
 /** A value that one part of the work stores with a side. It ends with the pair. */
 export interface SideNote<Schema extends TSchema> {

@@ -2,11 +2,15 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import Value from 'typebox/value';
 import { isDeadlineError, withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
+import { clusterId } from '../../core/ids.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
 import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
-import type { CallEnvelope, CallReply } from '../core/peer.ts';
+import { pairInvitations } from '../catalog/invitations.ts';
+import { invited } from '../core/invitation.ts';
+import type { CallEnvelope, CallReply, PeerCall } from '../core/peer.ts';
 import type { Side } from '../core/side.ts';
+import { invitedHandlers } from '../missions/pair/joining.ts';
 import { readSides, type Scope } from '../missions/pair/sides.ts';
 import { peerHandlers } from './peer-handlers.ts';
 
@@ -24,18 +28,35 @@ async function calledSide(scope: Scope, { cluster, pair, secret }: CallEnvelope)
   throw new KlusterError('pair_refused', `cluster ${String(cluster)} is not in this pair`);
 }
 
+/** @throws KlusterError pair_wrong_state if the other side has another version */
+function handlerFor<Handler extends { readonly call: PeerCall }>(
+  handlers: readonly Handler[],
+  { name, request }: CallEnvelope,
+): Handler {
+  const handler = handlers.find(({ call }) => call.name === name);
+  if (handler !== undefined && Value.Check(handler.call.request, request)) return handler;
+  throw new KlusterError(
+    'pair_wrong_state',
+    `the call ${name} is unknown in this form: update Kluster at both sites to the same version`,
+  );
+}
+
+async function answerInvited({ services, signal }: Scope, envelope: CallEnvelope): Promise<unknown> {
+  const { cluster, secret, request } = envelope;
+  if (!(await services.catalog.database.read((sql) => pairInvitations.isValid(sql, cluster, secret), signal)))
+    throw new KlusterError('pair_invitation_refused', 'the invitation was used or replaced, or has expired');
+  const handler = handlerFor(invitedHandlers, envelope);
+  return withDeadline(handler.call.deadlineMs, signal, (bounded) =>
+    handler.answer({ services, signal: bounded }, clusterId(cluster), request),
+  );
+}
+
 async function answer(scope: Scope, envelope: CallEnvelope): Promise<unknown> {
-  const { name, request } = envelope;
+  if (envelope.pair === invited) return answerInvited(scope, envelope);
   const side = await calledSide(scope, envelope);
-  const handler = peerHandlers.find(({ call }) => call.name === name);
-  if (handler === undefined || !Value.Check(handler.call.request, request)) {
-    throw new KlusterError(
-      'pair_wrong_state',
-      `the call ${name} is unknown in this form: update Kluster at both sites to the same version`,
-    );
-  }
+  const handler = handlerFor(peerHandlers, envelope);
   return withDeadline(handler.call.deadlineMs, scope.signal, (signal) =>
-    handler.answer({ services: scope.services, signal, side }, request),
+    handler.answer({ services: scope.services, signal, side }, envelope.request),
   );
 }
 

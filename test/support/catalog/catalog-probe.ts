@@ -8,6 +8,7 @@ import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlAddress, SqlParameter, SqlRow, SqlSession } from '../../../src/engines/sql.ts';
 import type { Home } from '../../../src/manager/home.ts';
+import type { Side } from '../../../src/standby/core/side.ts';
 import { catalogKey, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
 
 export interface ProbedShard {
@@ -56,6 +57,10 @@ export class CatalogProbe {
 
   rows(text: string, parameters: readonly SqlParameter[] = []): Promise<readonly SqlRow[]> {
     return this.#catalog.database.read((sql) => sql.rows(text, [...parameters], (row) => row));
+  }
+
+  side(cluster: number): Promise<Side | undefined> {
+    return this.#catalog.database.read((sql) => this.#catalog.sides.find(sql, cluster));
   }
 
   /** For rows that compute nodes write. */

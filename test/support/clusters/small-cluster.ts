@@ -212,6 +212,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
     managers: {
       self: { hostaddr, port: 1 },
       members: () => Promise.resolve([{ hostaddr, port: 1, channelPort: 0, consensusPort: 0 }]),
+      apis: notHere,
       candidate: notHere,
       isReady: notHere,
       add: notHere,

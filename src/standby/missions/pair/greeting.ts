@@ -1,9 +1,9 @@
 import Value from 'typebox/value';
-import { shardId } from '../../../core/ids.ts';
+import { pairInvitations } from '../../catalog/invitations.ts';
 import { definePeerCall } from '../../core/peer.ts';
-import { SideView, type Side } from '../../core/side.ts';
+import { mirrored, SideView, type Side } from '../../core/side.ts';
 import { definePeerHandler } from './peer-handler.ts';
-import { changeSide, peerOf, sideNow, type Scope } from './sides.ts';
+import { peerOf, sideNow, writeSides, type Scope } from './sides.ts';
 import { sideView } from './views.ts';
 
 const greeting = definePeerCall({ name: 'greet', request: SideView, answer: SideView, deadlineMs: 5000 });
@@ -21,12 +21,18 @@ async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
   const decided = {
     isStopped: peer.isStopped,
     delaySeconds: peer.delaySeconds,
-    shards: peer.shardPairs.map((pair) => ({ own: shardId(pair.peer), peer: pair.own, state: pair.state })),
+    shards: mirrored(peer.shardPairs),
     lagLimitSeconds: peer.lagLimitSeconds,
     following: peer.following,
   };
   const { cluster, pair, role, term } = side;
-  await changeSide(scope, cluster, { peer, peerSeenAt, ...(repeats && decided) }, { pair, role, term });
+  await writeSides(scope, async (sides, sql) => {
+    await sides.change(sql, cluster, { peer, peerSeenAt, ...(repeats && decided) }, { pair, role, term });
+    if (!repeats || peer.state !== 'running') return;
+    // Until now a failed `create_rcr` could be repeated with the same invitation.
+    if (await sides.change(sql, cluster, { state: 'running' }, { pair, states: ['creating'] }))
+      await pairInvitations.remove(sql, cluster);
+  });
 }
 
 export const greetingHandler = definePeerHandler(greeting, async (scope, peer) => {

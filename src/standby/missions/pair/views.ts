@@ -8,21 +8,23 @@ const addressOf = ({ hostaddr, port }: HostPort): HostPort => ({ hostaddr, port 
 
 /** @throws KlusterError cluster_not_found */
 export async function clusterView({ services, signal }: Scope, id: ClusterId): Promise<ClusterView> {
-  const { catalog, managers, certificates } = services;
-  const members = await managers.members();
+  const { catalog, managers, certificates, liveness } = services;
+  const apis = await managers.apis();
   return catalog.database.read(async (sql) => {
     const cluster = await catalog.clusters.find(sql, id);
     if (cluster === undefined)
       throw new KlusterError('cluster_not_found', `there is no cluster ${String(id)}`);
     const nodes = (await catalog.storageNodes.list(sql, { clusterId: id })).filter(isInUse);
+    const comps = await catalog.computeNodes.list(sql, { clusterId: id });
     return {
       cluster: id,
       clusterName: cluster.name,
       nickName: cluster.nickName,
       haMode: cluster.haMode,
       metaDb: (await catalog.metadataNodes.list(sql)).map(colonAddress).join(','),
-      managers: members.map(addressOf),
+      managers: [...apis],
       authority: certificates.authority.trusted,
+      postgres: [...new Set(comps.flatMap((comp) => liveness.instance(comp)?.engineVersion ?? []))],
       shards: (await catalog.shards.list(sql, id)).map((shard) => {
         const own = nodes.filter(({ shardId }) => shardId === shard.id);
         const primary = own.find(({ memberState }) => memberState === 'source');
@@ -31,6 +33,7 @@ export async function clusterView({ services, signal }: Scope, id: ClusterId): P
           name: shard.name,
           primary: primary === undefined ? null : addressOf(primary),
           nodes: own.map(addressOf),
+          version: primary === undefined ? null : (liveness.instance(primary)?.engineVersion ?? null),
         };
       }),
     };

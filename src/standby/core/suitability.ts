@@ -1,0 +1,30 @@
+import { cloneRefusal, seriesOf } from '../../core/versions/mysql-versions.ts';
+import type { ClusterView } from './side.ts';
+
+export const majorOf = (version: string): number => Number.parseInt(version, 10);
+
+export const clusterText = ({ cluster, nickName, clusterName }: ClusterView): string =>
+  `cluster ${String(cluster)} (${nickName || clusterName})`;
+
+/** Why this cluster cannot become the standby of that one. The shards belong together in their order. */
+export function mismatches(primary: ClusterView, standby: ClusterView): readonly string[] {
+  const found: string[] = [];
+  if (primary.shards.length !== standby.shards.length) {
+    found.push(
+      `it needs ${String(primary.shards.length)} shards like the primary cluster, but has ${String(standby.shards.length)}`,
+    );
+  }
+  for (const [index, { name, version }] of standby.shards.entries()) {
+    const source = primary.shards[index]?.version ?? null;
+    const refusal = source === null || version === null ? null : cloneRefusal(source, version);
+    if (source !== null && refusal !== null)
+      found.push(`${name}: ${refusal} (create the cluster with --mysql-version ${seriesOf(source)})`);
+  }
+  // Each side must be able to follow the other one, and a newer PostgreSQL has statements that an older one refuses.
+  const [needed, own] = [primary, standby].map(({ postgres }) =>
+    [...new Set(postgres.map(majorOf))].join(' and '),
+  );
+  if (needed !== own && needed !== '' && own !== '')
+    found.push(`it needs PostgreSQL ${String(needed)} like the primary cluster, but has ${String(own)}`);
+  return found;
+}

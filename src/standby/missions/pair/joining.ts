@@ -1,0 +1,124 @@
+import Type, { type Static } from 'typebox';
+import { clustersWithExtensionBefore } from '../../../catalog/logs/extension-versions.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { clusterId, type ClusterId } from '../../../core/ids.ts';
+import { completenessRule } from '../../../missions/clusters/in-the-making.ts';
+import { remotePeer } from '../../client/remote-peer.ts';
+import { ChannelKey, definePeerCall, type PeerAccess, type PeerCall } from '../../core/peer.ts';
+import { ClusterView, mirrored, SideView } from '../../core/side.ts';
+import { clusterText } from '../../core/suitability.ts';
+import { requireNoUnawareJob } from './other-jobs.ts';
+import { findSide, keysOf, sideNow, writeSides, type Scope } from './sides.ts';
+import { clusterView, sideView } from './views.ts';
+
+// The two calls that an invitation opens. Within one installation the job calls their functions itself.
+
+const firstExtension = '1.8';
+
+/** @throws KlusterError why the cluster cannot enter a pair now, in either role */
+export async function freeCluster(scope: Scope, id: ClusterId): Promise<ClusterView> {
+  const { services, signal } = scope;
+  const view = await clusterView(scope, id);
+  const side = await findSide(scope, id);
+  if (side !== undefined) {
+    throw new KlusterError(
+      'cluster_in_pair',
+      `${clusterText(view)} is in a pair with ${clusterText(side.peer)} already, as its ${side.role} cluster`,
+    );
+  }
+  await services.catalog.database.read(async (sql) => {
+    const rule = await completenessRule(sql, view.clusterName);
+    if (rule !== undefined) throw new KlusterError('pair_wrong_state', `${clusterText(view)} ${rule}`);
+    if (!(await clustersWithExtensionBefore(sql, firstExtension)).has(id)) return;
+    throw new KlusterError(
+      'version_mismatch',
+      `a compute node of ${clusterText(view)} runs an extension that knows no pairs: update Kluster on its machine, and restart the node`,
+    );
+  }, signal);
+  await requireNoUnawareJob(scope, id);
+  return view;
+}
+
+const JoinRequest = Type.Object({
+  pair: Type.String({ pattern: '^[0-9a-f]{16}$' }),
+  secret: Type.String({ minLength: 32 }),
+  /** For connections to the managers of the standby. */
+  channel: ChannelKey,
+  standby: SideView,
+});
+type JoinRequest = Static<typeof JoinRequest>;
+
+/** The key of the invitation has gone through the hands of people, so the pair gets another one. */
+const JoinAnswer = Type.Object({ channel: ChannelKey, primary: SideView });
+type JoinAnswer = Static<typeof JoinAnswer>;
+
+async function acceptStandby(
+  scope: Scope,
+  cluster: ClusterId,
+  { pair, secret, channel, standby }: JoinRequest,
+  isLocal: boolean,
+): Promise<JoinAnswer> {
+  const isRepeated =
+    (await findSide(scope, cluster))?.pair === pair && (await keysOf(scope, cluster)).secret === secret;
+  if (!isRepeated) {
+    await freeCluster(scope, cluster);
+    const { term, delaySeconds, lagLimitSeconds } = standby;
+    await writeSides(scope, (sides, sql) =>
+      sides.add(sql, {
+        cluster,
+        pair,
+        role: 'primary',
+        term,
+        state: 'creating',
+        delaySeconds,
+        lagLimitSeconds,
+        shards: mirrored(standby.shardPairs),
+        isLocal,
+        peer: standby,
+        keys: { secret, channel },
+      }),
+    );
+  }
+  const primary = await sideView(scope, await sideNow(scope, cluster));
+  return { channel: scope.services.catalog.sides.newChannelKey(), primary };
+}
+
+const describe = definePeerCall({
+  name: 'describe',
+  request: Type.Null(),
+  answer: ClusterView,
+  deadlineMs: 15_000,
+});
+const join = definePeerCall({ name: 'join', request: JoinRequest, answer: JoinAnswer, deadlineMs: 15_000 });
+
+export interface InvitedHandler {
+  readonly call: PeerCall;
+  answer(scope: Scope, cluster: ClusterId, request: unknown): Promise<unknown>;
+}
+
+export const invitedHandlers: readonly InvitedHandler[] = [
+  { call: describe, answer: freeCluster },
+  {
+    call: join,
+    answer: (scope, cluster, request: JoinRequest) => acceptStandby(scope, cluster, request, false),
+  },
+];
+
+/** The cluster that a standby wants to follow. */
+export interface WantedPrimary {
+  readonly isLocal: boolean;
+  describe(): Promise<ClusterView>;
+  join(request: JoinRequest): Promise<JoinAnswer>;
+}
+
+export const localPrimary = (scope: Scope, cluster: number): WantedPrimary => ({
+  isLocal: true,
+  describe: () => freeCluster(scope, clusterId(cluster)),
+  join: (request) => acceptStandby(scope, clusterId(cluster), request, true),
+});
+
+export const invitingPrimary = ({ signal }: Scope, invitation: PeerAccess): WantedPrimary => ({
+  isLocal: false,
+  describe: () => remotePeer(invitation).call(describe, null, signal),
+  join: (request) => remotePeer(invitation).call(join, request, signal),
+});

@@ -1,0 +1,106 @@
+import { unfinishedJobs } from '../../../catalog/inspection.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { AnyMission, AnyParas } from '../../../jobs/mission.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { takesWrites, type Side } from '../../core/side.ts';
+import { clusterText } from '../../core/suitability.ts';
+import { findSide, type Scope } from './sides.ts';
+
+/**
+ * What a job type needs of the clusters that its parameters name.
+ * - `writable`: it changes rows, definitions or shards, or uses a compute node to write.
+ * - `unpaired`: it replaces the data in a way that no log shows.
+ */
+type Need = 'writable' | 'unpaired';
+
+const writes = { cluster_id: 'writable' } as const;
+
+/** By job type and parameter. delete_cluster checks for itself, because it also takes names. */
+export const pairNeeds: Readonly<Record<string, Readonly<Record<string, Need>>>> = {
+  add_shards: writes,
+  delete_shard: writes,
+  split_shard: writes,
+  expand_cluster: writes,
+  rebalance: writes,
+  move_back: writes,
+  change_table: writes,
+  check_indexes: writes,
+  rebuild_indexes: writes,
+  del_table_partition_source_table: writes,
+  failover_drill: writes,
+  check_import: writes,
+  import_database: writes,
+  compare_import: writes,
+  cut_over_import: writes,
+  return_import: writes,
+  repartition_tables: { src_cluster_id: 'writable', dst_cluster_id: 'writable' },
+  logical_restore: { dst_cluster_id: 'writable' },
+  cluster_restore: { dst_cluster_id: 'unpaired' },
+};
+
+function refusal(jobType: string, need: Need, side: Side): KlusterError | undefined {
+  const [own, peer] = [`cluster ${String(side.cluster)}`, clusterText(side.peer)];
+  if (need === 'unpaired')
+    return new KlusterError(
+      'cluster_in_pair',
+      `${jobType} is not possible while ${own} is in a pair with ${peer}`,
+    );
+  if (takesWrites(side)) return undefined;
+  return side.role === 'standby'
+    ? new KlusterError('cluster_is_standby', `${jobType} is not possible on ${own}, the standby of ${peer}`)
+    : new KlusterError('pair_wrong_state', `${jobType} is not possible while ${own} is ${side.state}`);
+}
+
+async function requireNeeds(scope: Scope, jobType: string, paras: AnyParas): Promise<void> {
+  const given = new Map(Object.entries(paras));
+  for (const [parameter, need] of Object.entries(pairNeeds[jobType] ?? {})) {
+    const cluster = given.get(parameter);
+    const side = typeof cluster === 'number' ? await findSide(scope, cluster) : undefined;
+    const error = side === undefined ? undefined : refusal(jobType, need, side);
+    if (error !== undefined) throw error;
+  }
+}
+
+export const admitMs = 20_000;
+
+/** The same job type, which refuses what a pair forbids. It checks again under its locks, because a switch may come between. */
+export function respectingPairs(mission: AnyMission<Services>): AnyMission<Services> {
+  if (!Object.hasOwn(pairNeeds, mission.jobType)) return mission;
+  return {
+    ...mission,
+    async admit(services, paras) {
+      await requireNeeds({ services, signal: AbortSignal.timeout(admitMs) }, mission.jobType, paras);
+      return mission.admit(services, paras);
+    },
+    async prepare(context, paras) {
+      await requireNeeds(context, mission.jobType, paras);
+      return mission.prepare(context, paras);
+    },
+  };
+}
+
+/** They have decided what to do before the cluster was in a pair: they copy files, or change which shards there are. */
+const unawareJobs = new Set([
+  'delete_cluster',
+  'cluster_restore',
+  'update_cluster',
+  'add_shards',
+  'delete_shard',
+  'split_shard',
+  'expand_cluster',
+  'rebalance',
+  'move_back',
+]);
+
+/** @throws KlusterError pair_wrong_state */
+export async function requireNoUnawareJob({ services, signal }: Scope, cluster: number): Promise<void> {
+  const job = (await services.catalog.database.read(unfinishedJobs, signal)).find(
+    ({ jobType, phase, locks }) =>
+      phase !== 'queued' && unawareJobs.has(jobType) && locks.includes(`cluster:${String(cluster)}`),
+  );
+  if (job === undefined) return;
+  throw new KlusterError(
+    'pair_wrong_state',
+    `cluster ${String(cluster)} can get a standby when its job ${String(job.id)} (${job.jobType}) has ended`,
+  );
+}
