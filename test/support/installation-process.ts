@@ -46,6 +46,7 @@ export class ProcessInstallation {
   readonly client: ManagerClient;
   readonly #network: string;
   readonly #enter: InstallationLayout['enter'];
+  readonly #enterManager: readonly string[];
   readonly #portBlock: InstallationLayout['portBlock'];
   readonly #agents = new Map<string, ServerProcess>();
   #manager: ServerProcess | null = null;
@@ -57,6 +58,7 @@ export class ProcessInstallation {
     this.home = home;
     this.#network = layout.network;
     this.#enter = layout.enter;
+    this.#enterManager = layout.enterManager ?? [];
     this.#portBlock = layout.portBlock;
     this.machines = Array.from({ length: layout.machines }, (_, index) => {
       const hostaddr = `${layout.network}.${String(index + 11)}`;
@@ -102,11 +104,16 @@ export class ProcessInstallation {
       this.#unconfigure = await configureLoopback(this.machines.map(({ hostaddr }) => hostaddr));
     }
     for (const machine of this.machines) await mkdir(machine.dataDirectory, { recursive: true });
+    await this.startProcesses();
+    for (const machine of this.machines) await this.#register(machine);
+  }
+
+  /** Starts the manager and all agents, also after `end`. */
+  async startProcesses(): Promise<void> {
     await Promise.all([
       this.startManager(),
       ...this.machines.map(({ hostaddr }) => this.startAgent(hostaddr)),
     ]);
-    for (const machine of this.machines) await this.#register(machine);
   }
 
   /** Resolves when the manager answers or has ended, because with faults it may die during its start. */
@@ -126,7 +133,7 @@ export class ProcessInstallation {
 
   #loadManager(): Promise<ServerProcess> {
     // The argument only shows to which directory the process belongs, for the cleanup after an interruption.
-    const command = [process.execPath, compiled('manager-main'), this.home.directory];
+    const command = [...this.#enterManager, process.execPath, compiled('manager-main'), this.home.directory];
     return this.#clockFile('manager').then((clock) => startServer(command, this.home.managerLog, clock));
   }
 
@@ -307,6 +314,7 @@ export class ProcessInstallation {
   async end(): Promise<void> {
     await this.killManager();
     await (await this.#standby)?.kill();
+    this.#standby = null;
     for (const hostaddr of this.#agents.keys()) await this.killAgent(hostaddr);
     await endEngines(this.home.directory, this.machines);
     await this.#unconfigure();

@@ -27,6 +27,8 @@ export interface InstallationLayout {
   readonly metadataOnMachine?: boolean;
   /** For machines with their own network: the command that starts a program there. */
   readonly enter?: (hostaddr: string) => readonly string[];
+  /** The same for a manager in its own process. */
+  readonly enterManager?: readonly string[];
   /** Parallel installations of one process need different numbers. Default: that of the test worker. */
   readonly portBlock?: number;
   readonly access?: Pick<HomeConfig, 'tokens' | 'localUsers'>;
