@@ -358,6 +358,15 @@ export class AgentClient {
     return this.#call({ method: 'GET', path, deadlineMs: quickMs + waitMs }, options);
   }
 
+  /**
+   * Passes a message to a running operation.
+   * @returns its answer; null if it does not listen
+   */
+  async tellOperation(key: string, body: JsonObject, options?: CallOptions): Promise<Json> {
+    const call: Call = { method: 'POST', path: `${operationPath(key)}/messages`, body, deadlineMs: quickMs };
+    return (await this.#call<{ readonly answer: Json }>(call, options)).answer;
+  }
+
   /** Stops an operation and deletes its record. Also succeeds if there is none. */
   async removeOperation(key: string, options?: CallOptions): Promise<void> {
     await this.#call({ method: 'DELETE', path: operationPath(key), deadlineMs: engineMs }, options);

@@ -37,6 +37,7 @@ import type { Json, JsonObject } from './json.ts';
  *   PUT    /v1/certificate                     { certificate, authority } → {}: for all servers of the machine, without a restart
  *   PUT    /v1/operations/:key                 OperationRequest → OperationView: begins what may take hours, or finds it
  *   GET    /v1/operations/:key?waitMs=         → OperationView when it ends or after this time, or operation_not_found
+ *   POST   /v1/operations/:key/messages        anything → { answer }, which is null unless the operation runs and listens
  *   DELETE /v1/operations/:key                 ends and forgets it; 200 also when unknown
  *   POST   /v1/series                          SeriesRequest → { series: RecordedSeries[] }: figures of the last 24 hours
  *   POST   /v1/series/live                     { of: string[] } → { series: LiveSeries[] }: figures of the last second

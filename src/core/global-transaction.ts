@@ -8,6 +8,9 @@ export interface GlobalTransaction {
   readonly number: bigint;
 }
 
+/** Stands for a compute node in the transactions by which a standby cluster follows its primary cluster. */
+export const followerCompId = 0;
+
 const pattern = /^(\d{1,10})-(\d{1,10})-(\d{1,10})$/;
 const highest = 0xff_ff_ff_ff;
 

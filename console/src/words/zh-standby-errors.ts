@@ -14,6 +14,11 @@ export const zhStandbyErrors: Readonly<
   ],
   pair_invitation_refused: ['邀请已被使用、已过期或被改动。', '在主集群所在站点用 invite_rcr 生成新的邀请。'],
   pair_wrong_state: ['主备关系在当前状态下无法执行此操作。', '查看双方的角色和状态。'],
+  standby_shard_lost: [
+    '主集群某个分片的日志无法从备集群的现有状态衔接到当前。',
+    '备集群会自动重新复制该分片。',
+  ],
+  standby_follower_replaced: ['向备集群应用更改的进程已被替换，不再做任何更改。', '管理器会自动移除它。'],
   cluster_in_pair: ['集群处于主备关系中时无法执行该任务。', '先用 delete_rcr 结束主备关系。'],
   cluster_is_standby: ['备集群的行、表和分片跟随其主集群。', '在主集群上执行该任务。'],
   standby_unsuited: [

@@ -4,6 +4,8 @@ import type { Json } from '../../core/json.ts';
 import type { Instances } from '../instances/instances.ts';
 import { parseBody } from '../bodies.ts';
 
+export type Listener = (message: unknown) => Promise<Json>;
+
 /** Everything that an operation can use. */
 export interface OperationContext {
   readonly key: string;
@@ -19,6 +21,10 @@ export interface OperationContext {
   readonly keep: (notes: Json) => Promise<void>;
   /** Resolves when the running clean-ups of other operations have freed their disk space, or after ten minutes. */
   readonly cleanedUp: () => Promise<void>;
+  /** Sets the function that answers messages while the operation runs. */
+  readonly listen: (listener: Listener) => void;
+  /** Of the agent. Only the agent's user can change it. */
+  readonly stateDirectory: string;
 }
 
 /** A kind of work that takes longer than a request. */

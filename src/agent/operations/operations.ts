@@ -1,5 +1,5 @@
 import { mkdir, readFile, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Logger } from 'pino';
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
@@ -13,7 +13,7 @@ import { sharedAbort } from '../../core/shared-abort.ts';
 import { pause } from '../../core/timing.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 import type { Instances } from '../instances/instances.ts';
-import type { OperationContext, OperationKind } from './operation.ts';
+import type { Listener, OperationContext, OperationKind } from './operation.ts';
 
 const Stored = Type.Object({
   key: Type.String(),
@@ -37,6 +37,7 @@ type Stored = Static<typeof Stored>;
 interface Known {
   stored: Stored;
   progress: OperationProgress | null;
+  listener: Listener | null;
   readonly abort: AbortController;
   running: Promise<void>;
   /** Aborted when the operation has its result or error, or was interrupted. */
@@ -44,7 +45,7 @@ interface Known {
 }
 
 export interface OperationsOptions {
-  /** Directory with one file per operation. */
+  /** Directory with one file per operation, in the state directory of the agent. */
   readonly directory: string;
   readonly kinds: readonly OperationKind[];
   readonly instances: Instances;
@@ -117,11 +118,19 @@ export class Operations {
    * @throws KlusterError operation_not_found
    */
   async view(key: string, waitMs = 0): Promise<OperationView> {
-    const found = this.#known.get(key);
-    if (found === undefined)
-      throw new KlusterError('operation_not_found', `there is no operation ${key} on this machine`);
+    const found = this.#find(key);
     if (waitMs > 0 && found.stored.state === 'running') await pause(waitMs, found.ended.signal);
     return view(found);
+  }
+
+  /**
+   * Passes a message to a running operation.
+   * @returns its answer; null if it does not listen
+   * @throws KlusterError operation_not_found
+   */
+  async tell(key: string, message: unknown): Promise<Json> {
+    const { listener, ended, abort } = this.#find(key);
+    return listener === null || ended.signal.aborted || abort.signal.aborted ? null : listener(message);
   }
 
   /** Stops the operation and deletes it; resolves when it has ended. */
@@ -139,6 +148,12 @@ export class Operations {
     this.#closing = true;
     for (const { abort } of this.#known.values()) abort.abort(new Error('the agent ends'));
     await Promise.all([...this.#known.values()].map(({ running }) => running));
+  }
+
+  #find(key: string): Known {
+    const found = this.#known.get(key);
+    if (found !== undefined) return found;
+    throw new KlusterError('operation_not_found', `there is no operation ${key} on this machine`);
   }
 
   #run(stored: Stored): Known {
@@ -191,7 +206,7 @@ export class Operations {
   }
 
   #contextOf(operation: Known): OperationContext {
-    const { instances, secret } = this.#options;
+    const { instances, secret, directory } = this.#options;
     const { key, notes = null } = operation.stored;
     return {
       key,
@@ -201,6 +216,10 @@ export class Operations {
       notes: notes as Json,
       report: (progress) => {
         operation.progress = progress;
+      },
+      stateDirectory: dirname(directory),
+      listen: (listener) => {
+        operation.listener = listener;
       },
       cleanedUp: () => this.#cleanedUp(operation.abort.signal),
       keep: async (kept) => {
@@ -290,6 +309,7 @@ const hasLeftovers = ({ state, needsCleanUp }: Stored): boolean => state !== 'do
 const known = (stored: Stored): Known => ({
   stored,
   progress: null,
+  listener: null,
   // Reading a backup opens many objects at the same time.
   abort: sharedAbort(),
   running: Promise.resolve(),

@@ -25,6 +25,9 @@ export function addOperationRoutes(server: FastifyInstance, operations: Operatio
   server.get<WithKey>('/v1/operations/:key', async ({ params, query }) =>
     operations.view(params.key, Number(parseBody(Query, query).waitMs ?? 0)),
   );
+  server.post<WithKey>('/v1/operations/:key/messages', async ({ params, body }) => ({
+    answer: await operations.tell(params.key, body),
+  }));
   server.delete<WithKey>('/v1/operations/:key', async ({ params }) => {
     await operations.remove(params.key);
     return {};

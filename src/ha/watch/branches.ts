@@ -3,7 +3,7 @@ import type { Decision } from '../../catalog/logs/commit-log.ts';
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import type { ShardRecord } from '../../catalog/shard-records.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
+import { followerCompId, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ClusterId, ComputeNodeId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { endBranchIfWritable } from '../../engines/mysql/replication/branch-lock.ts';
@@ -13,7 +13,7 @@ import type { SqlSession } from '../../engines/sql.ts';
 /** The primary that holds prepared branches, and the compute nodes that may have created them. */
 export interface BranchPlace {
   readonly clusterName: string;
-  /** Ids of the compute nodes of the cluster. */
+  /** Ids of the compute nodes of the cluster, and that of a standby's follower. */
   readonly comps: ReadonlySet<number>;
   readonly primary: StorageNode;
   readonly access: NodeAccess;
@@ -25,7 +25,7 @@ export function branchPlace({ cluster, nodes, comps, access }: ShardRecord): Bra
   if (primary === undefined) return undefined;
   return {
     clusterName: cluster.name,
-    comps: new Set<number>(comps.map(({ id }) => id)),
+    comps: new Set<number>([followerCompId, ...comps.map(({ id }) => id)]),
     primary,
     access,
   };

@@ -1,3 +1,4 @@
+import { primariesHandler } from '../missions/follow/primaries.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 
@@ -5,6 +6,7 @@ import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 export const peerHandlers: readonly PeerHandler[] = [
   // Pairs.
   greetingHandler,
+  primariesHandler,
   // The metadata log.
 
   // Copies.

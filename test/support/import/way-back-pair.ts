@@ -137,6 +137,8 @@ export class WayBackPair {
       notes: null,
       keep: nothing,
       cleanedUp: nothing,
+      listen: () => undefined,
+      stateDirectory: '',
     };
     const ended = wayBackOperation
       .run({ ...context, instances: {} as Instances }, request)

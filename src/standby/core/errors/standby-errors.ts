@@ -30,6 +30,19 @@ export const standbyErrors = {
     meaning: 'The pair cannot do this in its present state.',
     hint: '`kluster standby status` shows the role and the state of each side.',
   },
+  standby_shard_lost: {
+    code: 70001,
+    status: 409,
+    meaning:
+      'The logs of a shard of the primary cluster do not lead from what the standby has to the present.',
+    hint: 'The standby copies this shard again by itself.',
+  },
+  standby_follower_replaced: {
+    code: 70001,
+    status: 409,
+    meaning: 'The process that applies changes to a standby was replaced, so it changes nothing any more.',
+    hint: 'The manager removes it by itself.',
+  },
   cluster_in_pair: {
     code: 70001,
     status: 409,
