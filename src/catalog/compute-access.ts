@@ -42,9 +42,11 @@ const definitionTables = {
   kluster_statement_examples: 'SELECT, INSERT, UPDATE, DELETE',
   // After the other tables for statements, for the same reason.
   kluster_statement_slices: 'SELECT, INSERT, DELETE',
+  // For the follower of a standby cluster, which uses this account.
+  kluster_followed_moves: 'SELECT, INSERT, UPDATE, DELETE',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_statement_slices';
+const newestTable = 'kluster_followed_moves';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -18,31 +18,35 @@ export function restoredLog(
   { applicationRoles, log }: Pick<ClusterDefinitions, 'applicationRoles' | 'log'>,
   { shards, superuser, application }: Adopting,
 ): readonly LoggedDefinition[] {
+  const ending = passwordStatements(application.user, scramVerifier(application.password));
+  const byManager = (source: string): LoggedDefinition => definedBy(superuser, source);
+  return [...beginningOfLog(applicationRoles).map(byManager), ...log, ...ending.map(byManager)].map(
+    (entry) => ({ ...entry, sql_src: withShardNumbers(entry.sql_src, shards) }),
+  );
+}
+
+/** What the log of another cluster expects of a compute node. */
+export function beginningOfLog(applicationRoles: ClusterDefinitions['applicationRoles']): readonly string[] {
   const roles = applicationRoles.flatMap(({ user, verifier }) => [
     createRole(user, verifier),
     `GRANT ALL ON DATABASE postgres TO ${quoteIdentifier(user)}`,
     `GRANT ALL ON SCHEMA public TO ${quoteIdentifier(user)}`,
   ]);
-  const verifier = scramVerifier(application.password);
-  const ending = [
-    // The role may have been dropped or renamed.
-    createRole(application.user, verifier),
-    `ALTER ROLE ${quoteIdentifier(application.user)} PASSWORD ${quoteText(verifier)}`,
-  ];
-  const byManager = (source: string): LoggedDefinition => definedBy(superuser, source);
-  // The restored log has the setting if its cluster had it.
-  const beginning = ['ALTER DATABASE postgres RESET default_text_search_config', ...roles];
-  return [...beginning.map(byManager), ...log, ...ending.map(byManager)].map((entry) => ({
-    ...entry,
-    sql_src: withShardNumbers(entry.sql_src, shards),
-  }));
+  // The log has the setting if its cluster had it.
+  return ['ALTER DATABASE postgres RESET default_text_search_config', ...roles];
 }
+
+/** The role may have been dropped or renamed. */
+export const passwordStatements = (user: string, verifier: string): readonly string[] => [
+  createRole(user, verifier),
+  `ALTER ROLE ${quoteIdentifier(user)} PASSWORD ${quoteText(verifier)}`,
+];
 
 /** Skipped by compute nodes that already have the role. */
 const createRole = (user: string, verifier: string): string =>
   `CREATE ROLE ${quoteIdentifier(user)} LOGIN CREATEDB CREATEROLE PASSWORD ${quoteText(verifier)}`;
 
-const definedBy = (superuser: string, source: string): LoggedDefinition => ({
+export const definedBy = (superuser: string, source: string): LoggedDefinition => ({
   objname: '',
   db_name: 'postgres',
   schema_name: '',

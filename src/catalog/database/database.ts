@@ -93,7 +93,8 @@ export class MetadataDatabase {
     this.ending = ending;
   }
 
-  private get address(): SqlAddress {
+  /** With the administrator's account, for connections outside of the pool. */
+  get address(): SqlAddress {
     return this.pool.address;
   }
 

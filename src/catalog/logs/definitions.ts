@@ -28,6 +28,20 @@ export async function readDefinitions(
   clusterName: string,
   id: ClusterId,
 ): Promise<ClusterDefinitions> {
+  return {
+    applicationRoles: await readApplicationRoles(session, id),
+    log: (await readEntries(session, definitionLogTable(clusterName), { after: 0 })).map(
+      ({ entry }) => entry,
+    ),
+    sequences: await readSequences(session, id),
+    intents: await readIntents(session, id),
+  };
+}
+
+export async function readApplicationRoles(
+  session: SqlSession,
+  id: ClusterId,
+): Promise<ClusterDefinitions['applicationRoles']> {
   // With XPanel, the application's role is in `extra_props`: see `recordXpanelRole`.
   const rows = await session.rows(
     `SELECT COALESCE(JSON_VALUE(extra_props, '$.application'), user_name) AS user_name, passwd,
@@ -36,15 +50,14 @@ export async function readDefinitions(
     [id],
   );
   const roles = new Map(rows.map((row) => [textOf(row, 'user_name'), row]));
-  return {
-    applicationRoles: [...roles].map(([user, row]) => ({
-      user,
-      verifier: textOrNull(row, 'verifier') ?? scramVerifier(textOf(row, 'passwd')),
-    })),
-    log: await readLog(session, definitionLogTable(clusterName)),
-    sequences: await readSequences(session, id),
-    intents: await readRows(session, { schema: DefinitionIntent, table: 'ddl_intents', id }),
-  };
+  return [...roles].map(([user, row]) => ({
+    user,
+    verifier: textOrNull(row, 'verifier') ?? scramVerifier(textOf(row, 'passwd')),
+  }));
+}
+
+export function readIntents(session: SqlSession, id: ClusterId): Promise<DefinitionIntent[]> {
+  return readRows(session, { schema: DefinitionIntent, table: 'ddl_intents', id });
 }
 
 /**
@@ -77,19 +90,44 @@ function isFurther(sequence: SharedSequence, former: SharedSequence): boolean {
   return value === before ? sequence.exhausted > former.exhausted : value > before;
 }
 
-async function readLog(session: SqlSession, table: string): Promise<LoggedDefinition[]> {
-  const found: LoggedDefinition[] = [];
-  for (let last = 0; ;) {
+export interface NumberedDefinition {
+  readonly id: number;
+  readonly entry: LoggedDefinition;
+}
+
+interface EntryRange {
+  readonly after: number;
+  readonly upTo?: number;
+}
+
+/** Entries of a definitions log, in its order. */
+export async function* loggedEntries(
+  session: SqlSession,
+  table: string,
+  { after, upTo = Number.MAX_SAFE_INTEGER }: EntryRange,
+): AsyncGenerator<NumberedDefinition> {
+  for (let last = after; ;) {
     const rows = await session.rows(
-      `SELECT id, ${columnsOf(LoggedDefinition)} FROM ${quoteIdentifier(table)} WHERE id > ?
+      `SELECT id, ${columnsOf(LoggedDefinition)} FROM ${quoteIdentifier(table)} WHERE id > ? AND id <= ?
         ORDER BY id LIMIT ${String(pageRows)}`,
-      [last],
+      [last, upTo],
     );
-    found.push(...rows.map((row) => parseRow(LoggedDefinition, row)));
-    const end = rows.at(-1);
-    if (end === undefined || rows.length < pageRows) return found;
-    last = numberOf(end, 'id');
+    for (const row of rows) {
+      last = numberOf(row, 'id');
+      yield { id: last, entry: parseRow(LoggedDefinition, row) };
+    }
+    if (rows.length < pageRows) return;
   }
+}
+
+export async function readEntries(
+  session: SqlSession,
+  table: string,
+  range: EntryRange,
+): Promise<NumberedDefinition[]> {
+  const found: NumberedDefinition[] = [];
+  for await (const entry of loggedEntries(session, table, range)) found.push(entry);
+  return found;
 }
 
 /**

@@ -58,6 +58,22 @@ CREATE TABLE kluster_pair_invitations (
   valid_until timestamp NOT NULL
 )
 -- next
+-- The moves of tables in the primary of a standby cluster. A promotion ends them.
+CREATE TABLE kluster_all_followed_moves (
+  cluster_id int unsigned NOT NULL,
+  -- Of the primary's installation.
+  job_id bigint unsigned NOT NULL,
+  -- JSON, with the primary's numbers of shards.
+  plan longtext NOT NULL,
+  has_ended tinyint NOT NULL,
+  PRIMARY KEY (cluster_id, job_id)
+) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin
+-- next
+CREATE SQL SECURITY DEFINER VIEW kluster_followed_moves AS
+  SELECT * FROM kluster_all_followed_moves
+   WHERE cluster_id = CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(USER(), '@', 1), 'kluster_compute_', -1) AS UNSIGNED)
+  WITH CHECK OPTION
+-- next
 ALTER TABLE cluster_rcr_infos MODIFY status
   enum('creating', 'running', 'manual_stop', 'manual_rcrsw', 'deleted') NOT NULL DEFAULT 'creating'
 -- next

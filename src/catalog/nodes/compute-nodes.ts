@@ -145,6 +145,19 @@ export class ComputeNodes {
     await topologyChanged(sql, node.clusterId);
   }
 
+  /** With XPanel, `recordXpanelRole` must follow. */
+  async setApplication(
+    sql: Sql,
+    cluster: ClusterId,
+    { user, password }: NewComputeNode['application'],
+  ): Promise<void> {
+    await sql.execute('UPDATE comp_nodes SET user_name = ?, passwd = ? WHERE db_cluster_id = ?', [
+      user,
+      password,
+      cluster,
+    ]);
+  }
+
   /** Limits the CPU cores of a node; 0: no limit. */
   async setCpuCores(sql: Sql, id: ComputeNodeId, cores: number): Promise<void> {
     await sql.execute('UPDATE comp_nodes SET cpu_cores = ? WHERE id = ?', [Math.ceil(cores), id]);

@@ -1,4 +1,7 @@
 import { primariesHandler } from '../missions/follow/primaries.ts';
+import { applicationHandler } from '../missions/definitions/application-account.ts';
+import { metadataLogHandler } from '../missions/definitions/metadata-log.ts';
+import { definitionHandler } from '../missions/definitions/rejoin.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 
@@ -8,7 +11,9 @@ export const peerHandlers: readonly PeerHandler[] = [
   greetingHandler,
   primariesHandler,
   // The metadata log.
-
+  metadataLogHandler,
+  definitionHandler,
+  applicationHandler,
   // Copies.
 
   // Switches, promotions and returns.

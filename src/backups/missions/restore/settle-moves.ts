@@ -49,18 +49,31 @@ export function settleMoves(prepared: RestorePrepared): Step<Services> {
     async run(context) {
       const { services, signal } = context;
       const { moves = [], drops = [] } = context.outputOf(stepPaths.cut, PastMoves);
-      const dropping = [...drops, ...moves.filter((move) => move.prepared.dropOld).map(({ job }) => job)];
       for (const { id, image } of placementOf(context, prepared).shards) {
         const now = await readShard(services, shardId(id), signal);
-        const renamings = moves.flatMap((move) => renamingsOn(image.shardId, move));
-        await now.access.mysql(now.primary, signal, async (session) => {
-          await settle(session, renamings);
-          await endWaysBack(session, dropping);
-        });
+        await now.access.mysql(now.primary, signal, (session) =>
+          settleShard(session, image.shardId, { moves, drops }),
+        );
       }
       return null;
     },
   };
+}
+
+/**
+ * Can be repeated.
+ * @param shard its number in the moves
+ * @param drops ended moves whose old tables are not kept
+ */
+export async function settleShard(
+  session: SqlSession,
+  shard: number,
+  { moves, drops }: { readonly moves: readonly PastMove[]; readonly drops: readonly number[] },
+): Promise<void> {
+  const renamings = moves.flatMap((move) => renamingsOn(shard, move));
+  await settle(session, renamings);
+  const dropping = moves.filter((move) => move.prepared.dropOld).map(({ job }) => job);
+  await endWaysBack(session, [...drops, ...dropping]);
 }
 
 /** What a shard of the backup may have to rename, so that the move is complete or has not begun. */

@@ -1,0 +1,111 @@
+/** A compute node cannot take DDL back. So a cluster that has the wrong DDL gets an empty log, and new compute nodes. */
+import Type, { type Static } from 'typebox';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import type { ComputeNode } from '../../../core/model.ts';
+import { readLocalData } from '../../../engines/postgres/local-data.ts';
+import { definePoolerRole } from '../../../engines/postgres/pooler-role.ts';
+import { alteredSettings, alterSystem } from '../../../engines/postgres/settings.ts';
+import type { RetryPolicy } from '../../../jobs/plan.ts';
+import { connectComputeNode } from '../../../missions/clusters/connect-compute-node.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { removeDefinitions } from '../../catalog/followed-rows.ts';
+import { defineSideNote } from '../../core/side.ts';
+import { readNote, writeNote } from '../pair/sides.ts';
+import { loggedCluster } from './metadata-log.ts';
+
+/** For a failover or a restart at the other site. */
+export const peerRetry: RetryPolicy = { attempts: 8, firstDelayMs: 500, maximumDelayMs: 15_000 };
+
+const mostNamed = 10;
+
+const RemadeNode = Type.Object({
+  id: Type.Integer(),
+  settings: Type.Array(Type.Tuple([Type.String(), Type.String()])),
+});
+
+/** The nodes that still have the former definitions, or lack their settings. It outlasts a job that fails. */
+const remakingNote = defineSideNote('remaking', Type.Array(RemadeNode));
+
+function nodesOf(
+  { services: { catalog }, signal }: Context,
+  clusterId: ClusterId,
+): Promise<readonly ComputeNode[]> {
+  return catalog.database.read((sql) => catalog.computeNodes.list(sql, { clusterId }), signal);
+}
+
+/** @throws KlusterError pair_wrong_state if the node has data that would be lost */
+async function survey({ services, signal }: Context, node: ComputeNode): Promise<Static<typeof RemadeNode>> {
+  const { id, name, hostaddr, port, status } = node;
+  if (status === 'manual_stop')
+    throw new KlusterError(
+      'pair_wrong_state',
+      `${name} is stopped, and must be made again: start or delete it first`,
+    );
+  const access = await services.catalog.nodeAccess(node.clusterId, signal);
+  const local = await readLocalData({ hostaddr, port, ...access.account('compute_superuser') }, signal);
+  if (local.length > 0)
+    throw new KlusterError(
+      'pair_wrong_state',
+      `${name} must be made again, but only this node has ${local.slice(0, mostNamed).join(', ')}: save these data, and drop them with kluster.local_ddl = on`,
+    );
+  return { id, settings: [...(await access.postgres(node, signal, alteredSettings))] };
+}
+
+async function remake(
+  context: Context,
+  node: ComputeNode,
+  { settings }: Static<typeof RemadeNode>,
+): Promise<void> {
+  const { services, signal, jobId } = context;
+  const { database, proxies } = services.catalog;
+  const agent = services.agents.of(node);
+  await agent.remake(node.instanceId, `definitions-${String(jobId)}`, { signal });
+  context.faultPoint('remade');
+  const access = await services.catalog.nodeAccess(node.clusterId, signal);
+  const beside = await database.read((sql) => proxies.list(sql, node.clusterId), signal);
+  await access.postgres(node, signal, async (session) => {
+    for (const [name, value] of settings) await alterSystem(session, name, value);
+    if (beside.some(({ compId, protocol }) => compId === node.id && protocol === 'postgres'))
+      await definePoolerRole(session);
+  });
+  if (settings.length > 0) {
+    await agent.stop(node.instanceId, 'fast', { signal });
+    await agent.start(node.instanceId, { signal });
+  }
+  await connectComputeNode(services, node.id, signal);
+}
+
+/** Whether an earlier `emptyDefinitions` has not ended. */
+export const isEmptying = async (context: Context, cluster: ClusterId): Promise<boolean> =>
+  (await readNote(context, cluster, remakingNote)) !== undefined;
+
+/** The compute nodes keep their addresses and settings. No follower may run. Can be repeated. */
+export async function emptyDefinitions(context: Context, id: ClusterId): Promise<void> {
+  const { catalog } = context.services;
+  const cluster = await loggedCluster(context, id);
+  const nodes = await nodesOf(context, id);
+  let remaking = await readNote(context, id, remakingNote);
+  if (remaking === undefined) {
+    if (
+      !(await catalog.database.read(
+        (sql) => catalog.clusterLogs.hasDefinitions(sql, cluster.name),
+        context.signal,
+      ))
+    )
+      return;
+    const surveyed = await Promise.all(nodes.map((node) => survey(context, node)));
+    await catalog.database.write(async (sql) => {
+      await catalog.sides.setNote(sql, id, remakingNote, surveyed);
+      await removeDefinitions(sql, cluster);
+      await catalog.clusterLogs.begin(sql, cluster.name, cluster.superuser);
+    }, context.signal);
+    remaking = surveyed;
+    context.faultPoint('emptied');
+  }
+  for (const remade of remaking) {
+    const node = nodes.find((one) => one.id === remade.id);
+    if (node !== undefined) await remake(context, node, remade);
+  }
+  await writeNote(context, id, remakingNote, undefined);
+}
