@@ -123,8 +123,33 @@ export interface CopyWatch {
   readonly report: (done: number, total: number) => void;
 }
 
+export interface Receiving {
+  /** PEM: the CAs of the server that sends the data. */
+  readonly authority: string;
+  /** Lets the engine that serves create `directory` with the data. It can read `authorityFile`. */
+  readonly fill: (paths: { readonly directory: string; readonly authorityFile: string }) => Promise<void>;
+  /** Works on the data, with no other clients. */
+  readonly open: (session: SqlSession) => Promise<void>;
+}
+
+/** Data of another cluster. The engine serves its own data until `adopt`. */
+export interface ReceivedCopy {
+  /** A directory on the disk that gets the data. */
+  readonly place: string;
+  /** Afterwards the data have only the accounts of this instance. Call `remove` before, and after an error. */
+  receive(receiving: Receiving, signal: AbortSignal): Promise<void>;
+  /**
+   * Makes them the data of the instance.
+   * @param refill deletes the data of the instance, calls `fill`, and starts the engine
+   * @throws KlusterError standby_copy_lost
+   */
+  adopt(refill: (fill: (signal: AbortSignal) => Promise<void>) => Promise<unknown>): Promise<void>;
+  remove(): Promise<void>;
+}
+
 /** Creates and uses copies of all data of an engine, for backups. */
 export interface DataCopies {
+  readonly received: ReceivedCopy;
   /** Every change since the first copy. Together with a copy they restore any later moment. */
   readonly logs: LogSource;
   /** What a replica has received from its source, and may not have executed yet. */

@@ -60,6 +60,7 @@ import { updateCluster } from '../missions/update-cluster/mission.ts';
 import { updateInstanceCgroup } from '../missions/update-instance-cgroup.ts';
 import { updateMachine } from '../missions/update-machine.ts';
 import { updateShardDegradeConf } from '../missions/update-shard-degrade-conf.ts';
+import { copyStandbyShards } from '../standby/missions/copy/mission.ts';
 import { checkImport } from '../imports/missions/check-import.ts';
 import { cancelImport, finishImport } from '../imports/missions/end-import.ts';
 import { compareImport } from '../imports/missions/follow-steps.ts';
@@ -115,6 +116,7 @@ const plainMissions: readonly AnyMission<Services>[] = [
   moveBack,
   rebalance,
   splitShard,
+  copyStandbyShards,
   checkImport,
   importDatabase,
   compareImport,

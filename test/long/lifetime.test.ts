@@ -5,6 +5,9 @@ import { seedsOf } from '../support/lifetime/seeds.ts';
 const seeds = seedsOf(process.env['KLUSTER_TEST_LIFETIMES'] ?? '1-4');
 const [jobs, restores] = [10, 3];
 
+const standbys = process.env['KLUSTER_TEST_STANDBY'];
+const hasStandby = (seed: number): boolean => (standbys === undefined ? seed % 3 === 0 : standbys === '1');
+
 /** Replicas cost much time, so most clusters have none. */
 function haModeOf(seed: number) {
   if (seed % 20 === 0) return 'mgr';
@@ -30,6 +33,7 @@ test.for(seeds)(
         disturbed: 0.35,
         jobs,
         restores,
+        hasStandby: hasStandby(seed),
         log,
       });
       expect(lived.commits).toBeGreaterThan(jobs);

@@ -78,6 +78,7 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   del_noswitch: '重新允许分片自动故障切换',
   rebalance: '移动表以平衡各分片，或清空一个分片',
   split_shard: '在读写进行时把过大的分片分成两个',
+  copy_standby_shards: '让备集群拥有主集群的分片：添加、重新复制和删除分片',
   find_backups: '列出备份存储中的备份',
   import_backups: '导入备份存储中其他安装的备份',
   take_backup_key: '取得备份的加密密钥',

@@ -21,6 +21,9 @@ export const zhStandbyErrors: Readonly<
   standby_follower_replaced: ['向备集群应用更改的进程已被替换，不再做任何更改。', '管理器会自动移除它。'],
   cluster_in_pair: ['集群处于主备关系中时无法执行该任务。', '先用 delete_rcr 结束主备关系。'],
   cluster_is_standby: ['备集群的行、表和分片跟随其主集群。', '在主集群上执行该任务。'],
+  standby_copy_failed: ['无法把主集群的分片复制到备集群。', '备集群的存储机器必须能够访问主集群所有存储节点的端口。'],
+  standby_copy_lost: ['存储节点在接管分片副本时因崩溃而中断。', '任务会重新获取副本。如果任务已失败，请重试。'],
+  no_room_for_standby: ['备集群的某台机器磁盘空间不足，放不下主集群的分片。', '请释放消息中所指目录的空间。'],
   standby_unsuited: [
     '该集群不能成为此主集群的备集群。没有任何更改。',
     '创建一个空集群，其分片数量和引擎版本与主集群相同。',

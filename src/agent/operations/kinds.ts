@@ -14,6 +14,7 @@ import { importRowsOperation } from '../../imports/agent/operations/import-rows.
 import type { OperationKind } from './operation.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
 import { rewriteTableOperation } from '../../moves/agent/operations/rewrite-table.ts';
+import { adoptShardOperation, discardShardOperation, fetchShardOperation } from '../../standby/agent/operations/shard-copies.ts';
 import { tryImageOperation } from '../../backups/agent/operations/try-image.ts';
 import { storeImageOperation } from '../../backups/agent/operations/store-image.ts';
 import { storeOldDataOperation } from '../../backups/agent/operations/store-old-data.ts';
@@ -33,6 +34,9 @@ export const operationKinds: readonly OperationKind[] = [
   copyRowsOperation,
   rewriteTableOperation,
   takeTablesOperation,
+  fetchShardOperation,
+  adoptShardOperation,
+  discardShardOperation,
   copyTableRowsOperation,
   dropTableFilesOperation,
   followTablesOperation,

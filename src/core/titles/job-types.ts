@@ -49,6 +49,7 @@ export const jobTypeTitles: Readonly<Record<string, Title>> = {
   move_back: ['Move tables back', '把表移回原分片'],
   rebalance: ['Balance the shards', '平衡分片'],
   split_shard: ['Split a shard', '拆分分片'],
+  copy_standby_shards: ['Copy shards to a standby', '向备集群复制分片'],
   set_cutover: ['Set when a job switches over', '设置任务的切换时间'],
   pause_move: ['Pause a move', '暂停表移动'],
   resume_move: ['Resume a move', '继续表移动'],

@@ -1,6 +1,7 @@
 import { clusterId, instanceId, shardId } from '../../core/ids.ts';
 import { parallel, pointOfNoReturn, serial, type Group } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
+import { awaitStandbyCopies } from '../clusters/await-standby.ts';
 import { installShard } from '../clusters/replicate-shard.ts';
 import { beginMirrors, copyMirrors, type MirrorOrder } from '../clusters/mirror-steps.ts';
 import type { ShardOrder } from '../clusters/orders.ts';
@@ -18,7 +19,7 @@ import { storeImages } from './steps/store-images.ts';
  * 3. Record the shards and send the topology to the compute nodes, which use them only for mirrored tables
  *    for now.
  * 4. Copy the mirrored tables to the new shards while applications write to these tables. Then add the
- *    shards to the backup.
+ *    shards to the backup and to the standby cluster.
  * 5. Point of no return, because users may then create tables on the new shards: open them for all tables and
  *    send the topology to the compute nodes.
  */
@@ -42,6 +43,7 @@ export function addShardsPlan(prepared: AddShardsPrepared): Group<Services> {
       copyMirrors(mirrors),
     ]),
     ...(prepared.hasBackup === true ? [storeImages(prepared)] : []),
+    ...(prepared.hasStandby === true ? [awaitStandbyCopies(prepared.clusterId, mirrors.shards)] : []),
     pointOfNoReturn,
     joinCluster(mirrors),
     updateComputeNodes(prepared.comps),

@@ -2,6 +2,7 @@ import { instanceName, type ShardId } from '../../core/ids.ts';
 import { randomUUID } from 'node:crypto';
 import type { Violation } from '../../core/errors/kluster-error.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
+import { isPaired } from '../clusters/await-standby.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import type { Context } from '../clusters/orders.ts';
 import { versionOfShards } from '../nodes/node-versions.ts';
@@ -103,6 +104,7 @@ export async function prepareAddShards(context: Context, paras: NewShards): Prom
     shardsBefore: shards.length,
     shards: fresh,
     comps: compsToUpdate(comps),
+    hasStandby: await isPaired(context, cluster.id),
     promised: fresh.flatMap(({ instancePrefix, nodes }) =>
       nodes.map(({ hostaddr }, index) => ({
         instanceId: `${instancePrefix}-node${String(index + 1)}`,

@@ -29,6 +29,8 @@ export const addShardsPrepared = Type.Object({
   promised: promises,
   /** Whether the cluster has a backup, which gets the new shards. Absent in splits, and in jobs of earlier versions. */
   hasBackup: Type.Optional(Type.Boolean()),
+  /** Whether the cluster is in a pair. Absent in jobs of earlier versions. */
+  hasStandby: Type.Optional(Type.Boolean()),
 });
 
 export type AddShardsPrepared = Type.Static<typeof addShardsPrepared>;

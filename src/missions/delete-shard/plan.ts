@@ -3,6 +3,7 @@ import { makeReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { removalStep } from '../nodes/removal.ts';
+import { awaitStandbyLogs } from '../clusters/await-standby.ts';
 import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
 import { awaitStoredLogs } from '../../backups/missions/restore/archive-step.ts';
 import { requireEmpty } from './empty-shard.ts';
@@ -25,20 +26,25 @@ export function deleteShardPlan(prepared: DeleteShardPrepared): Group<Services> 
     serial('mirrors', 'stop using the shard', [updateComputeNodes(prepared.comps), dropMirrors(prepared)]),
     ...(prepared.dropsOld === true ? [endWaysBack(prepared)] : []),
     ...(prepared.hasBackup === true ? [storeLogs(prepared)] : []),
+    ...(prepared.hasStandby === true ? [awaitStandbyLogs(prepared.clusterId, shardName)] : []),
     close(prepared),
     pointOfNoReturn,
     forget(prepared),
     updateComputeNodes(prepared.comps),
-    parallel(
-      'nodes',
-      `remove the nodes of ${shardName}`,
-      prepared.nodes.map(({ place }) => removalStep(place, `${shardName} of ${clusterName}`)),
-    ),
+    removeNodes(prepared),
   ]);
 }
 
+export function removeNodes({ shardName, clusterName, nodes }: DeleteShardPrepared): Group<Services> {
+  return parallel(
+    'nodes',
+    `remove the nodes of ${shardName}`,
+    nodes.map(({ place }) => removalStep(place, `${shardName} of ${clusterName}`)),
+  );
+}
+
 /** Without its last logs, a restore of an earlier time would silently lack rows of the tables that the shard had. */
-function storeLogs({ shardId: id, shardName }: DeleteShardPrepared): Step<Services> {
+export function storeLogs({ shardId: id, shardName }: DeleteShardPrepared): Step<Services> {
   return {
     kind: 'step',
     key: 'archive',
@@ -83,7 +89,7 @@ function close(prepared: DeleteShardPrepared): Step<Services> {
   };
 }
 
-function forget(prepared: DeleteShardPrepared): Step<Services> {
+export function forget(prepared: DeleteShardPrepared): Step<Services> {
   return catalogStep({
     key: 'forget',
     title: `remove ${prepared.shardName} from the catalog`,

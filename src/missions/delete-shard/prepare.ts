@@ -1,6 +1,7 @@
 import type { Violation } from '../../core/errors/kluster-error.ts';
-import { shardId } from '../../core/ids.ts';
+import { shardId, type ShardId } from '../../core/ids.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
+import { isPaired } from '../clusters/await-standby.ts';
 import type { Context } from '../clusters/orders.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
@@ -36,14 +37,24 @@ export async function prepareDeleteShard(
   paras: DeleteShardParas,
 ): Promise<DeleteShardPrepared> {
   const { services, signal } = context;
-  const { cluster, shards, comps } = await requireWholeCluster(services, deleteShardRules(paras), signal);
+  const whole = await requireWholeCluster(services, deleteShardRules(paras), signal);
+  const { cluster } = whole;
   const { catalog } = services;
   // The way back of an import may not have read the logs of the shard yet.
   await catalog.database.read((sql) => catalog.imports.requireNone(sql, cluster.id), signal);
-  const id = shardId(paras.shard_id);
+  const removal = await removalOf(context, whole, shardId(paras.shard_id));
+  const prepared = { ...removal, dropsOld: paras.drop_old_tables ?? false, hasStandby: await isPaired(context, cluster.id) };
+  await requireEmpty(context, prepared);
+  return prepared;
+}
+
+/** All that the steps need to remove a shard. */
+export async function removalOf(
+  { services: { catalog }, signal }: Context,
+  { cluster, shards, comps }: WholeCluster,
+  id: ShardId,
+): Promise<DeleteShardPrepared> {
   const shardName = shards.find((shard) => shard.id === id)?.name ?? '';
-  const dropsOld = paras.drop_old_tables ?? false;
-  await requireEmpty(context, { clusterId: cluster.id, shardId: id, shardName, dropsOld });
   const nodes = await catalog.readStorageNodes({ shardId: id }, signal);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, cluster.id), signal);
   return {
@@ -58,6 +69,5 @@ export async function prepareDeleteShard(
     })),
     comps: compsToUpdate(comps),
     hasBackup: backups.length > 0,
-    dropsOld,
   };
 }

@@ -28,6 +28,8 @@ export const deleteShardPrepared = Type.Object({
   hasBackup: Type.Optional(Type.Boolean()),
   /** Whether the old copies of moved tables are deleted with the shard. */
   dropsOld: Type.Optional(Type.Boolean()),
+  /** Whether the cluster is in a pair. Absent in jobs of earlier versions. */
+  hasStandby: Type.Optional(Type.Boolean()),
 });
 
 export type DeleteShardPrepared = Type.Static<typeof deleteShardPrepared>;

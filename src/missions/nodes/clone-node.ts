@@ -4,6 +4,7 @@ import { colonAddress, type HostPort } from '../../core/model.ts';
 import { pause, sleep } from '../../core/timing.ts';
 import {
   cloneFrom,
+  isDonorBusy,
   readCloneProgress,
   readCloneStatus,
   restoreAfterClone,
@@ -29,8 +30,6 @@ const progressIntervalMs = 1000;
 /** In ms; for the restart at the end of a clone, including recovery. */
 const restartMs = 600_000;
 const pollMs = 100;
-/** ER_CLONE_TOO_MANY_CONCURRENT_CLONES of the donor, which copies its data to one server at a time. */
-const busyDonor = /Clone Donor Error: 3634\b/;
 const busyDonorMs = 500;
 
 export interface CloneInto {
@@ -54,7 +53,7 @@ export async function cloneNode(context: Context, now: ShardNow, into: CloneInto
   for (let attempt = 1; ; attempt += 1) {
     const failure = await attemptClone(context, now, into);
     if (failure === null) return;
-    if (!busyDonor.test(failure)) {
+    if (!isDonorBusy(failure)) {
       const pair = `${colonAddress(into.source)} into ${colonAddress(target)}`;
       throw new KlusterError('storage_install_failed', `the clone of ${pair} failed: ${failure}`);
     }

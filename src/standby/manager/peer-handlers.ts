@@ -2,6 +2,7 @@ import { primariesHandler } from '../missions/follow/primaries.ts';
 import { applicationHandler } from '../missions/definitions/application-account.ts';
 import { metadataLogHandler } from '../missions/definitions/metadata-log.ts';
 import { definitionHandler } from '../missions/definitions/rejoin.ts';
+import { chooseDonorHandler, confirmCopyHandler } from '../missions/copy/donor-calls.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 
@@ -15,7 +16,8 @@ export const peerHandlers: readonly PeerHandler[] = [
   definitionHandler,
   applicationHandler,
   // Copies.
-
+  chooseDonorHandler,
+  confirmCopyHandler,
   // Switches, promotions and returns.
 
   // Status.

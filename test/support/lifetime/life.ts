@@ -1,3 +1,4 @@
+import type { ClientConfig } from 'pg';
 import { expect } from 'vitest';
 import type { JsonObject } from '../../../src/core/json.ts';
 import type { JobJson } from '../../../src/core/api/rest-types.ts';
@@ -11,6 +12,7 @@ import { timeAfterCommits } from '../time-after-commits.ts';
 import { contentOf, type Content } from './content.ts';
 import { expectRightEntries, isSound } from './indexes.ts';
 import { cancel, killAgents, killManager, runJob, type Disturbance } from './jobs.ts';
+import { expectStandbyHas } from './standby.ts';
 import { TableMaker, type Table } from './tables.ts';
 import type { Twins } from './twins.ts';
 import { Writer } from './writer.ts';
@@ -53,6 +55,8 @@ export class Life {
   readonly moments: Moment[] = [];
   /** The last move, as long as it can be reversed. */
   wayBack: number | null = null;
+  /** A compute node of the standby cluster, once there is one. */
+  standby: ClientConfig | null = null;
   jobs = 0;
   readonly #installation: ProcessInstallation;
   readonly #probe: CatalogProbe;
@@ -175,6 +179,8 @@ export class Life {
       await this.twins.expectEqual();
       await expectRightEntries(this.twins.node());
       await this.#expectEqualMirrors();
+      if (this.standby !== null)
+        await expectStandbyHas(this.#installation, this.standby, await contentOf(this.twins.plain));
       await this.remember(`after ${name}`);
     });
   }

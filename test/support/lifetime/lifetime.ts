@@ -7,7 +7,7 @@ import { ProcessInstallation } from '../installation-process.ts';
 import { startPostgresServer, type PostgresServer } from '../postgres-server.ts';
 import { ownDirectory, scratchDirectory } from '../scratch.ts';
 import { actions, type ActionName } from './actions.ts';
-import { contentOf } from './content.ts';
+import { contentOf, type Content } from './content.ts';
 import { createFirstTables } from './definitions.ts';
 import { expectRightEntries, isSound } from './indexes.ts';
 import { runJob } from './jobs.ts';
@@ -20,6 +20,8 @@ export interface Lifetime extends Plan {
   readonly actions?: readonly ActionName[];
   readonly jobs: number;
   readonly restores: number;
+  /** Whether the cluster keeps a standby cluster, which must equal it after each job. */
+  readonly hasStandby?: boolean;
 }
 
 /** The number of shards does not change while these run, so a moment in their middle can be restored too. */
@@ -62,13 +64,17 @@ export class Lifetimes {
       await this.#addresses(cluster),
     );
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
+    const standby =
+      lifetime.hasStandby === true ? await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards: '2', comps: '1' }) : null;
     try {
       await twins.reconnect();
       await begin(life);
+      if (standby !== null) await this.#pair(life, standby);
       for (const name of actionsOf(life, lifetime)) await act(life, name);
     } finally {
       await twins.close();
     }
+    if (standby !== null) await this.#unpair(life, standby);
     const [last, ...earlier] = life.moments.toReversed();
     const moments = [last ?? expect.fail('no moment'), ...life.random.shuffled(earlier)];
     // At the same time, because much of a restore is waiting. All must have ended before the installation does.
@@ -79,15 +85,37 @@ export class Lifetimes {
     return { jobs: life.jobs, commits: life.writer.committed };
   }
 
-  async #restore({ cluster, plan, tables }: Life, { name, time, shards, content }: Moment): Promise<void> {
+  async #pair(life: Life, standby: number): Promise<void> {
+    const paras = { master_info: { cluster_id: life.cluster }, cluster_id: standby };
+    life.plan.log('create_rcr');
+    await life.writer.during(() => runJob(this.#installation, { jobType: 'create_rcr', paras }));
+    [life.standby = null] = await this.#addresses(standby);
+    await life.check('create_rcr');
+  }
+
+  async #unpair(life: Life, standby: number): Promise<void> {
+    await runJob(this.#installation, { jobType: 'delete_rcr', paras: { cluster_id: standby } });
+    const { content } = life.moments.at(-1) ?? expect.fail('no moment');
+    await this.#expectIndependent(standby, life, content, 'the former standby');
+    await this.#deleteCluster(standby);
+  }
+
+  async #restore(life: Life, { name, time, shards, content }: Moment): Promise<void> {
+    const { cluster, plan } = life;
     plan.log(`restore to ${time}, ${name}`);
     const target = await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards, comps: '1' });
     const paras = { src_cluster_id: cluster, dst_cluster_id: target, restore_time: time };
     await runJob(this.#installation, { jobType: 'cluster_restore', paras });
-    for (const address of await this.#addresses(target)) {
+    await this.#expectIndependent(target, life, content, `the restore to the moment ${name}`);
+    await this.#deleteCluster(target);
+  }
+
+  /** A cluster that was made from the one that has lived. */
+  async #expectIndependent(cluster: number, { tables }: Life, content: Content, what: string): Promise<void> {
+    for (const address of await this.#addresses(cluster)) {
       const session = await connect(address);
       try {
-        expect(await contentOf(session), `the restore to the moment ${name}`).toEqual(content);
+        expect(await contentOf(session), what).toEqual(content);
         await expectRightEntries(session);
         for (const table of tables) await expectNewSerial(session, nameOf(table));
       } finally {
@@ -95,7 +123,6 @@ export class Lifetimes {
       }
     }
     await expectHealthy(this.#installation.client, undefined, isSound);
-    await this.#deleteCluster(target);
   }
 
   async #createCluster(shape: Readonly<Record<string, string | number>>): Promise<number> {

@@ -53,6 +53,7 @@ const byTheTimeOfDay = new Set([
   'http/rest/moment.ts',
   'missions/nodes/life-cycle.ts',
   'setup/mysql.ts',
+  'standby/missions/copy/keep-shards.ts',
   'imports/agent/operations/way-back.ts',
   'imports/agent/way-back/follow-back.ts',
   'imports/agent/way-back/old-database.ts',

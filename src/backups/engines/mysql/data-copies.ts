@@ -14,6 +14,7 @@ import type {
   DataCopy,
   DataFile,
   OpenedCopy,
+  ReceivedCopy,
   UntestedCopy,
 } from '../../../engines/engine.ts';
 import { bootId } from '../../../system/process-identity.ts';
@@ -43,6 +44,7 @@ import { logsOnDisk, relayLogsOnDisk } from '../../../engines/mysql/replication/
 import { withLocalMysql } from '../../../engines/mysql/session/local-session.ts';
 import { hasTrackingComponent, installTrackingStatements } from './page-tracking.ts';
 import { withPrivateServer, type PrivateServer } from './private-server.ts';
+import { MysqlReceivedCopy } from '../../../engines/mysql/received-copy.ts';
 import { redoDirectory } from '../../../engines/mysql/template.ts';
 import type { LogSource } from '../../../engines/log-source.ts';
 
@@ -76,6 +78,7 @@ type Conduct = Pick<PrivateServer, 'lifetime' | 'endsInOrder' | 'isPatient'>;
 export class MysqlCopies implements DataCopies {
   readonly logs: LogSource;
   readonly relayLogs: LogSource;
+  readonly received: ReceivedCopy;
   readonly #input: MysqlCopiesInput;
   /** Beside the data, and deleted together with them. */
   readonly #directory: string;
@@ -89,6 +92,9 @@ export class MysqlCopies implements DataCopies {
     this.#directory = join(input.layout.directories[0], 'copy');
     // A group clones its members without the manager.
     this.#last = new LastCopy(input.layout, input.spec.groupName === undefined);
+    this.received = new MysqlReceivedCopy(input.layout, input.user, (copy, work, signal) =>
+      this.#takeOver(copy, ({ session }) => work(session), signal),
+    );
   }
 
   async take(
@@ -166,6 +172,15 @@ export class MysqlCopies implements DataCopies {
     const [from, to] = [join(layout.data, redoDirectory), join(layout.redo, redoDirectory)];
     await copyTree({ from, to, user, signal });
     await removeTree(from);
+    await this.#takeOver(layout, open, signal);
+  }
+
+  /** Makes the data of another server fit for this instance. */
+  async #takeOver(
+    layout: MysqlLayout,
+    open: (engine: OpenedCopy) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const use = async (engine: OpenedCopy): Promise<void> => {
       await open(engine);
       await this.#replaceAccounts(engine.session);
@@ -280,7 +295,7 @@ export class MysqlCopies implements DataCopies {
 }
 
 /** Without the redo log, which is small in a copy. */
-async function dataBytes(session: SqlSession): Promise<number> {
+export async function dataBytes(session: SqlSession): Promise<number> {
   const [row] = await session.rows(
     'SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES',
   );

@@ -9,13 +9,12 @@ import type { Services } from '../../../jobs/services.ts';
 import { sealedPlace } from '../backup/place.ts';
 import { cloneDeadlineMs } from '../../../missions/nodes/clone-node.ts';
 import { restartRetry } from '../../../missions/nodes/instances.ts';
-import { fill, recreateInstance } from '../../../missions/nodes/life-cycle.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { Cut } from './past-of-cluster.ts';
 import { onlyIf, placementOf } from './placement.ts';
 import { keyOf, stepPaths, type RestoredShard, type RestorePrepared } from './prepared.ts';
-import { resetShard, restartReplication, takeOut } from './reset-shard.ts';
+import { copyToReplicas, resetShard, restartReplication, takeOut } from './reset-shard.ts';
 
 /** In ms; long enough for very large shards. */
 const restoreDeadlineMs = 48 * 3_600_000;
@@ -119,14 +118,7 @@ function copyStep(shard: RestoredShard): Step<Services> {
     deadlineMs: cloneDeadlineMs,
     retry: restartRetry,
     async run(context) {
-      const { services, signal, jobId } = context;
-      const now = await readShard(services, shardId(shard.id), signal);
-      const replicas = now.nodes.filter(({ id }) => id !== now.primary.id);
-      // In sequence, because a server can be the source of only one clone at a time.
-      for (const target of replicas) {
-        await recreateInstance(context, target, `job${String(jobId)}-copy`);
-        await fill(context, now, target, { source: now.primary });
-      }
+      const replicas = await copyToReplicas(context, shardId(shard.id));
       return { copied: replicas.map(colonAddress) };
     },
   };

@@ -1,9 +1,10 @@
 import type { ShardId } from '../../../core/ids.ts';
+import type { StorageNode } from '../../../core/model.ts';
 import { serverUuid } from '../../../engines/mysql/replication/gtid.ts';
 import { replaceIdentity } from '../../../engines/mysql/shard-identity.ts';
 import { groupPortOffset } from '../../../missions/nodes/node-specs.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { recreateInstance } from '../../../missions/nodes/life-cycle.ts';
+import { fill, recreateInstance } from '../../../missions/nodes/life-cycle.ts';
 import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { testReplicatedWrite } from '../../../missions/clusters/test-write.ts';
 import { startReplication, type FreshShard } from '../../../missions/clusters/shard-replication.ts';
@@ -20,6 +21,18 @@ function freshShard({ shard, primary, nodes, access }: ShardNow): FreshShard {
   const replicas = nodes.filter(({ id }) => id !== primary.id).map(member);
   const replication = access.account('replication');
   return { name: shard.name, members: [member(primary), ...replicas], access, replication };
+}
+
+/** Replaces the data of all other nodes by those of the recorded primary. Returns these nodes. */
+export async function copyToReplicas(context: Context, id: ShardId): Promise<readonly StorageNode[]> {
+  const now = await readShard(context.services, id, context.signal);
+  const replicas = now.nodes.filter((node) => node.id !== now.primary.id);
+  // In sequence, because a server can be the source of only one clone at a time.
+  for (const target of replicas) {
+    await recreateInstance(context, target, `job${String(context.jobId)}-copy`);
+    await fill(context, now, target, { source: now.primary });
+  }
+  return replicas;
 }
 
 /** Starts and checks the replication of the shard, then lets the health loop check it again. */

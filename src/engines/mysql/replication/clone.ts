@@ -74,12 +74,33 @@ export async function cloneFrom(
   ]);
   await limitClone(session, limitMbPerSecond);
   await session.execute('SET GLOBAL super_read_only = OFF');
-  await session.query(
-    `CLONE INSTANCE FROM ${quoteAccount(account.user, donor.hostaddr)}:${String(donor.port)}
-       IDENTIFIED BY ${quoteText(account.password)} REQUIRE SSL`,
-    { timeoutMs },
-  );
+  await session.query(`${cloneStatement(donor, account)} REQUIRE SSL`, { timeoutMs });
 }
+
+const cloneStatement = (donor: HostPort, { user, password }: ReplicationAccount): string =>
+  `CLONE INSTANCE FROM ${quoteAccount(user, donor.hostaddr)}:${String(donor.port)} IDENTIFIED BY ${quoteText(password)}`;
+
+export interface CloneBeside extends Pick<CloneOrder, 'donor' | 'account'> {
+  /** Must not exist yet. */
+  readonly directory: string;
+  /** Has the CAs of the donor. */
+  readonly authorityFile: string;
+}
+
+/** Writes the donor's data into a directory. This server keeps its data, and its limits for clones apply. */
+export async function cloneBeside(
+  session: SqlSession,
+  { donor, account, directory, authorityFile: authority }: CloneBeside,
+  timeoutMs: number,
+): Promise<void> {
+  await session.execute('SET GLOBAL clone_valid_donor_list = ?', [colonAddress(donor)]);
+  await session.execute('SET GLOBAL clone_ssl_ca = ?', [authority]);
+  const statement = `${cloneStatement(donor, account)} DATA DIRECTORY = ${quoteText(directory)} REQUIRE SSL`;
+  await session.query(statement, { timeoutMs });
+}
+
+/** ER_CLONE_TOO_MANY_CONCURRENT_CLONES of the donor, which copies its data to one server at a time. */
+export const isDonorBusy = (error: string): boolean => /Clone Donor Error: 3634\b/.test(error);
 
 /** Resets the settings after a failed clone. */
 export async function restoreAfterClone(session: SqlSession): Promise<void> {

@@ -11,6 +11,11 @@ export async function purgedGtids(session: SqlSession): Promise<string> {
   return row === undefined ? '' : textOf(row, 'value');
 }
 
+/** The server then counts these transactions as executed. It must not have any of them yet, nor be in a group. */
+export async function addPurgedGtids(session: SqlSession, gtids: string): Promise<void> {
+  await session.execute('SET GLOBAL gtid_purged = ?', [`+${gtids}`]);
+}
+
 /** Waits until the server has applied `gtids`; false if this takes longer than `seconds`. */
 export async function waitForGtids(session: SqlSession, gtids: string, seconds: number): Promise<boolean> {
   const [row] = await session.rows('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS timed_out', [gtids, seconds], {

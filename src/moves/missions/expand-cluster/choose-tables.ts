@@ -5,6 +5,7 @@ import { exists, readFileFormat } from '../../../engines/mysql/table-copies.ts';
 import { readTableUse, type TableUse } from '../../engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../../../engines/postgres/sharded-tables.ts';
 import type { Services } from '../../../jobs/services.ts';
+import { isPaired } from '../../../missions/clusters/await-standby.ts';
 import { answeringCompute } from '../../../queries/answering-compute.ts';
 import { separationNotes } from '../../queries/moving-units.ts';
 import { candidatesOf, type Taken } from '../../queries/tables-to-move.ts';
@@ -51,7 +52,7 @@ export async function chooseTables(
     source: source.shard.id,
     target: target.shard.id,
     tables,
-    way: wayOf(source, tables),
+    way: wayOf(source, tables, await isPaired({ services, signal }, source.cluster.id)),
     dropOld: paras.drop_old_table ?? false,
     reverseSeconds: paras.reverse_window ?? defaultReverseSeconds,
     cutover: paras.cutover ?? 'automatic',

@@ -4,6 +4,7 @@ import type { Services } from '../../../jobs/services.ts';
 import { shardOrders } from '../../../missions/add-shards/plan.ts';
 import { joinCluster } from '../../../missions/add-shards/steps/join-cluster.ts';
 import { recordShards } from '../../../missions/add-shards/steps/record-shards.ts';
+import { awaitStandbyCopies } from '../../../missions/clusters/await-standby.ts';
 import { beginMirrors, copyMirrors, type MirrorOrder } from '../../../missions/clusters/mirror-steps.ts';
 import { reachShards } from '../../../missions/clusters/reach-shard.ts';
 import { replicateShard, testShard } from '../../../missions/clusters/replicate-shard.ts';
@@ -71,8 +72,9 @@ export function splitPlan(prepared: SplitPrepared): Group<Services> {
       followChanges(move),
       ...storeImage(move),
       compareRows(move),
-      switchOver(move, join),
     ]),
+    ...(prepared.hasStandby === true ? [awaitStandbyCopies(prepared.clusterId, mirrors.shards)] : []),
+    ...late(prepared, (move) => [switchOver(move, join)]),
     pointOfNoReturn,
     join,
     updateComputeNodes(prepared.comps),

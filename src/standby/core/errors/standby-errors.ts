@@ -55,6 +55,24 @@ export const standbyErrors = {
     meaning: 'The rows, tables and shards of a standby cluster follow its primary cluster.',
     hint: 'Run the job on the primary cluster.',
   },
+  standby_copy_failed: {
+    code: 70001,
+    status: 502,
+    meaning: 'A shard of the primary cluster could not be copied to the standby cluster.',
+    hint: 'The storage machines of the standby must reach the ports of all storage nodes of the primary cluster.',
+  },
+  standby_copy_lost: {
+    code: 70001,
+    status: 500,
+    meaning: 'A crash has interrupted a storage node while it took over the copy of a shard.',
+    hint: 'The job fetches the copy again. If it has failed, retry it.',
+  },
+  no_room_for_standby: {
+    code: 70001,
+    status: 507,
+    meaning: 'A machine of the standby cluster has too little disk space for a shard of the primary cluster.',
+    hint: 'Free space in the directory named in the message.',
+  },
   standby_unsuited: {
     code: 70001,
     status: 409,

@@ -1,0 +1,116 @@
+import { Check } from 'typebox/value';
+import { clusterId } from '../../../core/ids.ts';
+import { defineMission } from '../../../jobs/mission.ts';
+import { parallel, pointOfNoReturn, serial, type PlanNode, type Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import { shardOrders } from '../../../missions/add-shards/plan.ts';
+import { recordShards } from '../../../missions/add-shards/steps/record-shards.ts';
+import { admitChange } from '../../../missions/clusters/admit-change.ts';
+import { reachShards } from '../../../missions/clusters/reach-shard.ts';
+import { installShard } from '../../../missions/clusters/replicate-shard.ts';
+import { updateComputeNodes } from '../../../missions/clusters/update-compute-nodes.ts';
+import { forget, removeNodes, storeLogs } from '../../../missions/delete-shard/plan.ts';
+import type { DeleteShardPrepared } from '../../../missions/delete-shard/prepared.ts';
+import { machineViolations } from '../../../missions/placing/machine-violations.ts';
+import { copyShardsJob } from './findings.ts';
+import {
+  copyingSide,
+  copyShardsParas,
+  copyShardsPrepared,
+  copyShardsRules,
+  prepareCopyShards,
+  type CopyShardsPrepared,
+} from './prepare.ts';
+import { changePairs, fetchCopies, installCopies } from './steps.ts';
+
+const admitMs = 20_000;
+const deadlineMs = 120_000;
+
+/** The watch of a pair starts it. */
+export const copyStandbyShards = defineMission<Services>()({
+  jobType: copyShardsJob,
+  aliases: [],
+  summary: 'Give a standby cluster the shards of its primary cluster: add, copy again and delete shards',
+  paras: copyShardsParas,
+  prepared: copyShardsPrepared,
+  example: { cluster_id: '2', shard_id: '3' },
+  doneText: 'copy standby shards successfully',
+  async admit(services, paras) {
+    const others = await machineViolations(services, [
+      { machineType: 'storage', field: 'storage_iplists', addresses: paras.storage_iplists, code: 70_184 },
+    ]);
+    const admission = await admitChange(services, { ...copyShardsRules(paras), others });
+    if (admission.admitted) await copyingSide({ services, signal: AbortSignal.timeout(admitMs) }, paras);
+    return admission;
+  },
+  // Two jobs that prepare in parallel could both reserve the same memory.
+  preparesUnder: 'placement',
+  prepare: prepareCopyShards,
+  plan: (_, prepared) => serial(copyShardsJob, `copy shards to ${prepared.clusterName}`, copySteps(prepared)),
+  attachment({ prepared }) {
+    if (!Check(copyShardsPrepared, prepared)) return null;
+    return {
+      cluster_id: String(prepared.clusterId),
+      added: prepared.added?.shards.map(({ name }) => name) ?? [],
+      copied: prepared.copied.map(({ name }) => name),
+      deleted: prepared.removed.map(({ shardName }) => shardName),
+    };
+  },
+});
+
+/** Until the point of no return, the shards that the standby uses stay as they are, and a promotion can cancel the job. */
+function copySteps(prepared: CopyShardsPrepared): readonly PlanNode<Services>[] {
+  const order = { cluster: clusterId(prepared.clusterId), shards: prepared.copied };
+  const replaces = order.shards.length > 0;
+  return [
+    ...addSteps(prepared),
+    ...(replaces ? [fetchCopies(order)] : []),
+    pointOfNoReturn,
+    ...(replaces ? [installCopies(order)] : []),
+    ...prepared.removed.map(removeShard),
+  ];
+}
+
+/** Compute nodes read the new shards only when the follower has passed the moment at which they came into use. */
+function addSteps({ added, clusterId: id }: CopyShardsPrepared): readonly PlanNode<Services>[] {
+  if (added === undefined) return [];
+  const { decisions, shards } = added;
+  const orders = shardOrders(decisions, `${copyShardsJob}/add/install`);
+  const order = { cluster: clusterId(id), shards, areNew: true };
+  return [
+    serial('add', 'add shards', [
+      parallel('install', 'install the shards', orders.map(installShard)),
+      parallel(
+        'reach',
+        'check that compute nodes reach the shards',
+        decisions.comps.map((comp) => reachShards(orders, comp)),
+      ),
+      recordShards(decisions, orders),
+      fetchCopies(order),
+      installCopies(order),
+      updateComputeNodes(decisions.comps),
+    ]),
+  ];
+}
+
+/** Unlike `delete_shard`, it does not look at the tables: the shard has missed the changes since it went out of use. */
+function removeShard(removal: DeleteShardPrepared): PlanNode<Services> {
+  const unpair: Step<Services> = {
+    kind: 'step',
+    key: 'unpair',
+    title: `stop following ${removal.shardName}`,
+    deadlineMs,
+    async run(context) {
+      const cluster = clusterId(removal.clusterId);
+      await changePairs(context, { cluster }, (pairs) => pairs.filter(({ own }) => own !== removal.shardId));
+      return null;
+    },
+  };
+  return serial(`delete_${removal.shardName}`, `delete ${removal.shardName}`, [
+    unpair,
+    ...(removal.hasBackup === true ? [storeLogs(removal)] : []),
+    forget(removal),
+    updateComputeNodes(removal.comps),
+    removeNodes(removal),
+  ]);
+}

@@ -1,0 +1,39 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
+
+export interface CopiedShard {
+  /** Of the standby's shard, which may have no id yet when the job is planned. */
+  readonly name: string;
+  /** The shard of the primary cluster. */
+  readonly peer: number;
+}
+
+/** Shards of a standby that get the data of its primary cluster. */
+export interface CopyOrder {
+  readonly cluster: ClusterId;
+  readonly shards: readonly CopiedShard[];
+  /** True if the job has made these shards, and its undo deletes them. */
+  readonly areNew?: boolean;
+}
+
+/** Identifies the copies of one job. */
+export const startOf = ({ jobId }: Pick<Context, 'jobId'>): string => `copy-${String(jobId)}`;
+
+/** @throws KlusterError shard_not_found */
+export async function ownShard(
+  { services, signal }: Context,
+  { cluster }: CopyOrder,
+  { name }: CopiedShard,
+): Promise<ShardNow> {
+  const { database, shards } = services.catalog;
+  const found = (await database.read((sql) => shards.list(sql, cluster), signal)).find((shard) => shard.name === name);
+  if (found !== undefined) return readShard(services, found.id, signal);
+  throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has no ${name}`);
+}
+
+/** The data of all nodes are replaced, so a silent machine would stop the copy halfway. */
+export async function requireMachines({ services, signal }: Context, { nodes }: ShardNow): Promise<void> {
+  await Promise.all(nodes.map((node) => services.agents.of(node).about({ signal })));
+}

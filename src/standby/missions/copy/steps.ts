@@ -1,0 +1,213 @@
+import {
+  copyToReplicas,
+  resetShard,
+  restartReplication,
+  takeOut,
+} from '../../../backups/missions/restore/reset-shard.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { colonAddress } from '../../../core/model.ts';
+import { parallel, serial, type Group, type RetryPolicy, type Step } from '../../../jobs/plan.ts';
+import type { Services } from '../../../jobs/services.ts';
+import type { Context } from '../../../missions/clusters/orders.ts';
+import { cloneDeadlineMs } from '../../../missions/nodes/clone-node.ts';
+import { failoverRetry, restartRetry } from '../../../missions/nodes/instances.ts';
+import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
+import { noPair } from '../../catalog/sides.ts';
+import type { ShardPair } from '../../core/side.ts';
+import { writeSides } from '../pair/sides.ts';
+import { adoptShard, discardCopies, fetchShard } from './fetch-shard.ts';
+import { forgetFormerData, inheritFormerData, rememberFormerData } from './former-data.ts';
+import { ownShard, requireMachines, startOf, type CopiedShard, type CopyOrder } from './order.ts';
+import { givePairAccount } from './pair-accounts.ts';
+
+const deadlineMs = 600_000;
+
+const lasting: ReadonlySet<string> = new Set([
+  'no_room_for_standby',
+  'pair_not_found',
+  'pair_refused',
+  'pair_wrong_state',
+  'version_mismatch',
+]);
+
+/** The donor, the recipient or the link may fail. The delays add up to 45 to 90 s, which is enough for a failover. */
+const copyRetry: RetryPolicy = {
+  attempts: 8,
+  firstDelayMs: 1000,
+  maximumDelayMs: 30_000,
+  isPassing: (error) => !(error instanceof KlusterError && lasting.has(error.kind)),
+};
+
+/** Clones the shards of the primary cluster beside the data of the standby, which stays as it is. */
+export function fetchCopies(order: CopyOrder): Group<Services> {
+  const fetchStep = (shard: CopiedShard): Step<Services> => ({
+    kind: 'step',
+    key: shard.name,
+    title: `fetch a copy for ${shard.name}`,
+    weight: 10,
+    deadlineMs: cloneDeadlineMs,
+    retry: copyRetry,
+    async run(context) {
+      const now = await ownShard(context, order, shard);
+      await requireMachines(context, now);
+      await fetchShard(context, now, shard);
+      return null;
+    },
+    async undo(context) {
+      await discardCopies(context, await ownShard(context, order, shard));
+    },
+  });
+  return parallel('fetch', 'fetch copies of the shards', order.shards.map(fetchStep));
+}
+
+/**
+ * After `fetchCopies`: replaces the data of all nodes, and lets the follower begin. The undo leaves
+ * empty shards.
+ */
+export function installCopies(order: CopyOrder): Group<Services> {
+  const shardSteps = (shard: CopiedShard): Group<Services> =>
+    serial(shard.name, `replace the data of ${shard.name}`, [
+      adoptStep(order, shard),
+      replicasStep(order, shard),
+      serveStep(order, shard),
+    ]);
+  return serial('replace', 'replace the data of the shards', [
+    takeOutStep(order),
+    parallel('shards', 'put the copies into service', order.shards.map(shardSteps)),
+    recordStep(order),
+  ]);
+}
+
+const ownShards = (context: Context, order: CopyOrder): Promise<readonly ShardNow[]> =>
+  Promise.all(order.shards.map((shard) => ownShard(context, order, shard)));
+
+/** Changes the map of shards. An undo may find that the pair has ended. */
+export function changePairs(
+  context: Context,
+  { cluster }: Pick<CopyOrder, 'cluster'>,
+  change: (pairs: readonly ShardPair[]) => readonly ShardPair[],
+): Promise<boolean> {
+  return writeSides(context, async (sides, sql) => {
+    const side = await sides.lock(sql, cluster);
+    if (side === undefined) return false;
+    const shards = change(side.shards);
+    const isCopying = shards.some(({ state }) => state === 'copying');
+    const following = isCopying && side.following !== null ? { ...side.following, isConsistent: false } : side.following;
+    return sides.change(sql, cluster, { shards, following });
+  });
+}
+
+/** From now on the follower leaves these shards alone, and the standby cannot be promoted. */
+async function markCopying(context: Context, order: CopyOrder, shards: readonly ShardNow[]): Promise<void> {
+  const isOwn = ({ own }: ShardPair): boolean => shards.some(({ shard }) => shard.id === own);
+  await changePairs(context, order, (pairs) =>
+    order.areNew === true
+      ? pairs.filter((pair) => !isOwn(pair))
+      : pairs.map((pair) => (isOwn(pair) ? { ...pair, state: 'copying' } : pair)),
+  );
+}
+
+function takeOutStep(order: CopyOrder): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'take_out',
+    title: 'take the shards out of service',
+    deadlineMs,
+    retry: restartRetry,
+    async run(context) {
+      const shards = await ownShards(context, order);
+      for (const now of shards) await requireMachines(context, now);
+      await markCopying(context, order, shards);
+      for (const { shard } of shards) await takeOut(context, shard.id);
+      for (const now of await ownShards(context, order)) await rememberFormerData(context, now);
+      return null;
+    },
+    async undo(context, output) {
+      const shards = await ownShards(context, order);
+      await markCopying(context, order, shards);
+      if (order.areNew === true) return;
+      const empty = async (now: ShardNow): Promise<void> => {
+        await discardCopies(context, now);
+        // It may serve its copy already.
+        if (output !== undefined) await takeOut(context, now.shard.id);
+        await resetShard(context, now.shard.id);
+      };
+      await Promise.all(shards.map(empty));
+    },
+  };
+}
+
+function adoptStep(order: CopyOrder, shard: CopiedShard): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'adopt',
+    title: `start the primary of ${shard.name} with the copy`,
+    deadlineMs: cloneDeadlineMs,
+    retry: copyRetry,
+    async run(context) {
+      const now = await ownShard(context, order, shard);
+      await adoptShard(context, now, shard);
+      context.faultPoint('adopted');
+      await inheritFormerData(context, now);
+      return null;
+    },
+  };
+}
+
+function replicasStep(order: CopyOrder, shard: CopiedShard): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'replicas',
+    title: `copy the data to the other nodes of ${shard.name}`,
+    weight: 5,
+    deadlineMs: cloneDeadlineMs,
+    retry: copyRetry,
+    async run(context) {
+      const now = await ownShard(context, order, shard);
+      return { copied: (await copyToReplicas(context, now.shard.id)).map(colonAddress) };
+    },
+  };
+}
+
+function serveStep(order: CopyOrder, shard: CopiedShard): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'serve',
+    title: `start replication of ${shard.name}`,
+    deadlineMs,
+    retry: failoverRetry,
+    async run(context) {
+      const now = await ownShard(context, order, shard);
+      // Otherwise the health loop has the shard already.
+      if (now.primary.status === 'creating') await restartReplication(context, now.shard.id);
+      // After a switch, the other side reads this shard at once.
+      await givePairAccount(context, now);
+      await forgetFormerData(context, now);
+      return null;
+    },
+  };
+}
+
+function recordStep(order: CopyOrder): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'record',
+    title: 'let the shards follow the primary cluster',
+    deadlineMs,
+    async run(context) {
+      const copied = await Promise.all(
+        order.shards.map(async (shard): Promise<ShardPair> => {
+          const now = await ownShard(context, order, shard);
+          return { own: now.shard.id, peer: shard.peer, state: 'following', start: startOf(context) };
+        }),
+      );
+      const isReplaced = (pair: ShardPair): boolean =>
+        copied.some(({ own, peer }) => own === pair.own || peer === pair.peer);
+      const isChanged = await changePairs(context, order, (pairs) =>
+        [...pairs.filter((pair) => !isReplaced(pair)), ...copied].toSorted((a, b) => a.own - b.own),
+      );
+      if (!isChanged) throw noPair(order.cluster);
+      return null;
+    },
+  };
+}
