@@ -35,6 +35,7 @@
 #include "constraints/deferred_key.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_support.h"
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
@@ -63,6 +64,7 @@
 #include "read/snapshot_scan.h"
 #include "read/statistics/tally.h"
 #include "read/system_column.h"
+#include "remote/connections/fence.h"
 #include "remote/replicas/permission.h"
 #include "remote/replicas/route.h"
 #include "remote/transactions/isolation.h"
@@ -72,6 +74,7 @@
 #include "remote/transactions/two_phase.h"
 #include "table/dump.h"
 #include "table/shown_kind.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "workload/former_roles.h"
@@ -431,6 +434,7 @@ before_commit(void)
 
 	/* After the last use of the shards, which has made this compute node catch up. */
 	kluster_gate_commit();
+	kluster_begin_open_commit();
 
 	/* Before the rows, because the decision about them is a part of the MySQL transaction that writes the DDL log. */
 	ddl = kluster_work_append();
@@ -449,7 +453,14 @@ before_commit(void)
 static void
 after_commit(void)
 {
-	/* First, so that the last step finds the servers that this transaction has named. */
+	/* Before sessions can write. Another cluster has used the sequences, and has written the end of the DDL log. */
+	if (kluster_opens_cluster())
+	{
+		kluster_forget_all_blocks();
+		kluster_fall_behind();
+	}
+
+	/* Early, so that the last step finds the servers that this transaction has named. */
 	kluster_end_topology_change(true);
 	kluster_forget_deferred();
 	kluster_commit_tallies();
@@ -600,6 +611,7 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 	if (is_top_level)
 	{
 		kluster_leave_write_gate();
+		kluster_end_open_commit();
 
 		/* Only now, because sessions of this node would wait for the other nodes, too. */
 		kluster_await_end_of_locks();
@@ -634,6 +646,8 @@ kluster_install_hooks(void)
 {
 	set_time_zone = kluster_string_parameter("TimeZone")->assign_hook;
 	kluster_string_parameter("TimeZone")->assign_hook = change_time_zone;
+	kluster_parameter_with_flag("in_hot_standby")->show_hook = kluster_show_hot_standby;
+	kluster_parameter_with_flag("transaction_read_only")->show_hook = kluster_show_read_only;
 	next_planner = planner_hook != NULL ? planner_hook : standard_planner;
 	next_start = ExecutorStart_hook != NULL ? ExecutorStart_hook : standard_ExecutorStart;
 	next_run = ExecutorRun_hook != NULL ? ExecutorRun_hook : standard_ExecutorRun;

@@ -48,6 +48,7 @@
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
 #include "table/watched_action.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
@@ -72,6 +73,7 @@ _PG_init(void)
 	/* Before the first background worker is registered, because it makes room for them. */
 	kluster_holders_init();
 	kluster_topology_init();
+	kluster_closure_init();
 	kluster_freshness_init();
 	kluster_fence_init();
 	kluster_members_init();

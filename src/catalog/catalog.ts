@@ -7,6 +7,7 @@ import { BackupKeys } from '../backups/catalog/backup-keys.ts';
 import { backupRetentions } from '../backups/catalog/backup-retentions.ts';
 import { Backups } from '../backups/catalog/backups.ts';
 import { Certificates } from '../trust/catalog/certificates.ts';
+import { closures } from './closures.ts';
 import { ClusterLogs } from './logs/cluster-logs.ts';
 import { Clusters } from './nodes/clusters.ts';
 import { CommitLog } from './logs/commit-log.ts';
@@ -59,6 +60,7 @@ export class Catalog {
   readonly knownKeys = knownKeys;
   readonly ports = new Ports();
   readonly clusters: Clusters;
+  readonly closures = closures;
   readonly clusterLogs: ClusterLogs;
   readonly commitLog = new CommitLog();
   readonly computeAccess: ComputeAccess;

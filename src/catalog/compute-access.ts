@@ -44,9 +44,10 @@ const definitionTables = {
   kluster_statement_slices: 'SELECT, INSERT, DELETE',
   // For the follower of a standby cluster, which uses this account.
   kluster_followed_moves: 'SELECT, INSERT, UPDATE, DELETE',
+  kluster_closure: 'SELECT',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_followed_moves';
+const newestTable = 'kluster_closure';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

@@ -54,7 +54,11 @@ export class NodeAccess {
   /** Users of the storage nodes that are not clients. */
   get serviceUsers(): readonly string[] {
     const purposes = ['management', 'replication', 'monitor'];
-    return ['kluster_agent', ...purposes.flatMap((purpose) => this.#accounts.get(purpose)?.user ?? [])];
+    return [
+      'kluster_agent',
+      'kluster_standby',
+      ...purposes.flatMap((purpose) => this.#accounts.get(purpose)?.user ?? []),
+    ];
   }
 
   /** The user of compute nodes on the storage nodes. The metadata cluster has none. */

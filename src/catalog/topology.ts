@@ -1,7 +1,8 @@
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId, computeNodeId, type ClusterId, type ComputeNodeId } from '../core/ids.ts';
-import type { HostPort, NodeStatus } from '../core/model.ts';
+import { isClosed, type HostPort, type NodeStatus } from '../core/model.ts';
 import type { ComputeTopology, TopologyNode, TopologyShard } from '../engines/postgres/topology.ts';
+import { closureColumns, closureJoin, closureOf } from './closures.ts';
 import { dateOf, oneOf } from './database/columns.ts';
 import { metadataPurpose } from './compute-access.ts';
 import { clusterScope, type Credential, type Credentials } from '../trust/catalog/credentials.ts';
@@ -65,10 +66,11 @@ export class Topologies {
     const comp = await firstRow(
       sql,
       `SELECT comp.db_cluster_id, comp.name, comp.hostaddr, comp.port, comp.status,
-              cluster.name AS cluster_name, wanted.generation
+              cluster.name AS cluster_name, wanted.generation, ${closureColumns}
          FROM comp_nodes AS comp
          JOIN db_clusters AS cluster ON cluster.id = comp.db_cluster_id
          JOIN kluster_topology AS wanted ON wanted.cluster_id = comp.db_cluster_id
+         ${closureJoin('cluster')}
         WHERE comp.id = ?`,
       [id],
       (row) => row,
@@ -79,6 +81,7 @@ export class Topologies {
     const cluster = clusterId(numberOf(comp, 'db_cluster_id'));
     const accounts = await this.credentials.list(sql, clusterScope(cluster));
     const access = new NodeAccess(accounts);
+    const closed = closureOf(comp);
     return {
       topology: {
         generation: numberOf(comp, 'generation'),
@@ -91,6 +94,7 @@ export class Topologies {
         shards: await shardsOf(sql, cluster),
         certificates: await certificatesOf(sql, cluster),
         comps: await compsOf(sql, cluster, id),
+        ...(isClosed(closed) && closed),
       },
       at: { hostaddr: textOf(comp, 'hostaddr'), port: numberOf(comp, 'port') },
       status: oneOf(comp, 'status', nodeStatuses),

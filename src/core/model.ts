@@ -49,6 +49,18 @@ export const isInUse = ({ status }: { readonly status: NodeStatus }): boolean =>
   status === 'active' || status === 'inactive';
 export type MemberState = 'source' | 'replica';
 
+/** Why a cluster refuses writes, or queries too. `nothing`: it was closed, and a shard may still be. */
+export interface Closure {
+  readonly refuses: 'nothing' | 'writes' | 'queries';
+  /** Continues "cannot execute INSERT: " in the errors that applications get. */
+  readonly reason: string;
+  /** A sentence: what to do. */
+  readonly hint: string;
+}
+
+export const isClosed = ({ closure }: { readonly closure?: Closure | undefined }): boolean =>
+  closure !== undefined && closure.refuses !== 'nothing';
+
 export interface Cluster {
   readonly id: ClusterId;
   /** `cluster_<unix seconds>_<six digits>`. */
@@ -56,6 +68,8 @@ export interface Cluster {
   readonly nickName: string;
   readonly haMode: HaMode;
   readonly whenCreated: Date;
+  /** Only a cluster of a pair has one. */
+  readonly closure?: Closure;
 }
 
 export interface Shard {

@@ -633,18 +633,31 @@ kluster_set_table_size(Relation table, BlockNumber pages, double rows)
 #endif
 }
 
+static inline struct config_generic *
+kluster_any_parameter(const char *name)
+{
+#if PG_VERSION_NUM >= 160000
+	return find_option(name, false, false, ERROR);
+#else
+	for (int i = 0; i < GetNumConfigOptions(); i++)
+		if (strcmp(get_guc_variables()[i]->name, name) == 0)
+			return get_guc_variables()[i];
+	elog(ERROR, "PostgreSQL has no parameter %s", name);
+#endif
+}
+
 /* One of PostgreSQL's own parameters with a text value. */
 static inline struct config_string *
 kluster_string_parameter(const char *name)
 {
-#if PG_VERSION_NUM >= 160000
-	return (struct config_string *) find_option(name, false, false, ERROR);
-#else
-	for (int i = 0; i < GetNumConfigOptions(); i++)
-		if (strcmp(get_guc_variables()[i]->name, name) == 0)
-			return (struct config_string *) get_guc_variables()[i];
-	elog(ERROR, "PostgreSQL has no parameter %s", name);
-#endif
+	return (struct config_string *) kluster_any_parameter(name);
+}
+
+/* The same for a parameter that is on or off. */
+static inline struct config_bool *
+kluster_parameter_with_flag(const char *name)
+{
+	return (struct config_bool *) kluster_any_parameter(name);
 }
 
 /* Members of PgStat_StatTabEntry. */

@@ -39,6 +39,7 @@ typedef struct SharedTopology
 	LWLock *lock;
 	pg_atomic_uint64 version; /* publications so far */
 	pg_atomic_uint32 loaded;  /* the stored topology was read after the start */
+	pg_atomic_uint32 refuses; /* a KlusterRefusal */
 	uint64 generation;		  /* of the document; protected by the lock, like all below */
 	Size length;			  /* 0: no topology was ever set */
 	ConditionVariable changed;
@@ -63,6 +64,7 @@ begin(void)
 		shared->lock = &GetNamedLWLockTranche("kluster_topology")->lock;
 		pg_atomic_init_u64(&shared->version, 0);
 		pg_atomic_init_u32(&shared->loaded, 0);
+		pg_atomic_init_u32(&shared->refuses, KLUSTER_OPEN);
 		shared->generation = 0;
 		shared->length = 0;
 		ConditionVariableInit(&shared->changed);
@@ -100,7 +102,7 @@ wake_everybody(void)
 }
 
 void
-kluster_publish_topology(const char *document, Size length, uint64 generation)
+kluster_publish_topology(const char *document, Size length, uint64 generation, KlusterRefusal refuses)
 {
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	if (shared->length == 0 || generation >= shared->generation)
@@ -108,6 +110,7 @@ kluster_publish_topology(const char *document, Size length, uint64 generation)
 		memcpy(shared->document, document, length);
 		shared->length = length;
 		shared->generation = generation;
+		pg_atomic_write_u32(&shared->refuses, refuses);
 		pg_atomic_fetch_add_u64(&shared->version, 1);
 	}
 	LWLockRelease(shared->lock);
@@ -126,6 +129,12 @@ uint64
 kluster_topology_version(void)
 {
 	return pg_atomic_read_u64(&shared->version);
+}
+
+KlusterRefusal
+kluster_published_refusal(void)
+{
+	return shared == NULL ? KLUSTER_OPEN : (KlusterRefusal) pg_atomic_read_u32(&shared->refuses);
 }
 
 /* Waits until `done` returns true; false after the timeout in ms. */

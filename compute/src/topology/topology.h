@@ -45,6 +45,14 @@ typedef struct KlusterCertificate
 	uint64 until; /* in seconds since 1970 */
 } KlusterCertificate;
 
+/* What the cluster refuses (closure.h). */
+typedef enum KlusterRefusal
+{
+	KLUSTER_OPEN,
+	KLUSTER_NO_WRITES,
+	KLUSTER_NO_QUERIES /* ... and no writes */
+} KlusterRefusal;
+
 typedef struct KlusterTopology
 {
 	uint64 generation;
@@ -52,6 +60,10 @@ typedef struct KlusterTopology
 	char *cluster_name;
 	uint32 comp_id; /* this compute node */
 	char *comp_name;
+
+	KlusterRefusal refuses;
+	char *reason; /* for errors; both are NULL while it is open */
+	char *hint;
 
 	/* The account for the shards. */
 	char *user;
@@ -104,6 +116,12 @@ extern uint64 kluster_topology_version(void);
 
 /* Waits until the version differs from `seen`; false after the timeout in ms. */
 extern bool kluster_await_topology(uint64 seen, long milliseconds);
+
+/* `refuses` of the newest topology. Never waits or fails; KLUSTER_OPEN while the server starts. */
+extern KlusterRefusal kluster_published_refusal(void);
+
+/* Has this transaction set a topology that opens the closed cluster? */
+extern bool kluster_opens_cluster(void);
 
 /* At the end of a transaction: publishes the topology that it has set, or discards it. */
 extern void kluster_end_topology_change(bool committed);

@@ -229,6 +229,20 @@ read_metadata(JsonbContainer *root, KlusterTopology *topology)
 	topology->metadata_database = text_member(metadata, "database", "metadata.database");
 }
 
+static void
+read_closure(JsonbContainer *root, KlusterTopology *topology)
+{
+	JsonbContainer *closure = object_member(root, "closure");
+
+	if (closure == NULL)
+		return;
+	topology->refuses = strcmp(text_member(closure, "refuses", "closure.refuses"), "writes") == 0
+							? KLUSTER_NO_WRITES
+							: KLUSTER_NO_QUERIES;
+	topology->reason = text_member(closure, "reason", "closure.reason");
+	topology->hint = text_member(closure, "hint", "closure.hint");
+}
+
 KlusterTopology *
 kluster_read_topology(Jsonb *document)
 {
@@ -248,6 +262,7 @@ kluster_read_topology(Jsonb *document)
 		refuse("account", "must be an object");
 	topology->user = text_member(account, "user", "account.user");
 	topology->password = text_member(account, "password", "account.password");
+	read_closure(root, topology);
 	read_metadata(root, topology);
 	read_shards(root, topology);
 	read_comps(root, topology);

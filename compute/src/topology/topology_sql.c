@@ -30,6 +30,14 @@ PG_FUNCTION_INFO_V1(kluster_show_comps);
 /* The document to publish when this transaction commits; NULL if there is none. */
 static char *pending_document = NULL;
 static uint64 pending_generation = 0;
+static KlusterRefusal pending_refusal = KLUSTER_OPEN;
+
+bool
+kluster_opens_cluster(void)
+{
+	return pending_document != NULL && pending_refusal == KLUSTER_OPEN &&
+		   kluster_published_refusal() != KLUSTER_OPEN;
+}
 
 void
 kluster_end_topology_change(bool committed)
@@ -37,18 +45,20 @@ kluster_end_topology_change(bool committed)
 	if (pending_document == NULL)
 		return;
 	if (committed)
-		kluster_publish_topology(pending_document, strlen(pending_document), pending_generation);
+		kluster_publish_topology(pending_document, strlen(pending_document), pending_generation,
+								 pending_refusal);
 	pfree(pending_document);
 	pending_document = NULL;
 }
 
 static void
-remember_for_commit(char *document, uint64 generation)
+remember_for_commit(char *document, const KlusterTopology *topology)
 {
 	if (pending_document != NULL)
 		pfree(pending_document);
 	pending_document = MemoryContextStrdup(TopMemoryContext, document);
-	pending_generation = generation;
+	pending_generation = topology->generation;
+	pending_refusal = topology->refuses;
 }
 
 /* Compares with the stored version. Returns true if this one is newer; raises an error if it is older. */
@@ -108,7 +118,7 @@ kluster_set_topology(PG_FUNCTION_ARGS)
 	if (news)
 	{
 		store(JsonbPGetDatum(document), topology->generation);
-		remember_for_commit(text, topology->generation);
+		remember_for_commit(text, topology);
 	}
 	SPI_finish();
 	PG_RETURN_BOOL(news);

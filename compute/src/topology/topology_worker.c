@@ -15,8 +15,10 @@
 #include "storage/latch.h"
 #include "utils/builtins.h"
 #include "tcop/tcopprot.h"
+#include "utils/fmgrprotos.h"
 #include "utils/snapmgr.h"
 
+#include "topology/topology_json.h"
 #include "topology/topology_shared.h"
 #include "base/worker.h"
 
@@ -55,8 +57,10 @@ publish_stored_topology(void)
 		{
 			char *document = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
 			char *generation = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2);
+			Jsonb *parsed = DatumGetJsonbP(DirectFunctionCall1(jsonb_in, CStringGetDatum(document)));
 
-			kluster_publish_topology(document, strlen(document), strtoull(generation, NULL, 10));
+			kluster_publish_topology(document, strlen(document), strtoull(generation, NULL, 10),
+									 kluster_read_topology(parsed)->refuses);
 		}
 	}
 	SPI_finish();

@@ -322,6 +322,7 @@ export const en = {
   shardStates: {
     healthy: 'healthy',
     second_writer: 'two nodes accept writes',
+    primary_open: 'the primary of a standby accepts writes',
     primary_stopped: 'the primary was stopped on purpose',
     primary_busy: 'the primary has no free connection',
     primary_unreachable: 'the primary does not answer',

@@ -315,6 +315,7 @@ export const zh: Words = {
   shardStates: {
     healthy: '健康',
     second_writer: '两个节点接受写入',
+    primary_open: '备用集群的主节点接受写入',
     primary_stopped: '主节点被人为停止',
     primary_busy: '主节点没有空闲连接',
     primary_unreachable: '主节点无应答',

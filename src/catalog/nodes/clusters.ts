@@ -1,6 +1,7 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../core/ids.ts';
 import { haModes, type Cluster, type HaMode } from '../../core/model.ts';
+import { closureColumns, closureJoin, closureOf } from '../closures.ts';
 import type { ClusterLogs } from '../logs/cluster-logs.ts';
 import type { ComputeAccess } from '../compute-access.ts';
 import { memoText, parseMemo, type ClusterMemo } from './cluster-memo.ts';
@@ -24,9 +25,11 @@ const parseCluster = (row: SqlRow): Cluster => ({
   nickName: textOrNull(row, 'nick_name') ?? textOf(row, 'name'),
   haMode: oneOf(row, 'ha_mode', haModes),
   whenCreated: dateOf(row, 'when_created'),
+  ...closureOf(row),
 });
 
-const selectClusters = 'SELECT id, name, nick_name, ha_mode, when_created FROM db_clusters';
+const selectClusters = `SELECT id, name, nick_name, ha_mode, when_created, ${closureColumns}
+  FROM db_clusters ${closureJoin('db_clusters')}`;
 
 /** Fixed values for columns that consoles show; Kluster does not use them. */
 const owner = 'abc';

@@ -1,3 +1,4 @@
+import type { Closure } from '../../core/model.ts';
 import { numberOf, type SqlSession } from '../sql.ts';
 
 /** A storage node of a shard in the topology. */
@@ -29,6 +30,8 @@ export interface ComputeTopology {
   /** The compute node that receives this topology. */
   readonly comp_id: number;
   readonly comp_name: string;
+  /** Absent while the cluster accepts writes. */
+  readonly closure?: Closure;
   /** Address of the metadata cluster with the DDL log; null if the compute node must not write to it. */
   readonly metadata: {
     readonly host: string;

@@ -1,9 +1,9 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
+import { colonAddress, isClosed, sameAddress, type StorageNode } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
 import { withBranchLock } from '../../engines/mysql/replication/branch-lock.ts';
 import { groupMembers, leaveGroup, setElectionWeight } from '../../engines/mysql/replication/group.ts';
-import { closeForWrites, isSuperReadOnly } from '../../engines/mysql/replication/read-only.ts';
+import { closeForWrites, isSuperReadOnly, makePrimary } from '../../engines/mysql/replication/read-only.ts';
 import { disconnectClients } from '../../engines/mysql/session/clients.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { PhaseClock } from './phase-clock.ts';
@@ -46,7 +46,9 @@ export async function leaveAsPrimary(switchover: Switchover, signal: AbortSignal
       clock.mark('elected');
       await ledger.setPrimary(node, { uuid }, signal);
       at('recorded');
-      const opening = access.mysql(node, signal, (session) => untilOpen(session, signal));
+      const opening = access.mysql(node, signal, (session) =>
+        isClosed(context.cluster) ? makePrimary(session, context.cluster) : untilOpen(session, signal),
+      );
       const [{ failed }] = await Promise.all([rerouting.reroute(opening, rerouteMs), opening]);
       clock.mark('re-routed');
       await ledger.setStatus(old, 'manual_stop', signal);

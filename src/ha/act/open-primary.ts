@@ -9,7 +9,7 @@ import {
 } from '../../engines/mysql/replication/channel.ts';
 import { executedGtids, receivedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { applyReceived } from '../../engines/mysql/replication/interrupted-branch.ts';
-import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import { makePrimary, type Openness } from '../../engines/mysql/replication/read-only.ts';
 import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { RepairContext } from './repair-context.ts';
@@ -42,7 +42,7 @@ export async function openPrimary(
       await becomeReady(session, acknowledgements);
       if ((await readSemiSync(session)).clients < acknowledgements) return false;
     }
-    await becomePrimary(session, acknowledgements, onOpen === undefined ? {} : { onOpen });
+    await becomePrimary(session, acknowledgements, { cluster: context.cluster, ...(onOpen && { onOpen }) });
     return true;
   });
 }
@@ -57,6 +57,7 @@ async function becomeReady(session: SqlSession, acknowledgements: number): Promi
 
 /** What the caller has already done, and a callback. */
 export interface Opening {
+  readonly cluster: Openness;
   /** The result of `leaveSource`; absent if it has not been called yet. */
   readonly followed?: boolean | undefined;
   /** Called when the node accepts writes. */
@@ -67,11 +68,11 @@ export interface Opening {
 export async function becomePrimary(
   session: SqlSession,
   acknowledgements: number,
-  { followed, onOpen }: Opening = {},
+  { cluster, followed, onOpen }: Opening,
 ): Promise<void> {
   const hasChannel = followed ?? (await leaveSource(session));
   if (acknowledgements > 0) await requireAcknowledgements(session, acknowledgements);
-  await makeWritable(session);
+  await makePrimary(session, cluster);
   onOpen?.();
   // Done last because it takes longest, and writes need not wait for it.
   if (hasChannel) await removeChannel(session);

@@ -1,4 +1,4 @@
-import { colonAddress, type StorageNode } from '../../core/model.ts';
+import { colonAddress, isClosed, type StorageNode } from '../../core/model.ts';
 import { startChannel } from '../../engines/mysql/replication/channel.ts';
 import {
   bootstrapGroup,
@@ -11,6 +11,7 @@ import { commitEmptyTransaction } from '../../engines/mysql/replication/semi-syn
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import type { ShardAction } from '../diagnose/diagnosis.ts';
+import { closeForClients } from './close-for-clients.ts';
 import { FailOverLog } from './fail-over-log.ts';
 import { failOver } from './fail-over.ts';
 import { killServer } from './fence.ts';
@@ -37,6 +38,8 @@ export async function repairShard(
   switch (action.kind) {
     case 'close':
       return closeNode(context, action.node, signal);
+    case 'close_for_clients':
+      return closeUnlessOpened(context, action.node, signal);
     case 'kill':
       return killServer(context, action.node, signal);
     case 'open':
@@ -67,6 +70,16 @@ export async function repairShard(
     case 'record_primary':
       return recordElected(context, action.node, signal);
   }
+}
+
+/** A job may have opened the cluster since this check has read its record. */
+async function closeUnlessOpened(
+  context: RepairContext,
+  node: StorageNode,
+  signal: AbortSignal,
+): Promise<void> {
+  const record = await context.catalog.shardRecords.get(context.shard.id, signal);
+  if (isClosed(record.cluster)) await closeForClients(record, node, signal);
 }
 
 /** A group elects its primary itself, so the history of this failover has one step. */

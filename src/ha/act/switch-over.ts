@@ -6,7 +6,7 @@ import { withBranchLock } from '../../engines/mysql/replication/branch-lock.ts';
 import { readChannel } from '../../engines/mysql/replication/channel.ts';
 import { disconnectClients } from '../../engines/mysql/session/clients.ts';
 import { executedGtids, serverUuid, waitForGtids } from '../../engines/mysql/replication/gtid.ts';
-import { closeForWrites, makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import { closeForWrites, makePrimary } from '../../engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { freeingApplier, makeRoomForWrites } from './free-applier.ts';
 import { sessionOf, type ShardContext } from './shard-context.ts';
@@ -195,10 +195,11 @@ async function executedByOthers({ others }: Sessions, gtids: string, needed: num
  * @returns why it could not be opened, or null
  */
 async function putBack({ context, old }: Switchover): Promise<string | null> {
-  const { ledger, access } = context;
+  const { ledger, access, cluster } = context;
+  const open = (session: SqlSession): Promise<void> => makePrimary(session, cluster);
   try {
     await withDeadline(putBackMs, undefined, async (signal) => {
-      if (await ledger.isPrimary(old, signal)) await access.mysql(old, signal, makeWritable, limits);
+      if (await ledger.isPrimary(old, signal)) await access.mysql(old, signal, open, limits);
     });
     return null;
   } catch (error) {
@@ -222,7 +223,7 @@ async function carryOn(
   { context, old, target }: Switchover,
   { sessions, rerouting, clock, followed }: Work & { readonly followed: boolean | undefined },
 ): Promise<SwitchoverResult> {
-  const { shard, access } = context;
+  const { shard, cluster, access } = context;
   const replication = access.account('replication');
   const unfinished: string[] = [];
   const attempt = async (what: string, work: Promise<unknown>): Promise<void> => {
@@ -242,7 +243,11 @@ async function carryOn(
     },
   );
   const opening = new Promise<void>((resolve) => {
-    const becoming = becomePrimary(sessions.target, shard.fullsyncLevel, { followed, onOpen: resolve });
+    const becoming = becomePrimary(sessions.target, shard.fullsyncLevel, {
+      cluster,
+      followed,
+      onOpen: resolve,
+    });
     following.push(attempt(`open ${colonAddress(target)}`, becoming).then(resolve));
   }).then(() => clock.mark('opened'));
   unfinished.push(...(await rerouting.reroute(opening, rerouteMs)).failed);

@@ -12,6 +12,7 @@ import {
   oneRebuild,
   staleRoute,
   unreachableNode,
+  wrongOpening,
 } from './shared-diagnoses.ts';
 import { type NodeAnswer, type ShardObservation } from '../observe/shard-observation.ts';
 import { answered, writtenOutsideGroup, type Answered } from '../observe/evidence.ts';
@@ -28,6 +29,7 @@ export function diagnoseGroup(shard: ShardObservation): Diagnosis {
     groupPrimaryDisk(shard) ??
     closedPrimary(online) ??
     secondWriter(online) ??
+    (recorded === undefined ? null : wrongOpening(shard, recorded)) ??
     (recorded === undefined ? null : staleRoute(shard, recorded.node)) ??
     memberFault(shard, present, online) ??
     healthy

@@ -9,7 +9,7 @@ import type { Diagnosis } from './diagnosis.ts';
 import { otherDisk, primaryDisk } from './disk-faults.ts';
 import { incompleteReplicas } from './incomplete-replicas.ts';
 import { cutOffReplica, isolatedPrimary } from './isolated-primary.ts';
-import { addresses, healthy, staleRoute, unreachableNode } from './shared-diagnoses.ts';
+import { addresses, healthy, staleRoute, unreachableNode, wrongOpening } from './shared-diagnoses.ts';
 import { silentPrimary } from './silent-primary.ts';
 
 /** For no_rep and rbr: the catalog names the primary. */
@@ -97,7 +97,7 @@ function primaryFault(shard: ShardObservation, primary: NodeObservation): Diagno
       `commits on ${at} wait for ${String(acknowledgements)} acknowledgements instead of ${String(wanted)}: changing this`,
     );
   }
-  if (channel === null) return null;
+  if (channel === null) return wrongOpening(shard, primary);
   return closed(`the primary ${at} still has a replication channel to another server: removing it`);
 }
 

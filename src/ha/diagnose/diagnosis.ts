@@ -42,6 +42,7 @@ interface HandOverAction extends Replacement {
 
 export type ShardAction =
   | { readonly kind: 'close'; readonly node: StorageNode }
+  | { readonly kind: 'close_for_clients'; readonly node: StorageNode }
   | { readonly kind: 'open'; readonly node: StorageNode }
   /** Kill its process; the agent restarts it. */
   | { readonly kind: 'kill'; readonly node: StorageNode }

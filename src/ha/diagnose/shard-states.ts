@@ -14,6 +14,11 @@ export const shardStates = {
     action:
       'it is made read-only. If commits without acknowledgements prevent this, it is killed and restarted',
   },
+  primary_open: {
+    meaning:
+      'the primary accepts writes of applications, but its cluster is a [standby](standby.md), or is becoming one',
+    action: 'it accepts only the writes of the manager, and its clients are disconnected',
+  },
   primary_stopped: {
     meaning: 'an operator has stopped the primary (`control_instance`)',
     action: 'none, until it is started again',

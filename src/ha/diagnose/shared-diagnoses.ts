@@ -1,4 +1,4 @@
-import { colonAddress, sameAddress, type StorageNode } from '../../core/model.ts';
+import { colonAddress, isClosed, sameAddress, type StorageNode } from '../../core/model.ts';
 import type { NodeObservation, ShardObservation } from '../observe/shard-observation.ts';
 import type { Diagnosis, RebuildAction } from './diagnosis.ts';
 
@@ -17,6 +17,27 @@ export function staleRoute(shard: ShardObservation, primary: StorageNode): Diagn
     reason: `${stale.comp.name} at ${colonAddress(stale.comp)} sends statements ${route} instead of ${colonAddress(primary)}: sending it the new topology`,
     action: { kind: 'reroute', comp: stale.comp, primary },
   };
+}
+
+/** Compares who may write to the primary with the closure of its cluster. Other clusters keep what an operator has set. */
+export function wrongOpening(
+  shard: ShardObservation,
+  { node, answer }: Pick<NodeObservation, 'node' | 'answer'>,
+): Diagnosis | null {
+  if (shard.closure === undefined || answer === null || answer.superReadOnly) return null;
+  if (answer.readOnly === isClosed(shard)) return null;
+  const at = colonAddress(node);
+  return answer.readOnly
+    ? {
+        state: 'primary_closed',
+        reason: `the primary ${at} refuses applications, but its cluster is no longer a standby: allowing writes`,
+        action: { kind: 'open', node },
+      }
+    : {
+        state: 'primary_open',
+        reason: `the primary ${at} accepts writes of applications, but ${shard.closure.reason}: refusing them`,
+        action: { kind: 'close_for_clients', node },
+      };
 }
 
 export function busyPrimary({ node, failure }: NodeObservation): Diagnosis {

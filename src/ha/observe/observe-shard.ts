@@ -84,6 +84,7 @@ export async function observeShard(
   const observation: ShardObservation = {
     name: shard.name,
     haMode: cluster.haMode,
+    closure: cluster.closure,
     fullsyncLevel: shard.fullsyncLevel,
     acknowledgements: shard.acknowledgements,
     degrade: shard.degrade,

@@ -1,5 +1,12 @@
 import type { InstanceView } from '../../core/agent-protocol.ts';
-import type { ComputeNode, DegradeSetting, HaMode, HostPort, StorageNode } from '../../core/model.ts';
+import type {
+  Closure,
+  ComputeNode,
+  DegradeSetting,
+  HaMode,
+  HostPort,
+  StorageNode,
+} from '../../core/model.ts';
 import type { GroupMember, GroupMemberState } from '../../engines/mysql/replication/group.ts';
 import type { NodeState } from '../../engines/mysql/replication/node-state.ts';
 
@@ -72,6 +79,8 @@ export interface RouteObservation {
 export interface ShardObservation {
   readonly name: string;
   readonly haMode: HaMode;
+  /** Of its cluster. */
+  readonly closure?: Closure | undefined;
   readonly fullsyncLevel: number;
   /**
    * Number of acknowledgements that every commit has had for certain; less than `fullsyncLevel` while

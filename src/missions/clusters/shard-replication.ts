@@ -1,6 +1,6 @@
 import type { NodeAccess } from '../../catalog/node-access.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { colonAddress, type HaMode, type HostPort } from '../../core/model.ts';
+import { colonAddress, isClosed, type HostPort } from '../../core/model.ts';
 import { until } from '../../core/timing.ts';
 import {
   followSource,
@@ -17,7 +17,7 @@ import {
   prepareMember,
   type GroupMemberState,
 } from '../../engines/mysql/replication/group.ts';
-import { makeWritable } from '../../engines/mysql/replication/read-only.ts';
+import { makePrimary, type Openness } from '../../engines/mysql/replication/read-only.ts';
 import { readSemiSync, requireAcknowledgements } from '../../engines/mysql/replication/semi-sync.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 
@@ -39,22 +39,23 @@ const joinWaitMs = 60_000;
 /** Starts the replication and opens the first node for writes. Can be repeated. */
 export async function startReplication(
   shard: FreshShard,
-  { haMode, fullsyncLevel }: { readonly haMode: HaMode; readonly fullsyncLevel: number },
+  cluster: Openness & { readonly fullsyncLevel: number },
   signal: AbortSignal,
 ): Promise<void> {
-  switch (haMode) {
+  switch (cluster.haMode) {
     case 'no_rep':
-      return openSingleNode(shard, signal);
+      return openFirstNode(shard, cluster, signal);
     case 'rbr':
-      return startSemiSyncShard(shard, fullsyncLevel, signal);
+      return startSemiSyncShard(shard, cluster, signal);
     case 'mgr':
-      return startGroupShard(shard, signal);
+      await startGroupShard(shard, signal);
+      // The group has opened its primary for everybody.
+      if (isClosed(cluster)) await openFirstNode(shard, cluster, signal);
   }
 }
 
-/** For no_rep: opens the only node for writes. */
-async function openSingleNode(shard: FreshShard, signal: AbortSignal): Promise<void> {
-  await shard.access.mysql(shard.members[0], signal, makeWritable);
+async function openFirstNode(shard: FreshShard, cluster: Openness, signal: AbortSignal): Promise<void> {
+  await shard.access.mysql(shard.members[0], signal, (session) => makePrimary(session, cluster));
 }
 
 /**
@@ -63,11 +64,13 @@ async function openSingleNode(shard: FreshShard, signal: AbortSignal): Promise<v
  */
 async function startSemiSyncShard(
   shard: FreshShard,
-  fullsyncLevel: number,
+  cluster: Openness & { readonly fullsyncLevel: number },
   signal: AbortSignal,
 ): Promise<void> {
   const [primary, ...replicas] = shard.members;
-  await shard.access.mysql(primary, signal, (session) => requireAcknowledgements(session, fullsyncLevel));
+  await shard.access.mysql(primary, signal, (session) =>
+    requireAcknowledgements(session, cluster.fullsyncLevel),
+  );
   await Promise.all(
     replicas.map((replica) =>
       shard.access.mysql(replica, signal, async (session) => {
@@ -87,7 +90,7 @@ async function startSemiSyncShard(
         return clients >= replicas.length ? true : `${String(clients)} of ${String(replicas.length)}`;
       },
     );
-    await makeWritable(session);
+    await makePrimary(session, cluster);
   });
 }
 

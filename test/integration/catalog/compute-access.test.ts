@@ -62,6 +62,7 @@ const laterTables = [
   'kluster_statement_examples',
   'kluster_statement_slices',
   'kluster_followed_moves',
+  'kluster_closure',
 ];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);
@@ -122,7 +123,7 @@ beforeAll(async () => {
   await database.define(async (session) => {
     // MySQL keeps the grants of the dropped tables, which an earlier version would not have given.
     for (const { id } of made)
-      await session.query(`REVOKE ALL ON kluster_followed_moves FROM 'kluster_compute_${String(id)}'@'%'`);
+      await session.query(`REVOKE ALL ON kluster_closure FROM 'kluster_compute_${String(id)}'@'%'`);
   });
   await giveMissingAccess(catalog, signal());
 });

@@ -84,6 +84,7 @@ export function seen(index: number, answer: NodeAnswer | null): NodeObservation 
 export const plain: NodeAnswer = {
   serverUuid: another,
   superReadOnly: true,
+  readOnly: true,
   channel: null,
   acknowledgements: 0,
   acknowledges: false,
@@ -99,6 +100,7 @@ export const primary: NodeAnswer = {
   ...plain,
   serverUuid: uuid,
   superReadOnly: false,
+  readOnly: false,
   acknowledgements: 1,
   acknowledgers: 2,
 };
@@ -151,4 +153,5 @@ export const groupMember = (leader: number, ...others: readonly number[]): NodeA
 export const groupPrimary = (leader: number, ...others: readonly number[]): NodeAnswer => ({
   ...groupMember(leader, ...others),
   superReadOnly: false,
+  readOnly: false,
 });

@@ -74,6 +74,7 @@ export const view = (node: HostPort & { readonly instanceId: InstanceView['insta
 const answer = (source: boolean): NodeAnswer => ({
   serverUuid: uuid,
   superReadOnly: !source,
+  readOnly: !source,
   channel: source
     ? null
     : {

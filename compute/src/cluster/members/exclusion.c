@@ -13,6 +13,7 @@
 #include "remote/connections/wire.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
 
 /* Between checks whether its sessions and transactions have ended. */
@@ -83,8 +84,9 @@ attempt_exclusion(void *argument)
 	List *sessions;
 	ListCell *cell;
 
-	/* First, because a session that starts after the list was read must find the fence. */
-	if (is_shard)
+	/* First, because a session that starts after the list was read must find the fence. The shards of a closed cluster refuse it;
+	 * nobody writes there, and the manager asks for new fences when it opens the cluster. */
+	if (is_shard && !kluster_is_closed())
 		kluster_execute(connection, kluster_fence_text(exclusion->comp_id, exclusion->fence), NULL);
 	sessions = sessions_of(connection, exclusion->comp_id);
 	foreach(cell, sessions)

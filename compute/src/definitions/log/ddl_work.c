@@ -16,6 +16,7 @@
 #include "remote/connection.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/contention.h"
+#include "remote/statements/metadata.h"
 #include "remote/statements/script.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_leftover.h"
@@ -33,7 +34,10 @@
 #include "base/quote.h"
 #include "remote/connections/wire.h"
 #include "table/shape_text.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
+
+#define CLOSURE "kluster_closure"
 
 /* An entry for the log. */
 typedef struct Entry
@@ -97,6 +101,23 @@ refuse_blocked(uint32 shard)
 			 errhint("Try again when the shard is available.")));
 }
 
+/* This compute node may have missed the topology. The manager closes a cluster while it has the definitions lock. */
+static void
+refuse_if_recorded_as_closed(void)
+{
+	static bool has_view = false;
+	List *rows;
+
+	has_view = has_view || kluster_metadata_has(CLOSURE);
+	if (!has_view)
+		return;
+	rows = kluster_metadata_rows(psprintf("SELECT reason, hint FROM %s", kluster_metadata_table(CLOSURE)));
+	if (rows != NIL)
+		ereport(ERROR, (errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+						errmsg("cannot execute DDL: %s", ((char **) linitial(rows))[0]),
+						errhint("%s", ((char **) linitial(rows))[1])));
+}
+
 static void
 take_right(void)
 {
@@ -105,6 +126,7 @@ take_right(void)
 		kluster_right_take();
 	work.locked = true;
 	kluster_store_lock_older();
+	refuse_if_recorded_as_closed();
 }
 
 static void
@@ -138,6 +160,7 @@ enter(void)
 void
 kluster_work_begin_with(KlusterLock *scope)
 {
+	kluster_require_open("DDL");
 	if (work.context == NULL)
 		work.context = AllocSetContextCreate(TopMemoryContext, "kluster definitions", ALLOCSET_SMALL_SIZES);
 	work.token = kluster_begin_defining();

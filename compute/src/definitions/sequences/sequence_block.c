@@ -144,8 +144,9 @@ kluster_forget_block(Oid relid)
 	LWLockRelease(lock);
 }
 
-void
-kluster_forget_blocks(void)
+/* InvalidOid: of all databases. */
+static void
+forget_blocks_of(Oid database)
 {
 	HASH_SEQ_STATUS scan;
 	Kept *kept;
@@ -153,9 +154,21 @@ kluster_forget_blocks(void)
 	LWLockAcquire(lock, LW_EXCLUSIVE);
 	hash_seq_init(&scan, blocks);
 	while ((kept = hash_seq_search(&scan)) != NULL)
-		if (kept->key.database == MyDatabaseId)
+		if (!OidIsValid(database) || kept->key.database == database)
 			(void) hash_search(blocks, &kept->key, HASH_REMOVE, NULL);
 	LWLockRelease(lock);
+}
+
+void
+kluster_forget_blocks(void)
+{
+	forget_blocks_of(MyDatabaseId);
+}
+
+void
+kluster_forget_all_blocks(void)
+{
+	forget_blocks_of(InvalidOid);
 }
 
 static char *

@@ -43,6 +43,9 @@ extern void kluster_forget_block(Oid relid);
 /* Those of all sequences of this database. */
 extern void kluster_forget_blocks(void);
 
+/* The same in all databases. */
+extern void kluster_forget_all_blocks(void);
+
 /*
  * Reserves up to `count` values on the metadata server, or fewer for a short sequence. Raises an error if
  * there are none left.

@@ -24,6 +24,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/write_gate/write_gate.h"
 #include "table/table_shape.h"
+#include "topology/closure.h"
 
 #define SCHEMA "kluster"
 #define VIEW "write_gate"
@@ -126,9 +127,18 @@ check(Change change, const char *command)
 					hint == NULL ? 0 : errhint("%s", hint)));
 }
 
+/* What the manager does on one compute node alone is not concerned. */
+static void
+require_open(const char *command)
+{
+	if (!kluster_replaying() && !creating_extension && !kluster_local_ddl)
+		kluster_require_open(command);
+}
+
 static void
 pass_gate(Change change, const char *command)
 {
+	require_open(command);
 	if (kluster_replaying() || creating_extension || !OidIsValid(current_gate()->view))
 		return;
 	/* A session with the pass goes on while the state is being changed. */
@@ -229,6 +239,8 @@ kluster_gate_definition(Node *statement)
 
 	if (change != CHANGES_NOTHING)
 		pass_gate(change, CreateCommandName(statement));
+	else
+		require_open(CreateCommandName(statement));
 }
 
 static bool

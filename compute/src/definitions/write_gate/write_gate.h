@@ -11,7 +11,8 @@
  * - A node that has missed the change cannot use the shards before it has caught up (remote/connections/fence.h). Its sessions may
  *   have passed the gate before that, so a commit reads the state again.
  *
- * Temporary tables, roles and databases are not concerned.
+ * Temporary tables, roles and databases are not concerned. A closed cluster (topology/closure.h) refuses at the same places, and
+ * there also roles and databases.
  */
 #ifndef KLUSTER_WRITE_GATE_H
 #define KLUSTER_WRITE_GATE_H

@@ -15,6 +15,7 @@
 #include "base/shared_memory.h"
 #include "base/wait_note.h"
 #include "remote/connections/fence.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 
@@ -181,10 +182,12 @@ kluster_pass_fence(const KlusterConnection *connection)
 {
 	TimestampTz since;
 
-	if (likely(kluster_is_in_step() && !is_fenced(connection)) || !leads_to_shard(connection))
-		return;
 	/* The background workers are those who catch up. */
-	if (MyProcPort == NULL || kluster_ignores_fence)
+	if (!leads_to_shard(connection) || MyProcPort == NULL || kluster_ignores_fence)
+		return;
+	if (IsTransactionState() && INTERRUPTS_CAN_BE_PROCESSED())
+		kluster_require_readable();
+	if (likely(kluster_is_in_step() && !is_fenced(connection)))
 		return;
 	if (is_fenced(connection))
 	{

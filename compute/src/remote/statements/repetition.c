@@ -18,6 +18,7 @@
 #include "remote/statements/branch.h"
 #include "remote/statements/giving_way.h"
 #include "remote/statements/repetition.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
 
 /* In ms; pause before a refused statement is sent again. A new topology ends the pause. */
@@ -90,7 +91,7 @@ kluster_repeat_inserts(KlusterConnection *connection, TimestampTz *since)
 static bool
 is_passing(unsigned int code)
 {
-	return code == ER_OPTION_PREVENTS_STATEMENT || code == ER_XAER_DUPID ||
+	return (code == ER_OPTION_PREVENTS_STATEMENT && !kluster_is_closed()) || code == ER_XAER_DUPID ||
 		   kluster_is_connection_failure(code);
 }
 

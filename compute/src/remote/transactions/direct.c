@@ -13,6 +13,7 @@
 #include "remote/connections/fence.h"
 #include "remote/connections/footprint.h"
 #include "remote/transactions/isolation.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 
 PG_FUNCTION_INFO_V1(kluster_direct_execute);
@@ -45,6 +46,7 @@ kluster_direct_execute(PG_FUNCTION_ARGS)
 	uint64 affected;
 
 	require_superuser();
+	kluster_require_open("execute_on_shard()");
 	write.shard = shard_argument(PG_GETARG_INT64(0));
 	connection = kluster_connection(write.shard, KLUSTER_WRITE);
 	kluster_before_write(&write);
@@ -57,6 +59,7 @@ Datum
 kluster_direct_define(PG_FUNCTION_ARGS)
 {
 	require_superuser();
+	kluster_require_open("DDL on a shard");
 	kluster_execute(kluster_ddl_connection(shard_argument(PG_GETARG_INT64(0))),
 					text_to_cstring(PG_GETARG_TEXT_PP(1)), NULL);
 	kluster_note_definitions();

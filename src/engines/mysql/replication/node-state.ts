@@ -7,6 +7,8 @@ export interface NodeState {
   /** UUID in the GTIDs of its own transactions. */
   readonly serverUuid: string;
   readonly superReadOnly: boolean;
+  /** Whether it refuses the writes of compute nodes and applications. */
+  readonly readOnly: boolean;
   /** Null if it has no replication source. */
   readonly channel: ChannelState | null;
   /** Number of acknowledgements that a commit waits for; 0 if semi-sync is off. */
@@ -33,6 +35,7 @@ const status = (name: string): string =>
 const nodeStateStatement = `
   SELECT @@GLOBAL.server_uuid AS server_uuid,
          @@GLOBAL.super_read_only AS super_read_only,
+         @@GLOBAL.read_only AS read_only,
          @@GLOBAL.rpl_semi_sync_source_enabled AS semi_sync,
          @@GLOBAL.rpl_semi_sync_source_wait_for_replica_count AS wait_for,
          COALESCE(${status('Rpl_semi_sync_source_clients')}, 0) AS clients,
@@ -58,6 +61,7 @@ function parseNodeState(row: SqlRow): NodeState {
   return {
     serverUuid: textOf(row, 'server_uuid'),
     superReadOnly: numberOf(row, 'super_read_only') === 1,
+    readOnly: numberOf(row, 'read_only') === 1,
     channel: parseChannel(row),
     acknowledgements: numberOf(row, 'semi_sync') === 1 ? numberOf(row, 'wait_for') : 0,
     acknowledgers: numberOf(row, 'clients'),

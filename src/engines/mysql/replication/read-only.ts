@@ -1,3 +1,4 @@
+import { isClosed, type Cluster } from '../../../core/model.ts';
 import { pause } from '../../../core/timing.ts';
 import { numberOf, type SqlSession } from '../../sql.ts';
 import { disconnect, disconnectClients } from '../session/clients.ts';
@@ -14,6 +15,43 @@ export async function isSuperReadOnly(session: SqlSession): Promise<boolean> {
 export async function makeWritable(session: SqlSession): Promise<void> {
   await session.execute('SET GLOBAL super_read_only = OFF');
   await session.execute('SET GLOBAL read_only = OFF');
+}
+
+/** What decides who may write to a primary. */
+export type Openness = Pick<Cluster, 'haMode' | 'closure'>;
+
+/** `makeWritable`. In a closed cluster only the manager's account can write afterwards. */
+export async function makePrimary(session: SqlSession, cluster: Openness): Promise<void> {
+  if (isClosed(cluster)) {
+    await session.execute('SET GLOBAL super_read_only = OFF');
+    await makeClientsReadOnly(session);
+  } else await makeWritable(session);
+  if (cluster.haMode === 'mgr') await letGroupOpenPrimaries(session, !isClosed(cluster));
+}
+
+/** Waits for running transactions, like `makeReadOnly`. */
+export async function makeClientsReadOnly(session: SqlSession): Promise<void> {
+  await session.execute('SET GLOBAL read_only = ON');
+}
+
+/** Undoes `makeClientsReadOnly`. MySQL turns `super_read_only` off with it, so one statement checks this first. */
+export async function makeClientsWritable(session: SqlSession, cluster: Openness): Promise<void> {
+  await session.execute('SET GLOBAL read_only = @@GLOBAL.super_read_only');
+  if (cluster.haMode === 'mgr') await letGroupOpenPrimaries(session, true);
+}
+
+/**
+ * A group opens an elected primary for everybody (MySQL manual, "Configuring Member Actions"). Without this action the
+ * health checks open it. Only a primary without `super_read_only` can change this; all members then follow.
+ */
+export async function letGroupOpenPrimaries(session: SqlSession, opens: boolean): Promise<void> {
+  const action = ['mysql_disable_super_read_only_if_primary', 'AFTER_PRIMARY_ELECTION'];
+  const [row] = await session.rows(
+    'SELECT enabled FROM performance_schema.replication_group_member_actions WHERE name = ? AND event = ?',
+    action,
+  );
+  if (row === undefined || (numberOf(row, 'enabled') === 1) === opens) return;
+  await session.rows(`SELECT group_replication_${opens ? 'enable' : 'disable'}_member_action(?, ?)`, action);
 }
 
 /** Also turns `read_only` on. Waits for running transactions, so the caller must set a deadline. */
@@ -50,6 +88,7 @@ const busyAgainMs = 40;
 export async function closeForWrites(
   { closing, control }: ClosingSessions,
   spare: readonly string[],
+  close = makeReadOnly,
 ): Promise<void> {
   const [row] = await closing.rows('SELECT CONNECTION_ID() AS id');
   // In seconds; limits the statement in the server itself, which would continue it after the client has
@@ -57,7 +96,7 @@ export async function closeForWrites(
   await closing.query('SET SESSION lock_wait_timeout = 1');
   const done = new AbortController();
   const [closed, hurried] = await Promise.allSettled([
-    makeReadOnly(closing).finally(() => done.abort()),
+    close(closing).finally(() => done.abort()),
     hurry(control, spare, done.signal),
   ]);
   if (closed.status === 'fulfilled') return;

@@ -1,3 +1,4 @@
+import { sleep } from '../../../core/timing.ts';
 import { EngineSqlError } from '../../sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../../sql.ts';
 
@@ -17,10 +18,33 @@ export interface ClientChoice {
  * Disconnects clients; their open transactions are rolled back. Uses SHOW PROCESSLIST, because
  * performance_schema of a small node does not have all sessions.
  */
-export async function disconnectClients(
+export async function disconnectClients(session: SqlSession, choice: ClientChoice): Promise<number> {
+  return (await disconnectChosen(session, choice)).length;
+}
+
+/** In ms; after this time a killed session without a statement only rolls back. */
+const rollingBackMs = 200;
+const endingPollMs = 5;
+
+/** Like `disconnectClients`, and waits until none of them can commit any more. KILL does not wait for that. */
+export async function endClients(
+  session: SqlSession,
+  spare: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const killed = new Set(await disconnectChosen(session, { spare, onlyBusy: false }));
+  const since = performance.now();
+  const mayCommit = (row: SqlRow): boolean =>
+    killed.has(numberOf(row, 'Id')) &&
+    (performance.now() - since < rollingBackMs || textOrNull(row, 'Info') !== null);
+  while (killed.size > 0 && (await session.query('SHOW PROCESSLIST')).some(mayCommit))
+    await sleep(endingPollMs, signal);
+}
+
+async function disconnectChosen(
   session: SqlSession,
   { spare, onlyBusy }: ClientChoice,
-): Promise<number> {
+): Promise<readonly number[]> {
   const rows = await session.query('SHOW PROCESSLIST');
   const spared = new Set(['system user', 'event_scheduler', ...spare]);
   const chosen = rows.filter(
@@ -30,7 +54,7 @@ export async function disconnectClients(
       (!onlyBusy || isBusy(row)),
   );
   for (const row of chosen) await disconnect(session, numberOf(row, 'Id'));
-  return chosen.length;
+  return chosen.map((row) => numberOf(row, 'Id'));
 }
 
 function isBusy(row: SqlRow): boolean {
