@@ -10,11 +10,16 @@ import {
 } from '../../backups/agent/operations/stored-backups.ts';
 import { dropTableFilesOperation } from '../../moves/agent/operations/drop-table-files.ts';
 import { followTablesOperation } from '../../moves/agent/operations/follow-tables.ts';
+import { dropSpoolOperation, followClusterOperation } from '../../standby/agent/operations/follow-cluster.ts';
 import { importRowsOperation } from '../../imports/agent/operations/import-rows.ts';
 import type { OperationKind } from './operation.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
 import { rewriteTableOperation } from '../../moves/agent/operations/rewrite-table.ts';
-import { adoptShardOperation, discardShardOperation, fetchShardOperation } from '../../standby/agent/operations/shard-copies.ts';
+import {
+  adoptShardOperation,
+  discardShardOperation,
+  fetchShardOperation,
+} from '../../standby/agent/operations/shard-copies.ts';
 import { tryImageOperation } from '../../backups/agent/operations/try-image.ts';
 import { storeImageOperation } from '../../backups/agent/operations/store-image.ts';
 import { storeOldDataOperation } from '../../backups/agent/operations/store-old-data.ts';
@@ -30,6 +35,8 @@ export const operationKinds: readonly OperationKind[] = [
   storeOldDataOperation,
   storeTablesOperation,
   archiveLogsOperation,
+  followClusterOperation,
+  dropSpoolOperation,
   copyTablesOperation,
   copyRowsOperation,
   rewriteTableOperation,

@@ -46,3 +46,10 @@ export const bodyOf = ({ bytes }: LogEvent): Buffer => bytes.subarray(eventHeade
  */
 export const checksumBytesOf = (format: Buffer): number =>
   format.readUInt8(format.length - 5) === 0 ? 0 : 4;
+
+/** The same format description for events without checksums. Its own checksum is then ignored. */
+export function withoutChecksums(format: Buffer): Buffer {
+  const copy = Buffer.from(format);
+  copy.writeUInt8(0, copy.length - 5);
+  return copy;
+}

@@ -56,12 +56,20 @@ const holder = `c.PROCESSLIST_ID AS connection, COALESCE(c.PROCESSLIST_USER, '')
 const object = `h.OBJECT_TYPE AS type, CONCAT_WS('.', h.OBJECT_SCHEMA, h.OBJECT_NAME) AS name, h.LOCK_TYPE AS held`;
 const appliers = "('thread/sql/replica_worker', 'thread/sql/replica_sql')";
 
-/** Clients that block the applier of replicated transactions. */
-export async function applierBlockers(session: SqlSession): Promise<readonly LockHolder[]> {
+/**
+ * Clients that block the applier of replicated transactions.
+ * @param connection the id of a session that applies them in its place
+ */
+export async function applierBlockers(
+  session: SqlSession,
+  connection?: number,
+): Promise<readonly LockHolder[]> {
+  const isApplier =
+    connection === undefined ? `a.NAME IN ${appliers}` : `a.PROCESSLIST_ID = ${String(connection)}`;
   const definitions = await session.query(
     `SELECT ${holder}, ${object}, w.LOCK_TYPE AS wanted
        FROM performance_schema.metadata_locks w
-       JOIN performance_schema.threads a ON a.THREAD_ID = w.OWNER_THREAD_ID AND a.NAME IN ${appliers}
+       JOIN performance_schema.threads a ON a.THREAD_ID = w.OWNER_THREAD_ID AND ${isApplier}
        JOIN performance_schema.metadata_locks h ON h.OBJECT_TYPE = w.OBJECT_TYPE AND h.LOCK_STATUS = 'GRANTED'
             AND h.OBJECT_SCHEMA <=> w.OBJECT_SCHEMA AND h.OBJECT_NAME <=> w.OBJECT_NAME
        ${clients('h.OWNER_THREAD_ID')}
@@ -70,7 +78,7 @@ export async function applierBlockers(session: SqlSession): Promise<readonly Loc
   const rows = await session.query(
     `SELECT ${holder}, 'ROW' AS type, CONCAT_WS('.', h.OBJECT_SCHEMA, h.OBJECT_NAME) AS name, h.LOCK_MODE AS held
        FROM performance_schema.data_lock_waits w
-       JOIN performance_schema.threads a ON a.THREAD_ID = w.REQUESTING_THREAD_ID AND a.NAME IN ${appliers}
+       JOIN performance_schema.threads a ON a.THREAD_ID = w.REQUESTING_THREAD_ID AND ${isApplier}
        JOIN performance_schema.data_locks h ON h.ENGINE = w.ENGINE AND h.ENGINE_LOCK_ID = w.BLOCKING_ENGINE_LOCK_ID
        ${clients('w.BLOCKING_THREAD_ID')}
       WHERE ${notPrepared}`,

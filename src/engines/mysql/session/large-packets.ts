@@ -16,18 +16,28 @@ export async function withLargePackets<T>(
   signal: AbortSignal,
   run: (session: SqlSession) => Promise<T>,
 ): Promise<T> {
+  const link = await openWithLargePackets(address, signal);
+  try {
+    return await run(new MysqlSession(address, signal, link));
+  } finally {
+    closeMysql(link);
+  }
+}
+
+/** The connection of `withLargePackets`. The caller must close it. */
+export async function openWithLargePackets(address: SqlAddress, signal: AbortSignal): Promise<MysqlLink> {
   const links: MysqlLink[] = [];
   try {
-    const link = await withMysql(address, signal, (guard) =>
+    return await withMysql(address, signal, (guard) =>
       withRaisedLimit(guard, async () => {
         const opened = await openMysql(address, signal);
         links.push(opened);
         return opened;
       }),
     );
-    return await run(new MysqlSession(address, signal, link));
-  } finally {
+  } catch (error) {
     for (const link of links) closeMysql(link);
+    throw error;
   }
 }
 

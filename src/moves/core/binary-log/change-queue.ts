@@ -54,7 +54,7 @@ export interface Decided<Table> {
 const keptBytes = 16 * 1024 * 1024;
 const branchStep = /^XA (START|COMMIT|ROLLBACK) (.+)$/;
 const withoutEffect = /^(?:BEGIN$|COMMIT$|ROLLBACK|SAVEPOINT |XA )/;
-const rowEvents: ReadonlySet<number> = new Set([
+export const rowEvents: ReadonlySet<number> = new Set([
   logEvents.rowsWritten,
   logEvents.rowsUpdated,
   logEvents.rowsDeleted,

@@ -4,9 +4,9 @@ import { bodyOf, eventHeader } from '../../../core/binary-log/log-events.ts';
 import { namesAt, readTableName, type RemoteTable } from './row-events.ts';
 
 /** Sizes in the body of a row event: table number 6, flags 2. */
-const rowFlagsAt = eventHeader.bytes + 6;
+export const rowFlagsAt = eventHeader.bytes + 6;
 /** After an event with this flag the server closes its tables, so the next event can use others. */
-const endOfStatement = 1;
+export const endOfStatement = 1;
 
 /**
  * A part for a BINLOG statement that makes the same changes in another table. In the log, one table description can be

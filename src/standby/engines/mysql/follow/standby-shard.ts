@@ -1,0 +1,233 @@
+import { createHash } from 'node:crypto';
+import { linkedSignal } from '../../../../core/abort.ts';
+import { uuidText } from '../../../../core/binary-log/gtid-events.ts';
+import { KlusterError } from '../../../../core/errors/kluster-error.ts';
+import { followerCompId, parseBranchName } from '../../../../core/global-transaction.ts';
+import { colonAddress } from '../../../../core/model.ts';
+import { sleep } from '../../../../core/timing.ts';
+import { applierBlockers, disconnectHolders } from '../../../../engines/mysql/replication/lock-holders.ts';
+import { isSuperReadOnly } from '../../../../engines/mysql/replication/read-only.ts';
+import { endBranch, preparedBranches } from '../../../../engines/mysql/replication/xa.ts';
+import {
+  closeMysql,
+  MysqlSession,
+  openMysql,
+  withMysql,
+  type MysqlLink,
+} from '../../../../engines/mysql/session/connection.ts';
+import { openWithLargePackets } from '../../../../engines/mysql/session/large-packets.ts';
+import { disconnectHolder, getsLock } from '../../../../engines/mysql/session/named-lock.ts';
+import { quoteText } from '../../../../engines/mysql/session/quote.ts';
+import type { SqlAddress, SqlSession } from '../../../../engines/sql.ts';
+import type { LoggedDefinition } from '../../../core/follow/logged-definition.ts';
+import { claimPosition, readPosition, updatePosition, type Position } from '../position.ts';
+import { replayDefinition } from './replay-definition.ts';
+
+export interface ShardPlace extends Pick<Position, 'start' | 'turn'> {
+  readonly address: SqlAddress;
+  readonly signal: AbortSignal;
+  /** In ms; clients that block the follower for longer are disconnected. */
+  readonly patienceMs: () => number;
+}
+
+/** In ms; a single row event can change thousands of rows without an index, and a commit waits for replicas. */
+const statementTimeoutMs = 3_600_000;
+const statementBytes = 512 * 1024;
+const blockedMs = 200;
+/** Each session of a follower has one of these locks, so that the next follower can end it. */
+const [rowsLock, definitionLock] = ['kluster_follower_rows', 'kluster_follower_definition'];
+/** A session that was ended keeps its lock while it rolls back. */
+const lockSeconds = 30;
+
+/** The primary of a shard of the standby, as its follower changes it. */
+export class StandbyShard {
+  readonly #place: ShardPlace;
+  readonly #link: MysqlLink;
+  readonly session: SqlSession;
+  #position: Position;
+  #format = '';
+  #rows: Buffer[] = [];
+  #bytes = 0;
+
+  private constructor(place: ShardPlace, link: MysqlLink, session: SqlSession, position: Position) {
+    this.#place = place;
+    this.#link = link;
+    this.session = session;
+    this.#position = position;
+  }
+
+  /**
+   * Ends the sessions of earlier followers.
+   * @throws KlusterError standby_follower_replaced
+   */
+  static async open(place: ShardPlace): Promise<StandbyShard> {
+    const { address, signal } = place;
+    const link = await openWithLargePackets(address, signal);
+    try {
+      const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
+      const position = await readPosition(session);
+      if (position?.start !== place.start || position.turn > place.turn) throw replaced(address);
+      for (const lock of [rowsLock, definitionLock]) await disconnectHolder(session, lock);
+      await takeLock(session, definitionLock);
+      await session.query('DO RELEASE_ALL_LOCKS()');
+      await takeLock(session, rowsLock);
+      await session.query(
+        "SET SESSION innodb_lock_wait_timeout = 3600, transaction_isolation = 'READ-COMMITTED', binlog_transaction_compression = OFF",
+      );
+      return new StandbyShard(place, link, session, position);
+    } catch (error) {
+      link.cut();
+      throw error;
+    }
+  }
+
+  /** As it is committed. */
+  get position(): Position {
+    return this.#position;
+  }
+
+  /** The branches that followers have left prepared. */
+  async leftBranches(): Promise<readonly string[]> {
+    const names = await preparedBranches(this.session);
+    return names.filter((name) => parseBranchName(name)?.compId === followerCompId);
+  }
+
+  /** A server that is no primary any more would still do it, and then differ from its shard. */
+  async endBranch(name: string, decision: 'commit' | 'abort'): Promise<void> {
+    if (await isSuperReadOnly(this.session))
+      throw new KlusterError('engine_sql', `${colonAddress(this.#place.address)} is read-only`);
+    await endBranch(this.session, name, decision);
+  }
+
+  /** Call it when no shard has a branch of an earlier follower. */
+  async claim(): Promise<void> {
+    const position = await claimPosition(this.session, this.#place);
+    if (position === null) throw replaced(this.#place.address);
+    this.#position = position;
+  }
+
+  /** In a transaction of its own. */
+  async store(changes: Partial<Position>): Promise<void> {
+    const position = { ...this.#position, ...changes };
+    if (!(await updatePosition(this.session, position))) throw replaced(this.#place.address);
+    this.#position = position;
+  }
+
+  /** @param format the format description of the row events, in base64 */
+  async describeRows(format: string): Promise<void> {
+    if (format === this.#format) return;
+    await this.session.query(`BINLOG ${quoteText(format)}`);
+    // That statement prepares the session for programs that give each transaction its GTID.
+    await this.session.query("SET SESSION gtid_next = 'AUTOMATIC'");
+    this.#format = format;
+  }
+
+  /** Begins a branch. Its first change is that of the position, so a follower that was replaced changes no row. */
+  async begin(name: string, position: Position): Promise<void> {
+    await this.session.query(`XA START ${quoteText(name)}`);
+    if (!(await updatePosition(this.session, position))) throw replaced(this.#place.address);
+  }
+
+  async change(piece: Buffer): Promise<void> {
+    if (this.#bytes + piece.length > statementBytes) await this.send();
+    this.#rows.push(piece);
+    this.#bytes += piece.length;
+  }
+
+  /** Applies the changes that it has collected. */
+  async send(): Promise<void> {
+    if (this.#bytes === 0) return;
+    const rows = Buffer.concat(this.#rows).toString('base64');
+    [this.#rows, this.#bytes] = [[], 0];
+    await this.#unblocked(this.#link, this.session.query(`BINLOG '${rows}'`));
+  }
+
+  async end(name: string, how: 'prepare' | 'commit'): Promise<void> {
+    const xid = quoteText(name);
+    await this.session.query(`XA END ${xid}`);
+    await this.session.query(how === 'prepare' ? `XA PREPARE ${xid}` : `XA COMMIT ${xid} ONE PHASE`);
+  }
+
+  /** After the commit of the branch that `begin` has got this position for. */
+  committed(position: Position): void {
+    this.#position = position;
+  }
+
+  /**
+   * MySQL commits DDL by itself, so the position cannot tell whether a statement was executed. Its GTID can: the statements of a
+   * shard get the GTIDs 1, 2, 3 … of a source that exists only for this.
+   * @param original its GTID in the source
+   */
+  async define(definition: LoggedDefinition, original: string): Promise<void> {
+    const { address, signal, start } = this.#place;
+    const link = await openMysql(address, signal);
+    try {
+      const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
+      // First the lock: a later follower then ends this session, or makes the following write fail.
+      await takeLock(session, definitionLock);
+      const { statements, lastStatement } = this.#position;
+      await this.store({
+        statements: statements + (lastStatement === original ? 0 : 1),
+        lastStatement: original,
+      });
+      const source = uuidText(createHash('sha256').update(start).digest());
+      await this.#unblocked(
+        link,
+        replayDefinition(session, definition, `${source}:${String(this.#position.statements)}`),
+      );
+    } finally {
+      closeMysql(link);
+    }
+  }
+
+  close(): void {
+    closeMysql(this.#link);
+  }
+
+  /** Readers hold up DDL with their metadata locks, and rows with `FOR SHARE`. */
+  async #unblocked<T>({ connection }: MysqlLink, work: Promise<T>): Promise<T> {
+    const { address, signal, patienceMs } = this.#place;
+    const waiting = linkedSignal(signal);
+    const free = async (): Promise<void> => {
+      const since = performance.now();
+      do await sleep(blockedMs, waiting.signal);
+      while (performance.now() - since < patienceMs());
+      await withMysql(address, waiting.signal, async (session) => {
+        // A long statement needs locks again at its end, and the readers of that time have not had their time yet.
+        let known = new Map<number, number>();
+        let firstSeen = since;
+        for (;;) {
+          const found = (await applierBlockers(session, connection.threadId)).filter(
+            ({ user }) => user !== address.user,
+          );
+          const [before, seenAt] = [known, firstSeen];
+          known = new Map(found.map(({ connection: id }) => [id, before.get(id) ?? seenAt]));
+          const isDue = (id: number): boolean => performance.now() - (known.get(id) ?? 0) >= patienceMs();
+          await disconnectHolders(
+            session,
+            found.filter((holder) => isDue(holder.connection)),
+          );
+          await sleep(blockedMs, waiting.signal);
+          firstSeen = performance.now();
+        }
+      });
+    };
+    try {
+      return await Promise.race([work, free().then(() => work)]);
+    } finally {
+      waiting.abort(new Error('the statement has ended'));
+      waiting.release();
+    }
+  }
+}
+
+async function takeLock(session: SqlSession, name: string): Promise<void> {
+  if (!(await getsLock(session, name, lockSeconds)))
+    throw new KlusterError('step_deadline', 'a session of an earlier follower is still rolling back');
+}
+
+const replaced = (address: SqlAddress): KlusterError =>
+  new KlusterError(
+    'standby_follower_replaced',
+    `${colonAddress(address)} has another follower, was copied again, or follows no longer`,
+  );
