@@ -67,6 +67,9 @@ import { compareImport } from '../imports/missions/follow-steps.ts';
 import { importDatabase } from '../imports/missions/import-database.ts';
 import { cutOverImport, returnImport } from '../imports/missions/switch-import.ts';
 import { updateImport } from '../imports/missions/update-import.ts';
+import { createRcr } from '../standby/missions/create/mission.ts';
+import { deleteRcr } from '../standby/missions/end/delete.ts';
+import { modifyRcr } from '../standby/missions/keep/modify.ts';
 import { inviteRcr } from '../standby/missions/pair/invite.ts';
 import { respectingPairs } from '../standby/missions/pair/other-jobs.ts';
 import { queries } from '../queries/all.ts';
@@ -124,6 +127,9 @@ const plainMissions: readonly AnyMission<Services>[] = [
   returnImport,
   finishImport,
   cancelImport,
+  createRcr,
+  modifyRcr,
+  deleteRcr,
   raftMission,
 ];
 

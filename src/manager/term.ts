@@ -47,6 +47,7 @@ import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
 import { watchImports } from '../imports/manager/import-watch.ts';
 import { answerPeer } from '../standby/manager/answer-peer.ts';
+import { startFollowerRemovals, watchPairs } from '../standby/manager/pair-watch.ts';
 import { makeWatches, type Watches } from './watches.ts';
 
 export interface TermOptions {
@@ -303,6 +304,7 @@ export class Term {
     startScheduledDrops(services, this.#resources);
     startRequestedMoves(services, this.#resources);
     startTableChanges(services, this.#resources);
+    startFollowerRemovals(services, this.#resources);
     const readManagers = (signal: AbortSignal) => managementNow(services, () => null, signal);
     startAlarms({ services, readTopology: (signal) => this.topology(signal), readManagers }, this.#resources);
     startAlarmMessages(services, this.#resources);
@@ -310,6 +312,7 @@ export class Term {
     this.#startWatches([
       ['watch of ways back', watchWaysBack(watching, services)],
       ...watchImports(watching, services),
+      ...watchPairs(watching, services),
     ]);
     if (config.indexUpkeep !== false)
       this.#startWatches([['watch of indexes', new IndexWatch(watching, services)]]);

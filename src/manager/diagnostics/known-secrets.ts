@@ -1,5 +1,6 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import { isJsonObject } from '../../core/json.ts';
+import { pairLogin } from '../../standby/core/pair-account.ts';
 import { readTextFile } from '../../system/json-file.ts';
 import { installationSecrets, isMachineKeys, parseMachineKeys } from '../../trust/core/machine-keys.ts';
 import { localAccountPassword } from '../../trust/core/seal.ts';
@@ -39,6 +40,10 @@ function secretsOf(catalog: Catalog, signal: AbortSignal): Promise<readonly stri
     for (const { name } of await catalog.backupStorages.list(sql))
       addresses.push((await catalog.backupStorages.find(sql, name))?.address);
     addresses.push(...(await catalog.imports.sources(sql)));
+    for (const { cluster } of await catalog.sides.list(sql)) {
+      const { secret, channel } = await catalog.sides.keys(sql, cluster);
+      addresses.push({ secret, privateKey: channel.key, password: pairLogin(secret).password });
+    }
     const accounts = await catalog.credentials.all(sql);
     // A password that is the name of its user cannot be hidden.
     const passwords = accounts

@@ -20,8 +20,11 @@ export function watchWaysBack(context: WatchContext, services: Services): WatchL
       loop.removeOthers(new Set(ways.map(({ job }) => job)));
     },
     async check(job, { signal }) {
-      const { database, waysBack } = services.catalog;
-      const way = await database.read((sql) => waysBack.find(sql, job), signal);
+      const { database, waysBack, sides } = services.catalog;
+      const way = await database.read(async (sql) => {
+        const found = await waysBack.find(sql, job);
+        return found === undefined || (await sides.unwritable(sql)).has(found.clusterId) ? undefined : found;
+      }, signal);
       if (way !== undefined) await keepWayBack({ services, signal }, way);
       return again;
     },

@@ -1,4 +1,4 @@
-import { cloneRefusal, seriesOf } from '../../core/versions/mysql-versions.ts';
+import { cloneRefusal, replicationRefusal, seriesOf } from '../../core/versions/mysql-versions.ts';
 import type { ClusterView } from './side.ts';
 
 export const majorOf = (version: string): number => Number.parseInt(version, 10);
@@ -27,4 +27,30 @@ export function mismatches(primary: ClusterView, standby: ClusterView): readonly
   if (needed !== own && needed !== '' && own !== '')
     found.push(`it needs PostgreSQL ${String(needed)} like the primary cluster, but has ${String(own)}`);
   return found;
+}
+
+/** The engines of a cluster. During an update there are several versions of each. */
+export interface Versions {
+  readonly mysql: readonly string[];
+  readonly postgres: readonly string[];
+}
+
+export const versionsOf = ({ shards, postgres }: ClusterView): Versions => ({
+  mysql: shards.flatMap(({ version }) => version ?? []),
+  postgres,
+});
+
+/** Why a cluster cannot follow one with these versions; undefined if it can. So an update begins with the standby. */
+export function followRefusal(primary: Versions, standby: Versions): string | undefined {
+  const [mysql] = primary.mysql.flatMap((source) =>
+    standby.mysql.flatMap((own) => replicationRefusal(source, own) ?? []),
+  );
+  const [source, own] = [
+    Math.max(...primary.postgres.map(majorOf)),
+    Math.min(...standby.postgres.map(majorOf)),
+  ];
+  return (
+    mysql ??
+    (source > own ? `PostgreSQL ${String(own)} cannot apply all DDL of ${String(source)}` : undefined)
+  );
 }

@@ -3,6 +3,8 @@ import { applicationHandler } from '../missions/definitions/application-account.
 import { metadataLogHandler } from '../missions/definitions/metadata-log.ts';
 import { definitionHandler } from '../missions/definitions/rejoin.ts';
 import { chooseDonorHandler, confirmCopyHandler } from '../missions/copy/donor-calls.ts';
+import { leaveHandler } from '../missions/end/leaving.ts';
+import { modifyHandler } from '../missions/keep/modify.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 
@@ -10,6 +12,8 @@ import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 export const peerHandlers: readonly PeerHandler[] = [
   // Pairs.
   greetingHandler,
+  modifyHandler,
+  leaveHandler,
   primariesHandler,
   // The metadata log.
   metadataLogHandler,

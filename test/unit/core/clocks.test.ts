@@ -53,6 +53,8 @@ const byTheTimeOfDay = new Set([
   'http/rest/moment.ts',
   'missions/nodes/life-cycle.ts',
   'setup/mysql.ts',
+  'standby/missions/keep/follower.ts',
+  'standby/missions/keep/keep-following.ts',
   'standby/missions/copy/keep-shards.ts',
   'imports/agent/operations/way-back.ts',
   'imports/agent/way-back/follow-back.ts',

@@ -1,9 +1,14 @@
+import Value from 'typebox/value';
 import { unfinishedJobs } from '../../../catalog/inspection.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { AnyMission, AnyParas } from '../../../jobs/mission.ts';
 import type { Services } from '../../../jobs/services.ts';
+import {
+  updateClusterPrepared,
+  type UpdateClusterPrepared,
+} from '../../../missions/update-cluster/prepared.ts';
 import { takesWrites, type Side } from '../../core/side.ts';
-import { clusterText } from '../../core/suitability.ts';
+import { clusterText, followRefusal, versionsOf } from '../../core/suitability.ts';
 import { findSide, type Scope } from './sides.ts';
 
 /**
@@ -36,6 +41,8 @@ export const pairNeeds: Readonly<Record<string, Readonly<Record<string, Need>>>>
   repartition_tables: { src_cluster_id: 'writable', dst_cluster_id: 'writable' },
   logical_restore: { dst_cluster_id: 'writable' },
   cluster_restore: { dst_cluster_id: 'unpaired' },
+  // See `requireFollowable`.
+  update_cluster: {},
 };
 
 function refusal(jobType: string, need: Need, side: Side): KlusterError | undefined {
@@ -61,6 +68,22 @@ async function requireNeeds(scope: Scope, jobType: string, paras: AnyParas): Pro
   }
 }
 
+/** @throws KlusterError version_mismatch if the standby could not follow its primary after the update of one of them */
+async function requireFollowable(
+  scope: Scope,
+  { clusterId, shards, comps }: UpdateClusterPrepared,
+): Promise<void> {
+  const side = await findSide(scope, clusterId);
+  if (side === undefined) return;
+  const own = { mysql: shards.map(({ to }) => to), postgres: comps.map(({ to }) => to) };
+  const peer = versionsOf(side.peer);
+  const why = side.role === 'primary' ? followRefusal(own, peer) : followRefusal(peer, own);
+  if (why === undefined) return;
+  const advice =
+    side.role === 'primary' ? `Update ${clusterText(side.peer)} first` : 'Choose another version';
+  throw new KlusterError('version_mismatch', `the standby could not follow any more: ${why}. ${advice}`);
+}
+
 export const admitMs = 20_000;
 
 /** The same job type, which refuses what a pair forbids. It checks again under its locks, because a switch may come between. */
@@ -74,7 +97,10 @@ export function respectingPairs(mission: AnyMission<Services>): AnyMission<Servi
     },
     async prepare(context, paras) {
       await requireNeeds(context, mission.jobType, paras);
-      return mission.prepare(context, paras);
+      const prepared = await mission.prepare(context, paras);
+      if (mission.prepared === updateClusterPrepared && Value.Check(updateClusterPrepared, prepared))
+        await requireFollowable(context, prepared);
+      return prepared;
     },
   };
 }

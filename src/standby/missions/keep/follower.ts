@@ -1,0 +1,245 @@
+import Type from 'typebox';
+import { runOnce } from '../../../client/agent-operation.ts';
+import { withDeadline } from '../../../core/abort.ts';
+import type { OperationView } from '../../../core/agent-protocol.ts';
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import type { AgentPlace } from '../../../core/model.ts';
+import { sleep } from '../../../core/timing.ts';
+import { isStaleEpoch } from '../../../jobs/environment.ts';
+import { KeyedMutex } from '../../../jobs/keyed-mutex.ts';
+import { readShard } from '../../../missions/nodes/shard-now.ts';
+import { followers, type FollowerPlace } from '../../catalog/followers.ts';
+import {
+  dropSpoolKind,
+  followKind,
+  type FollowerFacts,
+  type FollowerMessage,
+  type FollowRequest,
+  type Orders,
+} from '../../core/follow/protocol.ts';
+import { defineSideNote, type Side } from '../../core/side.ts';
+import { shutOutFollowers } from '../../engines/mysql/position.ts';
+import { startPosition } from '../definitions/metadata-log.ts';
+import { orderFollower } from '../follow/order-follower.ts';
+import { wantedFollower, type WantedFollower } from './follower-request.ts';
+import { readNote, readSides, sideNow, writeSides, type Scope } from '../pair/sides.ts';
+
+// One operation of one agent keeps a standby up to date. The catalog says where it is before it starts, so none is unknown.
+
+/** The turn of the newest operation. */
+const turnNote = defineSideNote('follower-turn', Type.Integer());
+
+const removalMs = 15_000;
+/** In ms; the spool stays behind when a follower moves, so the restart of an agent must not move it. */
+const silenceMs = 8000;
+const fullSpoolSilenceMs = 120_000;
+const startMs = 20;
+
+const turns = new KeyedMutex();
+
+/** Nobody else in this manager starts, orders or ends the follower meanwhile. */
+export async function aloneWithFollower<T>(
+  scope: Scope,
+  cluster: ClusterId,
+  work: (side: Side) => Promise<T>,
+): Promise<T> {
+  const { pair } = await sideNow(scope, cluster);
+  return turns.run(`${pair} ${String(cluster)}`, async () => work(await sideNow(scope, cluster)));
+}
+
+const keyOf = ({ spool, turn }: FollowerPlace): string => `follow-${spool}-${String(turn)}`;
+
+const presentPlace = (scope: Scope, cluster: ClusterId): Promise<FollowerPlace | undefined> =>
+  readSides(scope, (_, sql) => followers.present(sql, cluster));
+
+/** Whether a follower on a silent machine is given up. While the peer is silent too, only its spool has the last changes. */
+function isGivenUp({ following, peerSeenAt, delaySeconds, isStopped }: Side, { goal }: Orders): boolean {
+  const isWaitedFor = goal === 'all' || goal === 'arrived';
+  const isFull = !isWaitedFor && (delaySeconds > 0 || isStopped);
+  const silentMs = (isWaitedFor ? Date.now() : peerSeenAt.getTime()) - (following?.at ?? 0);
+  return silentMs > (isFull ? fullSpoolSilenceMs : silenceMs);
+}
+
+/** Undefined if the agent does not know the operation. */
+function viewOf({ services, signal }: Scope, place: FollowerPlace): Promise<OperationView | undefined> {
+  return services.agents
+    .of(place)
+    .operation(keyOf(place), { signal })
+    .catch((error: unknown) => {
+      if (error instanceof KlusterError && error.kind === 'operation_not_found') return undefined;
+      throw error;
+    });
+}
+
+interface Start {
+  readonly side: Side;
+  readonly wanted: WantedFollower;
+  readonly orders: Orders;
+  /** The new operation continues with its spool. */
+  readonly former?: FollowerPlace;
+}
+
+/** In turns, because a machine may have an agent of an earlier version. */
+function nextMachine({ services }: Scope, { machines }: WantedFollower, turn: number): AgentPlace {
+  const answering = machines.filter(({ hostaddr }) => !services.liveness.isSilent(hostaddr));
+  const machine = answering[(turn - 1) % answering.length];
+  if (machine !== undefined) return machine;
+  throw new KlusterError(
+    'agent_unreachable',
+    'no agent on a machine with a storage node of the standby answers',
+  );
+}
+
+async function start(scope: Scope, { side, wanted, orders, former }: Start): Promise<FollowerPlace> {
+  const { services, signal } = scope;
+  const { cluster, pair } = side;
+  if (former !== undefined) await services.agents.of(former).removeOperation(keyOf(former), { signal });
+  const turn = ((await readNote(scope, cluster, turnNote)) ?? 0) + 1;
+  const where = former ?? { ...nextMachine(scope, wanted, turn), spool: [pair, cluster, turn].join('-') };
+  const place = { ...where, cluster, turn, digest: wanted.digest, isRetired: false };
+  const host = services.agents.of(place);
+  const request: FollowRequest = {
+    ...wanted.request,
+    name: place.spool,
+    turn,
+    metadataStart: await startPosition(scope, cluster),
+    sealedSecrets: host.seal('operation-passwords', JSON.stringify(wanted.secrets)),
+    orders,
+  };
+  await writeSides(scope, async (sides, sql) => {
+    await sides.setNote(sql, cluster, turnNote, turn);
+    await followers.put(sql, place);
+  });
+  try {
+    await host.beginOperation(keyOf(place), { kind: followKind, request }, { signal });
+  } catch (error) {
+    if (former === undefined && !signal.aborted) await retireFollower(scope, cluster);
+    throw error;
+  }
+  return place;
+}
+
+/** @throws KlusterError why the last operation has failed; the next call finds a new one */
+async function running(scope: Scope, order: Start): Promise<FollowerPlace> {
+  const { side, wanted, orders } = order;
+  const former = await presentPlace(scope, side.cluster);
+  if (former === undefined) return start(scope, order);
+  if (scope.services.liveness.isSilent(former.hostaddr)) {
+    if (isGivenUp(side, orders)) return start(scope, order);
+    throw new KlusterError(
+      'agent_unreachable',
+      `the agent on ${former.hostaddr}, where the follower runs, is silent`,
+    );
+  }
+  const view = await viewOf(scope, former);
+  if (view?.state === 'running' && former.digest === wanted.digest) return former;
+  const place = await start(scope, { ...order, former });
+  if (view === undefined || view.error === null) return place;
+  throw new KlusterError(
+    'agent_refused',
+    `the follower on ${former.hostaddr} has failed: ${view.error.message}`,
+  );
+}
+
+/**
+ * Gives orders to the follower of a side. It is started or replaced first, if it does not fit the catalog. Call it within
+ * `aloneWithFollower`.
+ * @returns null while it starts, or while all shards are being copied
+ */
+export async function runFollower(
+  scope: Scope,
+  side: Side,
+  message: FollowerMessage,
+): Promise<FollowerFacts | null> {
+  const wanted = await wantedFollower(scope, side);
+  if (wanted === null) return dismissFollower(scope, side.cluster).then(() => null);
+  const place = await running(scope, { side, wanted, orders: message.orders });
+  return orderFollower({ host: scope.services.agents.of(place), key: keyOf(place) }, message, scope.signal);
+}
+
+/** `runFollower` for a job, while the state of the side keeps the watch away. */
+export const steerFollower = (
+  scope: Scope,
+  cluster: ClusterId,
+  orders: Orders,
+  waitMs: number,
+): Promise<FollowerFacts | null> =>
+  aloneWithFollower(scope, cluster, (side) => {
+    if (side.shards.some(({ state }) => state === 'following'))
+      return runFollower(scope, side, { orders, waitMs });
+    throw new KlusterError('pair_wrong_state', `the shards of cluster ${String(cluster)} are being copied`);
+  });
+
+/**
+ * Steers until the follower has reached a goal. The signal must end it.
+ * @param seen gets the facts about once a second, and may throw
+ */
+export async function reachGoal(
+  scope: Scope,
+  cluster: ClusterId,
+  orders: Extract<Orders, { goal: 'all' | 'arrived' }>,
+  seen?: (facts: FollowerFacts) => void,
+): Promise<FollowerFacts> {
+  for (;;) {
+    const facts = await steerFollower(scope, cluster, orders, 1000);
+    if (facts?.hasReached === true) return facts;
+    if (facts !== null) seen?.(facts);
+    await sleep(startMs, scope.signal);
+  }
+}
+
+const retireFollower = (scope: Scope, cluster: ClusterId): Promise<void> =>
+  writeSides(scope, (_, sql) => followers.retire(sql, cluster));
+
+/** The watch removes the follower and its spool soon. */
+export async function dismissFollower(scope: Scope, cluster: ClusterId): Promise<void> {
+  if ((await presentPlace(scope, cluster)) !== undefined) await retireFollower(scope, cluster);
+}
+
+/** For a standby that opens: afterwards no follower changes it, not even one that was thought to be dead. */
+export function endFollower(scope: Scope, cluster: ClusterId): Promise<void> {
+  const { services, signal } = scope;
+  return aloneWithFollower(scope, cluster, async ({ shards }) => {
+    const shutOut = async ({ own }: Side['shards'][number]): Promise<void> => {
+      const { access, primary } = await readShard(services, own, signal);
+      await access.mysql(primary, signal, shutOutFollowers);
+    };
+    await Promise.all([
+      retireFollower(scope, cluster),
+      ...shards.filter(({ state }) => state === 'following').map(shutOut),
+    ]);
+  });
+}
+
+/** @returns false if the machine may still have something */
+async function removeFromMachine({ services, signal }: Scope, place: FollowerPlace): Promise<boolean> {
+  const { agents, catalog, liveness, logger } = services;
+  try {
+    if (liveness.isSilent(place.hostaddr)) return false;
+    await withDeadline(removalMs, signal, async (bounded) => {
+      const host = agents.of(place);
+      await host.removeOperation(keyOf(place), { signal: bounded });
+      await runOnce(
+        host,
+        { name: dropSpoolKind, kind: dropSpoolKind, request: { name: place.spool } },
+        bounded,
+      );
+    });
+    return true;
+  } catch (error) {
+    if (signal.aborted || isStaleEpoch(error)) throw error;
+    const machines = await catalog.database.read((sql) => catalog.machines.list(sql), signal);
+    if (!machines.some(({ hostaddr }) => hostaddr === place.hostaddr)) return true;
+    logger.warn({ spool: place.spool, reason: errorText(error) }, 'a former follower is removed later');
+    return false;
+  }
+}
+
+/** Those of silent machines stay recorded until the machines are back or deleted. */
+export async function removeRetiredFollowers(scope: Scope): Promise<void> {
+  for (const place of await readSides(scope, (_, sql) => followers.retired(sql))) {
+    if (await removeFromMachine(scope, place))
+      await writeSides(scope, (_, sql) => followers.remove(sql, place.spool));
+  }
+}

@@ -1,0 +1,111 @@
+import Value from 'typebox/value';
+import { errorText } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import type { Closure } from '../../../core/model.ts';
+import { isStaleEpoch } from '../../../jobs/environment.ts';
+import type { FollowerFacts, Orders } from '../../core/follow/protocol.ts';
+import type { FollowingSeen, Side } from '../../core/side.ts';
+import { clusterText } from '../../core/suitability.ts';
+import { enforceClosure, withoutChecks } from '../closure/close.ts';
+import { aloneWithFollower, dismissFollower, runFollower } from './follower.ts';
+import { writeSides, type Scope } from '../pair/sides.ts';
+
+/** In characters. */
+const longestProblem = 1000;
+
+export const standbyClosure = ({ peer }: Pick<Side, 'peer'>, isConsistent: boolean): Closure =>
+  isConsistent
+    ? {
+        refuses: 'writes',
+        reason: `it is the standby of ${clusterText(peer)}`,
+        hint: 'Connect to the primary cluster.',
+      }
+    : {
+        refuses: 'queries',
+        reason: `it is the standby of ${clusterText(peer)}, and its copy is not complete yet`,
+        hint: 'Connect to the primary cluster, or wait until the standby has caught up.',
+      };
+
+const ordersOf = ({ isStopped, delaySeconds }: Side): Orders =>
+  isStopped ? { goal: 'pause' } : { goal: 'follow', delayMs: delaySeconds * 1000 };
+
+const inMs = (microseconds: number | null): number | null =>
+  microseconds === null ? null : Math.floor(microseconds / 1000);
+
+/** Figures that the follower does not know stay as they were. `at` moves only when it has answered. */
+function seenNow(side: Side, facts: FollowerFacts | null, problem: string | null): FollowingSeen {
+  const before = side.following ?? {
+    at: Date.now(),
+    receivedUntil: null,
+    appliedUntil: null,
+    lagMs: null,
+    spoolBytes: 0,
+    isConsistent: false,
+    problem: null,
+  };
+  const isCopied = side.shards.every(({ state }) => state === 'following');
+  const appliedUntil = inMs(facts?.appliedUntil ?? null) ?? before.appliedUntil;
+  return {
+    at: facts === null ? before.at : Date.now(),
+    receivedUntil: inMs(facts?.receivedUntil ?? null) ?? before.receivedUntil,
+    appliedUntil,
+    lagMs: facts?.lagMs ?? (appliedUntil === null ? null : Math.max(0, Date.now() - appliedUntil)),
+    spoolBytes: facts?.spoolBytes ?? before.spoolBytes,
+    isConsistent: isCopied && (facts?.isConsistent ?? before.isConsistent),
+    problem: (problem ?? facts?.problem)?.slice(0, longestProblem) ?? null,
+  };
+}
+
+/** A job may have changed the side since it was read. Then the figures are old, and the cluster may even be open. */
+async function store(scope: Scope, side: Side, following: FollowingSeen): Promise<void> {
+  const { clusters, closures } = scope.services.catalog;
+  const { cluster } = side;
+  const closure = standbyClosure(side, following.isConsistent);
+  const isNew = await writeSides(scope, async (sides, sql) => {
+    const now = await sides.lock(sql, cluster);
+    const essence = ({ pair, role, term, state, shards }: Side) => ({ pair, role, term, state, shards });
+    if (now === undefined || !Value.Equal(essence(now), essence(side))) return false;
+    await sides.change(sql, cluster, {
+      following,
+      ...(following.isConsistent && side.state === 'creating' && { state: 'running' }),
+    });
+    if ((await clusters.find(sql, cluster))?.closure?.refuses === closure.refuses) return false;
+    await closures.set(sql, cluster, closure);
+    return true;
+  });
+  if (isNew) await withoutChecks(scope, cluster, () => enforceClosure(scope, cluster, false));
+}
+
+/**
+ * Keeps the follower of a standby running as the side says, stores its progress, and lets the compute nodes answer queries
+ * while the standby is consistent. In the states of jobs it does nothing.
+ * @param use gets the facts while the side is still as they describe it
+ */
+export function keepFollowing(
+  scope: Scope,
+  cluster: ClusterId,
+  use?: (side: Side, facts: FollowerFacts | null) => Promise<void>,
+): Promise<FollowerFacts | null> {
+  return aloneWithFollower(scope, cluster, async (side) => {
+    const { role, state, isStopped } = side;
+    // `create_rcr` lets it begin when it cannot be undone any more.
+    const isKept = ['running', 'alone', 'returning'].includes(state) || (state === 'creating' && !isStopped);
+    if (!isKept) return null;
+    if (role === 'primary') {
+      await dismissFollower(scope, cluster);
+      await use?.(side, null);
+      return null;
+    }
+    let facts: FollowerFacts | null = null;
+    let problem: string | null = null;
+    try {
+      facts = await runFollower(scope, side, { orders: ordersOf(side), waitMs: 0 });
+    } catch (error) {
+      if (scope.signal.aborted || isStaleEpoch(error)) throw error;
+      problem = errorText(error);
+    }
+    await store(scope, side, seenNow(side, facts, problem));
+    await use?.(side, facts);
+    return facts;
+  });
+}
