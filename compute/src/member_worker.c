@@ -30,6 +30,7 @@
 #include "definitions/log/ddl_store.h"
 #include "member_worker.h"
 #include "remote/connections/fence.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 
@@ -65,6 +66,13 @@ is_past(TimestampTz moment, int milliseconds)
 	return TimestampDifferenceExceeds(moment, GetCurrentTimestamp(), milliseconds);
 }
 
+/* On a standby, the follower asks for locks like another compute node (cluster/locks/followed.h). */
+static bool
+has_company(void)
+{
+	return !kluster_is_alone() || kluster_is_closed();
+}
+
 /* Renews the row of this node when it is time, and reads those of all. */
 static List *
 meet_members(void)
@@ -79,7 +87,7 @@ meet_members(void)
 	if (kluster_is_in_step() && !is_past(read, MEMBERS_PAUSE))
 		return members;
 	if (kluster_find_member(members, kluster_topology()->comp_id) == NULL ||
-		(!kluster_is_alone() && is_past(renewed, RENEWAL)))
+		(has_company() && is_past(renewed, RENEWAL)))
 	{
 		kluster_renew_member();
 		renewed = GetCurrentTimestamp();
@@ -128,6 +136,9 @@ have_all_published(const KlusterMember *self, List *members)
 	bool all = true;
 	ListCell *cell;
 
+	/* Nobody can be excluded then, and no lock protects a write. This node catches up again when the cluster opens. */
+	if (kluster_is_closed())
+		return true;
 	foreach(cell, members)
 	{
 		const KlusterMember *member = lfirst(cell);
@@ -227,7 +238,7 @@ run_round(void)
 
 	if (!kluster_is_in_step())
 		return attempt.since != 0 && is_past(attempt.since, PATIENCE) ? RETRY_PAUSE : BEHIND_PAUSE;
-	if (kluster_is_alone())
+	if (!has_company())
 		return ALONE_PAUSE;
 	return Min(1 + TimestampDifferenceMilliseconds(last_news, GetCurrentTimestamp()) / PAUSE_DIVISOR,
 			   kluster_ddl_poll_interval);

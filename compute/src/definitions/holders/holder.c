@@ -23,6 +23,7 @@
 
 #include "base/caught.h"
 #include "base/worker.h"
+#include "cluster/locks/followed.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/lock.h"
 #include "cluster/members/members.h"
@@ -32,6 +33,7 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "remote/connections/fence.h"
+#include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
 
@@ -67,6 +69,8 @@ kluster_is_orphaned(const KlusterLocker *found, List *members)
 {
 	const KlusterMember *member = kluster_find_member(members, found->comp_id);
 
+	if (found->comp_id == KLUSTER_FOLLOWED_NODE)
+		return found->abandoned && !kluster_is_closed();
 	if (found->comp_id == kluster_topology()->comp_id)
 		return !kluster_token_is_held(found->token);
 	return found->abandoned || member == NULL || member->silent;
@@ -226,13 +230,20 @@ take_first(List *wanted, int count)
 			take(list_nth(wanted, i));
 }
 
+/* Otherwise the session waits for the answer of this process before it goes on. */
+static bool
+goes_on_by_itself(void)
+{
+	return locker->comp_id == KLUSTER_FOLLOWED_NODE || !kluster_is_in_step();
+}
+
 static void
 take_locks(void)
 {
 	List *wanted = kluster_parse_locks(locker->locks);
 
 	/* The applier may have begun without this process, and would wait for it. The node is behind until it has finished. */
-	if (self.held_serial == 0 && locker->defines && !kluster_is_in_step())
+	if (self.held_serial == 0 && locker->defines && goes_on_by_itself())
 	{
 		uint64 entry = kluster_store_last_entry(self.token, begun_after);
 
@@ -260,7 +271,7 @@ static void
 follow_row(void)
 {
 	/* The session may have gone on without this node, and never read a refusal. So a node that is behind tries again. */
-	if (answered == locker->serial && (refusal == 0 || kluster_is_in_step()))
+	if (answered == locker->serial && (refusal == 0 || !goes_on_by_itself()))
 		return;
 	refusal = attempt(take_locks);
 	if (refusal == ERRCODE_QUERY_CANCELED)

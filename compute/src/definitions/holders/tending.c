@@ -7,9 +7,11 @@
 
 #include "executor/spi.h"
 #include "pgstat.h"
+#include "storage/procsignal.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "cluster/locks/followed.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/lock.h"
 #include "definitions/holders/holder.h"
@@ -18,6 +20,27 @@
 
 /* In ms; a holder that has not started after this time has failed to. */
 #define STARTING_MILLISECONDS 3000
+
+/* The process ids of the clients for which a holder or the applier waits. */
+#define BLOCKING_SESSIONS                                                                                                  \
+	"FROM pg_stat_activity s WHERE s.backend_type = 'client backend' AND s.pid IN (SELECT unnest(pg_blocking_pids(w.pid))" \
+	" FROM pg_stat_activity w WHERE w.backend_type IN ('kluster holder', 'kluster applier'))"
+
+/* They get the error of PostgreSQL's own standby, 40001. A session that is idle in its transaction is ended. */
+static void
+cancel_blocking_sessions(void)
+{
+	pgstat_clear_snapshot();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	SPI_connect();
+	if (SPI_execute("SELECT s.pid " BLOCKING_SESSIONS, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "cannot find the sessions that block this compute node");
+	for (uint64 i = 0; i < SPI_processed; i++)
+		(void) SendProcSignal(atoi(SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)),
+							  PROCSIG_RECOVERY_CONFLICT_LOCK, -1);
+	SPI_finish();
+	PopActiveSnapshot();
+}
 
 static const KlusterLocker *
 find_locker(List *lockers, uint64 token)
@@ -72,6 +95,8 @@ kluster_tend_holders(List *lockers, List *members)
 		const KlusterLocker *locker = lfirst(cell);
 		KlusterHolder holder;
 
+		if (locker->comp_id == KLUSTER_FOLLOWED_NODE && locker->nowait)
+			cancel_blocking_sessions();
 		if (locker->comp_id != kluster_topology()->comp_id)
 			sum += locker->token + (uint64) locker->serial;
 		if (!kluster_find_holder(locker->token, &holder) &&
@@ -107,11 +132,7 @@ kluster_end_blocking_sessions(void)
 	pgstat_clear_snapshot();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	SPI_connect();
-	if (SPI_execute(
-			"SELECT pg_terminate_backend(s.pid) FROM pg_stat_activity s"
-			" WHERE s.backend_type = 'client backend' AND s.pid IN (SELECT unnest(pg_blocking_pids(w.pid))"
-			" FROM pg_stat_activity w WHERE w.backend_type IN ('kluster holder', 'kluster applier'))",
-			false, 0) != SPI_OK_SELECT)
+	if (SPI_execute("SELECT pg_terminate_backend(s.pid) " BLOCKING_SESSIONS, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "cannot end the sessions that block this compute node");
 	if (SPI_processed > 0)
 		ereport(LOG, (errmsg("ended " UINT64_FORMAT

@@ -17,6 +17,7 @@
 #include "nodes/parsenodes.h"
 #include "base/caught.h"
 #include "base/compat.h"
+#include "cluster/locks/followed.h"
 #include "cluster/locks/holders.h"
 #include "pgstat.h"
 #include "postmaster/bgworker.h"
@@ -43,6 +44,7 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
 #include "base/update.h"
 #include "base/worker.h"
@@ -58,6 +60,9 @@
  * entries).
  */
 #define RETRY_MILLISECONDS 1000
+
+/* On a standby nobody wakes the launcher, and the follower waits for it. The pause is this part of the time since the last entry. */
+#define PAUSE_DIVISOR 10
 
 extern PGDLLEXPORT void kluster_ddl_launcher_main(Datum argument);
 extern PGDLLEXPORT void kluster_ddl_applier_main(Datum argument);
@@ -221,6 +226,7 @@ apply_entries(List *entries)
 			const KlusterLoggedEntry *entry = list_nth(entries, i);
 
 			if (strcmp(entry->database, first->database) != 0 ||
+				(entry->initiator == KLUSTER_FOLLOWED_NODE) != (first->initiator == KLUSTER_FOLLOWED_NODE) ||
 				(entry->token != first->token && (order.holder != 0 || holder_of(entry) != 0)))
 				break;
 			order.up_to = entry->id;
@@ -228,7 +234,8 @@ apply_entries(List *entries)
 		/* A definition of this compute node may have advanced the position meanwhile. */
 		if (kluster_ddl_progress().applied >= order.up_to)
 			continue;
-		if (kluster_is_restored(first))
+		/* A standby gets its entries in step with the rows. */
+		if (kluster_is_restored(first) && first->initiator != KLUSTER_FOLLOWED_NODE)
 			kluster_keep_clients_out();
 		/* If the database does not exist, this node itself has dropped it after these entries. */
 		if (!database_exists(order.database))
@@ -246,7 +253,8 @@ admit_clients(void)
 	if (kluster_ddl_progress().following)
 		return;
 	StartTransactionCommand();
-	kluster_end_any_left_behind();
+	if (!kluster_is_closed())
+		kluster_end_any_left_behind();
 	CommitTransactionCommand();
 	kluster_ddl_note_following();
 }
@@ -340,6 +348,22 @@ read_position(void)
 	CommitTransactionCommand();
 }
 
+static long
+pause_after_look(void)
+{
+	static uint64 newest = 0;
+	static TimestampTz last_news = 0;
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (newest != kluster_ddl_progress().applied)
+		last_news = now;
+	newest = kluster_ddl_progress().applied;
+	if (!kluster_is_closed())
+		return kluster_ddl_poll_interval;
+	return Min(2 + TimestampDifferenceMilliseconds(last_news, now) / PAUSE_DIVISOR,
+			   kluster_ddl_poll_interval);
+}
+
 void
 kluster_ddl_launcher_main(Datum argument)
 {
@@ -370,7 +394,10 @@ kluster_ddl_launcher_main(Datum argument)
 		if (current && kluster_can_follow() && !look_safely(context))
 			pause = RETRY_MILLISECONDS;
 		else if (current && kluster_can_follow())
+		{
 			kluster_after_log_round();
+			pause = pause_after_look();
+		}
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
 	}

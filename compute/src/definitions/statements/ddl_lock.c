@@ -22,6 +22,7 @@
 #include "definitions/log/ddl_store.h"
 #include "definitions/statements/ddl_lock.h"
 #include "table/table_shape.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
 
 typedef struct Locking
@@ -156,6 +157,9 @@ kluster_lock_tables(LockStmt *statement, bool is_top_level)
 	ListCell *cell;
 
 	RequireTransactionBlock(is_top_level, "LOCK TABLE");
+	/* As on a standby of PostgreSQL. Nobody could take the locks of a dead compute node away, because that writes to the shards. */
+	if (statement->mode > RowExclusiveLock && kluster_is_closed() && !kluster_local_ddl)
+		kluster_require_open("LOCK TABLE in this mode");
 	check_mode(statement->mode);
 	rest->relations = NIL;
 	foreach(cell, statement->relations)

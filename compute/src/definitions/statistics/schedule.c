@@ -22,6 +22,7 @@
 #include "definitions/statistics/store.h"
 #include "read/statistics/activity.h"
 #include "remote/connections/fence.h"
+#include "topology/closure.h"
 
 /* All in ms. */
 #define ROUND 250
@@ -40,6 +41,9 @@
 
 /* A compute node keeps changes to itself up to this part of the limit. */
 #define SENT_PART 16
+
+/* Nobody counts the changes of a standby cluster. So it compares the sizes of all tables after so many naps. */
+#define STANDBY_NAPS 5
 
 #define TABLES_AT_ONCE 500
 
@@ -205,6 +209,7 @@ run_round(TimestampTz now)
 	static TimestampTz looked_at = 0;
 	/* It changes at the start of the server, and after a restore. */
 	static TimestampTz checked_since = 0;
+	static TimestampTz checked_at = 0;
 	TimestampTz since = kluster_ddl_progress().following_since;
 
 	if (!kluster_shares_statistics() && !kluster_can_store_statistics())
@@ -217,8 +222,13 @@ run_round(TimestampTz now)
 	}
 	if (autovacuum_start_daemon)
 	{
-		if (checked_since != since)
+		if (checked_since != since ||
+			(kluster_is_closed() &&
+			 is_past(checked_at, autovacuum_naptime * (int64) 1000 * STANDBY_NAPS, now)))
+		{
 			check_all_databases();
+			checked_at = now;
+		}
 		checked_since = since;
 		send_counts();
 		order_samples();
@@ -237,7 +247,7 @@ kluster_schedule_statistics(void)
 
 	/* The clock may have been set back. */
 	if ((now < next && !is_past(now, RETRY_PAUSE + 1, next)) || !kluster_ddl_progress().following ||
-		!kluster_is_in_step())
+		!kluster_is_in_step() || kluster_published_refusal() == KLUSTER_NO_QUERIES)
 		return;
 	next = TimestampTzPlusMilliseconds(now, RETRY_PAUSE);
 	PG_TRY();

@@ -32,6 +32,7 @@
 #include "read/statistics/activity.h"
 #include "read/statistics/shown_counts.h"
 #include "table/table_shape.h"
+#include "topology/closure.h"
 
 #define VERSIONS "kluster.statistics_versions"
 
@@ -351,7 +352,7 @@ kluster_do_database_tasks(int tasks)
 
 		if (found != NULL && found->version != 0)
 			wanted = (found->version != row[1] ? KLUSTER_TO_LOAD : 0) |
-					 (found->changes > autovacuum_anl_thresh ? wanted : 0);
+					 (found->changes > autovacuum_anl_thresh || kluster_is_closed() ? wanted : 0);
 		if (wanted != 0)
 			has_room = kluster_order_tasks(MyDatabaseId, (Oid) row[0], wanted) && has_room;
 	}
