@@ -46,6 +46,7 @@ const writes = [
   'CREATE TABLE more (id int)',
   'ALTER TABLE one ADD m int',
   'ALTER TABLE one SET (shard = 2)',
+  'REINDEX TABLE one',
   'DROP TABLE mirrored',
   'CREATE ROLE bob',
   "ALTER ROLE ann PASSWORD 'x'",

@@ -21,6 +21,7 @@
 #include "definitions/rewrite/rewrite_pace.h"
 #include "remote/connection.h"
 #include "remote/connections/connect.h"
+#include "topology/closure.h"
 
 /* With more rows that are not computed, reading the whole table is faster than finding them by the index. */
 #define FEW_ROWS 10000
@@ -374,7 +375,10 @@ kluster_check_indexes(PG_FUNCTION_ARGS)
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
 	if (repairs)
+	{
 		PreventCommandIfReadOnly("check_indexes()");
+		kluster_require_open("check_indexes()");
+	}
 	InitMaterializedSRF(fcinfo, 0);
 	LockRelationOid(relid, mode);
 	foreach(table, get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE

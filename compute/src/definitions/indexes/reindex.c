@@ -32,6 +32,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
 #include "table/table_shape.h"
+#include "topology/closure.h"
 
 Oid
 kluster_reindexed_table(const Node *statement)
@@ -172,6 +173,7 @@ kluster_repair_indexes(Oid relid)
 	ListCell *table;
 	ListCell *cell;
 
+	kluster_require_open("REINDEX");
 	LockRelationOid(relid, RowExclusiveLock);
 	foreach(table, tables_of(relid, RowExclusiveLock))
 		foreach(cell, kluster_check_index_columns(lfirst_oid(table), true, false))

@@ -17,6 +17,7 @@
 #include "base/compat.h"
 #include "definitions/sequences/sequence_store.h"
 #include "definitions/write_gate/write_gate.h"
+#include "topology/closure.h"
 
 PG_FUNCTION_INFO_V1(kluster_sequence_positions);
 PG_FUNCTION_INFO_V1(kluster_continue_sequences);
@@ -105,6 +106,7 @@ kluster_continue_sequences(PG_FUNCTION_ARGS)
 	List *shared = NIL;
 
 	require_superuser();
+	kluster_require_open("continue_sequences()");
 	if (!kluster_has_no_writers())
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("continue_sequences() needs a database that refuses writes"),

@@ -29,6 +29,7 @@
 #include "table/options.h"
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
+#include "topology/closure.h"
 #include "topology/topology.h"
 
 #define POLL_MILLISECONDS 250
@@ -243,6 +244,7 @@ kluster_move_table(const AlterTableStmt *statement, bool outermost)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
 	if (needs_no_move(relid, parameter))
 		return false;
+	kluster_require_open("ALTER TABLE");
 	shards = shards_to_leave(relid, parameter, &to);
 	PreventInTransactionBlock(outermost, "ALTER TABLE ... SET (shard = ...)");
 	foreach(cell, shards)
