@@ -71,6 +71,9 @@ import { createRcr } from '../standby/missions/create/mission.ts';
 import { deleteRcr } from '../standby/missions/end/delete.ts';
 import { modifyRcr } from '../standby/missions/keep/modify.ts';
 import { inviteRcr } from '../standby/missions/pair/invite.ts';
+import { promoteRcr } from '../standby/missions/switch/promote-mission.ts';
+import { returnRcr } from '../standby/missions/switch/return-mission.ts';
+import { manualswRcr } from '../standby/missions/switch/switch-mission.ts';
 import { respectingPairs } from '../standby/missions/pair/other-jobs.ts';
 import { queries } from '../queries/all.ts';
 
@@ -129,6 +132,9 @@ const plainMissions: readonly AnyMission<Services>[] = [
   cancelImport,
   createRcr,
   modifyRcr,
+  manualswRcr,
+  promoteRcr,
+  returnRcr,
   deleteRcr,
   raftMission,
 ];

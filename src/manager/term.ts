@@ -45,6 +45,7 @@ import { startTableChanges } from '../moves/manager/table-changes.ts';
 import { withStartRetries } from './start-retries.ts';
 import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
+import { askPeersFirst } from '../standby/missions/switch/depose.ts';
 import { watchImports } from '../imports/manager/import-watch.ts';
 import { answerPeer } from '../standby/manager/answer-peer.ts';
 import { startFollowerRemovals, watchPairs } from '../standby/manager/pair-watch.ts';
@@ -267,6 +268,7 @@ export class Term {
     this.#clock.mark('epoch taken');
     // Before everything else, because applications wait if a machine was lost with the leader and the primary of a shard.
     this.#watches.agentWatch.start();
+    await this.#withStartRetries(() => askPeersFirst({ services: this.services, signal: this.lost }));
     this.#startWatches([['shard watch', this.#watches.shardWatch]]);
     this.#resources.add('watch of the topology', () => this.#topologyWatch.stop());
     onLeading();

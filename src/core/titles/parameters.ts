@@ -195,6 +195,31 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   sync_delay: ['Delay of the standby', '备集群的延迟', '备集群晚这么久应用每项变更。0：立即应用。'],
   sync_host_delay: ['Lag that raises an alarm', '触发告警的滞后', '不含有意设置的延迟。'],
   'modify_rcr.work_mode': ['Change', '更改内容', '停止应用变更、继续应用，或设置延迟。'],
+  allow_sw_delay: [
+    'Longest time without writes',
+    '最长的停写时间',
+    '如果备集群需要更久，主集群继续工作。默认：5 秒。',
+  ],
+  'promote_rcr.confirm': [
+    'Name of the standby, to confirm',
+    '输入备集群名称以确认',
+    '尚未送达的写入会留在原主集群。',
+  ],
+  'promote_rcr.until': [
+    'Last moment to apply',
+    '应用到的时刻',
+    '用于延迟或已停止的备集群。默认：已送达的全部变更。',
+  ],
+  sequence_gap: [
+    'Values that each sequence skips',
+    '每个序列跳过的值的个数',
+    '原主集群可能已用过这些值。默认：1000000。',
+  ],
+  'return_rcr.discard_unsaved': [
+    'Discard what cannot be saved',
+    '丢弃无法保存的事务',
+    '未送达的事务已不在任何二进制日志中时也继续。默认：否。',
+  ],
   'delete_rcr.force': ['Force', '强制', '另一方没有响应、副本不完整或本集群已被废黜时也执行。默认：否。'],
   slot_limit: [
     'Most WAL that the source keeps',

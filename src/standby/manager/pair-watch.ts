@@ -11,6 +11,7 @@ import { keepContact } from '../missions/end/leaving.ts';
 import { removeRetiredFollowers } from '../missions/keep/follower.ts';
 import { keepFollowing } from '../missions/keep/keep-following.ts';
 import { findSide, readSides, writeSides, type Scope } from '../missions/pair/sides.ts';
+import { settleSide } from '../missions/switch/settle.ts';
 
 interface Duty {
   /** Also the key in `watchErrors` of a side. */
@@ -22,6 +23,7 @@ interface Duty {
 /** Each has a loop of its own, so that a silent peer does not hold up the others. */
 const duties: readonly Duty[] = [
   { subject: 'peers', intervalMs: 1000, check: keepContact },
+  { subject: 'roles', intervalMs: 500, check: settleSide },
   {
     subject: 'followers',
     intervalMs: 1000,

@@ -7,6 +7,10 @@ import { leaveHandler } from '../missions/end/leaving.ts';
 import { modifyHandler } from '../missions/keep/modify.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
+import { deposeHandler } from '../missions/switch/depose.ts';
+import { jobHandler } from '../missions/switch/peer-jobs.ts';
+import { arrivedHandler } from '../missions/switch/return-mission.ts';
+import { catchUpHandler, takeOverHandler } from '../missions/switch/take-over.ts';
 
 /** All that the secret of a pair opens. */
 export const peerHandlers: readonly PeerHandler[] = [
@@ -23,6 +27,10 @@ export const peerHandlers: readonly PeerHandler[] = [
   chooseDonorHandler,
   confirmCopyHandler,
   // Switches, promotions and returns.
-
+  catchUpHandler,
+  takeOverHandler,
+  deposeHandler,
+  arrivedHandler,
+  jobHandler,
   // Status.
 ];

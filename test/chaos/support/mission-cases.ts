@@ -29,6 +29,9 @@ export const missionCases: readonly MissionCase[] = [
  */
 export const testedElsewhere = [
   'import_backups',
+  'manualsw_rcr',
+  'promote_rcr',
+  'return_rcr',
   'change_table',
   'check_import',
   'import_database',

@@ -73,6 +73,24 @@ export const standbyErrors = {
     meaning: 'A machine of the standby cluster has too little disk space for a shard of the primary cluster.',
     hint: 'Free space in the directory named in the message.',
   },
+  switch_given_up: {
+    code: 70001,
+    status: 409,
+    meaning: 'The roles were not exchanged. The primary cluster accepts writes, and nothing is lost.',
+    hint: 'Remove the cause that the message names, or allow more time with allow_sw_delay.',
+  },
+  standby_not_consistent: {
+    code: 70001,
+    status: 409,
+    meaning: 'The standby is being copied, and would show parts of transactions.',
+    hint: 'Wait until `kluster standby status` shows that it follows. If the primary cluster is lost, restore a backup.',
+  },
+  standby_too_far: {
+    code: 70001,
+    status: 409,
+    meaning: 'The standby has passed the requested moment, and cannot go back.',
+    hint: 'Name a later moment, or restore a backup. Only a delayed or stopped standby is behind on purpose.',
+  },
   standby_unsuited: {
     code: 70001,
     status: 409,

@@ -89,7 +89,7 @@ export function keepFollowing(
   return aloneWithFollower(scope, cluster, async (side) => {
     const { role, state, isStopped } = side;
     // `create_rcr` lets it begin when it cannot be undone any more.
-    const isKept = ['running', 'alone', 'returning'].includes(state) || (state === 'creating' && !isStopped);
+    const isKept = state === 'running' || state === 'alone' || (state === 'creating' && !isStopped);
     if (!isKept) return null;
     if (role === 'primary') {
       await dismissFollower(scope, cluster);

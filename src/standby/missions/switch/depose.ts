@@ -1,0 +1,93 @@
+import Type from 'typebox';
+import { withDeadline } from '../../../core/abort.ts';
+import { errorText } from '../../../core/errors/kluster-error.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import type { Closure } from '../../../core/model.ts';
+import { definePeerCall } from '../../core/peer.ts';
+import type { Side } from '../../core/side.ts';
+import { clusterText } from '../../core/suitability.ts';
+import { enforceClosure, withoutChecks } from '../closure/close.ts';
+import { greet } from '../pair/greeting.ts';
+import { definePeerHandler } from '../pair/peer-handler.ts';
+import { readSides, writeSides, type Scope } from '../pair/sides.ts';
+
+const replacedBy = ({ peer }: Side): Closure => ({
+  refuses: 'writes',
+  reason: `${clusterText(peer)} was promoted, and is the primary cluster now`,
+  hint: 'Connect to the primary cluster. return_rcr makes this cluster its standby.',
+});
+
+/** Whether the peer has gone on without this side. The standby of the next term only waits for this side to open. */
+export const isOvertaken = ({ role, term, state, peer }: Side): boolean =>
+  peer.term > term &&
+  (role === 'primary' || peer.role === 'primary') &&
+  (state === 'running' || state === 'switching' || state === 'alone' || state === 'creating');
+
+/** @returns false if nothing was to be done */
+function recordDeposed(scope: Scope, cluster: ClusterId, isDue: (side: Side) => boolean): Promise<boolean> {
+  const { catalog, logger } = scope.services;
+  return writeSides(scope, async (sides, sql) => {
+    const side = await sides.lock(sql, cluster);
+    if (side === undefined || !isDue(side)) return false;
+    await sides.change(sql, cluster, { state: 'deposed' });
+    if (side.role === 'primary') await catalog.closures.set(sql, cluster, replacedBy(side));
+    logger.warn({ cluster }, `the cluster refuses writes from now on: ${replacedBy(side).reason}`);
+    return true;
+  });
+}
+
+export async function depose(scope: Scope, cluster: ClusterId, isDue = isOvertaken): Promise<void> {
+  if (!(await recordDeposed(scope, cluster, isDue))) return;
+  // At once, because a check of a damaged shard can take seconds. And again, because such a check may open the shard.
+  await Promise.allSettled([enforceClosure(scope, cluster)]);
+  await withoutChecks(scope, cluster, () => enforceClosure(scope, cluster, false));
+}
+
+/** The standby is being promoted for this term, and cannot go back. */
+export const deposeCall = definePeerCall({
+  name: 'depose',
+  request: Type.Object({ term: Type.Integer() }),
+  answer: Type.Null(),
+  deadlineMs: 2500,
+});
+
+export const deposeHandler = definePeerHandler(deposeCall, async (scope, { term }) => {
+  await depose(scope, scope.side.cluster, (side) =>
+    isOvertaken({ ...side, peer: { ...side.peer, role: 'primary', term } }),
+  );
+  return null;
+});
+
+/** In ms; so long the shards of a primary cluster stay closed after a start, if the other site is silent. */
+const askingMs = 2000;
+
+/**
+ * For the start of a term. After the loss of a site all its servers are read-only, and must stay so if the standby was promoted.
+ * Returns as soon as the health checks of the primary clusters wait for the answers of their peers.
+ */
+export async function askPeersFirst(scope: Scope): Promise<void> {
+  const { services } = scope;
+  const sides = await readSides(scope, (all, sql) => all.list(sql));
+  const ask = (side: Side): Promise<unknown> =>
+    withDeadline(askingMs, scope.signal, (signal) => greet({ services, signal }, side)).then(() =>
+      recordDeposed(scope, side.cluster, isOvertaken),
+    );
+  const hold = (side: Side): Promise<void> =>
+    new Promise((held) => {
+      withoutChecks(scope, side.cluster, () => {
+        held();
+        return ask(side);
+      }).catch((error: unknown) => {
+        held();
+        services.logger.warn(
+          { cluster: side.cluster, reason: errorText(error) },
+          'the cluster goes on without an answer of its standby',
+        );
+      });
+    });
+  await Promise.all(
+    sides
+      .filter(({ role, isLocal, state }) => role === 'primary' && !isLocal && state !== 'deposed')
+      .map(hold),
+  );
+}
