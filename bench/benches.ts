@@ -29,6 +29,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
   shards: async (options) => (await import('./shards.ts')).benchShards(options),
+  standby: async (options) => (await import('./standby.ts')).benchStandby(options),
   statements: async (options) => (await import('./statements.ts')).benchStatements(options),
   tpch: async (options) => (await import('./distributed.ts')).benchTpch(options),
   update: async (options) => (await import('./update.ts')).benchUpdate(options),

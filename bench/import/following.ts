@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { meanwhile } from '../backup/meanwhile.ts';
+import { lagBetween } from '../support/lag.ts';
 import { percentile } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
 import { withClient, type Sides } from './sides.ts';
@@ -7,25 +8,11 @@ import { withClient, type Sides } from './sides.ts';
 const clients = '--client=8';
 /** pgbench's random schedule may fall a little short of its rate. */
 const shareOfRate = 0.53;
-const patienceMs = 900_000;
 
 /** `lagMs` commits a row on the source, and waits until the cluster has it. */
 function withProbe<T>(sides: Sides, work: (lagMs: () => Promise<number>) => Promise<T>): Promise<T> {
   return withClient(sides.onSource('shop'), (source) =>
-    withClient(sides.onCluster('shop'), (cluster) =>
-      work(async () => {
-        const { rows } = await source.query<{ id: number }>(
-          'INSERT INTO probe SELECT coalesce(max(id), 0) + 1 FROM probe RETURNING id',
-        );
-        const committed = performance.now();
-        while ((await cluster.query('SELECT FROM probe WHERE id = $1', [rows[0]?.id])).rowCount === 0) {
-          if (performance.now() - committed > patienceMs)
-            throw new Error('a row does not arrive in the cluster');
-          await sleep(Math.max(10, (performance.now() - committed) / 50));
-        }
-        return performance.now() - committed;
-      }),
-    ),
+    withClient(sides.onCluster('shop'), (cluster) => work(() => lagBetween(source, cluster))),
   );
 }
 

@@ -16,6 +16,19 @@ describe('npm run bench', () => {
     });
   });
 
+  it('standby: measures the lag, the cost for the primary, a switch and a promotion', async () => {
+    expect(await benchFigures('standby')).toMatchObject({
+      bench: 'standby',
+      figures: {
+        'lag, p95, ms': positive,
+        'writes per second of processor time ÷ without a standby': positive,
+        'longest pause of a switch, ms': positive,
+        'from the promotion to the first write, ms': positive,
+        'lost or repeated writes': 0,
+      },
+    });
+  });
+
   it('import: compares the copy with pg_dump, and measures lag, pauses and memory', async () => {
     expect(await benchFigures('import')).toMatchObject({
       bench: 'import',

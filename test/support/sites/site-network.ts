@@ -132,7 +132,7 @@ export class SiteNetwork {
 
   async #delay(roundTripMs: number): Promise<void> {
     const program = join(packageRoot(), 'test', 'support', 'sites', 'delay-line.py');
-    const [file = '', ...words] = [...this.#router.enter, 'python3', program, 'far', String(roundTripMs / 2)];
+    const [file, ...words] = [...this.#router.enter, 'python3', program, 'far', String(roundTripMs / 2)];
     const line = spawn(file, words, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#delayLine = line;
     await Promise.race([once(line.stdout, 'data'), once(line, 'exit')]);
