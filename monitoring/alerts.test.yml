@@ -166,3 +166,17 @@ tests:
       - eval_time: 5m
         alertname: KlusterLockWaitLong
         exp_alerts: []
+  - interval: 1m
+    input_series:
+      - series: kluster_standby_state{cluster="c",role="standby",state="cut_off"}
+        values: 1 1 stale
+      - series: kluster_standby_state{cluster="c",role="standby",state="failing"}
+        values: _ _ 1 1
+      - series: kluster_standby_state{cluster="d",role="standby",state="following"}
+        values: 1x3
+    alert_rule_test:
+      - eval_time: 150s
+        alertname: KlusterStandbyProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, role: standby }
+            exp_annotations: { summary: The pair of the standby cluster c has no standby that follows }

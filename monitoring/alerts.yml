@@ -61,6 +61,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The import of {{ $labels.database }} into {{ $labels.cluster }} has stopped, or its changes do not flow'
+      - alert: KlusterStandbyProblem
+        expr: max by (cluster, role) (kluster_standby_state{state=~"cut_off|failing|copying|stopped|alone"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The pair of the {{ $labels.role }} cluster {{ $labels.cluster }} has no standby that follows'
+      - alert: KlusterStandbyLag
+        expr: kluster_standby_state{state="lagging"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The standby in the pair of {{ $labels.cluster }} is further behind than its limit'
+      - alert: KlusterPrimaryDeposed
+        expr: kluster_standby_state{state="deposed"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.cluster }} refuses writes, because its standby was promoted'
       - alert: KlusterBackupOld
         expr: time() - kluster_backup_timestamp_seconds > 2 * 86400
         labels: { severity: warning }

@@ -44,6 +44,8 @@ function valueRule(schema: ParameterSchema): string {
       return '`0` or `1`';
     case 'array':
       return schema.items?.type === 'object' ? 'list of objects' : 'list of addresses';
+    case 'object':
+      return 'object';
     case 'string':
     case undefined:
       break;

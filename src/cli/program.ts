@@ -21,6 +21,7 @@ import { addManagerCommand } from './commands/manager.ts';
 import { addServiceCommands } from './commands/service.ts';
 import { addSessionsCommands } from './commands/sessions.ts';
 import { addSetupCommand } from './commands/setup.ts';
+import { addStandbyCommands } from '../standby/cli/commands/standby.ts';
 import { addStatementsCommand } from './commands/statements.ts';
 import { addStatusCommand } from './commands/status.ts';
 import { addTokenCommands } from '../trust/cli/commands/token.ts';
@@ -100,6 +101,7 @@ ${exitCodeHelp}`,
   addJobCommands(program, context);
   addGroupCommands(program, context);
   addImportCommands(program, context);
+  addStandbyCommands(program, context);
   program.commandsGroup('Job types:');
   addJobTypeCommands(program, context);
   return program;

@@ -278,6 +278,12 @@ function lowDisk(node: KnownNodeJson): readonly TroubleJson[] {
   return [{ health: 'degraded', where: addressOf(node), state: 'disk_low', reason }];
 }
 
+function pairTroubles({ pair }: KnownClusterJson): readonly TroubleJson[] {
+  if (pair === undefined || pair.reason === null) return [];
+  const health = pair.state === 'deposed' ? 'down' : 'degraded';
+  return [{ health, where: 'pair', state: `pair_${pair.state}`, reason: pair.reason }];
+}
+
 function healthOf(
   comps: readonly KnownNodeJson[],
   shards: readonly ShardMapJson[],
@@ -303,6 +309,7 @@ export function judgeCluster(cluster: KnownClusterJson): ClusterMapJson {
       .filter(({ status }) => status !== 'unreachable')
       .flatMap((proxy) => serverTroubles(proxy, addressOf(proxy), 'proxy_down')),
     ...nodes.flatMap(lowDisk),
+    ...pairTroubles(cluster),
   ].toSorted((one, other) => Number(other.health === 'down') - Number(one.health === 'down'));
   return { ...cluster, shards, troubles, health: healthOf(comps, shards, troubles) };
 }

@@ -68,6 +68,7 @@ import { importDatabase } from '../imports/missions/import-database.ts';
 import { cutOverImport, returnImport } from '../imports/missions/switch-import.ts';
 import { updateImport } from '../imports/missions/update-import.ts';
 import { createRcr } from '../standby/missions/create/mission.ts';
+import { rcrDrill } from '../standby/missions/drill/mission.ts';
 import { deleteRcr } from '../standby/missions/end/delete.ts';
 import { modifyRcr } from '../standby/missions/keep/modify.ts';
 import { inviteRcr } from '../standby/missions/pair/invite.ts';
@@ -130,6 +131,7 @@ const plainMissions: readonly AnyMission<Services>[] = [
   returnImport,
   finishImport,
   cancelImport,
+  rcrDrill,
   createRcr,
   modifyRcr,
   manualswRcr,

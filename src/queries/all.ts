@@ -10,6 +10,7 @@ import { listBackups } from '../backups/queries/list-backups.ts';
 import { listDefinitions } from './list-definitions.ts';
 import { listImports } from '../imports/queries/list-imports.ts';
 import { listNoswitch } from './list-noswitch.ts';
+import { listPairs } from '../standby/queries/list-pairs.ts';
 
 /** All job types that only read. */
 export const queries: readonly ImmediateJob<Services>[] = [
@@ -26,4 +27,5 @@ export const queries: readonly ImmediateJob<Services>[] = [
   listDefinitions,
   listImports,
   listNoswitch,
+  listPairs,
 ];

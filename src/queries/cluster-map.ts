@@ -20,6 +20,8 @@ import type {
   KnownStorageNodeJson,
 } from '../core/api/topology-json.ts';
 import type { Services } from '../jobs/services.ts';
+import type { PairStatus } from '../standby/core/pair-status.ts';
+import { readPairs } from '../standby/queries/list-pairs.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
 import { answeredLast, shownStatus } from './node-status.ts';
 
@@ -31,19 +33,20 @@ type Needed = Pick<Services, 'catalog' | 'liveness' | 'shards'>;
  */
 export async function readTopology(services: Needed, signal: AbortSignal): Promise<Topology> {
   const { catalog } = services;
-  const [trees, { machines, suspensions }] = await Promise.all([
+  const [trees, { machines, ...known }] = await Promise.all([
     clusterTrees(catalog, signal),
     catalog.database.read(
       async (sql) => ({
         machines: await catalog.machines.list(sql),
         suspensions: await catalog.noSwitches.list(sql, null),
+        pairs: await readPairs(catalog, sql),
       }),
       signal,
     ),
   ]);
   return {
     machines: machineMap(services, machines, trees),
-    clusters: trees.map((tree) => knownCluster(services, tree, suspensions)),
+    clusters: trees.map((tree) => knownCluster(services, tree, known)),
   };
 }
 
@@ -73,8 +76,12 @@ function machineMap(
 export function knownCluster(
   services: Pick<Services, 'liveness' | 'shards'>,
   { cluster, shards, comps, proxies }: ClusterTree,
-  suspensions: readonly NoSwitch[],
+  {
+    suspensions,
+    pairs,
+  }: { readonly suspensions: readonly NoSwitch[]; readonly pairs: readonly PairStatus[] },
 ): KnownClusterJson {
+  const pair = pairs.find(({ cluster_id: id }) => id === cluster.id);
   return {
     cluster_id: cluster.id,
     cluster_name: cluster.name,
@@ -94,6 +101,7 @@ export function knownCluster(
       comp_id: node.compId,
       ...knownNode(services, node),
     })),
+    ...(pair !== undefined && { pair: { role: pair.role, state: pair.state, reason: pair.reason } }),
   };
 }
 

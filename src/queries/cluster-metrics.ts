@@ -13,6 +13,9 @@ import { archiveLag, type ArchiveStates, type KnownArchive } from '../backups/ha
 import type { ImportStatus } from '../imports/core/import-status.ts';
 import { importStatus } from '../imports/queries/list-imports.ts';
 import type { Services } from '../jobs/services.ts';
+import type { PairStatus } from '../standby/core/pair-status.ts';
+import { readPairs } from '../standby/queries/list-pairs.ts';
+import { pairMetrics } from '../standby/queries/pair-metrics.ts';
 import { nodeStatus } from './cluster-map.ts';
 import { clusterTrees, type ClusterTree, type ShardTree } from './cluster-tree.ts';
 
@@ -29,6 +32,7 @@ interface Facts {
   /** The newest backup of each cluster. */
   readonly backups: readonly ScheduledCluster[];
   readonly imports: readonly ImportStatus[];
+  readonly pairs: readonly PairStatus[];
 }
 
 interface Sample {
@@ -92,6 +96,20 @@ const importMetric = (
         : [{ labels: { cluster, database: one.database }, value: found }];
     }),
 });
+
+const ofPairs = pairMetrics.map(({ name, help, labels, value }): ClusterMetric => ({
+  name,
+  help,
+  labelNames: ['cluster', 'role', ...(labels === undefined ? [] : ['state'])],
+  samples: ({ pairs, trees }) =>
+    pairs.flatMap((one) => {
+      const cluster = trees.find((tree) => tree.cluster.id === one.cluster_id)?.cluster.name;
+      const found = value(one);
+      return cluster === undefined || found === null
+        ? []
+        : [{ labels: { cluster, role: one.role, ...labels?.(one) }, value: found }];
+    }),
+}));
 
 const metrics: readonly ClusterMetric[] = [
   {
@@ -207,6 +225,7 @@ const metrics: readonly ClusterMetric[] = [
     'The size of the kept WAL at which an import stops',
     (one) => one.slot_limit_bytes,
   ),
+  ...ofPairs,
   {
     name: 'kluster_storage_node_up',
     help: '1 while the storage node and its agent answer; the role source is the primary',
@@ -246,6 +265,7 @@ export function clusterMetrics(
           suspensions: await catalog.noSwitches.list(sql, null),
           backups: await catalog.backups.scheduled(sql),
           imports: (await catalog.imports.watched(sql)).map((one) => importStatus(one)),
+          pairs: await readPairs(catalog, sql),
         }),
         signal,
       ),

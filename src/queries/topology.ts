@@ -23,6 +23,8 @@ import type { FailoverJson, KnownNodeJson, ShardMapJson } from '../core/api/topo
 import { called } from '../core/parameters/names.ts';
 import type { ArchiveState, ArchiveStates } from '../backups/ha/watch/archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';
+import type { PairStatus } from '../standby/core/pair-status.ts';
+import { readPairs } from '../standby/queries/list-pairs.ts';
 import { agentReports, type HostInstances } from './agent-reports.ts';
 import { knownCluster } from './cluster-map.ts';
 import { clusterTables, tableDefinition } from './cluster-tables.ts';
@@ -137,29 +139,32 @@ export class LiveTopology {
     only: readonly number[] | undefined,
   ): Promise<{ readonly trees: readonly ClusterTree[]; readonly seen: Seen }> {
     const { catalog } = this.services;
-    const [trees, backups, machines, suspensions, users] = await Promise.all([
+    const [trees, backups, machines, suspensions, users, pairs] = await Promise.all([
       this.trees(signal, only),
       catalog.database.read((sql) => catalog.backups.scheduled(sql), signal),
       this.machineRows(signal),
       catalog.database.read((sql) => catalog.noSwitches.list(sql, null), signal),
       catalog.database.read((sql) => catalog.computeNodes.applicationUsers(sql), signal),
+      catalog.database.read((sql) => readPairs(catalog, sql), signal),
     ]);
     const reports = await agentReports(this.services, machines, signal);
-    return { trees, seen: { machines, reports, suspensions, backups, users } };
+    return { trees, seen: { machines, reports, suspensions, backups, users, pairs } };
   }
 
   /** Judged as for the console, so both show the same. */
-  private clusterJson(tree: ClusterTree, { reports, suspensions, backups, users }: Seen): ClusterJson {
+  private clusterJson(tree: ClusterTree, seen: Seen): ClusterJson {
+    const { reports, backups, users, pairs } = seen;
     const liveness: Liveness = {
       isOnline: (hostaddr) => reports.get(hostaddr) !== undefined,
       isSilent: (hostaddr) => reports.get(hostaddr) === undefined,
       instance: ({ hostaddr, instanceId }) => reports.get(hostaddr)?.get(instanceId) ?? null,
     };
     const { shards } = this.services;
-    const map = judgeCluster(knownCluster({ liveness, shards }, tree, suspensions));
+    const map = judgeCluster(knownCluster({ liveness, shards }, tree, seen));
     const { cluster_id, cluster_name, nick_name, ha_mode, health, troubles, comps } = map;
     const backup = backups.find(({ id }) => id === cluster_id);
     const restoreError = backup === undefined ? '' : whyNotRestorable(backup);
+    const pair = pairs.find(({ cluster_id: id }) => id === cluster_id);
     return {
       cluster_id,
       cluster_name,
@@ -169,6 +174,7 @@ export class LiveTopology {
       health,
       troubles,
       ...(restoreError !== '' && { restore_error: restoreError }),
+      ...(pair !== undefined && { pair }),
       shards: map.shards.map((shard) => shardJson(shard, this.ownServers.archives)),
       comps: comps.map((comp) => ({
         comp_id: comp.comp_id,
@@ -192,6 +198,7 @@ interface Seen {
   readonly suspensions: readonly NoSwitch[];
   readonly backups: readonly ScheduledCluster[];
   readonly users: ReadonlyMap<number, string>;
+  readonly pairs: readonly PairStatus[];
 }
 
 const processOf = ({ hostaddr, port, status, pid, datadir }: KnownNodeJson) => ({

@@ -103,6 +103,9 @@ const emptyWhenHealthy = new Set([
     '(kluster_failovers_total{cluster="$cluster"} offset 1h or kluster_failovers_total{cluster="$cluster"} * 0), 0))',
   'rate(pg_stat_database_xact_rollback{node="$node"}[5m]) > 0',
   'kluster_jobs{status="failed"} > 0',
+  ...['lag_seconds', 'exposed_seconds', 'spool_bytes'].map(
+    (name) => `kluster_standby_${name}{cluster="$cluster"}`,
+  ),
   'sum by (job_type) (kluster_jobs{status=~"ongoing|not_started"}) > 0',
 ]);
 

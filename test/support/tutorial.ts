@@ -92,7 +92,7 @@ export async function runTutorial(page: string, home: string): Promise<readonly 
 
 const machineScript = 'docs/tutorials/machine.sh';
 const machineLine = /^# machine (\d)$/m;
-const invitation = /^kluster-invitation-.*$/m;
+const invitation = /^kluster-(invitation|standby)-.*$/m;
 
 /** The machines that a page uses; none for a page whose commands run in one terminal. */
 export const machinesOf = (page: string): readonly string[] => [

@@ -58,8 +58,18 @@ export function clusterHealthText({ health, troubles, counts }: ClusterMapJson, 
   return isPartial ? words.health.partial : words.health[health];
 }
 
+/** Nothing for a cluster that is in no pair. */
+export function pairRoleText({ pair }: ClusterMapJson, { standby }: Words): readonly string[] {
+  if (pair === undefined) return [];
+  return [pair.state === 'deposed' ? standby.former : standby.roles[pair.role]];
+}
+
 export function troubleText({ where, state, reason }: TroubleJson, words: Words): string {
-  const { overview } = words;
+  const { overview, standby } = words;
+  if (where === 'pair') {
+    const known: Readonly<Record<string, string>> = standby.states;
+    return words.event.shard(standby.title, known[state.replace('pair_', '')] ?? state, reasonText(reason));
+  }
   switch (state) {
     case 'disk_low':
       return overview.full(where);

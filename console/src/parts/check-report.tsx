@@ -1,5 +1,5 @@
 import type { CheckReport as Report } from '../../../src/imports/core/findings.ts';
-import { sizeText } from '../../../src/imports/core/size-text.ts';
+import { sizeText } from '../../../src/core/size-text.ts';
 import { useWords } from '../data/settings.tsx';
 import { Notice } from './notices.tsx';
 import { durationText } from './time.tsx';

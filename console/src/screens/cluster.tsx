@@ -3,7 +3,7 @@ import { getRouteApi, Link } from '@tanstack/react-router';
 import { lazy, Suspense, useCallback } from 'react';
 import type { ClusterMapJson } from '../../../src/client/index.ts';
 import type { StatementSearch } from '../data/activity.ts';
-import { clusterHealthText, toneOf, troubleText } from '../data/health.ts';
+import { clusterHealthText, pairRoleText, toneOf, troubleText } from '../data/health.ts';
 import { liveFiguresQuery } from '../data/live-figures.ts';
 import { pastClusterQuery } from '../data/queries.ts';
 import type { Span } from '../data/series.ts';
@@ -23,6 +23,8 @@ import { TimeBar } from './time-bar.tsx';
 
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
 const Imports = lazy(async () => ({ default: (await import('./import/imports.tsx')).Imports }));
+const Standby = lazy(async () => ({ default: (await import('./standby/standby.tsx')).Standby }));
+const PairOfMap = lazy(async () => ({ default: (await import('./standby/standby.tsx')).PairOfMap }));
 const Tables = lazy(async () => ({ default: (await import('./tables.tsx')).Tables }));
 const Sql = lazy(async () => ({ default: (await import('./sql.tsx')).Sql }));
 const Statements = lazy(async () => ({ default: (await import('./activity/statements.tsx')).Statements }));
@@ -42,6 +44,7 @@ export const clusterTabs = [
   'connect',
   'tables',
   'backups',
+  'standby',
   'import',
   'sql',
   'actions',
@@ -100,6 +103,7 @@ export function ClusterScreen() {
           <p className="quiet">
             {[
               cluster.cluster_name,
+              ...pairRoleText(cluster, words),
               words.choice('ha_mode', cluster.ha_mode),
               ...engines(cluster),
               clusterHealthText(cluster, words),
@@ -165,6 +169,12 @@ function Tab({
           <Backups cluster={cluster} />
         </Suspense>
       );
+    case 'standby':
+      return (
+        <Suspense fallback={<Loading />}>
+          <Standby key={cluster.cluster_id} cluster={cluster.cluster_id} />
+        </Suspense>
+      );
     case 'import':
       return (
         <Suspense fallback={<Loading />}>
@@ -208,6 +218,11 @@ function MapWithPanel({ cluster }: { readonly cluster: ClusterMapJson }) {
   };
   return (
     <>
+      {at === undefined && cluster.pair !== undefined && (
+        <Suspense>
+          <PairOfMap cluster={cluster.cluster_id} />
+        </Suspense>
+      )}
       {at === undefined ? (
         <div className="map-and-panel">
           <LiveMap cluster={cluster} chosen={node} onChoose={choose} />

@@ -2,7 +2,7 @@ import type { Tone } from '../data/tone.ts';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import type { ClusterMapJson, KnownMachineJson } from '../../../src/client/index.ts';
-import { toneOf, troubleText } from '../data/health.ts';
+import { pairRoleText, toneOf, troubleText } from '../data/health.ts';
 import { historyQuery, jobsQuery, lastingAlarmsQuery, managersQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
@@ -128,6 +128,9 @@ function ClusterTile({ cluster, tone }: { readonly cluster: ClusterMapJson; read
         <li>{words.overview.nodes(nodes)}</li>
         <li>{words.overview.comps(comps)}</li>
         <li>{words.choice('ha_mode', cluster.ha_mode)}</li>
+        {pairRoleText(cluster, words).map((role) => (
+          <li key={role}>{role}</li>
+        ))}
       </ul>
     </Link>
   );

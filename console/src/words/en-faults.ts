@@ -55,6 +55,14 @@ export const enFaults = {
         'An import has stopped, or its changes do not flow',
         'The page Import of the cluster has the reason.',
       ],
+      rcr_sync_abnormal: [
+        'A standby cluster does not follow its primary',
+        'The page Standby of the cluster has the reason. A promotion would lose the writes that have not arrived.',
+      ],
+      rcr_delay: [
+        'A standby cluster is too far behind',
+        'Check the link between the sites, and the load of the standby.',
+      ],
       way_back_lost: [
         'Moved tables cannot be moved back at once',
         'The tables work on their new shard. To return them, start a new move.',

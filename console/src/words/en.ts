@@ -3,6 +3,7 @@ import { choiceTitle } from '../../../src/core/titles/choices.ts';
 import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
 import { enFaults } from './en-faults.ts';
 import { enImport } from './en-import.ts';
+import { enStandby } from './en-standby.ts';
 import { enData } from './en-data.ts';
 
 /** All texts of the console in English. The compiler checks that the other languages have the same ones. */
@@ -11,6 +12,7 @@ export const en = {
   ...enData,
   ...enFaults,
   ...enImport,
+  ...enStandby,
   nav: {
     overview: 'Overview',
     jobs: 'Jobs',
@@ -200,6 +202,7 @@ export const en = {
     tables: 'Tables',
     backups: 'Backups',
     import: 'Import',
+    standby: 'Standby',
     sql: 'SQL',
     password: 'The password is printed by:',
   },

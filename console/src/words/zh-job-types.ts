@@ -21,6 +21,8 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   promote_rcr: '在灾难之后，或在误操作之前的某一时刻，把备集群提升为主集群',
   return_rcr: '提升之后让原主集群成为备集群；其未送达的事务会被保存',
   delete_rcr: '结束主备关系：备集群成为独立的集群',
+  rcr_drill: '测试备集群：在写入的同时切换到备集群再切回',
+  list_rcr: '列出主集群和备集群及其状态和延迟',
   list_imports: '列出数据库导入及其阶段、进度和延迟',
   add_nodes: '为一个分片、集群的所有分片或元数据集群添加节点',
   delete_node: '从分片中删除一个副本',

@@ -42,6 +42,10 @@ export const zhStandbyErrors: Readonly<
     '备集群已越过所请求的时刻，无法回退。',
     '指定更晚的时刻，或从备份恢复。只有延迟或已停止的备集群才会有意落后。',
   ],
+  standby_drill_failed: [
+    '演练发现主备切换未能兑现其保证。',
+    '请勿依赖此备集群。在两个站点运行 kluster diagnostics 并报告故障。',
+  ],
   standby_unsuited: [
     '该集群不能成为此主集群的备集群。没有任何更改。',
     '创建一个空集群，其分片数量和引擎版本与主集群相同。',

@@ -6,6 +6,7 @@ import { choiceTitle } from '../../../src/core/titles/choices.ts';
 import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
 import { zhFaults } from './zh-faults.ts';
 import { zhImport } from './zh-import.ts';
+import { zhStandby } from './zh-standby.ts';
 import { zhData } from './zh-data.ts';
 
 const proxyNames: Readonly<Record<string, string>> = { proxy: '代理', pooler: '连接池' };
@@ -15,6 +16,7 @@ export const zh: Words = {
   ...zhData,
   ...zhFaults,
   ...zhImport,
+  ...zhStandby,
   nav: {
     overview: '总览',
     jobs: '任务',
@@ -191,6 +193,7 @@ export const zh: Words = {
     tables: '表',
     backups: '备份',
     import: '导入',
+    standby: '备集群',
     sql: 'SQL',
     statements: '语句',
     sessions: '会话',

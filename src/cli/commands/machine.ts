@@ -1,6 +1,5 @@
 import { connect } from 'node:net';
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { parseInvitation } from '../../core/api/join-exchange.ts';
@@ -15,6 +14,7 @@ import { connectManager, homeOf, type CliContext, type GlobalOptions } from '../
 import { duringElection } from '../during-election.ts';
 import { FreePorts } from '../free-port.ts';
 import { formatTable } from '../table.ts';
+import { pastedInvitation } from '../pasted-invitation.ts';
 import { printJson, printLine, remark } from '../terminal.ts';
 import { chooseConfig, type ChosenByUser } from '../up/choose-config.ts';
 import { lockHome } from '../up/lock-home.ts';
@@ -119,7 +119,7 @@ async function becomePart(
       `${home.directory} has an installation already; remove it with \`kluster down --purge\`, or use another home`,
     );
   }
-  const invitation = await readInvitation(context);
+  const invitation = await pastedInvitation(context, 'kluster machine invite');
   if (isMachineKeys(invitation)) {
     await becomeMachine(context, home, { invitation, options });
     return 'agent';
@@ -156,17 +156,6 @@ async function becomeMachine(
     terminal,
     `This machine is ${keys.hostaddr} of the installation. Start its agent now: kluster agent`,
   );
-}
-
-/** Not an argument, because every user of a machine can read the arguments of all processes. */
-async function readInvitation({ terminal, interrupted }: CliContext): Promise<string> {
-  if (process.stdin.isTTY)
-    remark(terminal, 'Paste the invitation that `kluster machine invite` has printed:');
-  const lines = createInterface({ input: process.stdin, signal: interrupted });
-  const line = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  interrupted.throwIfAborted();
-  return line.done === true ? '' : line.value.trim();
 }
 
 /** The address of this machine in its connections to the managers. */

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ClusterJson, StatusJson } from '../../core/api/rest-types.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
+import { pairLine } from '../../standby/cli/pair-text.ts';
 import { readMetadataCredentials } from '../../trust/manager/secrets.ts';
 import { connectManager, homeOf, managerAddress, type CliContext, type GlobalOptions } from '../context.ts';
 import { formatTable, printable } from '../table.ts';
@@ -129,7 +130,8 @@ function describeCluster(cluster: ClusterJson): string {
     ],
     nodes,
   );
-  return [printable(head), table, ...healthWords(cluster), ...archiveWords(cluster)].join('\n');
+  const pair = cluster.pair === undefined ? [] : [pairLine(cluster.pair)];
+  return [printable(head), table, ...pair, ...healthWords(cluster), ...archiveWords(cluster)].join('\n');
 }
 
 /** Nothing about a healthy cluster. */

@@ -10,6 +10,8 @@ export type AlarmType =
   | 'manager_offline'
   | 'metadata_exception'
   | 'import_exception'
+  | 'rcr_sync_abnormal'
+  | 'rcr_delay'
   | 'way_back_lost';
 
 export interface AlarmJson {

@@ -1,3 +1,4 @@
+import type { PairStatus } from '../../standby/core/pair-status.ts';
 import type { Json, JsonObject } from '../json.ts';
 import type { ProxyProtocol } from '../model.ts';
 import type { PlanJson } from './plan-json.ts';
@@ -6,6 +7,7 @@ import type { SqlFaultJson } from '../errors/kluster-error.ts';
 import type { Role } from './roles.ts';
 import type { Health, TroubleJson } from './topology-json.ts';
 
+export type { PairStatus };
 export type * from './activity-json.ts';
 export type * from './sql-json.ts';
 export type * from './event-json.ts';
@@ -339,6 +341,8 @@ export interface ClusterJson {
   readonly troubles: readonly TroubleJson[];
   /** Why the newest backup cannot restore the present state; absent without a known reason. */
   readonly restore_error?: string;
+  /** Only for a primary or standby cluster. */
+  readonly pair?: PairStatus;
   readonly shards: readonly ShardJson[];
   readonly comps: readonly ComputeNodeJson[];
   readonly proxies: readonly ProxyJson[];

@@ -1,3 +1,4 @@
+import type { PairStatus } from '../../standby/core/pair-status.ts';
 import type { ProxyProtocol } from '../model.ts';
 
 /** The JSON of GET /api/v1/topology: the current knowledge of the manager. No other server is asked. */
@@ -33,10 +34,11 @@ export type Health = 'healthy' | 'incomplete' | 'stopped' | 'checking' | 'degrad
 /** A problem of a cluster. `down`: applications cannot commit, or cannot use this node. */
 export interface TroubleJson {
   readonly health: 'degraded' | 'down';
-  /** A shard, a compute node, or the address of a node. */
+  /** A shard, a compute node, the address of a node, or `pair`. */
   readonly where: string;
   /**
-   * A state of a shard, or machine_silent, too_few_replicas, disk_low, failover_suspended, compute_down or proxy_down.
+   * A state of a shard, or machine_silent, too_few_replicas, disk_low, failover_suspended, compute_down, proxy_down,
+   * or `pair_` and the state of the pair.
    */
   readonly state: string;
   /** The reason in one sentence. */
@@ -90,6 +92,8 @@ export interface KnownClusterJson {
   readonly shards: readonly KnownShardJson[];
   readonly comps: readonly ComputeNodeMapJson[];
   readonly proxies: readonly ProxyMapJson[];
+  /** Only for a primary or standby cluster, and not for the past. `list_rcr` has the lag. */
+  readonly pair?: Pick<PairStatus, 'role' | 'state' | 'reason'>;
 }
 
 export interface KnownShardJson {

@@ -81,6 +81,8 @@ export const jobTypeTitles: Readonly<Record<string, Title>> = {
   promote_rcr: ['Promote a standby', '提升备集群'],
   return_rcr: ['Make a former primary the standby', '让原主集群成为备集群'],
   delete_rcr: ['End a pair', '结束主备关系'],
+  rcr_drill: ['Test a switch and the way back', '演练主备切换与回切'],
+  list_rcr: ['List standby clusters', '列出备集群'],
   list_imports: ['List imports', '列出导入'],
   list_noswitch: ['List suspended failovers', '列出已暂停的故障切换'],
   set_noswitch: ['Suspend automatic failover', '暂停自动故障切换'],

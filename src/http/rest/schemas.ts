@@ -1,4 +1,5 @@
 import Type from 'typebox';
+import { PairStatus } from '../../standby/core/pair-status.ts';
 import type { JsonObject } from '../../core/json.ts';
 import { proxyProtocols, type ProxyProtocol } from '../../core/model.ts';
 import { roles, type Role } from '../../core/api/roles.ts';
@@ -303,7 +304,7 @@ export const cluster = Type.Object({
   troubles: Type.Array(
     Type.Object({
       health: Type.Unsafe<string>({ type: 'string', enum: ['degraded', 'down'] }),
-      where: Type.String({ description: 'a shard, a compute node, or the address of a node' }),
+      where: Type.String({ description: 'a shard, a compute node, the address of a node, or pair' }),
       state: Type.String(),
       reason: Type.String(),
     }),
@@ -311,6 +312,7 @@ export const cluster = Type.Object({
   restore_error: Type.Optional(
     Type.String({ description: 'why the newest backup cannot restore the present state' }),
   ),
+  pair: Type.Optional(PairStatus),
   shards: Type.Array(
     Type.Object({
       shard_id: Type.Integer(),

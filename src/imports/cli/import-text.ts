@@ -1,7 +1,7 @@
 import { formatTable, printable } from '../../cli/table.ts';
 import type { CheckReport } from '../core/findings.ts';
 import type { ImportPhase, ImportStatus } from '../core/import-status.ts';
-import { sizeText } from '../core/size-text.ts';
+import { sizeText } from '../../core/size-text.ts';
 
 function durationText(seconds: number): string {
   if (seconds < 120) return `${String(Math.ceil(seconds))} s`;

@@ -5,6 +5,7 @@ import type { ManagersJson } from '../../core/api/rest-types.ts';
 import { troubledImports } from '../../imports/queries/list-imports.ts';
 import type { Services } from '../../jobs/services.ts';
 import { failedJobs } from '../../queries/failed-jobs.ts';
+import { readPairs } from '../../standby/queries/list-pairs.ts';
 import type { Resources } from '../../system/resources.ts';
 import { repeatInTerm } from '../repeat-in-term.ts';
 import {
@@ -13,6 +14,7 @@ import {
   problemOfWayBack,
   problemsOf,
   problemsOfManagement,
+  problemsOfPairs,
 } from './problems.ts';
 
 const intervalMs = 10_000;
@@ -45,11 +47,12 @@ export function startAlarms(
   const lasting = new LastingProblems();
   let stored: string | undefined;
   const check = async (bounded: AbortSignal): Promise<void> => {
-    const { failed, ways, imports } = await catalog.database.read(
+    const { failed, ways, imports, pairs } = await catalog.database.read(
       async (sql) => ({
         failed: await failedJobs(sql),
         ways: await catalog.waysBack.list(sql),
         imports: troubledImports(await catalog.imports.watched(sql)),
+        pairs: await readPairs(catalog, sql),
       }),
       bounded,
     );
@@ -58,6 +61,7 @@ export function startAlarms(
       ...lasting.after([
         ...problemsOf(topology),
         ...problemsOfManagement(managers),
+        ...problemsOfPairs(pairs),
         ...imports.filter((one) => !one.is_stopped).map((one) => problemOfImport(one)),
       ]),
       ...imports.filter((one) => one.is_stopped).map((one) => problemOfImport(one)),

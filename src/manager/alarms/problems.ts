@@ -8,6 +8,7 @@ import type { KnownClusterJson, KnownNodeJson } from '../../core/api/topology-js
 import { colonAddress, type HostPort } from '../../core/model.ts';
 import type { ImportStatus } from '../../imports/core/import-status.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
+import type { PairStatus } from '../../standby/core/pair-status.ts';
 
 interface Lasting extends Problem {
   readonly type: AlarmType;
@@ -145,6 +146,29 @@ export function problemOfImport(one: ImportStatus & { readonly message: string }
     info: { cluster_id: String(clusterId), message },
   };
   return problem;
+}
+
+const levelsOfPairs: Partial<Record<PairStatus['state'], Problem['level']>> = {
+  deposed: 'FATAL',
+  stopped: 'WARNING',
+};
+
+/** A standby that does not protect its primary. A pair within one installation has one alarm, not two. */
+export function problemsOfPairs(pairs: readonly PairStatus[]): readonly Problem[] {
+  return pairs.flatMap(({ rcr_id: id, cluster_id: clusterId, role, state, reason, peer }): Lasting[] => {
+    const isRepeated = peer.managers.length === 0 && role === 'primary' && state !== 'deposed';
+    if (reason === null || isRepeated) return [];
+    const type = state === 'lagging' ? 'rcr_delay' : 'rcr_sync_abnormal';
+    const level = levelsOfPairs[state] ?? 'ERROR';
+    const info = {
+      cluster_id: String(clusterId),
+      // XPanel needs both.
+      rcr_infos_id: String(id),
+      dump_host: peer.managers.join(','),
+      message: reason,
+    };
+    return [{ ...nowhere, key: `pair:${String(clusterId)}:${state}`, type, level, clusterId, info }];
+  });
 }
 
 /** Consoles show an alarm of the job's type with the parameters that they know. */

@@ -15,7 +15,9 @@ export async function pastTopology(
     const snapshot = await topologySnapshots.latest(sql, moment);
     if (snapshot !== undefined) {
       const events = await topologySnapshots.changes(sql, [snapshot.at, moment]);
-      return replayTopology(snapshot.topology, events);
+      const { machines, clusters } = replayTopology(snapshot.topology, events);
+      // No event tells how the state of a pair has changed since the snapshot.
+      return { machines, clusters: clusters.map(({ pair: _pair, ...cluster }) => cluster) };
     }
     const begin = await topologySnapshots.begin(sql);
     const known =

@@ -19,18 +19,33 @@ export function longestGap(writes: readonly Acknowledged[], since: number): numb
   return Math.round(Math.max(0, ...gaps));
 }
 
+export async function missingRows(
+  session: SqlSession,
+  table: string,
+  ids: readonly number[],
+): Promise<readonly number[]> {
+  const rows = await session.query(`SELECT id FROM ${table}`);
+  const present = new Set(rows.map((row) => numberOf(row, 'id')));
+  return ids.filter((id) => !present.has(id));
+}
+
 /** An application that writes one row after the other, each in its own transaction. */
 export class DrillWrites {
   readonly #address: SqlAddress;
   readonly #table: string;
   readonly #acknowledged: Acknowledged[] = [];
-  #next = 1;
+  #next: number;
   #failure = 'no write has failed';
 
   /** @param table quoted name of a table with the one column `id` */
-  constructor(address: SqlAddress, table: string) {
+  constructor(address: SqlAddress, table: string, firstId = 1) {
     this.#address = address;
     this.#table = table;
+    this.#next = firstId;
+  }
+
+  get failure(): string {
+    return this.#failure;
   }
 
   get acknowledged(): readonly Acknowledged[] {
@@ -63,10 +78,12 @@ export class DrillWrites {
   }
 
   /** Acknowledged writes that are not there. */
-  async lost(session: SqlSession): Promise<readonly number[]> {
-    const rows = await session.query(`SELECT id FROM ${this.#table}`);
-    const present = new Set(rows.map((row) => numberOf(row, 'id')));
-    return this.#acknowledged.map(({ id }) => id).filter((id) => !present.has(id));
+  lost(session: SqlSession): Promise<readonly number[]> {
+    return missingRows(
+      session,
+      this.#table,
+      this.#acknowledged.map(({ id }) => id),
+    );
   }
 
   async #write(signal: AbortSignal): Promise<void> {

@@ -8,7 +8,7 @@ import { compareLimits } from './compare-limits.ts';
 import { compareShard } from './compare-shards.ts';
 import { compareEngineVersions } from './compare-versions.ts';
 import type { ClusterTrouble, Facts } from './facts.ts';
-import { finding, type Finding, type Unseen } from './findings.ts';
+import { finding, isFindingName, type Finding, type Unseen } from './findings.ts';
 import { UnderWay } from './under-way.ts';
 
 export interface Comparison {
@@ -40,11 +40,19 @@ export function compare(facts: Facts): Comparison {
       ),
     ),
   ];
-  const troubles = facts.troubles.filter(({ clusterId }) => !underWay.cluster(clusterId));
+  const troubles = facts.troubles.filter(
+    ({ clusterId, where }) => where !== 'pair' && !underWay.cluster(clusterId),
+  );
+  const ofPairs = comparePairs(facts.troubles);
   const versions = compareEngineVersions(facts, underWay);
   return {
-    findings: [...findings, ...compareHealth(facts, troubles, findings), ...versions.findings],
-    notices: versions.notices,
+    findings: [
+      ...findings,
+      ...compareHealth(facts, troubles, findings),
+      ...versions.findings,
+      ...ofPairs.filter(({ what }) => what !== 'pair_stopped'),
+    ],
+    notices: [...versions.notices, ...ofPairs.filter(({ what }) => what === 'pair_stopped')],
     unseen: facts.agents
       .filter(({ answer, obeysAnother }) => answer === null && !obeysAnother)
       .map(({ hostaddr, failure }) => ({
@@ -53,6 +61,14 @@ export function compare(facts: Facts): Comparison {
       })),
   };
 }
+
+/** Also while a job runs: a copy takes hours, and the cluster is not protected meanwhile. */
+const comparePairs = (troubles: readonly ClusterTrouble[]): readonly Finding[] =>
+  troubles
+    .filter(({ where }) => where === 'pair')
+    .map(({ clusterId, state, reason }) =>
+      finding(isFindingName(state) ? state : 'pair_failing', `cluster ${String(clusterId)}`, reason),
+    );
 
 /** Caused by an operator, or reported as a machine that could not be checked. */
 const expected: ReadonlySet<string> = new Set(['primary_stopped', 'failover_suspended', 'machine_silent']);

@@ -84,6 +84,20 @@ const remedies = {
   import_stopped: 'Run kluster import cancel, remove the cause, and start the import again.',
   import_waiting:
     'The import continues by itself when the cause is removed. kluster import update changes the address or the password of the source.',
+  pair_cut_off:
+    'Check the link between the sites, and the managers of the other one. The standby then catches up by itself. If the primary is lost, run kluster standby promote.',
+  pair_failing:
+    'Remove the cause. The standby then continues by itself; kluster standby status shows its lag.',
+  pair_lagging:
+    'Look for a slow link, a busy disk of the standby, or a very large transaction. kluster standby status shows whether the changes have arrived.',
+  pair_copying:
+    'Wait for the end of the copy. kluster standby status shows whether the standby answers queries.',
+  pair_stopped:
+    'Run kluster standby start. Until then the changes wait on the disk of the standby, and a promotion takes longer.',
+  pair_alone:
+    'When the former primary runs again, run kluster standby return. If it is lost for ever, run kluster standby delete --force, and create a new standby.',
+  pair_deposed:
+    'Send the applications to the promoted cluster. Run kluster standby return to make this one its standby.',
   old_tables_kept:
     'The tables were moved to another shard, and these copies do not change any more. Drop them when you do not need them.',
   partitions_apart:
@@ -112,6 +126,8 @@ export interface Finding {
   readonly why: string;
   readonly to_do: string;
 }
+
+export const isFindingName = (name: string): name is FindingName => Object.hasOwn(remedies, name);
 
 export function finding(what: FindingName, where: string, why: string): Finding {
   return { what, where, why, to_do: remedies[what] };

@@ -3,6 +3,7 @@ import { applicationHandler } from '../missions/definitions/application-account.
 import { metadataLogHandler } from '../missions/definitions/metadata-log.ts';
 import { definitionHandler } from '../missions/definitions/rejoin.ts';
 import { chooseDonorHandler, confirmCopyHandler } from '../missions/copy/donor-calls.ts';
+import { drillRowsHandler } from '../missions/drill/rows.ts';
 import { leaveHandler } from '../missions/end/leaving.ts';
 import { modifyHandler } from '../missions/keep/modify.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
@@ -32,5 +33,7 @@ export const peerHandlers: readonly PeerHandler[] = [
   deposeHandler,
   arrivedHandler,
   jobHandler,
-  // Status.
+
+  // Drills.
+  drillRowsHandler,
 ];

@@ -40,4 +40,5 @@ export const testedElsewhere = [
   'return_import',
   'finish_import',
   'cancel_import',
+  'rcr_drill',
 ];

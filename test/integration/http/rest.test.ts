@@ -145,7 +145,7 @@ describe('jobs', () => {
     {
       what: 'a job type not built',
       path: '/jobs',
-      init: posted('{"job_type":"create_rcr"}'),
+      init: posted('{"job_type":"cluster_debug"}'),
       status: 501,
       kind: 'not_built',
     },

@@ -64,6 +64,7 @@ const byTheTimeOfDay = new Set([
   'imports/missions/keep/slot.ts',
   'imports/missions/keep/worker.ts',
   'imports/queries/list-imports.ts',
+  'standby/queries/list-pairs.ts',
 ]);
 
 it('only the listed files use the time of day', async () => {

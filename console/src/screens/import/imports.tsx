@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Fragment, type ReactNode } from 'react';
 import type { ImportPhase, ImportStatus } from '../../../../src/imports/core/import-status.ts';
-import { sizeText } from '../../../../src/imports/core/size-text.ts';
+import { sizeText } from '../../../../src/core/size-text.ts';
 import { importsQuery } from '../../data/imports.ts';
 import { jobTypesQuery } from '../../data/queries.ts';
 import { useWords } from '../../data/settings.tsx';

@@ -1,39 +1,30 @@
-import { randomUUID } from 'node:crypto';
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import Value from 'typebox/value';
-import { connectManager, userName, type CliContext, type GlobalOptions } from '../../../cli/context.ts';
-import { describePreview } from '../../../cli/describe-preview.ts';
-import { duringElection } from '../../../cli/during-election.ts';
+import { connectManager, type CliContext } from '../../../cli/context.ts';
 import { CommandExit, exitCodes } from '../../../cli/exit.ts';
 import { followJob } from '../../../cli/follow-job.ts';
 import { addJobFlags, parasFromFlags, type JobCommand } from '../../../cli/job-flags.ts';
-import type { ManagerApi } from '../../../cli/manager-api.ts';
 import { printJson, printLine, remark } from '../../../cli/terminal.ts';
+import {
+  accepted,
+  addWaitingFlags,
+  explainFailure,
+  follow,
+  preview,
+  requestOf,
+  submit,
+  type Call,
+  type WaitingOptions,
+} from '../../../cli/waiting-command.ts';
 import { outcomeLine, watchJob } from '../../../cli/watch-job.ts';
-import type { JobJson } from '../../../core/api/rest-types.ts';
 import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
-import type { Json, JsonObject } from '../../../core/json.ts';
+import type { Json } from '../../../core/json.ts';
 import { withoutUrlPassword } from '../../../core/parameters/address.ts';
 import { shownValue } from '../../../core/parameters/parse.ts';
 import { CheckReport } from '../../core/findings.ts';
 import { ImportList, type ImportStatus } from '../../core/import-status.ts';
 import { parseSourceUrl } from '../../core/source-address.ts';
 import { reportText, statusText } from '../import-text.ts';
-
-interface ImportOptions extends GlobalOptions {
-  readonly watch?: boolean;
-  readonly json?: boolean;
-  readonly dryRun?: boolean;
-  readonly idempotencyKey?: string;
-}
-
-interface Call {
-  readonly context: CliContext;
-  readonly api: ManagerApi;
-  readonly options: ImportOptions;
-  readonly jobType: string;
-  readonly paras: JsonObject;
-}
 
 const jobTypes = {
   start: 'import_database',
@@ -68,14 +59,9 @@ function addSubcommand(command: Command, job: JobCommand, context: CliContext): 
   command.summary(summary).description(`${summary}\n\nJob type ${jobType}.`);
   addJobFlags(command, job, { cluster_id: '--cluster' });
   command.option('--json', 'print JSON, for programs');
-  if (jobType !== jobTypes.status && jobType !== jobTypes.update)
-    command
-      .option('-n, --dry-run', 'only check; change nothing')
-      .addOption(new Option('-w, --watch').hideHelp())
-      .option('--no-watch', 'do not wait for the end of the job')
-      .option('--idempotency-key <key>', 'a name for this request; with the same name it runs only once');
+  if (jobType !== jobTypes.status && jobType !== jobTypes.update) addWaitingFlags(command);
   command.action(async () => {
-    const options = command.optsWithGlobals<ImportOptions>();
+    const options = command.optsWithGlobals<WaitingOptions>();
     const paras = await parasFromFlags(job, command, { cluster_id: '--cluster' });
     requireUrl(paras['from']);
     const call = { context, api: await connectManager(context, options), options, jobType, paras };
@@ -92,17 +78,6 @@ function requireUrl(url: Json | undefined): void {
   if (!('rule' in place)) return;
   const value = shownValue(withoutUrlPassword(url, '********'));
   throw violationsError([{ field: '--from', value, rule: place.rule, code: 70_027 }]);
-}
-
-const requestOf = ({ jobType, paras }: Pick<Call, 'jobType' | 'paras'>) => ({
-  job_type: jobType,
-  paras,
-  user_name: userName(),
-});
-
-function submit(call: Call): ReturnType<ManagerApi['submit']> {
-  const { idempotencyKey = randomUUID() } = call.options;
-  return duringElection(call.context.interrupted, () => call.api.submit(requestOf(call), { idempotencyKey }));
 }
 
 async function importsOf({ api, paras: { cluster_id: cluster } }: Call): Promise<readonly ImportStatus[]> {
@@ -122,16 +97,6 @@ async function showStatus(call: Call): Promise<void> {
       imports.find((newest) => newest.cluster_id === one.cluster_id && newest.database === one.database),
   );
   return printLine(terminal, shown.length === 0 ? 'No imports.' : shown.map(statusText).join('\n\n'));
-}
-
-async function preview(call: Call): Promise<void> {
-  const shown = await call.api.preview(requestOf(call));
-  if (call.options.json === true) printJson(call.context.terminal, shown);
-  else printLine(call.context.terminal, describePreview(shown));
-}
-
-function explainFailure({ context }: Call, { error }: JobJson): void {
-  if (error !== null) remark(context.terminal, `hint: ${error.hint}`);
 }
 
 /** The exit code is 1 if the database cannot be imported. */
@@ -154,23 +119,13 @@ async function check(call: Call): Promise<void> {
   if (report.findings.some(({ severity }) => severity === 'error')) throw new CommandExit(exitCodes.failed);
 }
 
-function accepted({ context: { terminal }, options }: Call, job: JobJson): void {
-  const id = String(job.job_id);
-  if (options.json === true) printJson(terminal, job);
-  else printLine(terminal, `job ${id} accepted; follow it with: kluster job watch ${id}`);
-}
-
 async function run(call: Call): Promise<void> {
   const { context, api, options } = call;
   const reply = await submit(call);
   if (!('job_id' in reply)) return showStatus(call);
   if (options.watch === false) return accepted(call, reply);
   const json = options.json === true;
-  const job = await followJob(context, api, { id: reply.job_id, json }).catch(async (error: unknown) => {
-    if (error instanceof CommandExit && !json && !context.interrupted.aborted)
-      explainFailure(call, await api.job(reply.job_id));
-    throw error;
-  });
+  const job = await follow(call, reply.job_id);
   if (json) return;
   const { import_id: id, cut_over_job_id: next } = job.attachment ?? {};
   if (typeof next === 'string') await followJob(context, api, { id: Number(next), json });

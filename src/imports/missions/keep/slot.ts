@@ -2,7 +2,7 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { numberOf, textOrNull } from '../../../engines/sql.ts';
 import { KeyedMutex } from '../../../jobs/keyed-mutex.ts';
 import type { ImportRecord } from '../../catalog/imports.ts';
-import { sizeText } from '../../core/size-text.ts';
+import { sizeText } from '../../../core/size-text.ts';
 import { stopPublishing } from '../../engines/postgres/rows/publication.ts';
 import { changeImport, importNow, onSource, type Scope } from './sides.ts';
 import { keepWorker, stopImport } from './worker.ts';

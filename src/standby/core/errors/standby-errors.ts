@@ -91,6 +91,12 @@ export const standbyErrors = {
     meaning: 'The standby has passed the requested moment, and cannot go back.',
     hint: 'Name a later moment, or restore a backup. Only a delayed or stopped standby is behind on purpose.',
   },
+  standby_drill_failed: {
+    code: 70001,
+    status: 500,
+    meaning: 'A drill has found that a switch between the clusters of a pair did not keep its promise.',
+    hint: 'Do not rely on this standby. Run kluster diagnostics at both sites, and report the fault.',
+  },
   standby_unsuited: {
     code: 70001,
     status: 409,

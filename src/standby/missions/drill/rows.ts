@@ -1,0 +1,66 @@
+import { randomInt } from 'node:crypto';
+import Type, { type Static } from 'typebox';
+import { onCompute, servingComputeNode } from '../../../backups/missions/logical/compute-session.ts';
+import type { ClusterId } from '../../../core/ids.ts';
+import { pause } from '../../../core/timing.ts';
+import { quoteIdentifier } from '../../../engines/postgres/quote.ts';
+import { DrillWrites, missingRows } from '../../../missions/failover-drill/drill-writes.ts';
+import { readClusterAccounts } from '../../../missions/nodes/accounts.ts';
+import { definePeerCall } from '../../core/peer.ts';
+import { definePeerHandler } from '../pair/peer-handler.ts';
+import type { Scope } from '../pair/sides.ts';
+
+export const drillDatabase = 'postgres';
+export const drillSchema = (job: number): string => quoteIdentifier(`kluster_standby_drill_${String(job)}`);
+
+const Order = Type.Object({
+  /** The drill, by its id at the site of the primary. */
+  job: Type.Integer(),
+  /** Given: which of these rows are missing? Otherwise rows are written for a moment. */
+  wanted: Type.Optional(Type.Array(Type.Integer())),
+});
+export type RowsOrder = Static<typeof Order>;
+
+const Answer = Type.Object({
+  /** The missing rows, or those that were acknowledged. */
+  ids: Type.Array(Type.Integer()),
+  /** Why the last write that failed did so. */
+  failure: Type.String(),
+});
+export type RowsAnswer = Static<typeof Answer>;
+
+/** In ms. */
+const writingMs = 500;
+/** Each call takes its ids from a random range, so that no two calls need to agree. */
+const idsOfCall = 1000;
+
+/** Does what an application would do on a cluster of the pair. */
+export async function drillRows(
+  scope: Scope,
+  cluster: ClusterId,
+  { job, wanted }: RowsOrder,
+): Promise<RowsAnswer> {
+  const { services, signal } = scope;
+  const table = `${drillSchema(job)}.writes`;
+  const comp = await servingComputeNode(scope, cluster);
+  if (wanted !== undefined) {
+    const ids = await onCompute(scope, comp, drillDatabase, (session) => missingRows(session, table, wanted));
+    return { ids: [...ids], failure: '' };
+  }
+  const { compute_superuser: account } = await readClusterAccounts(services, cluster, signal);
+  const address = { hostaddr: comp.hostaddr, port: comp.port, ...account, database: drillDatabase };
+  const application = new DrillWrites(address, table, randomInt(2 ** 40) * idsOfCall);
+  await application.during(signal, () => pause(writingMs, signal));
+  return { ids: application.acknowledged.map(({ id }) => id), failure: application.failure };
+}
+
+export const drillRowsCall = definePeerCall({
+  name: 'drill-rows',
+  request: Order,
+  answer: Answer,
+  deadlineMs: 30_000,
+});
+
+export const drillRowsHandler = definePeerHandler(drillRowsCall, (scope, order) =>
+  drillRows(scope, scope.side.cluster, order),
+);
