@@ -53,6 +53,8 @@ export interface SqlAddress {
   readonly connectTimeoutMs?: number;
   /** In ms, for TCP alone, which even a busy machine answers at once. Only for MySQL; default: no limit of its own. */
   readonly reachTimeoutMs?: number | undefined;
+  /** In ms; after this silence TCP checks that the other machine still has the connection. Only for MySQL; default: never. */
+  readonly keepAliveMs?: number;
   /** In ms, for one statement; default 10000. */
   readonly statementTimeoutMs?: number;
   /** Whether `query` of MySQL may send several statements at once; default: no. */

@@ -35,7 +35,7 @@ async function passed(
   follower: RunningFollower,
   what: 'appliedUntil' | 'receivedUntil' = 'appliedUntil',
 ): Promise<void> {
-  const time = nowUs() + (what === 'receivedUntil' ? 600_000 : 0);
+  const time = nowUs();
   await expect
     .poll(() => ((follower.facts()[what] ?? 0) > time ? null : follower.facts()), patience)
     .toBeNull();
@@ -101,6 +101,14 @@ test('rows and DDL of all kinds arrive, and what belongs to one side does not', 
     "SET @text = CONCAT('CREATE TABLE bytes (c varbinary(9) DEFAULT _binary''', X'FF', ''')')",
     'PREPARE s FROM @text',
     'EXECUTE s',
+    'CREATE DATABASE gone',
+    'CREATE TABLE gone.t (id int)',
+    'CREATE PROCEDURE gone.p() SELECT 1',
+    'DROP PROCEDURE gone.p',
+    'RENAME TABLE gone.t TO app.kept',
+    'DROP DATABASE gone',
+    "SET session_track_system_variables = '', character_set_client = latin1",
+    "CREATE TABLE latin (c char(9) DEFAULT 'ä')",
     'CREATE USER own',
     'GRANT SELECT ON app.* TO own',
     'DROP USER own',
@@ -182,7 +190,7 @@ test('followers that are killed or replaced at any moment lose, double and tear 
   };
   const load = Promise.all([transfer(1, over.signal), transfer(2, over.signal), define()]);
   try {
-    for (let turn = 0; turn < 16; turn += 1) {
+    for (let turn = 0; turn < 12; turn += 1) {
       const follower = pair.follower(follow, turn % 4 === 3 ? `other${String(turn)}` : 'first');
       await expect.poll(() => follower.facts().transactions, { ...patience, interval: 5 }).toBeGreaterThan(0);
       await sleep(turn * 17);

@@ -130,6 +130,7 @@ export async function openMysql(address: SqlAddress, signal: AbortSignal): Promi
   // An own socket, because the driver's destroy() only closes its half of the connection. With a hung server
   // it would stay open forever.
   const socket = connect({ host: hostaddr, port, noDelay: true });
+  if (address.keepAliveMs !== undefined) socket.setKeepAlive(true, address.keepAliveMs);
   if (address.reachTimeoutMs !== undefined) limitConnecting(socket, address.reachTimeoutMs);
   const cut = (): void => {
     socket.destroy();

@@ -45,6 +45,7 @@ const again = { firstDelayMs: 100, maximumDelayMs: 3000 };
 const recoveredMs = 3000;
 /** In ms; how long readers of the standby may hold up a change. */
 const patienceMs = 10_000;
+const keepAliveMs = 5000;
 const idleMs = 3_600_000;
 
 /** Makes a standby follow its primary cluster, as its orders say. After each error it begins again from what the shards have. */
@@ -133,7 +134,7 @@ export class Follower {
     try {
       await onEach(request.shards, async (followed) => {
         const { hostaddr, port, start } = followed;
-        const address = { hostaddr, port, ...accounts.shards };
+        const address = { hostaddr, port, ...accounts.shards, keepAliveMs };
         const shard = await StandbyShard.open({
           address,
           start,
@@ -160,7 +161,7 @@ export class Follower {
     signal: AbortSignal,
   ): Promise<Orders | null> {
     const { request, directory, site, definitions } = this.#setting;
-    const commit = new StandbyCommit(metadata, request.metadata.commitLog);
+    const commit = await StandbyCommit.open(metadata, request.metadata.commitLog);
     for (const { shard } of shards) await commit.recover(shard);
     await onEach(shards, ({ shard }) => shard.claim());
     const { logs, state } = await openLogs(directory, shards, request.metadataStart);

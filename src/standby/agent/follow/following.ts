@@ -89,10 +89,7 @@ export class Following {
     const { logs } = this.#tools;
     const { state, transactions } = this.#steps;
     const { offset } = this.#clocks;
-    const present = logs.shards.filter(
-      ({ followed }) => this.#site.deletedBefore(followed.source) === Infinity,
-    );
-    const received = Math.min(...[logs.metadata, ...present].map(({ spool }) => spool.mark?.at ?? 0));
+    const received = this.#membership.receivedUntil();
     const appliedUntil = state.appliedUntil > 0 ? state.appliedUntil : null;
     return {
       receivedUntil: received > 0 ? Math.max(received + offset, state.appliedUntil) : appliedUntil,
@@ -100,7 +97,7 @@ export class Following {
       lagMs: appliedUntil && Math.max(0, Math.round((this.#clocks.now() + offset - appliedUntil) / 1000)),
       isConsistent: this.#membership.isConsistent(state),
       hasReached: false,
-      problem: this.#receptionProblem(present) ?? this.#obstacle,
+      problem: this.#receptionProblem() ?? this.#obstacle,
       spoolBytes: logs.all.reduce((sum, { spool }) => sum + spool.bytes, 0),
       transactions,
       shards: logs.shards.map((log) => ({
@@ -157,7 +154,8 @@ export class Following {
     return this.#ordered;
   }
 
-  #receptionProblem(shards: readonly Log[]): string | null {
+  #receptionProblem(): string | null {
+    const shards = this.#membership.present();
     const receivers = [this.#site, this.#metadataReceiver, ...shards.map((log) => this.#receivers.get(log))];
     return receivers.map((receiver) => receiver?.problem ?? null).find((problem) => problem !== null) ?? null;
   }
@@ -201,9 +199,7 @@ export class Following {
 
   #hasAll(orderedAt: number): boolean {
     const { logs } = this.#tools;
-    const shards = logs.shards.filter(
-      ({ followed }) => this.#site.deletedBefore(followed.source) === Infinity,
-    );
+    const shards = this.#membership.present();
     const waiting = shards.find(({ backlog }) => backlog.undecided.length > 0);
     if (waiting !== undefined)
       this.#obstacle ??= `it waits for the end of the prepared transaction ${waiting.backlog.undecided[0] ?? ''} on shard ${String(waiting.followed.source)} of the primary cluster`;

@@ -13,6 +13,9 @@ export interface Members {
 /** In µs; so much must have arrived beyond a copy before the rounds begin to pass it. */
 const beyondCopy = 1_000_000;
 
+/** In µs; stands in for marks that are forgotten. */
+const longestCycle = 1_000_000;
+
 /** A time after the copy of a shard. */
 const copiedBefore = ({ spool }: ShardLog): number => spool.first?.begunAt ?? Infinity;
 
@@ -34,6 +37,21 @@ export class Membership {
     return metadata.gtids !== null && broken.length === 0 && metadata.inUse.every(hasJoined);
   }
 
+  /** The shards that the primary cluster still has. */
+  present(): readonly ShardLog[] {
+    return this.#logs.shards.filter(({ followed }) => this.#site.deletedBefore(followed.source) === Infinity);
+  }
+
+  /** Up to this time all logs have arrived, and so have all parts of their commits. 0 if no such time is known. */
+  receivedUntil(): number {
+    const spools = [this.#logs.metadata, ...this.present()].map(({ spool }) => spool);
+    const askedAt = Math.min(...spools.map(({ mark }) => mark?.askedAt ?? 0));
+    const times = spools.map(
+      ({ marks }) => marks.findLast(({ knownAt }) => knownAt <= askedAt)?.at ?? askedAt - longestCycle,
+    );
+    return Math.max(0, Math.min(...times));
+  }
+
   isGone(source: number, { metadata }: SharedState): boolean {
     return metadata.gtids !== null && !metadata.shards.includes(source) && this.#isDeleted(source);
   }
@@ -49,17 +67,11 @@ export class Membership {
    * @param isFinal whether nothing will arrive any more
    */
   members(state: SharedState, latest: number, isFinal: boolean): Members {
-    const { metadata, all } = this.#logs;
-    const now = state.metadata.gtids === null ? [...this.#bySource.keys()] : state.metadata.inUse;
-    const since = new Map(now.map((source) => [source, -Infinity]));
-    for (const item of metadata.backlog.items) {
-      if (item.kind === 'transaction' || item.knownAt <= state.through) continue;
-      for (const source of item.position?.inUse ?? []) if (!since.has(source)) since.set(source, item.at);
-    }
+    const { metadata } = this.#logs;
     const isConsistent = this.isConsistent(state);
-    const reachable = Math.min(latest, ...all.map(({ spool }) => spool.mark?.at ?? 0));
+    const reachable = Math.min(latest, this.receivedUntil());
     const awaited: Log[] = [metadata];
-    for (const [source, at] of since) {
+    for (const [source, at] of this.#usedSince(state)) {
       const log = this.#bySource.get(source);
       if (state.broken.includes(source) || (!isFinal && this.#hasEnded(source))) continue;
       const isTooNew =
@@ -86,6 +98,17 @@ export class Membership {
         !log.shard.position.hasJoined &&
         [log, ...awaited].every(({ backlog }) => backlog.hasPassed(copiedBefore(log), 'shared')),
     );
+  }
+
+  /** The shards that are in use, or will be, in the order of these times. */
+  #usedSince(state: SharedState): ReadonlyMap<number, number> {
+    const now = state.metadata.gtids === null ? [...this.#bySource.keys()] : state.metadata.inUse;
+    const since = new Map(now.map((source) => [source, -Infinity]));
+    for (const item of this.#logs.metadata.backlog.items) {
+      if (item.kind === 'transaction' || item.knownAt <= state.through) continue;
+      for (const source of item.position?.inUse ?? []) if (!since.has(source)) since.set(source, item.at);
+    }
+    return since;
   }
 
   /** The metadata log that has arrived has its deletion. */

@@ -45,6 +45,7 @@ const ownDatabases: ReadonlySet<string> = new Set(ownSchemas);
 const backlogSeconds = 30;
 const keptLooks = 100;
 const commitMs = 5;
+const keepAliveMs = 5000;
 
 /**
  * Receives the transactions of a shard of the primary cluster. The log also has transactions that wait for acknowledgements,
@@ -111,7 +112,7 @@ export class ShardReceiver extends Receiver {
 
   #connect(address: SqlAddress, signal: AbortSignal): Promise<never> {
     return withMysql(address, signal, async (session) => {
-      const server = { address, session, signal };
+      const server = { address: { ...address, keepAliveMs }, session, signal };
       const known = this.#received();
       const { executed } = await this.#look(server);
       if (!executed.contains(known) && !(await waitForGtids(session, known.toString(), backlogSeconds))) {
@@ -250,6 +251,7 @@ export class ShardReceiver extends Receiver {
       ...reader.found,
     });
     this.#added.add(gtid);
+    this.problemNow = null;
     site.noteTraffic();
   }
 }

@@ -31,6 +31,7 @@ const segmentBytes = 16 * 1024 * 1024;
 const bufferBytes = 1024 * 1024;
 /** In ms. What a crash of the machine takes away is received again, if the primary cluster is still there. */
 const syncMs = 1000;
+const keptMarks = 32;
 const scannedItems = 2000;
 const itemForm = Compile(Item);
 const parseJson = ({ content }: Frame): unknown => JSON.parse(content.toString());
@@ -56,7 +57,7 @@ export class Spool {
   #buffered = 0;
   #syncedAt = 0;
   #tail: readonly Item[] = [];
-  #mark: Mark | null = null;
+  #marks: Mark[] = [];
   #hasFailed = false;
 
   private constructor(directory: string) {
@@ -89,7 +90,12 @@ export class Spool {
 
   /** The last one. */
   get mark(): Mark | null {
-    return this.#mark;
+    return this.#marks.at(-1) ?? null;
+  }
+
+  /** The last few. */
+  get marks(): readonly Mark[] {
+    return this.#marks;
   }
 
   get bytes(): number {
@@ -124,7 +130,7 @@ export class Spool {
   async begin(head: Omit<Head, 'mark'>): Promise<void> {
     await this.close();
     const number = (this.#segments.at(-1)?.number ?? 0) + 1;
-    const segment = { number, path: this.#path(number), head: { ...head, mark: this.#mark }, bytes: 0 };
+    const segment = { number, path: this.#path(number), head: { ...head, mark: this.mark }, bytes: 0 };
     this.#file = await this.#writing(() => open(segment.path, 'w', 0o600));
     this.#segments.push(segment);
     this.addData(frameKinds.head, Buffer.from(JSON.stringify(segment.head)));
@@ -139,7 +145,7 @@ export class Spool {
 
   addItem(item: Item): void {
     this.addData(frameKinds.item, Buffer.from(JSON.stringify(item)));
-    if (item.kind === 'mark') this.#mark = item;
+    if (item.kind === 'mark') this.#marks = [...this.#marks.slice(-keptMarks), item];
   }
 
   /** Lets the reader see what was added. */
@@ -213,7 +219,7 @@ export class Spool {
     await this.close();
     // The oldest first, because a spool that begins too late is recognized, and one with a gap is not.
     for (const { path } of this.#segments.splice(0)) await rm(path, { force: true });
-    [this.#tail, this.#mark, this.#cursor] = [[], null, { segment: 0, at: 0 }];
+    [this.#tail, this.#marks, this.#cursor] = [[], [], { segment: 0, at: 0 }];
     [this.#scanner, this.#reader] = [new FrameReader(), new FrameReader()];
   }
 
@@ -267,7 +273,7 @@ export class Spool {
     }
     segment.bytes = end;
     this.#tail = items;
-    this.#mark = items.findLast((item) => item.kind === 'mark') ?? segment.head.mark;
+    this.#marks = [segment.head.mark, ...items].filter((item) => item?.kind === 'mark').slice(-keptMarks);
   }
 }
 

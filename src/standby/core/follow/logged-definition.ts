@@ -74,7 +74,8 @@ export function readLoggedDefinition(event: Buffer): LoggedDefinition {
     bytes(event.indexOf(0, at) - at + 1)
       .toString()
       .slice(0, -1);
-  while (at < end) {
+  const isAtEnd = (): boolean => at >= end;
+  while (!isAtEnd()) {
     const code = bytes(1).readUInt8();
     const [size, read] = fixed[code] ?? [];
     if (size !== undefined) Object.assign(settings, (read ?? ((): Settings => ({})))(bytes(size)));

@@ -4,6 +4,7 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../engines/sql.ts';
 import { MetadataPosition } from '../../core/metadata-log.ts';
+import { endFollowerSessions } from './follower-locks.ts';
 
 /** One row on each shard of a standby. It changes in the same transaction as the rows that it describes. */
 const table = 'kunlun_sysdb.kluster_standby_position';
@@ -79,7 +80,13 @@ export async function storeStart(session: SqlSession, first: Start): Promise<voi
 
 /** For a shard that follows no longer: no follower can change it afterwards, not even one that was thought to be dead. */
 export async function shutOutFollowers(session: SqlSession): Promise<void> {
-  if ((await readPosition(session)) !== null) await session.execute(`DELETE FROM ${table}`);
+  if ((await readPosition(session)) !== null) {
+    // Its open transaction has locked the row.
+    await endFollowerSessions(session);
+    await session.execute(`DELETE FROM ${table}`);
+  }
+  // It may have begun a DDL statement before the row was gone.
+  await endFollowerSessions(session);
 }
 
 /** Null if the shard does not follow. */

@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { createHash, randomInt } from 'node:crypto';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import {
   branchName,
@@ -8,6 +8,7 @@ import {
 } from '../../../../core/global-transaction.ts';
 import { quoteIdentifier } from '../../../../engines/mysql/session/quote.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
+import { takeOverLock } from '../follower-locks.ts';
 import type { Position } from '../position.ts';
 import type { StandbyShard } from './standby-shard.ts';
 
@@ -39,10 +40,22 @@ export class StandbyCommit {
   readonly #log: string;
   #local = randomInt(2 ** 31);
 
-  /** @param metadata with the account of the standby's compute nodes */
-  constructor(metadata: SqlSession, commitLog: string) {
+  private constructor(metadata: SqlSession, commitLog: string) {
     this.#metadata = metadata;
     this.#log = quoteIdentifier(commitLog);
+  }
+
+  /**
+   * Ends the session of an earlier follower, whose open decision would block all others.
+   * @param metadata with the account of the standby's compute nodes
+   */
+  static async open(metadata: SqlSession, commitLog: string): Promise<StandbyCommit> {
+    // Names of locks have at most 64 characters.
+    await takeOverLock(
+      metadata,
+      `kluster_follower_${createHash('sha256').update(commitLog).digest('hex').slice(0, 32)}`,
+    );
+    return new StandbyCommit(metadata, commitLog);
   }
 
   /** Ends the branches that earlier followers have left. A transaction without a decision is aborted. */

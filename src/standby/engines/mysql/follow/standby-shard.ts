@@ -16,10 +16,10 @@ import {
   type MysqlLink,
 } from '../../../../engines/mysql/session/connection.ts';
 import { openWithLargePackets } from '../../../../engines/mysql/session/large-packets.ts';
-import { disconnectHolder, getsLock } from '../../../../engines/mysql/session/named-lock.ts';
 import { quoteText } from '../../../../engines/mysql/session/quote.ts';
 import type { SqlAddress, SqlSession } from '../../../../engines/sql.ts';
 import type { LoggedDefinition } from '../../../core/follow/logged-definition.ts';
+import { definitionLock, endFollowerSessions, rowsLock, takeLock } from '../follower-locks.ts';
 import { claimPosition, readPosition, updatePosition, type Position } from '../position.ts';
 import { replayDefinition } from './replay-definition.ts';
 
@@ -34,16 +34,14 @@ export interface ShardPlace extends Pick<Position, 'start' | 'turn'> {
 const statementTimeoutMs = 3_600_000;
 const statementBytes = 512 * 1024;
 const blockedMs = 200;
-/** Each session of a follower has one of these locks, so that the next follower can end it. */
-const [rowsLock, definitionLock] = ['kluster_follower_rows', 'kluster_follower_definition'];
-/** A session that was ended keeps its lock while it rolls back. */
-const lockSeconds = 30;
 
 /** The primary of a shard of the standby, as its follower changes it. */
 export class StandbyShard {
   readonly #place: ShardPlace;
   readonly #link: MysqlLink;
   readonly session: SqlSession;
+  /** DDL needs the settings of its own session. */
+  #definitionLink: MysqlLink | null = null;
   #position: Position;
   #format = '';
   #rows: Buffer[] = [];
@@ -67,9 +65,7 @@ export class StandbyShard {
       const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
       const position = await readPosition(session);
       if (position?.start !== place.start || position.turn > place.turn) throw replaced(address);
-      for (const lock of [rowsLock, definitionLock]) await disconnectHolder(session, lock);
-      await takeLock(session, definitionLock);
-      await session.query('DO RELEASE_ALL_LOCKS()');
+      await endFollowerSessions(session);
       await takeLock(session, rowsLock);
       await session.query(
         "SET SESSION innodb_lock_wait_timeout = 3600, transaction_isolation = 'READ-COMMITTED', binlog_transaction_compression = OFF",
@@ -160,28 +156,24 @@ export class StandbyShard {
    */
   async define(definition: LoggedDefinition, original: string): Promise<void> {
     const { address, signal, start } = this.#place;
-    const link = await openMysql(address, signal);
-    try {
-      const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
-      // First the lock: a later follower then ends this session, or makes the following write fail.
-      await takeLock(session, definitionLock);
-      const { statements, lastStatement } = this.#position;
-      await this.store({
-        statements: statements + (lastStatement === original ? 0 : 1),
-        lastStatement: original,
-      });
-      const source = uuidText(createHash('sha256').update(start).digest());
-      await this.#unblocked(
-        link,
-        replayDefinition(session, definition, `${source}:${String(this.#position.statements)}`),
-      );
-    } finally {
-      closeMysql(link);
-    }
+    const isNew = this.#definitionLink?.isOpen() !== true;
+    if (isNew || this.#definitionLink === null) this.#definitionLink = await openMysql(address, signal);
+    const link = this.#definitionLink;
+    const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
+    // First the lock: a later follower then ends this session, or makes the following write fail.
+    if (isNew) await takeLock(session, definitionLock);
+    const { statements, lastStatement } = this.#position;
+    await this.store({
+      statements: statements + (lastStatement === original ? 0 : 1),
+      lastStatement: original,
+    });
+    const gtid = `${uuidText(createHash('sha256').update(start).digest())}:${String(this.#position.statements)}`;
+    await this.#unblocked(link, replayDefinition(session, definition, gtid));
   }
 
   close(): void {
     closeMysql(this.#link);
+    if (this.#definitionLink !== null) closeMysql(this.#definitionLink);
   }
 
   /** Readers hold up DDL with their metadata locks, and rows with `FOR SHARE`. */
@@ -219,11 +211,6 @@ export class StandbyShard {
       waiting.release();
     }
   }
-}
-
-async function takeLock(session: SqlSession, name: string): Promise<void> {
-  if (!(await getsLock(session, name, lockSeconds)))
-    throw new KlusterError('step_deadline', 'a session of an earlier follower is still rolling back');
 }
 
 const replaced = (address: SqlAddress): KlusterError =>
