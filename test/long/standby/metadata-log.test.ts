@@ -33,12 +33,12 @@ beforeAll(async () => {
     machines: 1,
   });
   probe = await CatalogProbe.open(installation.home);
-  const create = async (): Promise<ProbedCluster> => {
+  const create = async (comps: string): Promise<ProbedCluster> => {
     const paras = {
       ha_mode: 'no_rep',
       shards: '1',
       nodes: '1',
-      comps: '1',
+      comps,
       dbcfg: '1',
       max_connections: '40',
     };
@@ -46,7 +46,7 @@ beforeAll(async () => {
       Number((await installation.done('create_cluster', paras)).attachment?.['cluster_id']),
     );
   };
-  [primary, standby] = [await create(), await create()];
+  [primary, standby] = [await create('2'), await create('1')];
   const {
     nodes: [at] = [],
     user = '',
@@ -71,7 +71,8 @@ afterAll(async () => {
 });
 
 /** With the primary's password on both sides. */
-async function session({ comps: [comp] }: ProbedCluster): Promise<Client> {
+async function session({ comps }: ProbedCluster, index = 0): Promise<Client> {
+  const comp = comps[index];
   const account = await probe.account(primary.id, 'application');
   const client = new Client({ host: comp?.hostaddr, port: comp?.port, database: 'postgres', ...account });
   client.on('error', () => undefined);
@@ -172,7 +173,7 @@ it('keeps readers from a table until its DDL has ended, and leaves their session
 });
 
 it('takes no lock that the primary has not granted', async () => {
-  const [first, second, reader] = [await session(primary), await session(primary), await session(standby)];
+  const [first, second, reader] = [await session(primary, 1), await session(primary), await session(standby)];
   await first.query('BEGIN; SELECT * FROM one');
   const waiting = second.query('ALTER TABLE one ADD late int');
   await eventually(async () =>
@@ -195,7 +196,7 @@ it.each(['', 'BEGIN;'])(
     await reader.query('BEGIN; LOCK one IN ACCESS SHARE MODE');
     await other.query('BEGIN; LOCK "twö" IN ACCESS SHARE MODE');
     const query = reader.query('SELECT pg_sleep(50)').catch((error: unknown) => error);
-    await writer.query(`${begin} ALTER TABLE one ADD "added ${begin}" int`);
+    await writer.query(`${begin} ALTER TABLE one ADD added_${String(begin.length)} int`);
     await follow();
     await awaitReaders(200);
     expect(await query).toMatchObject({ code: '40001' });
