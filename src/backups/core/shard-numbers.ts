@@ -5,17 +5,27 @@ export type ShardNumbers = ReadonlyMap<number, ShardId>;
 
 const settingsPattern = /^\/\*kluster (.*?)\*\/ /su;
 const numbersPrefix = 'shards=';
+/** The entry has all its effects, also those that a restore leaves out. */
+const followed = 'followed:1';
 
 /**
  * Adds a mapping of shard numbers to a logged statement for the compute nodes
  * (`compute/src/definitions/log/ddl_restored.h`). The statement may already have such a mapping from an earlier
  * restore.
  */
-export function withShardNumbers(source: string, shards: ShardNumbers): string {
+export const withShardNumbers = (source: string, shards: ShardNumbers): string =>
+  renumbered(source, shards, false);
+
+/** The same for a standby, where the entry shall do what it has done in its own cluster. */
+export const asFollowed = (source: string, shards: ShardNumbers): string => renumbered(source, shards, true);
+
+function renumbered(source: string, shards: ShardNumbers, isFollowed: boolean): string {
   const found = settingsPattern.exec(source);
   const settings = found?.[1]?.split(';') ?? [];
   const former = settings.find((setting) => setting.startsWith(numbersPrefix));
-  const others = settings.filter((setting) => setting !== former);
+  const isWhole = isFollowed && (former === undefined || settings.includes(followed));
+  const rest = settings.filter((setting) => setting !== former && setting !== followed);
+  const others = isWhole ? [followed, ...rest] : rest;
   const pairs =
     former === undefined
       ? [...shards].map(([there, here]) => `${String(there)}:${String(here)}`)

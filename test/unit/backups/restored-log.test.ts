@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { furthest } from '../../../src/catalog/logs/definitions.ts';
 import { restoredLog } from '../../../src/backups/catalog/restored-log.ts';
-import { withShardNumbers } from '../../../src/backups/core/shard-numbers.ts';
+import { asFollowed, withShardNumbers } from '../../../src/backups/core/shard-numbers.ts';
 import { shardId } from '../../../src/core/ids.ts';
 
 const shards = new Map([
@@ -61,4 +61,11 @@ test('a sequence continues after its highest value, also if it was restarted lat
     at('first', '1'),
     at('new', '7'),
   ]);
+});
+
+test('an entry keeps all its effects on a standby, until it is restored', () => {
+  const followed = asFollowed('/*kluster TimeZone=UTC;usual*/ ALTER SERVER s', shards);
+  expect(followed).toBe('/*kluster shards=1:2,2:3;followed:1;TimeZone=UTC;usual*/ ALTER SERVER s');
+  expect(asFollowed(followed, shards)).toContain('shards=1:3;followed:1;Time');
+  expect(asFollowed(withShardNumbers(followed, shards), shards)).not.toContain('followed');
 });

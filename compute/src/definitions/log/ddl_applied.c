@@ -158,8 +158,9 @@ execute_source(const char *source)
 				elog(ERROR, "an entry of the DDL log is not a definition");
 			if (kluster_needs_no_replay(statement->utilityStmt))
 				continue;
-			/* The reason for which another cluster has refused writes does not hold here. */
-			if (kluster_changes_write_gate(statement->utilityStmt) && kluster_is_restored(applying))
+			/* The reason for which another cluster has refused writes does not hold here, unless this one takes its place. */
+			if (kluster_changes_write_gate(statement->utilityStmt) && kluster_is_restored(applying) &&
+				kluster_entry_note(KLUSTER_FOLLOWED_NOTE) == NULL)
 				continue;
 			PushActiveSnapshot(GetTransactionSnapshot());
 			kluster_clear_way(statement->utilityStmt);

@@ -24,6 +24,9 @@
 /* Name of the setting; always the first one. */
 #define KLUSTER_RESTORED_SHARDS "shards"
 
+/* The note (ddl_session.h) of an entry that a standby has got from its primary cluster, where it had all its effects. */
+#define KLUSTER_FOLLOWED_NOTE "followed"
+
 extern bool kluster_is_restored(const KlusterLoggedEntry *entry);
 
 /*

@@ -8,6 +8,7 @@ import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import { quoteIdentifier } from '../../../engines/mysql/session/quote.ts';
 import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
 import type { MetadataChange, MetadataPosition } from '../../core/metadata-log.ts';
+import { lastTokenIn } from '../../engines/mysql/definitions/last-token.ts';
 
 export interface LoggedCluster {
   readonly id: ClusterId;
@@ -26,13 +27,8 @@ export async function serverTime(session: SqlSession): Promise<number> {
   return numberOf(row, 'now');
 }
 
-/** The entries that managers write at the start of a log have no token. */
-export async function lastToken(session: SqlSession, cluster: Named): Promise<string | null> {
-  const [row] = await session.rows(
-    `SELECT CAST(txn_id AS CHAR) AS token FROM ${logOf(cluster)} WHERE txn_id <> 0 ORDER BY id DESC LIMIT 1`,
-  );
-  return row === undefined ? null : textOf(row, 'token');
-}
+export const lastToken = (session: SqlSession, { name }: Named): Promise<string | null> =>
+  lastTokenIn(session, definitionLogTable(name));
 
 /** The transactions at the end of the log. */
 export async function lastTokens(session: SqlSession, cluster: Named, count: number): Promise<string[]> {

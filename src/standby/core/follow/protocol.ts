@@ -120,7 +120,14 @@ export const Primaries = Type.Object({
   /** PEM. */
   authority: Type.String(),
   /** All shards of the cluster, with the primaries that its catalog has after the call has arrived. */
-  shards: Type.Array(Type.Object({ id: Type.Integer(), primary: orNull(Address) })),
+  shards: Type.Array(
+    Type.Object({
+      id: Type.Integer(),
+      primary: orNull(Address),
+      /** How far its clock is ahead of the metadata server's; 0 unless that is proven. Absent until it is measured. */
+      aheadUs: Type.Optional(Type.Number()),
+    }),
+  ),
 });
 export type Primaries = Static<typeof Primaries>;
 

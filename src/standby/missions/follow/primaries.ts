@@ -2,12 +2,13 @@ import { firstRow, numberOf } from '../../../catalog/database/sql.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { readPrimaries } from '../../core/follow/protocol.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
+import { clockSkews } from './clock-skews.ts';
 
-export const primariesHandler = definePeerHandler(readPrimaries, ({ services, side, signal }) => {
+export const primariesHandler = definePeerHandler(readPrimaries, async ({ services, side, signal }) => {
   // The logs of a standby have the changes of the cluster that asks.
   if (side.role !== 'primary') throw new KlusterError('pair_wrong_state', 'this cluster is a standby itself');
   const { catalog, certificates } = services;
-  return catalog.database.read(async (sql) => {
+  const found = await catalog.database.read(async (sql) => {
     const now = await firstRow(
       sql,
       'SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED) AS now',
@@ -24,4 +25,14 @@ export const primariesHandler = definePeerHandler(readPrimaries, ({ services, si
     });
     return { now: now ?? 0, authority: certificates.authority.trusted, shards };
   }, signal);
+  const skewOf = clockSkews(
+    services,
+    side.cluster,
+    found.shards.flatMap(({ primary }) => primary ?? []),
+  );
+  const shards = found.shards.map((shard) => {
+    const aheadUs = shard.primary === null ? undefined : skewOf(shard.primary);
+    return { ...shard, ...(aheadUs !== undefined && { aheadUs }) };
+  });
+  return { ...found, shards };
 });

@@ -21,6 +21,7 @@ import {
 import { defineSideNote, type Side } from '../../core/side.ts';
 import { shutOutFollowers } from '../../engines/mysql/position.ts';
 import { startPosition } from '../definitions/metadata-log.ts';
+import { markShards } from '../definitions/shard-use.ts';
 import { orderFollower } from '../follow/order-follower.ts';
 import { wantedFollower, type WantedFollower } from './follower-request.ts';
 import { readNote, readSides, sideNow, writeSides, type Scope } from '../pair/sides.ts';
@@ -155,7 +156,11 @@ export async function runFollower(
   const wanted = await wantedFollower(scope, side);
   if (wanted === null) return dismissFollower(scope, side.cluster).then(() => null);
   const place = await running(scope, { side, wanted, orders: message.orders });
-  return orderFollower({ host: scope.services.agents.of(place), key: keyOf(place) }, message, scope.signal);
+  const operation = { host: scope.services.agents.of(place), key: keyOf(place) };
+  const facts = await orderFollower(operation, message, scope.signal);
+  // Here, because a cluster that opens needs the marks of the last facts.
+  await markShards(scope, side, facts?.metadata ?? null);
+  return facts;
 }
 
 /** `runFollower` for a job, while the state of the side keeps the watch away. */

@@ -1,5 +1,5 @@
 /** Writes the changes of the metadata log with the account of the standby's compute nodes. */
-import { withShardNumbers, type ShardNumbers } from '../../../../backups/core/shard-numbers.ts';
+import { asFollowed, type ShardNumbers } from '../../../../backups/core/shard-numbers.ts';
 import {
   LoggedDefinition,
   type DefinitionIntent,
@@ -104,7 +104,7 @@ async function append(
 ): Promise<void> {
   const row: Readonly<Record<string, string>> = {
     ...entry,
-    sql_src: withShardNumbers(entry.sql_src, shards),
+    sql_src: asFollowed(entry.sql_src, shards),
   };
   await session.execute(
     `INSERT INTO ${quoteIdentifier(definitionLog)} (${entryColumns.join(', ')}, initiator)

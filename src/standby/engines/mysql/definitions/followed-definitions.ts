@@ -2,6 +2,7 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import type { MetadataChange, MetadataTransaction } from '../../../core/metadata-log.ts';
 import { applyChanges, type DefinitionTarget } from './apply-changes.ts';
 import { awaitReaders, type ReaderWait } from './await-readers.ts';
+import { lastTokenIn } from './last-token.ts';
 
 const concernsReaders = (change: MetadataChange): boolean =>
   change.kind === 'intent' || (change.kind === 'entry' && change.entry.objtype !== 'seq');
@@ -24,6 +25,11 @@ export class FollowedDefinitions {
       (one) => one.position.gtids !== null && one.changes.some(concernsReaders),
     );
     await applyChanges(session, this.#target, changes);
+  }
+
+  /** The last transaction in the standby's DDL log; null: none. It is the `token` of the applied position, unless commits were lost. */
+  lastToken(session: SqlSession): Promise<string | null> {
+    return lastTokenIn(session, this.#target.definitionLog);
   }
 
   /** Call it before each round, and before each DDL statement of a shard. It sends nothing unless there was DDL. */

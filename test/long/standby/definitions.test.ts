@@ -1,0 +1,200 @@
+import { Client } from 'pg';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { PairGround, patience } from '../../support/standby/local-pair.ts';
+
+/** The definitions of a whole pair. The cases build on each other. */
+
+vi.setConfig({ testTimeout: 300_000 });
+
+let ground: PairGround;
+let primary: number;
+let standby: number;
+const sessions: Client[] = [];
+
+const shardsOf = async (cluster: number): Promise<number[]> =>
+  (await ground.probe.cluster(cluster)).shards.map(({ id }) => id);
+
+async function session(cluster: number, more: object = {}): Promise<Client> {
+  const { hostaddr: host, port, user, password } = await ground.address(cluster);
+  const client = new Client({ host, port, user, password, database: 'postgres', ...more });
+  client.on('error', () => undefined);
+  await client.connect();
+  sessions.push(client);
+  return client;
+}
+
+const expectSame = (query: string): Promise<void> => ground.expectSame(primary, standby, query);
+
+async function asSuperuser(cluster: number, text: string): Promise<unknown> {
+  const [comp = expect.fail()] = (await ground.probe.cluster(cluster)).comps;
+  return ground.probe.onCompute(comp, (client) => client.query(text), 'compute_superuser');
+}
+
+async function promote(): Promise<void> {
+  await ground.done('promote_rcr', {
+    cluster_id: standby,
+    confirm: (await ground.probe.cluster(standby)).name,
+  });
+  [primary, standby] = [standby, primary];
+}
+
+beforeAll(async () => {
+  ground = await PairGround.start('127.0.232');
+  [primary, standby] = await Promise.all([
+    ground.createCluster({ computer_user: 'shop' }),
+    ground.createCluster(),
+  ]);
+  const [first, second] = await shardsOf(primary);
+  await ground.sql(
+    primary,
+    // The name of the standby's own account.
+    "CREATE ROLE abc LOGIN PASSWORD 'of the primary'",
+    `CREATE TABLE items (id serial PRIMARY KEY, n int) WITH (shard = ${String(first)})`,
+    `CREATE TABLE moved (id int PRIMARY KEY) WITH (shard = ${String(second)})`,
+    'CREATE TABLE mirrored (id int PRIMARY KEY) WITH (shard = all)',
+    'INSERT INTO items (n) SELECT generate_series(1, 2000)',
+    'INSERT INTO moved VALUES (1), (2); INSERT INTO mirrored VALUES (1)',
+    'CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n, random() AS drawn FROM items',
+    'CREATE SEQUENCE down INCREMENT -1',
+  );
+  await ground.pair(primary, standby);
+}, 400_000);
+afterEach(async () => {
+  for (const client of sessions.splice(0)) await client.end();
+});
+afterAll(() => ground?.close());
+
+it("has the primary's roles, databases and materialized views", async () => {
+  await expectSame('SELECT current_user, * FROM total');
+  const role = await session(standby, { user: 'abc', password: 'of the primary' });
+  await expect(role.query('SELECT * FROM items')).rejects.toMatchObject({ code: '42501' });
+  await ground.sql(
+    primary,
+    'UPDATE items SET n = 1',
+    'REFRESH MATERIALIZED VIEW total',
+    'CREATE DATABASE other',
+  );
+  await (await session(primary, { database: 'other' })).query('CREATE TABLE t AS SELECT 7 AS n');
+  await expectSame('SELECT * FROM total');
+  const inOther = async () => (await (await session(standby, { database: 'other' })).query('TABLE t')).rows;
+  await expect.poll(() => inOther().catch(String), patience).toEqual([{ n: 7 }]);
+  await expect(role.query('BEGIN; LOCK TABLE total')).rejects.toMatchObject({ code: '25006' });
+});
+
+it('never shows a table in a form that does not fit its definition', async () => {
+  const [writer, reader] = [await session(primary), await session(standby)];
+  await writer.query(
+    "CREATE TYPE mood AS ENUM ('m0'); CREATE TABLE shape (id int PRIMARY KEY, v int, m mood)",
+  );
+  await writer.query("INSERT INTO shape SELECT n, 1, 'm0' FROM generate_series(1, 1500) n");
+  const check =
+    'SELECT count(*)::int AS n, sum(v::int)::int AS v, count(m)::int AS m FROM (SELECT * FROM shape OFFSET 0) s';
+  await expectSame(check);
+  const answers = new Set<string>();
+  const done = new AbortController();
+  const reading = (async () => {
+    while (!done.signal.aborted) {
+      const answer = await reader.query(check).then(({ rows }) => JSON.stringify(rows), String);
+      answers.add(answer);
+      await reader.query('SELECT pg_sleep(0.02)');
+    }
+  })();
+  for (const turn of [1, 2]) {
+    for (const statement of [
+      'ALTER TABLE shape ALTER v TYPE text',
+      'BEGIN; ALTER TABLE shape RENAME v TO w; ALTER TABLE shape ADD v int; UPDATE shape SET v = 1; ALTER TABLE shape DROP w; COMMIT',
+      'BEGIN; ALTER TABLE shape RENAME TO former; CREATE TABLE shape AS TABLE former; DROP TABLE former; COMMIT',
+      'ALTER TABLE shape ADD PRIMARY KEY (id)',
+      'BEGIN; DELETE FROM shape; ALTER TABLE shape ADD extra int; ROLLBACK',
+      `ALTER TYPE mood ADD VALUE 'm${String(turn)}'`,
+      `UPDATE shape SET m = 'm${String(turn)}'`,
+      "BEGIN; TRUNCATE shape; INSERT INTO shape (id, v, m) SELECT n, 1, 'm0' FROM generate_series(1, 1500) n; COMMIT",
+    ])
+      await writer.query(statement);
+  }
+  await writer.query('CREATE TABLE last (id int)');
+  await expectSame('TABLE last');
+  done.abort();
+  await reading;
+  expect([...answers]).toEqual([JSON.stringify([{ n: 1500, v: 1500, m: 1500 }])]);
+  expect(await ground.probe.rows('SELECT 1 FROM kluster_all_members WHERE fence > 0')).toEqual([]);
+});
+
+it('goes on with DDL, sequences and the write gate after a switch', async () => {
+  await asSuperuser(primary, "SELECT kluster.set_write_gate('ddl')");
+  await ground.done('manualsw_rcr', { cluster_id: standby, allow_sw_delay: 60 });
+  [primary, standby] = [standby, primary];
+  await expect(ground.sql(primary, 'DROP TABLE last')).rejects.toThrow();
+  await asSuperuser(primary, 'SELECT kluster.set_write_gate(NULL)');
+  const [, second] = await shardsOf(primary);
+  await ground.sql(
+    primary,
+    `CREATE TABLE later WITH (shard = ${String(second)}) AS SELECT nextval('items_id_seq') AS id`,
+  );
+  expect(await ground.sql(primary, 'SELECT id BETWEEN 2001 AND 2200 AS fits FROM later')).toEqual([
+    { fits: true },
+  ]);
+  await expectSame('TABLE later');
+});
+
+it('undoes running DDL and ends a move at a promotion, and the former primary loses the DDL that never arrived', async () => {
+  const [first, second] = await shardsOf(primary);
+  const move = { cluster_id: primary, src_shard_id: second, dst_shard_id: first, cutover: 'manual' };
+  const job = await ground.installation.submit('expand_cluster', {
+    ...move,
+    table_list: ['postgres.public.moved'],
+  });
+  const stage = () => ground.probe.rows('SELECT stage FROM table_move_jobs WHERE id = ?', [job]);
+  await expect.poll(stage, patience).toEqual([{ stage: 'caught_up' }]);
+  const running = await session(primary);
+  await running.query(
+    'BEGIN; UPDATE items SET n = 5; ALTER TABLE items RENAME n TO renamed; CREATE TABLE never (id int)',
+  );
+  await ground.sql(primary, "INSERT INTO moved VALUES (3); SELECT nextval('down')");
+  await expectSame('SELECT count(*) FROM moved');
+  await ground.done('modify_rcr', { cluster_id: standby, work_mode: 'stop_rcr' });
+  await new Promise((resolve) => setTimeout(resolve, 3000));
+  const until = new Date().toISOString();
+  await running.query('COMMIT');
+  await ground.sql(primary, "SELECT setval('down', -5000000)");
+  await ground.installation.client.cancel(job);
+  await ground.installation.ended(job);
+  const confirm = (await ground.probe.cluster(standby)).name;
+  await ground.done('promote_rcr', { cluster_id: standby, confirm, until });
+  [primary, standby] = [standby, primary];
+  expect(await ground.sql(primary, "SELECT max(n) AS n, to_regclass('never') AS never FROM items")).toEqual([
+    { n: 1, never: null },
+  ]);
+  expect(await ground.sql(primary, "SELECT nextval('down') < -6000000 AS is_beyond")).toEqual([
+    { is_beyond: true },
+  ]);
+  await ground.sql(primary, 'CREATE TABLE never (other text)', 'INSERT INTO moved VALUES (4)');
+  for (const shard of (await ground.probe.cluster(primary)).shards)
+    expect(
+      await ground.probe.onStorage(shard.primary, (on) => on.query("SHOW DATABASES LIKE 'kluster_moving'")),
+    ).toEqual([]);
+
+  await asSuperuser(standby, "ALTER SYSTEM SET work_mem = '7MB'");
+  const returned = await ground.run('return_rcr', { cluster_id: standby });
+  expect(returned.error).toBeNull();
+  expect(JSON.stringify(returned)).toContain('ALTER TABLE items RENAME n TO renamed');
+  await expectSame(
+    'SELECT max(n) AS n, (SELECT count(other) FROM never), (SELECT drawn FROM total) FROM items',
+  );
+  expect(await ground.sql(standby, 'SHOW work_mem')).toEqual([{ work_mem: '7MB' }]);
+});
+
+it('uses a new shard as the primary does, also after a promotion', async () => {
+  await ground.done('add_shards', { cluster_id: primary, shards: 1, nodes: 1 });
+  const third = (await shardsOf(primary)).at(-1);
+  await ground.sql(primary, `CREATE TABLE fresh WITH (shard = ${String(third)}) AS SELECT 1 AS id`);
+  await expectSame('TABLE fresh');
+  await promote();
+  await ground.sql(primary, 'INSERT INTO mirrored VALUES (2); INSERT INTO fresh VALUES (2)');
+  for (const shard of (await ground.probe.cluster(primary)).shards)
+    expect(
+      await ground.probe.storageRow(shard.primary, 'SELECT COUNT(*) AS n FROM `postgres_$$_public`.mirrored'),
+    ).toEqual({ n: 2 });
+  await ground.done('return_rcr', { cluster_id: standby });
+  await expectSame('SELECT count(*) FROM fresh');
+});
