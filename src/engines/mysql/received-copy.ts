@@ -12,7 +12,11 @@ import { layoutBelow, makePlaces, type MysqlLayout } from './layout.ts';
 import { redoDirectory } from './template.ts';
 
 /** Runs `work` on a private server, gives the data the accounts of the instance, and ends the server in order. */
-type Open = (copy: MysqlLayout, work: (session: SqlSession) => Promise<void>, signal: AbortSignal) => Promise<void>;
+type Open = (
+  copy: MysqlLayout,
+  work: (session: SqlSession) => Promise<void>,
+  signal: AbortSignal,
+) => Promise<void>;
 
 const exists = async (path: string): Promise<boolean> => (await unlessMissing(lstat(path))) !== undefined;
 

@@ -22,8 +22,10 @@ function sideOf(
   return catalog.database.read((sql) => catalog.sides.find(sql, cluster), signal);
 }
 
-export const isPaired = async (scope: Pick<Context, 'services' | 'signal'>, cluster: number): Promise<boolean> =>
-  (await sideOf(scope, cluster)) !== undefined;
+export const isPaired = async (
+  scope: Pick<Context, 'services' | 'signal'>,
+  cluster: number,
+): Promise<boolean> => (await sideOf(scope, cluster)) !== undefined;
 
 /** `working`: the standby is busy with it, so the time does not count. */
 type Check = (side: Side) => 'done' | 'working' | 'idle';
@@ -46,7 +48,10 @@ async function untilStandby(context: Context, cluster: number, check: Check): Pr
 }
 
 /** The standby cannot pass the moment at which a shard comes into use before it has a copy of this shard. */
-export function awaitStandbyCopies(cluster: number, shards: (context: Context) => readonly ShardId[]): Step<Services> {
+export function awaitStandbyCopies(
+  cluster: number,
+  shards: (context: Context) => readonly ShardId[],
+): Step<Services> {
   return {
     kind: 'step',
     key: 'standby',
@@ -58,7 +63,10 @@ export function awaitStandbyCopies(cluster: number, shards: (context: Context) =
         if (added.every((id) => side.shards.some(({ own }) => own === id))) return 'done';
         return side.peer.shards.length > side.shards.length ? 'working' : 'idle';
       });
-      if (!hasAll) await context.note('the standby cluster has no copy of the new shards yet, and lags until it has one');
+      if (!hasAll)
+        await context.note(
+          'the standby cluster has no copy of the new shards yet, and lags until it has one',
+        );
       return null;
     },
   };

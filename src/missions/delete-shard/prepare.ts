@@ -43,7 +43,11 @@ export async function prepareDeleteShard(
   // The way back of an import may not have read the logs of the shard yet.
   await catalog.database.read((sql) => catalog.imports.requireNone(sql, cluster.id), signal);
   const removal = await removalOf(context, whole, shardId(paras.shard_id));
-  const prepared = { ...removal, dropsOld: paras.drop_old_tables ?? false, hasStandby: await isPaired(context, cluster.id) };
+  const prepared = {
+    ...removal,
+    dropsOld: paras.drop_old_tables ?? false,
+    hasStandby: await isPaired(context, cluster.id),
+  };
   await requireEmpty(context, prepared);
   return prepared;
 }

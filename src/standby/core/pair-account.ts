@@ -9,4 +9,7 @@ export interface PairLogin {
 }
 
 /** @param secret of the pair */
-export const pairLogin = (secret: string): PairLogin => ({ user: pairUser, password: derivedPassword(secret, pairUser) });
+export const pairLogin = (secret: string): PairLogin => ({
+  user: pairUser,
+  password: derivedPassword(secret, pairUser),
+});

@@ -48,10 +48,15 @@ export function shardWork(side: Seen, own: readonly OwnShard[], { lost, gone }: 
     const peer = unpaired[index];
     return peer === undefined ? [] : [{ own: id, peer }];
   });
-  const ended = pairs.filter(({ peer, state }) => !peerHas(peer) && (state === 'copying' || gone.includes(peer)));
+  const ended = pairs.filter(
+    ({ peer, state }) => !peerHas(peer) && (state === 'copying' || gone.includes(peer)),
+  );
   const removed = [...ended.map((pair) => pair.own), ...spare.slice(reused.length)];
   return {
-    copied: [...needsCopy.filter(({ peer }) => peerHas(peer)).map((pair) => ({ own: pair.own, peer: pair.peer })), ...reused],
+    copied: [
+      ...needsCopy.filter(({ peer }) => peerHas(peer)).map((pair) => ({ own: pair.own, peer: pair.peer })),
+      ...reused,
+    ],
     added: unpaired.slice(reused.length),
     // A cluster needs a shard. The next job finds it again.
     removed: removed.length === own.length ? removed.slice(1) : removed,

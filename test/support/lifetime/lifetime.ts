@@ -65,7 +65,9 @@ export class Lifetimes {
     );
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
     const standby =
-      lifetime.hasStandby === true ? await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards: '2', comps: '1' }) : null;
+      lifetime.hasStandby === true
+        ? await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards: '2', comps: '1' })
+        : null;
     try {
       await twins.reconnect();
       await begin(life);

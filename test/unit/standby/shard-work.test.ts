@@ -47,13 +47,25 @@ test.each<[string, Case, object]>([
   ['also when its logs are lost', { peer: [11], lost: [12] }, {}],
   ['then it is removed', { peer: [11], gone: [12] }, { removed: [2] }],
   ['a deleted shard without data is removed at once', { peer: [11], copying: [2] }, { removed: [2] }],
-  ['a surplus shard takes a new one', { own: [1, 2, 3], peer: [11, 12, 14] }, { copied: [{ own: 3, peer: 14 }] }],
+  [
+    'a surplus shard takes a new one',
+    { own: [1, 2, 3], peer: [11, 12, 14] },
+    { copied: [{ own: 3, peer: 14 }] },
+  ],
   ['another surplus shard is removed', { own: [1, 2, 3] }, { removed: [3] }],
   ['the last shard stays', { paired: [1], peer: [], gone: [11] }, {}],
   ['a primary copies nothing', { role: 'primary', peer: [11, 12, 13], lost: [11], gone: [12] }, {}],
-  ['a primary keeps the shard that it is adding', { role: 'primary', state: 'alone', own: [1, 2, 3], unused: [3] }, {}],
+  [
+    'a primary keeps the shard that it is adding',
+    { role: 'primary', state: 'alone', own: [1, 2, 3], unused: [3] },
+    {},
+  ],
   ['a primary keeps the shard that it is deleting', { role: 'primary', unused: [2] }, {}],
-  ['a promotion ends a shard that was never used', { role: 'primary', state: 'alone', unused: [2] }, { removed: [2] }],
+  [
+    'a promotion ends a shard that was never used',
+    { role: 'primary', state: 'alone', unused: [2] },
+    { removed: [2] },
+  ],
   ['so does a switch, for a deleted shard', { role: 'primary', peer: [11], unused: [2] }, { removed: [2] }],
 ])('%s', (_, given, work) => {
   expect(workOf(given)).toEqual({ copied: [], added: [], removed: [], ...work });

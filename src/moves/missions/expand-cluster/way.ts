@@ -13,11 +13,18 @@ export const bytesOf = (tables: readonly MovingTable[]): number =>
 
 export const isSmall = (tables: readonly MovingTable[]): boolean => bytesOf(tables) <= smallBytes;
 
-export function wayOf({ nodes }: Pick<ShardNow, 'nodes'>, tables: readonly MovingTable[], hasStandby = false): Way {
+export function wayOf(
+  { nodes }: Pick<ShardNow, 'nodes'>,
+  tables: readonly MovingTable[],
+  hasStandby = false,
+): Way {
   if (isSmall(tables))
     return { kind: 'logical', reason: 'rows are copied, because this is faster for small tables' };
   if (hasStandby)
-    return { kind: 'logical', reason: 'rows are copied, because the standby cluster would not get the files' };
+    return {
+      kind: 'logical',
+      reason: 'rows are copied, because the standby cluster would not get the files',
+    };
   if (nodes.filter(isInUse).length < 2)
     return {
       kind: 'logical',

@@ -28,7 +28,12 @@ const spareMb = 256;
 /** Clones a server of the primary cluster beside the data of a storage node, which keeps serving them. */
 export const fetchShardOperation = defineOperation({
   name: 'fetch-shard',
-  request: Type.Object({ ...OnInstance.properties, donor: Donor, sealedPassword: Type.String(), start: Type.String() }),
+  request: Type.Object({
+    ...OnInstance.properties,
+    donor: Donor,
+    sealedPassword: Type.String(),
+    start: Type.String(),
+  }),
   subject,
   async run({ signal, instances, secret, report, cleanedUp }, request): Promise<Fetched> {
     const copies = copiesOf(instances, request.instanceId);
@@ -37,7 +42,10 @@ export const fetchShardOperation = defineOperation({
     const donor = sourceAddress(request.donor, { user: pairUser, password }, authority);
     const refusal = cloneRefusal(request.donor.version, await copies.ask(serverVersion, signal));
     if (refusal !== null)
-      throw new KlusterError('version_mismatch', `${refusal}: give both clusters the same version, with update_cluster`);
+      throw new KlusterError(
+        'version_mismatch',
+        `${refusal}: give both clusters the same version, with update_cluster`,
+      );
     // The agent may have been killed during an earlier run.
     await copies.ask(endLocalClone, signal);
     await copies.received.remove();

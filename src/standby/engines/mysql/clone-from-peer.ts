@@ -17,7 +17,11 @@ export interface PeerClone {
   readonly donor: SqlAddress;
   readonly directory: string;
   readonly authorityFile: string;
-  readonly report: (progress: { readonly doing: string; readonly done: number; readonly total: number }) => void;
+  readonly report: (progress: {
+    readonly doing: string;
+    readonly done: number;
+    readonly total: number;
+  }) => void;
 }
 
 /** In ms; for data of any size. */
@@ -65,7 +69,10 @@ async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
   try {
     await withMysql(donor, running.signal, async (held) => {
       await endTracking(held);
-      await recipient.ask((session) => cloneBeside(session, { ...clone, account: donor }, cloneMs), running.signal);
+      await recipient.ask(
+        (session) => cloneBeside(session, { ...clone, account: donor }, cloneMs),
+        running.signal,
+      );
     });
   } finally {
     running.abort(new Error('the clone has ended'));
@@ -75,7 +82,10 @@ async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
 }
 
 /** Reports the progress. Returns an error when there is none for too long, and null when the signal is aborted. */
-async function watch({ recipient, donor, report }: PeerClone, signal: AbortSignal): Promise<KlusterError | null> {
+async function watch(
+  { recipient, donor, report }: PeerClone,
+  signal: AbortSignal,
+): Promise<KlusterError | null> {
   let done = 0;
   let changedAt = performance.now();
   while (performance.now() - changedAt < stallMs) {

@@ -49,9 +49,11 @@ export async function endCopiedBranches(
   for (const xid of branches) {
     // MySQL logs no step of a branch that has no changes for the log.
     const found = decisions.get(xid);
-    await copy.query(`XA ${found?.isCommit === true ? 'COMMIT' : 'ROLLBACK'} ${xid}`).catch((error: unknown) => {
-      if (!(error instanceof EngineSqlError) || error.errno !== rolledBack) throw error;
-    });
+    await copy
+      .query(`XA ${found?.isCommit === true ? 'COMMIT' : 'ROLLBACK'} ${xid}`)
+      .catch((error: unknown) => {
+        if (!(error instanceof EngineSqlError) || error.errno !== rolledBack) throw error;
+      });
     if (found !== undefined) decided.add(found.gtid);
   }
   return cloned.union(decided.toSet());
@@ -102,7 +104,8 @@ async function readDecisions(
         const text = event.type === logEvents.statement ? loggedStatement(bodyOf(event)).text : '';
         const [, verb, xid = ''] = decision.exec(text) ?? [];
         // A client may use the name again.
-        if (branches.includes(xid) && !decisions.has(xid)) decisions.set(xid, { isCommit: verb === 'COMMIT', gtid: open });
+        if (branches.includes(xid) && !decisions.has(xid))
+          decisions.set(xid, { isCommit: verb === 'COMMIT', gtid: open });
         bytesLeft -= event.length;
         if (bytesLeft > 0) continue;
         read.add(open);

@@ -10,11 +10,16 @@ export async function keepPairAccount(session: SqlSession, { password }: PairLog
   await session.query(`${createAccount(account, password)} REQUIRE SSL`);
   // An earlier pair may have left it.
   await session.query(`ALTER USER ${account} IDENTIFIED BY ${quoteText(password)}`);
-  await session.query(`GRANT REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN, XA_RECOVER_ADMIN ON *.* TO ${account}`);
+  await session.query(
+    `GRANT REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN, XA_RECOVER_ADMIN ON *.* TO ${account}`,
+  );
 }
 
 /** On the primary of a shard. Can be repeated. */
 export async function removePairAccount(session: SqlSession): Promise<void> {
-  const found = await session.rows('SELECT user FROM mysql.user WHERE user = ? AND host = ?', [pairUser, anyHost]);
+  const found = await session.rows('SELECT user FROM mysql.user WHERE user = ? AND host = ?', [
+    pairUser,
+    anyHost,
+  ]);
   if (found.length > 0) await session.query(`DROP USER IF EXISTS ${account}`);
 }

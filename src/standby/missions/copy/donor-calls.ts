@@ -35,8 +35,16 @@ export const confirmCopy = definePeerCall({
 /** The secret of a pair opens no shard of another cluster. */
 async function offeredShard({ services, signal, side }: CallScope, id: number): Promise<ShardNow> {
   const cluster = `cluster ${String(side.cluster)}`;
-  if (side.role !== 'primary' || side.state === 'deposed' || side.state === 'returning' || side.state === 'deleting')
-    throw new KlusterError('pair_wrong_state', `${cluster} cannot be copied: it is ${side.role}, and ${side.state}`);
+  if (
+    side.role !== 'primary' ||
+    side.state === 'deposed' ||
+    side.state === 'returning' ||
+    side.state === 'deleting'
+  )
+    throw new KlusterError(
+      'pair_wrong_state',
+      `${cluster} cannot be copied: it is ${side.role}, and ${side.state}`,
+    );
   const { database, shards } = services.catalog;
   const own = await database.read((sql) => shards.list(sql, side.cluster), signal);
   if (own.some((shard) => shard.id === id)) return readShard(services, shardId(id), signal);
@@ -50,7 +58,9 @@ export const chooseDonorHandler = definePeerHandler(chooseDonor, async (scope, {
   await givePairAccount(scope, now);
   const withAccount = await access.mysql(primary, signal, executedGtids);
   const chosen = await chooseSource(now, { except: [], allowPrimary: true, maximumDelay }, signal);
-  const hasAccount = await access.mysql(chosen, signal, (session) => waitForGtids(session, withAccount, waitSeconds));
+  const hasAccount = await access.mysql(chosen, signal, (session) =>
+    waitForGtids(session, withAccount, waitSeconds),
+  );
   const { hostaddr, port } = hasAccount ? chosen : primary;
   return access.mysql({ hostaddr, port }, signal, async (session) => ({
     hostaddr,

@@ -71,7 +71,11 @@ export async function adoptShard(context: Context, now: ShardNow, shard: CopiedS
   const [fetchKey, key] = [keyOf(context, 'fetch', primary), keyOf(context, 'adopt', primary)];
   if (!(await hasBegun(context, primary, key))) await requireCopy(context, now, shard);
   try {
-    await runOperation(agent, { key, kind: 'adopt-shard', request: { instanceId: primary.instanceId } }, signal);
+    await runOperation(
+      agent,
+      { key, kind: 'adopt-shard', request: { instanceId: primary.instanceId } },
+      signal,
+    );
   } catch (error) {
     if (isOfKind(error, 'standby_copy_lost')) await agent.removeOperation(fetchKey, { signal });
     throw error;
@@ -81,10 +85,15 @@ export async function adoptShard(context: Context, now: ShardNow, shard: CopiedS
 /** The copy may be missing: after a failover of the standby, a crash, or for lack of space. */
 async function requireCopy(context: Context, now: ShardNow, shard: CopiedShard): Promise<void> {
   if (await fetchShard(context, now, shard)) return;
-  await context.note(`${shard.name} has no space for its data and the copy together: its data are deleted first`);
+  await context.note(
+    `${shard.name} has no space for its data and the copy together: its data are deleted first`,
+  );
   await recreateInstance(context, now.primary, `job${String(context.jobId)}-room-${String(context.attempt)}`);
   if (await fetchShard(context, now, shard)) return;
-  throw new KlusterError('no_room_for_standby', `the copy for ${shard.name} does not fit on ${now.primary.hostaddr}`);
+  throw new KlusterError(
+    'no_room_for_standby',
+    `the copy for ${shard.name} does not fit on ${now.primary.hostaddr}`,
+  );
 }
 
 /** Ends the operations of this job, and deletes what they have fetched. A promotion may be waiting, so no silent machine is waited for. */
@@ -93,7 +102,8 @@ export async function discardCopies(context: Context, { nodes }: ShardNow): Prom
   const discard = async (node: StorageNode): Promise<void> => {
     const agent = services.agents.of(node);
     await agent.about({ signal });
-    for (const work of ['fetch', 'adopt'] as const) await agent.removeOperation(keyOf(context, work, node), { signal });
+    for (const work of ['fetch', 'adopt'] as const)
+      await agent.removeOperation(keyOf(context, work, node), { signal });
     const request = { instanceId: node.instanceId };
     await runOnce(agent, { name: 'discard', kind: 'discard-shard', request }, signal);
   };
@@ -101,7 +111,9 @@ export async function discardCopies(context: Context, { nodes }: ShardNow): Prom
     nodes.map((node) =>
       discard(node).catch((error: unknown) => {
         if (!isOfKind(error, 'agent_unreachable')) throw error;
-        return context.note(`a copy may be left in the directory "received" of ${node.instanceId}: ${errorText(error)}`);
+        return context.note(
+          `a copy may be left in the directory "received" of ${node.instanceId}: ${errorText(error)}`,
+        );
       }),
     ),
   );

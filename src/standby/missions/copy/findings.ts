@@ -20,10 +20,16 @@ export const findingsNote = defineSideNote('shard-findings', Type.Array(Finding)
 /** The stored findings that still hold. */
 export async function findingsOf(scope: Scope, side: Side): Promise<readonly Finding[]> {
   const stored = (await readNote(scope, side.cluster, findingsNote)) ?? [];
-  return stored.filter(({ peer, start }) => side.shards.some((pair) => pair.peer === peer && pair.start === start));
+  return stored.filter(({ peer, start }) =>
+    side.shards.some((pair) => pair.peer === peer && pair.start === start),
+  );
 }
 
-export function workOf({ services, signal }: Scope, side: Side, findings: readonly Finding[]): Promise<ShardWork> {
+export function workOf(
+  { services, signal }: Scope,
+  side: Side,
+  findings: readonly Finding[],
+): Promise<ShardWork> {
   const { database, shards } = services.catalog;
   return database.read(async (sql) => {
     const inUse = await shards.listFull(sql, side.cluster);

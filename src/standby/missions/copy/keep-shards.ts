@@ -10,7 +10,11 @@ import { copyShardsJob, findingsNote, findingsOf, workOf, type Finding } from '.
 
 /** What the follower reports about the shards of the primary cluster. */
 interface Followed {
-  readonly shards: readonly { readonly source: number; readonly lost: string | null; readonly isGone: boolean }[];
+  readonly shards: readonly {
+    readonly source: number;
+    readonly lost: string | null;
+    readonly isGone: boolean;
+  }[];
 }
 
 /** The last job that the watch has started: its work as JSON, and how many in a row had this work. */
@@ -33,7 +37,8 @@ export async function keepShards(scope: Scope, side: Side, facts: Followed | nul
   if (state !== 'running' && state !== 'alone') return;
   const findings = await keepFindings(scope, side, facts);
   const now = Date.now();
-  const isLed = peer.role === 'primary' && peer.term === side.term && now - side.peerSeenAt.getTime() < silenceMs;
+  const isLed =
+    peer.role === 'primary' && peer.term === side.term && now - side.peerSeenAt.getTime() < silenceMs;
   if (role === 'standby' && (side.isStopped || !isLed)) return;
   const work = await workOf(scope, side, findings);
   if (!hasWork(work)) return;

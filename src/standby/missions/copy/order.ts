@@ -28,7 +28,9 @@ export async function ownShard(
   { name }: CopiedShard,
 ): Promise<ShardNow> {
   const { database, shards } = services.catalog;
-  const found = (await database.read((sql) => shards.list(sql, cluster), signal)).find((shard) => shard.name === name);
+  const found = (await database.read((sql) => shards.list(sql, cluster), signal)).find(
+    (shard) => shard.name === name,
+  );
   if (found !== undefined) return readShard(services, found.id, signal);
   throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has no ${name}`);
 }

@@ -20,11 +20,15 @@ const codes = { invalid: code };
 export const copyShardsParas = Type.Object({
   cluster_id: identifier({ description: 'Id of the standby cluster.', codes }),
   shard_id: Type.Optional(
-    identifier({ description: 'A shard of the standby cluster that is copied again, although it could follow.', codes }),
+    identifier({
+      description: 'A shard of the standby cluster that is copied again, although it could follow.',
+      codes,
+    }),
   ),
   storage_iplists: Type.Optional(
     addressList({
-      description: 'Machines for the nodes of new shards. Default: those of the present storage nodes of the cluster.',
+      description:
+        'Machines for the nodes of new shards. Default: those of the present storage nodes of the cluster.',
       codes: { invalid: 70_184 },
     }),
   ),
@@ -63,11 +67,17 @@ export async function copyingSide(scope: Scope, paras: CopyShardsParas): Promise
   if (side.state !== 'running' && side.state !== 'alone')
     throw new KlusterError('pair_wrong_state', `${cluster} copies no shards while it is ${side.state}`);
   if (side.role === 'primary' && paras.shard_id !== undefined)
-    throw new KlusterError('pair_wrong_state', `${cluster} is the primary cluster: only the shards of a standby can be copied again`);
+    throw new KlusterError(
+      'pair_wrong_state',
+      `${cluster} is the primary cluster: only the shards of a standby can be copied again`,
+    );
   return side;
 }
 
-export async function prepareCopyShards(context: Context, paras: CopyShardsParas): Promise<CopyShardsPrepared> {
+export async function prepareCopyShards(
+  context: Context,
+  paras: CopyShardsParas,
+): Promise<CopyShardsPrepared> {
   const whole = await requireWholeCluster(context.services, copyShardsRules(paras), context.signal);
   const side = await copyingSide(context, paras);
   const wished = side.shards
@@ -96,9 +106,15 @@ export async function prepareCopyShards(context: Context, paras: CopyShardsParas
 }
 
 /** Other machines of the installation may be at the site of the primary cluster. */
-async function placeShards(context: Context, paras: CopyShardsParas, shards: number): Promise<AddShardsPrepared> {
+async function placeShards(
+  context: Context,
+  paras: CopyShardsParas,
+  shards: number,
+): Promise<AddShardsPrepared> {
   const { cluster } = await sideNow(context, paras.cluster_id);
-  const nodes = (await context.services.catalog.readStorageNodes({ clusterId: cluster }, context.signal)).filter(isInUse);
+  const nodes = (
+    await context.services.catalog.readStorageNodes({ clusterId: cluster }, context.signal)
+  ).filter(isInUse);
   return prepareAddShards(context, {
     cluster_id: cluster,
     shards,

@@ -46,7 +46,11 @@ export function saveUnsentSteps({ shards, discardUnsaved }: UnsentOrder): Group<
   return parallel('save', 'save the transactions that never arrived', shards.map(step));
 }
 
-async function saveUnsent(context: Context, shard: DeposedShard, discardUnsaved: boolean): Promise<SavedUnsent> {
+async function saveUnsent(
+  context: Context,
+  shard: DeposedShard,
+  discardUnsaved: boolean,
+): Promise<SavedUnsent> {
   const { services, signal, jobId } = context;
   const { access, primary, nodes } = await readShard(services, shard.own, signal);
   const known = GtidSet.parse(shard.known ?? '');
@@ -75,7 +79,9 @@ async function saveUnsent(context: Context, shard: DeposedShard, discardUnsaved:
   }
   if (files.length > 0) {
     const places = files.map(({ hostaddr, path }) => `${path} on ${hostaddr}`).join(', ');
-    await context.note(`${String(saved.size)} transactions of ${shard.name} never arrived; they are saved in ${places}`);
+    await context.note(
+      `${String(saved.size)} transactions of ${shard.name} never arrived; they are saved in ${places}`,
+    );
   }
   return { transactions: saved.size, gtids: saved.toString(), files };
 }

@@ -92,7 +92,8 @@ export function changePairs(
     if (side === undefined) return false;
     const shards = change(side.shards);
     const isCopying = shards.some(({ state }) => state === 'copying');
-    const following = isCopying && side.following !== null ? { ...side.following, isConsistent: false } : side.following;
+    const following =
+      isCopying && side.following !== null ? { ...side.following, isConsistent: false } : side.following;
     return sides.change(sql, cluster, { shards, following });
   });
 }
