@@ -15,7 +15,8 @@ import { Donor, type Fetched } from '../../core/copies.ts';
 import { pairUser } from '../../core/pair-account.ts';
 import { cloneFromPeer } from '../../engines/mysql/clone-from-peer.ts';
 import { endCopiedBranches } from '../../engines/mysql/copied-branches.ts';
-import { shutOutFollowers, storeStart } from '../../engines/mysql/position.ts';
+import { dropDonorsTables } from '../../engines/mysql/own-tables.ts';
+import { storeStart } from '../../engines/mysql/position.ts';
 import { sourceAddress } from '../../engines/mysql/source-address.ts';
 
 const OnInstance = Type.Object({ instanceId: Type.String() });
@@ -62,8 +63,7 @@ export const fetchShardOperation = defineOperation({
             await session.query('SET SESSION sql_log_bin = OFF');
             await session.query('SET GLOBAL super_read_only = OFF');
             const gtids = (await endCopiedBranches(session, donor, signal)).toString();
-            // The donor may have been a standby itself.
-            await shutOutFollowers(session);
+            await dropDonorsTables(session);
             await storeStart(session, { start: request.start, gtids, isConsistent: false });
             fetched.gtids = gtids;
           },

@@ -8,6 +8,7 @@ import { copyVariables, variablesOf } from '../../../missions/nodes/copy-variabl
 import { answerOf } from '../../../missions/nodes/held-by-others.ts';
 import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { defineSideNote } from '../../core/side.ts';
+import { OwnTables, readOwnTables, restoreOwnTables } from '../../engines/mysql/own-tables.ts';
 import { readNote, writeNote } from '../pair/sides.ts';
 
 /** What a shard keeps when its data are replaced. It outlasts a job that fails in between. */
@@ -19,6 +20,7 @@ const Former = Type.Object({
   gtids: Type.String(),
   /** Those of `set_variable`. */
   variables: Type.Record(Type.String(), Type.String()),
+  tables: Type.Union([OwnTables, Type.Null()]),
 });
 
 const noteOf = ({ shard }: ShardNow) => defineSideNote(`former-data-${String(shard.id)}`, Former);
@@ -34,7 +36,8 @@ export async function rememberFormerData(context: Context, now: ShardNow): Promi
   const executed = await Promise.all(nodes.map((node) => ask(node, executedGtids)));
   const gtids = GtidSet.parse([before?.gtids, ...executed].filter(Boolean).join(',')).toString();
   const variables = { ...before?.variables, ...(await ask(primary, variablesOf)) };
-  await writeNote(context, cluster.id, noteOf(now), { gtids, variables });
+  const tables = before?.tables ?? (await ask(primary, readOwnTables));
+  await writeNote(context, cluster.id, noteOf(now), { gtids, variables, tables });
 }
 
 /** For the primary with its new data, before the replicas are cloned from it. Can be repeated. */
@@ -48,5 +51,11 @@ export async function inheritFormerData(context: Context, now: ShardNow): Promis
   await copyVariables(context, now, now.primary, former.variables);
 }
 
-export const forgetFormerData = (context: Context, now: ShardNow): Promise<void> =>
-  writeNote(context, now.cluster.id, noteOf(now), undefined);
+/** For the primary when it accepts writes. Can be repeated. */
+export async function inheritFormerTables(context: Context, now: ShardNow): Promise<void> {
+  const { access, cluster, nodes, primary } = now;
+  const { tables = null } = (await readNote(context, cluster.id, noteOf(now))) ?? {};
+  if (tables !== null)
+    await access.mysql(primary, context.signal, (session) => restoreOwnTables(session, tables, { members: nodes, primary }));
+  await writeNote(context, cluster.id, noteOf(now), undefined);
+}

@@ -16,7 +16,7 @@ import { noPair } from '../../catalog/sides.ts';
 import type { ShardPair } from '../../core/side.ts';
 import { writeSides } from '../pair/sides.ts';
 import { adoptShard, discardCopies, fetchShard } from './fetch-shard.ts';
-import { forgetFormerData, inheritFormerData, rememberFormerData } from './former-data.ts';
+import { inheritFormerData, inheritFormerTables, rememberFormerData } from './former-data.ts';
 import { ownShard, requireMachines, startOf, type CopiedShard, type CopyOrder } from './order.ts';
 import { givePairAccount } from './pair-accounts.ts';
 
@@ -183,7 +183,7 @@ function serveStep(order: CopyOrder, shard: CopiedShard): Step<Services> {
       if (now.primary.status === 'creating') await restartReplication(context, now.shard.id);
       // After a switch, the other side reads this shard at once.
       await givePairAccount(context, now);
-      await forgetFormerData(context, now);
+      await inheritFormerTables(context, now);
       return null;
     },
   };

@@ -15,8 +15,9 @@ import { findSide, type Scope } from './sides.ts';
  * What a job type needs of the clusters that its parameters name.
  * - `writable`: it changes rows, definitions or shards, or uses a compute node to write.
  * - `unpaired`: it replaces the data in a way that no log shows.
+ * - `consistent`: it stores the rows, which must show one moment.
  */
-type Need = 'writable' | 'unpaired';
+type Need = 'writable' | 'unpaired' | 'consistent';
 
 const writes = { cluster_id: 'writable' } as const;
 
@@ -43,6 +44,7 @@ export const pairNeeds: Readonly<Record<string, Readonly<Record<string, Need>>>>
   cluster_restore: { dst_cluster_id: 'unpaired' },
   // See `requireFollowable`.
   update_cluster: {},
+  manual_backup_cluster: { cluster_id: 'consistent' },
 };
 
 function refusal(jobType: string, need: Need, side: Side): KlusterError | undefined {
@@ -52,6 +54,10 @@ function refusal(jobType: string, need: Need, side: Side): KlusterError | undefi
       'cluster_in_pair',
       `${jobType} is not possible while ${own} is in a pair with ${peer}`,
     );
+  if (need === 'consistent') {
+    if (side.role === 'primary' || side.following?.isConsistent === true) return undefined;
+    return new KlusterError('pair_wrong_state', `${jobType} must wait until ${own} has caught up with its copy of ${peer}`);
+  }
   if (takesWrites(side)) return undefined;
   return side.role === 'standby'
     ? new KlusterError('cluster_is_standby', `${jobType} is not possible on ${own}, the standby of ${peer}`)

@@ -113,7 +113,7 @@ async function goOnWithout(node: number, target: DefinitionTarget, wait: ReaderW
 }
 
 /** The table and the mark of a session are those of `compute/src/remote/connections/fence.c`. */
-async function raiseFence(session: SqlSession, node: number, fence: string): Promise<void> {
+export async function raiseFence(session: SqlSession, node: number, fence: string): Promise<void> {
   await session.query(
     `CREATE TABLE IF NOT EXISTS kunlun_sysdb.kluster_fences
        (comp_id int unsigned NOT NULL PRIMARY KEY, fence bigint unsigned NOT NULL)`,
