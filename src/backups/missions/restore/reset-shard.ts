@@ -41,7 +41,7 @@ export async function restartReplication(context: Context, id: ShardId): Promise
   const now = await readShard(services, id, signal);
   const { cluster, shard, primary, nodes } = now;
   const fresh = freshShard(now);
-  await startReplication(fresh, { haMode: cluster.haMode, fullsyncLevel: shard.fullsyncLevel }, signal);
+  await startReplication(fresh, { ...cluster, fullsyncLevel: shard.fullsyncLevel }, signal);
   // The restored data contains the identity of the other cluster.
   const identity = { clusterName: cluster.name, shardName: shard.name };
   await now.access.mysql(primary, signal, (session) => replaceIdentity(session, identity));
