@@ -14,7 +14,9 @@ import { failoverRetry, restartRetry } from '../../../missions/nodes/instances.t
 import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { noPair } from '../../catalog/sides.ts';
 import type { ShardPair } from '../../core/side.ts';
-import { writeSides } from '../pair/sides.ts';
+import { closeCluster } from '../closure/close.ts';
+import { standbyClosure } from '../keep/keep-following.ts';
+import { sideNow, writeSides } from '../pair/sides.ts';
 import { adoptShard, discardCopies, fetchShard } from './fetch-shard.ts';
 import { inheritFormerData, inheritFormerTables, rememberFormerData } from './former-data.ts';
 import { ownShard, requireMachines, startOf, type CopiedShard, type CopyOrder } from './order.ts';
@@ -120,6 +122,10 @@ function takeOutStep(order: CopyOrder): Step<Services> {
       for (const now of shards) await requireMachines(context, now);
       await markCopying(context, order, shards);
       for (const { shard } of shards) await takeOut(context, shard.id);
+      if (order.areNew !== true) {
+        const closure = standbyClosure(await sideNow(context, order.cluster), false);
+        await closeCluster(context.services, order.cluster, closure, context.signal);
+      }
       for (const now of await ownShards(context, order)) await rememberFormerData(context, now);
       return null;
     },
