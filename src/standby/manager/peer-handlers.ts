@@ -11,7 +11,7 @@ import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 import { deposeHandler } from '../missions/switch/depose.ts';
 import { jobHandler } from '../missions/switch/peer-jobs.ts';
 import { arrivedHandler } from '../missions/switch/return-mission.ts';
-import { catchUpHandler, takeOverHandler } from '../missions/switch/take-over.ts';
+import { catchUpHandler, hurryHandler, takeOverHandler } from '../missions/switch/take-over.ts';
 
 /** All that the secret of a pair opens. */
 export const peerHandlers: readonly PeerHandler[] = [
@@ -28,6 +28,7 @@ export const peerHandlers: readonly PeerHandler[] = [
   chooseDonorHandler,
   confirmCopyHandler,
   // Switches, promotions and returns.
+  hurryHandler,
   catchUpHandler,
   takeOverHandler,
   deposeHandler,

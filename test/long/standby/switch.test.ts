@@ -100,7 +100,7 @@ describe('a switch', { timeout }, () => {
     const transfers = await startTransfers();
     const id = await ground.installation.submit('manualsw_rcr', { cluster_id: primary });
     await ground.installation.when(id, 'switching', ({ steps }) =>
-      steps.some(({ path, state }) => path === 'switch' && state === 'running'),
+      steps.some(({ path, state }) => path.endsWith('/switch') && state === 'running'),
     );
     await transfers.flowAt(0);
     await client.query('COMMIT');

@@ -8,9 +8,9 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { shardId, type ClusterId } from '../../../core/ids.ts';
 import type { Closure } from '../../../core/model.ts';
+import { sleep } from '../../../core/timing.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
-import type { Peer } from '../../core/peer.ts';
 import type { Side } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
 import { storeStart } from '../../engines/mysql/position.ts';
@@ -28,56 +28,36 @@ import { peerOf, readNote, sideNow, writeSides, type Scope } from '../pair/sides
 import { endPreparedBranches, openGtids } from './last-transactions.ts';
 import { startsNote, switchJobNote, type Starts } from './notes.ts';
 import { wrongState } from './steer.ts';
-import { catchUpCall, takeOverCall, type CaughtUp } from './take-over.ts';
+import { catchUpCall, hurryCall, takeOverCall, type CaughtUp } from './take-over.ts';
 
 const givenUp = (why: string): KlusterError => new KlusterError('switch_given_up', why);
 
-/** In ms; how long the lag may stay the same before the writes are stopped. */
+/** In ms; how long the lag may stay the same before the switch is given up. */
 const patienceMs = 30_000;
-/** In ms; a standby that catches up within this time is near enough. */
-const nearMs = 1000;
-const mostRounds = 20;
-
-interface Progress {
-  readonly lagMs: number | null;
-  readonly problem: string | null;
-}
-
-async function catchUp(
-  { signal }: Scope,
-  peer: Peer,
-  term: number,
-  seen: (progress: Progress) => void,
-): Promise<CaughtUp> {
-  const request = { term, id: randomUUID() };
-  for (;;) {
-    const answer = await peer.call(catchUpCall, request, signal);
-    if (answer.caughtUp !== null) return answer.caughtUp;
-    seen(answer);
-  }
-}
+/** In ms; a standby with this lag is near enough. */
+const nearMs = 700;
+/** In ms; after so long without progress, any lag that fits the limit is near enough. */
+const steadyMs = 3000;
+const pollMs = 200;
 
 /** While applications still write: lets the standby come so near that the rest takes little time. */
 export async function bringNear(context: Context, side: Side, limitMs: number): Promise<void> {
   const peer = await peerOf(context, side);
   let best = { lagMs: Infinity, at: performance.now() };
-  const seen = ({ lagMs, problem }: Progress): void => {
+  for (;;) {
+    const { lagMs, problem } = await peer.call(hurryCall, { term: side.term }, context.signal);
     if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
-    if (performance.now() - best.at > patienceMs)
-      throw givenUp(`the standby does not catch up: ${problem ?? 'its lag does not shrink'}`);
+    const unchangedMs = performance.now() - best.at;
+    if (problem === null && (lagMs ?? Infinity) <= (unchangedMs > steadyMs ? limitMs : nearMs)) return;
+    if (unchangedMs > patienceMs)
+      throw givenUp(`the standby does not catch up: ${problem ?? `its lag stays at ${String(lagMs)} ms`}`);
     context.work({
       doing: problem ?? 'the standby catches up',
       done: 0,
       total: 0,
       ...(lagMs !== null && { lagMs }),
     });
-  };
-  for (let round = 1, formerMs = Infinity; round <= mostRounds; round += 1) {
-    const since = performance.now();
-    await catchUp(context, peer, side.term, seen);
-    const tookMs = performance.now() - since;
-    if (tookMs <= Math.min(nearMs, limitMs / 2) || (tookMs >= formerMs && tookMs < limitMs)) return;
-    formerMs = tookMs;
+    await sleep(pollMs, context.signal);
   }
 }
 
@@ -210,10 +190,14 @@ export async function giveUpRole(context: Context, side: Side, limitMs: number):
   );
   context.faultPoint('closed');
   doing = 'the standby had not answered';
-  const seen = ({ problem }: Progress): void => {
-    doing = `the standby had not applied everything${problem === null ? '' : `: ${problem}`}`;
-  };
-  const caughtUp = await inTime((scope) => catchUp(scope, peer, term, seen));
+  const request = { term, id: randomUUID() };
+  const caughtUp = await inTime(async ({ signal }) => {
+    for (;;) {
+      const answer = await peer.call(catchUpCall, request, signal);
+      if (answer.caughtUp !== null) return answer.caughtUp;
+      doing = `the standby had not applied everything${answer.problem === null ? '' : `: ${answer.problem}`}`;
+    }
+  });
   requireEverything(ends, caughtUp);
   context.faultPoint('caught-up');
   await decide(context, side, caughtUp.starts);

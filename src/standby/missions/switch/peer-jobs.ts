@@ -21,7 +21,7 @@ const Order = Type.Union([
 ]);
 type Order = Static<typeof Order>;
 
-/** The outputs of its steps, by their paths. */
+/** The outputs of its steps, by their paths below the job. */
 export const PeerJobOutput = Type.Record(Type.String(), Type.Unknown());
 
 const Ended = Type.Object({
@@ -43,7 +43,7 @@ const jobCall = definePeerCall({
 const waitMs = 3000;
 
 export const outputsOf = ({ steps }: Pick<JobView, 'steps'>): Static<typeof PeerJobOutput> =>
-  Object.fromEntries(steps.flatMap(({ path, output }) => (output === undefined ? [] : [[path, output]])));
+  Object.fromEntries(steps.flatMap(({ path, output }) => (output === undefined ? [] : [[path.slice(path.indexOf('/') + 1), output]])));
 
 /** Cancels a job, unless it has ended or must be finished. */
 export async function cancelIfPossible({ services }: Scope, id: JobId): Promise<void> {

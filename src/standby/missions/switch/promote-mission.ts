@@ -7,7 +7,7 @@ import { integer, moment, text } from '../../../core/parameters/fields.ts';
 import { parseTime, timeRule, zoneHint } from '../../../core/parameters/time.ts';
 import { parasError } from '../../../core/parameters/violation.ts';
 import { defineMission } from '../../../jobs/mission.ts';
-import { pointOfNoReturn, serial, type Step } from '../../../jobs/plan.ts';
+import { pointOfNoReturn, serial, type RetryPolicy, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
@@ -128,6 +128,20 @@ async function cancelCopies(context: Context, cluster: ClusterId): Promise<void>
     if (Number(paras['cluster_id']) === cluster) await cancelIfPossible(context, id);
 }
 
+/** Stops the follower from applying changes. Only a goal replaces one whose machine was lost together with the primary's site. */
+async function heldFacts(context: Context, side: Side): Promise<FollowerFacts | null> {
+  const isKnown = (facts: FollowerFacts | null): boolean => (facts?.isConsistent ?? null) !== null;
+  try {
+    return await steer(context, side, { goal: 'pause' }, isKnown);
+  } catch (error) {
+    if (!(error instanceof KlusterError && error.kind === 'agent_unreachable')) throw error;
+    return steer(context, side, { goal: 'arrived', until: 0 }, isKnown);
+  }
+}
+
+/** The delays add up to one or two minutes: enough for a failover, or for giving up a silent agent. */
+const urgentRetry: RetryPolicy = { attempts: 120, firstDelayMs: 200, maximumDelayMs: 1000 };
+
 /** Until its end the promotion can be refused, and the primary notices nothing. */
 function holdStep({ cluster, term, until }: Promotion): Step<Services> {
   return {
@@ -135,6 +149,7 @@ function holdStep({ cluster, term, until }: Promotion): Step<Services> {
     key: 'hold',
     title: 'check that the standby is consistent',
     deadlineMs,
+    retry: urgentRetry,
     async run(context) {
       await beginFollowing(context, cluster);
       await changeSide(
@@ -150,12 +165,7 @@ function holdStep({ cluster, term, until }: Promotion): Step<Services> {
       requireWhole(side);
       // An earlier job has ended the follower, and could not open the cluster.
       if ((await readNote(context, cluster, arrivedNote))?.term === term) return null;
-      const facts = await steer(
-        context,
-        side,
-        { goal: 'pause' },
-        (now) => (now?.isConsistent ?? null) !== null,
-      );
+      const facts = await heldFacts(context, side);
       if (facts?.isConsistent !== true) throw notConsistent(cluster);
       if (until !== null && (facts.appliedUntil ?? 0) > until) throw tooLate(facts.appliedUntil ?? 0);
       return null;

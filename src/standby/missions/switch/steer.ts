@@ -28,7 +28,10 @@ export async function steer(
     const facts = await aloneWithFollower(scope, cluster, (now) => {
       if (now.role !== 'standby' || now.term !== term || now.state !== state)
         throw wrongState(now, 'something else has changed the pair meanwhile');
-      return runFollower(scope, now, { orders, waitMs: orders.goal === 'pause' ? 0 : waitMs });
+      return runFollower(scope, now, {
+        orders,
+        waitMs: orders.goal === 'all' || orders.goal === 'arrived' ? waitMs : 0,
+      });
     });
     if (isEnough(facts)) return facts;
     await sleep(pollMs, scope.signal);

@@ -70,7 +70,13 @@ async function switchableSide(scope: Scope, paras: SwitchParas): Promise<Side> {
     throw new KlusterError('pair_wrong_state', 'the standby is stopped: start it first');
   if (standby !== undefined && standby.following?.isConsistent !== true) throw notConsistent(standby.cluster);
   const side = sides.find(({ role }) => role === 'primary') ?? named;
-  const [own, peer] = [versionsOf(await clusterView(scope, side.cluster)), versionsOf(side.peer)];
+  const view = await clusterView(scope, side.cluster);
+  if (view.shards.length !== side.peer.shards.length)
+    throw new KlusterError(
+      'pair_wrong_state',
+      'the standby is just getting or losing a shard: try again afterwards',
+    );
+  const [own, peer] = [versionsOf(view), versionsOf(side.peer)];
   const refusal = side.role === 'primary' ? followRefusal(peer, own) : followRefusal(own, peer);
   if (refusal === undefined) return side;
   throw new KlusterError(

@@ -11,7 +11,7 @@ import { openGtids } from './last-transactions.ts';
 import { metadataPosition } from '../definitions/metadata-log.ts';
 import { takeOverDefinitions, type TakeOver } from '../definitions/take-over.ts';
 import { endFollower } from '../keep/follower.ts';
-import { definePeerHandler } from '../pair/peer-handler.ts';
+import { definePeerHandler, type CallScope } from '../pair/peer-handler.ts';
 import { changeSide, sideNow, writeSides, type Scope } from '../pair/sides.ts';
 import { Starts, takeOverNote } from './notes.ts';
 import { notConsistent, obstacleOf, requireWhole, steer, wrongState } from './steer.ts';
@@ -24,38 +24,58 @@ const CaughtUp = Type.Object({
 });
 export type CaughtUp = Type.Static<typeof CaughtUp>;
 
-/** The standby applies all that its primary had committed when the first call with this id came, whatever its delay is. */
+const Progress = Type.Object({
+  lagMs: Type.Union([Type.Number(), Type.Null()]),
+  problem: Type.Union([Type.String(), Type.Null()]),
+});
+
+/** The standby follows without its delay, until the switch has ended. */
+export const hurryCall = definePeerCall({
+  name: 'hurry',
+  request: Type.Object({ term: Type.Integer() }),
+  answer: Progress,
+  deadlineMs: 15_000,
+});
+
+/** The standby applies all that its primary had committed when the first call with this id came. */
 export const catchUpCall = definePeerCall({
   name: 'catch-up',
   request: Type.Object({ term: Type.Integer(), id: Type.String() }),
-  answer: Type.Object({
-    /** Null: not yet. */
-    caughtUp: Type.Union([CaughtUp, Type.Null()]),
-    lagMs: Type.Union([Type.Number(), Type.Null()]),
-    problem: Type.Union([Type.String(), Type.Null()]),
-  }),
+  /** Null: not yet. */
+  answer: Type.Object({ ...Progress.properties, caughtUp: Type.Union([CaughtUp, Type.Null()]) }),
   deadlineMs: 15_000,
 });
 
 /** In ms; then the caller gets the progress. */
 const sliceMs = 1500;
 
-export const catchUpHandler = definePeerHandler(catchUpCall, async (scope, { term, id }) => {
+/** Keeps the watch from giving other orders to the follower. */
+async function joinSwitch(scope: CallScope, term: number): Promise<Side> {
   const { side } = scope;
   const state = 'switching';
   if (side.isStopped) throw new KlusterError('pair_wrong_state', 'the standby is stopped: start it first');
   requireWhole(side);
+  if (side.role === 'standby' && side.term === term && side.state === state) return side;
   const mayBegin = { role: 'standby', term, states: ['running', state] } as const;
-  const isBegun = side.role === 'standby' && side.term === term && side.state === state;
-  if (
-    !isBegun &&
-    !(await changeSide(scope, side.cluster, { state, peer: { ...side.peer, state } }, mayBegin))
-  )
-    throw wrongState(await sideNow(scope, side.cluster), 'a switch needs a standby that follows');
+  if (await changeSide(scope, side.cluster, { state, peer: { ...side.peer, state } }, mayBegin))
+    return { ...side, state };
+  throw wrongState(await sideNow(scope, side.cluster), 'a switch needs a standby that follows');
+}
+
+export const hurryHandler = definePeerHandler(hurryCall, async (scope, { term }) => {
+  const side = await joinSwitch(scope, term);
+  // Not the goal `all`: a follower that has reached it closes its connections, and opening them would prolong the pause.
+  const facts = await steer(scope, side, { goal: 'follow', delayMs: 0 }, () => true);
+  if (facts?.isConsistent === false) throw notConsistent(side.cluster);
+  return { lagMs: facts?.lagMs ?? null, problem: obstacleOf(facts) };
+});
+
+export const catchUpHandler = definePeerHandler(catchUpCall, async (scope, { term, id }) => {
+  const side = await joinSwitch(scope, term);
   const since = performance.now();
   const isEnough = (facts: FollowerFacts | null): boolean =>
     facts?.hasReached === true || performance.now() - since > sliceMs;
-  const facts = await steer(scope, { ...side, state }, { goal: 'all', id }, isEnough);
+  const facts = await steer(scope, side, { goal: 'all', id }, isEnough);
   const caughtUp = facts?.hasReached === true ? await positionsOf(scope, side, facts) : null;
   return { caughtUp, lagMs: facts?.lagMs ?? null, problem: obstacleOf(facts) };
 });
