@@ -266,7 +266,13 @@ const clusterLookups = (source: {
   readonly catalog: Catalog;
 }): Pick<ServerOptions<Services>, 'clustersNamed' | 'namedClusters'> => ({
   clustersNamed: (schema, paras) =>
-    source.catalog.database.read((sql) => clustersOf(sql, references(schema, paras))),
+    source.catalog.database.read(async (sql) => {
+      const named = await clustersOf(sql, references(schema, paras));
+      if (!('rcr_id' in schema.properties)) return named;
+      // A job for a pair can close or replace both of its clusters.
+      const sides = (await source.catalog.sides.list(sql)).filter(({ cluster }) => named.includes(cluster));
+      return [...named, ...sides.flatMap(({ isLocal, peer }) => (isLocal ? [peer.cluster] : []))];
+    }),
   namedClusters: () => source.catalog.database.read((sql) => namedClusters(source.catalog, sql)),
 });
 

@@ -45,11 +45,15 @@ const waitMs = 3000;
 export const outputsOf = ({ steps }: Pick<JobView, 'steps'>): Static<typeof PeerJobOutput> =>
   Object.fromEntries(steps.flatMap(({ path, output }) => (output === undefined ? [] : [[path.slice(path.indexOf('/') + 1), output]])));
 
-/** Cancels a job, unless it has ended or must be finished. */
-export async function cancelIfPossible({ services }: Scope, id: JobId): Promise<void> {
-  await services.jobs.cancel(id).catch((error: unknown) => {
-    if (!(error instanceof KlusterError && error.kind === 'job_not_cancellable')) throw error;
-  });
+/** @returns false if the job has ended, or must be finished */
+export function cancelIfPossible({ services }: Scope, id: JobId): Promise<boolean> {
+  return services.jobs.cancel(id).then(
+    () => true,
+    (error: unknown) => {
+      if (error instanceof KlusterError && error.kind === 'job_not_cancellable') return false;
+      throw error;
+    },
+  );
 }
 
 export const jobHandler = definePeerHandler(jobCall, async (scope, { askingJob, order, isCancelled }) => {

@@ -124,8 +124,11 @@ async function promotableSide(scope: Scope, paras: PromoteParas): Promise<Side> 
 async function cancelCopies(context: Context, cluster: ClusterId): Promise<void> {
   const { catalog } = context.services;
   const copies = await catalog.database.read((sql) => unfinishedRequests(sql, copyShardsJob), context.signal);
-  for (const { id, paras } of copies)
-    if (Number(paras['cluster_id']) === cluster) await cancelIfPossible(context, id);
+  for (const { id, paras } of copies) {
+    if (Number(paras['cluster_id']) !== cluster || (await cancelIfPossible(context, id))) continue;
+    requireWhole(await sideNow(context, cluster));
+    await context.services.jobs.waitFor(id, context.signal);
+  }
 }
 
 /** Stops the follower from applying changes. Only a goal replaces one whose machine was lost together with the primary's site. */
