@@ -35,7 +35,7 @@ export const enStandby = {
     applied: 'Applied until',
     lag: (time: string) => `lag ${time}`,
     about: (time: string) => `about ${time}`,
-    ago: (time: string) => `${time} ago`,
+    behind: (time: string) => `${time} behind`,
     delay: 'Deliberate delay',
     spool: 'Received, and not applied yet',
     answered: 'The other site answered last',

@@ -35,7 +35,7 @@ export const zhStandby: typeof enStandby = {
     applied: '已应用至',
     lag: (time) => `延迟 ${time}`,
     about: (time) => `约 ${time}`,
-    ago: (time) => `${time}前`,
+    behind: (time) => `落后 ${time}`,
     delay: '人为延迟',
     spool: '已接收但尚未应用',
     answered: '另一站点最后响应于',

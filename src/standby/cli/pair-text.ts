@@ -37,7 +37,7 @@ function nextCommand(one: PairStatus): string | null {
 function linesOf(one: PairStatus): Readonly<Record<string, string | null>> {
   const { lag_seconds: lag, exposed_seconds: exposed, spool_bytes: spool, delay_seconds: delay } = one;
   const until = (time: string | null, age: number | null): string | null =>
-    time === null || age === null ? null : `until ${time}, ${ageText(one, age)} ago`;
+    time === null || age === null ? null : `until ${time}, ${ageText(one, age)} behind`;
   return {
     state: stateText(one),
     reason: one.reason,

@@ -93,7 +93,7 @@ describe('the state of a pair', () => {
     const following = seen({ at: old, receivedUntil: old, appliedUntil: old });
     const status = statusOf({ role: 'primary', following, peerSeenAt: new Date(old) });
     expect(status).toMatchObject({ lag_seconds: 600, exposed_seconds: 600, is_estimated: true });
-    expect(pairText(status)).toContain('received  until 2026-03-01T11:50:00.000Z, about 10 min ago');
+    expect(pairText(status)).toContain('received  until 2026-03-01T11:50:00.000Z, about 10 min behind');
   });
 
   it('raises one alarm for a pair within one installation', () => {

@@ -37,7 +37,7 @@ function useFacts(pair: PairStatus): readonly (readonly [name: string, value: Re
   const until = (at: string | null, age: number | null): ReactNode =>
     at === null || age === null ? null : (
       <>
-        <Time at={at} />, {words.ago(ageText(pair, age, all))}
+        <Time at={at} />, {words.behind(ageText(pair, age, all))}
       </>
     );
   return [

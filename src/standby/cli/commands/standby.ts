@@ -126,8 +126,8 @@ async function withPrimary(call: Call, primary: string | undefined): Promise<Cal
 
 const Invited = Type.Object({
   invitation: Type.String(),
-  valid_hours: Type.Number(),
-  shards: Type.Integer(),
+  valid_hours: Type.String(),
+  shards: Type.String(),
 });
 
 /** Only the invitation goes to standard output, so that it can be sent through a pipe. */
@@ -139,8 +139,8 @@ async function invite(call: Call): Promise<void> {
   printLine(terminal, invitation);
   return remark(
     terminal,
-    `At the other site, create an empty cluster with --shards ${String(shards)}. Run \`kluster standby create --cluster NAME\` ` +
-      `there, and paste this line. It is valid for ${String(hours)} hours, and opens all rows of the cluster: keep it secret.`,
+    `At the other site, create an empty cluster with --shards ${shards}. Run \`kluster standby create --cluster NAME\` ` +
+      `there, and paste this line. It is valid for ${hours} hours, and opens all rows of the cluster: keep it secret.`,
   );
 }
 
