@@ -46,6 +46,11 @@ const removals = [
   'DELETE FROM cluster_logicalbackup_record WHERE cluster_id = ?',
   'DELETE FROM cluster_scheduler_jobs WHERE cluster_id = ?',
   "DELETE FROM kluster_imports WHERE cluster_id = ? AND ended_at IS NOT NULL AND workers = '[]'",
+  "UPDATE cluster_rcr_infos SET status = 'deleted' WHERE id IN (SELECT rcr_id FROM kluster_sides WHERE cluster_id = ?)",
+  `UPDATE cluster_rcr_meta_sync SET meta_sync_state = 'deleted'
+    WHERE rcr_infos_id IN (SELECT rcr_id FROM kluster_sides WHERE cluster_id = ?)`,
+  'UPDATE kluster_followers SET is_retired = 1 WHERE cluster_id = ?',
+  'DELETE FROM kluster_sides WHERE cluster_id = ?',
   'DELETE FROM kluster_pair_invitations WHERE cluster_id = ?',
   'DELETE FROM cluster_alarm_info WHERE cluster_id = ?',
   'DELETE FROM rbr_consfailover WHERE cluster_id = ?',

@@ -2,7 +2,7 @@ import { recordXpanelRole, usesXpanel } from '../../catalog/xpanel.ts';
 import type { WantedTopology } from '../../catalog/topology.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../core/ids.ts';
-import { colonAddress } from '../../core/model.ts';
+import { colonAddress, type HostPort } from '../../core/model.ts';
 import { defineApplicationRole } from '../../engines/postgres/application-role.ts';
 import { readShardIdentity } from '../../engines/postgres/shards.ts';
 import { defineXpanelRole } from '../../engines/postgres/xpanel-role.ts';
@@ -44,6 +44,10 @@ export async function connectComputeNode(
     (sql) => catalog.topologies.wanted(sql, id),
     signal,
   );
+  if (
+    (await catalog.database.read((sql) => catalog.sides.find(sql, topology.cluster_id), signal)) !== undefined
+  )
+    await access.postgres(at, signal, (session) => requireClosable(session, at));
   const { application } = await readClusterAccounts(services, topology.cluster_id, signal);
   await access.postgres(at, signal, (session) => defineApplicationRole(session, application));
   if (await catalog.database.read(usesXpanel, signal)) {
@@ -52,6 +56,15 @@ export async function connectComputeNode(
   }
   await pushTopology(catalog, id, signal);
   await access.postgres(at, signal, (session) => readShards(session, { topology, at }));
+}
+
+/** A compute node with an earlier extension would accept DDL while its cluster is a standby. */
+async function requireClosable(session: SqlSession, at: HostPort): Promise<void> {
+  if ((await session.rows("SELECT 1 WHERE to_regproc('kluster.closure') IS NOT NULL")).length > 0) return;
+  throw new KlusterError(
+    'version_mismatch',
+    `the cluster is in a pair, but the compute node ${colonAddress(at)} has an extension that knows no pairs: update Kluster on its machine`,
+  );
 }
 
 async function readShards(

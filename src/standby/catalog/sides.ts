@@ -16,6 +16,7 @@ import { seal, unseal } from '../../trust/core/seal.ts';
 import { newChannelKey } from '../core/channel-key.ts';
 import { ChannelKey } from '../core/peer.ts';
 import {
+  defineSideNote,
   sideRoles,
   sideStates,
   SideView,
@@ -34,8 +35,14 @@ const SideKeys = Type.Object({
   secret: Type.String(),
   /** For connections to the managers of the peer. */
   channel: ChannelKey,
+  /** While the secret is replaced: the next or the former one, which opens the calls too. */
+  otherSecret: Type.Optional(Type.String()),
+  /** True on one side, whatever its role is. */
+  choosesSecrets: Type.Boolean(),
 });
 export type SideKeys = Static<typeof SideKeys>;
+
+export const keysWantedNote = defineSideNote('keys-wanted', Type.Boolean());
 
 export type SideChange = Partial<ChangeableSide>;
 
@@ -197,14 +204,19 @@ export class Sides {
     return new Set((await this.list(sql)).filter((side) => !takesWrites(side)).map(({ cluster }) => cluster));
   }
 
-  /** @throws KlusterError cluster_in_pair */
+  /** @throws KlusterError cluster_in_pair, unless the pair is ending: a cluster that is lost may never finish this */
   async requireNone(sql: Sql, cluster: number): Promise<void> {
     const side = await this.find(sql, cluster);
-    if (side === undefined) return;
+    if (side === undefined || side.state === 'deleting') return;
     throw new KlusterError(
       'cluster_in_pair',
       `cluster ${String(cluster)} is the ${side.role} cluster in a pair with ${clusterText(side.peer)}`,
     );
+  }
+
+  /** The watch replaces the secret and the keys on both sides, as soon as the peer answers. */
+  async askForNewKeys(sql: Sql, cluster: ClusterId): Promise<void> {
+    await this.setNote(sql, cluster, keysWantedNote, true);
   }
 
   async setKeys(sql: Sql, cluster: ClusterId, keys: SideKeys): Promise<void> {

@@ -148,7 +148,7 @@ export const mirrored = (pairs: SideView['shardPairs']): readonly ShardPair[] =>
 
 /** Whether jobs may change the rows, definitions and shards of the cluster. */
 export const takesWrites = ({ role, state }: Pick<Side, 'role' | 'state'>): boolean =>
-  role === 'primary' && (state === 'creating' || state === 'running' || state === 'alone');
+  role === 'primary' && ['creating', 'running', 'alone', 'deleting'].includes(state);
 
 /** A value that one part of the work stores with a side. It ends with the pair. */
 export interface SideNote<Schema extends TSchema> {

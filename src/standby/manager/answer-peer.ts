@@ -22,7 +22,8 @@ async function calledSide(scope: Scope, { cluster, pair, secret }: CallEnvelope)
     const found = await sides.find(sql, cluster);
     if (found?.pair !== pair) return undefined;
     const known = await sides.keys(sql, found.cluster);
-    return timingSafeEqual(digest(known.secret), digest(secret)) ? found : undefined;
+    const opens = (own = known.secret): boolean => timingSafeEqual(digest(own), digest(secret));
+    return opens() || opens(known.otherSecret) ? found : undefined;
   });
   if (side !== undefined) return side;
   throw new KlusterError('pair_refused', `cluster ${String(cluster)} is not in this pair`);

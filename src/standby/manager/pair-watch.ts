@@ -9,7 +9,8 @@ import type { Side } from '../core/side.ts';
 import { keepShards } from '../missions/copy/keep-shards.ts';
 import { keepContact } from '../missions/end/leaving.ts';
 import { removeRetiredFollowers } from '../missions/keep/follower.ts';
-import { keepFollowing } from '../missions/keep/keep-following.ts';
+import { keepSide } from '../missions/keep/keep-following.ts';
+import { keepKeys } from '../missions/keys/new-keys.ts';
 import { findSide, readSides, writeSides, type Scope } from '../missions/pair/sides.ts';
 import { settleSide } from '../missions/switch/settle.ts';
 
@@ -27,9 +28,12 @@ const duties: readonly Duty[] = [
   {
     subject: 'followers',
     intervalMs: 1000,
-    check: (scope, { cluster }) =>
-      keepFollowing(scope, cluster, (side, facts) => keepShards(scope, side, facts)),
+    async check(scope, { cluster }) {
+      const kept = await keepSide(scope, cluster, 'news');
+      if (kept !== null) await keepShards(scope, kept.side, kept.facts);
+    },
   },
+  { subject: 'keys', intervalMs: 2000, check: keepKeys },
 ];
 
 const refreshMs = 2000;

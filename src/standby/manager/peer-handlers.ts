@@ -6,6 +6,7 @@ import { chooseDonorHandler, confirmCopyHandler } from '../missions/copy/donor-c
 import { drillRowsHandler } from '../missions/drill/rows.ts';
 import { leaveHandler } from '../missions/end/leaving.ts';
 import { modifyHandler } from '../missions/keep/modify.ts';
+import { keyHandlers } from '../missions/keys/new-keys.ts';
 import { greetingHandler } from '../missions/pair/greeting.ts';
 import type { PeerHandler } from '../missions/pair/peer-handler.ts';
 import { deposeHandler } from '../missions/switch/depose.ts';
@@ -19,6 +20,7 @@ export const peerHandlers: readonly PeerHandler[] = [
   greetingHandler,
   modifyHandler,
   leaveHandler,
+  ...keyHandlers,
   primariesHandler,
   // The metadata log.
   metadataLogHandler,

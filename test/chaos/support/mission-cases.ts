@@ -29,6 +29,9 @@ export const missionCases: readonly MissionCase[] = [
  */
 export const testedElsewhere = [
   'import_backups',
+  'create_rcr',
+  'modify_rcr',
+  'delete_rcr',
   'manualsw_rcr',
   'promote_rcr',
   'return_rcr',

@@ -110,9 +110,16 @@ describe('a pair of two installations', { timeout: 300_000 }, () => {
   });
 
   it('outlasts new secrets and certificates at both sites', async () => {
+    const before = await east.probe.pairKeys(primary);
     await Promise.all([east, west].map((site) => site.done('rotate_secrets', {})));
     await Promise.all([east, west].map((site) => site.probe.close()));
     [east, west] = await Promise.all([PairGround.of(sites.east), PairGround.of(sites.west)]);
+    const secrets = async () =>
+      [await east.probe.pairKeys(primary), await west.probe.pairKeys(standby)].flatMap(
+        ({ secret, otherSecret }) => [secret, otherSecret ?? secret],
+      );
+    await expect.poll(async () => new Set(await secrets()).size, patience).toBe(1);
+    expect(await secrets()).not.toContain(before.secret);
     await sites.west.killAgent(sites.west.machines[0]?.hostaddr ?? '');
     await sites.west.startAgent(sites.west.machines[0]?.hostaddr ?? '');
     await expectFollowing();

@@ -8,6 +8,7 @@ import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import type { SqlAddress, SqlParameter, SqlRow, SqlSession } from '../../../src/engines/sql.ts';
 import type { Home } from '../../../src/manager/home.ts';
+import type { SideKeys } from '../../../src/standby/catalog/sides.ts';
 import type { Side } from '../../../src/standby/core/side.ts';
 import { catalogKey, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
 
@@ -61,6 +62,10 @@ export class CatalogProbe {
 
   side(cluster: number): Promise<Side | undefined> {
     return this.#catalog.database.read((sql) => this.#catalog.sides.find(sql, cluster));
+  }
+
+  pairKeys(cluster: number): Promise<SideKeys> {
+    return this.#catalog.database.read((sql) => this.#catalog.sides.keys(sql, clusterId(cluster)));
   }
 
   /** For rows that compute nodes write. */

@@ -90,7 +90,6 @@ const forAnyCluster = [
   'delete_comp',
   'set_poolers',
   'control_instance',
-  'manual_backup_cluster',
   'update_cluster_coldback_time_period',
   'update_backup_encrypt',
   'verify_backup',

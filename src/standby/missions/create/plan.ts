@@ -61,7 +61,6 @@ function recordStep(paras: CreateParas, prepared: CreatePrepared): Step<Services
       const invitation = invitationOf(paras);
       await writeSides(context, async (sides, sql) => {
         if ((await sides.lock(sql, cluster))?.pair === pair) return;
-        await sides.requireNone(sql, cluster);
         await sides.add(sql, {
           ...common,
           cluster,
@@ -70,7 +69,11 @@ function recordStep(paras: CreateParas, prepared: CreatePrepared): Step<Services
           shards: shardPairs(prepared).map(({ name: _, ...shard }) => shard),
           isLocal: invitation === undefined,
           peer: { ...primary, ...common, role: 'primary', isStopped: true, following: null, shardPairs: [] },
-          keys: { secret: newSecret(), channel: invitation?.channel ?? sides.newChannelKey() },
+          keys: {
+            secret: newSecret(),
+            channel: invitation?.channel ?? sides.newChannelKey(),
+            choosesSecrets: true,
+          },
         });
         // The follower begins at the point of no return.
         await sides.change(sql, cluster, { isStopped: true });
@@ -90,16 +93,22 @@ function joinStep(paras: CreateParas, { pair, primary, standby }: CreatePrepared
     deadlineMs,
     retry: peerRetry,
     async run(context) {
-      const { secret } = await keysOf(context, cluster);
+      const keys = await keysOf(context, cluster);
       const answer = await wantedPrimary(context, paras).join({
         pair,
-        secret,
+        secret: keys.secret,
         channel: context.services.catalog.sides.newChannelKey(),
         standby: await sideView(context, await sideNow(context, cluster)),
       });
       context.faultPoint('joined');
+      // Otherwise no switch is possible, and a lost site that comes back never learns of a promotion.
+      if (answer.problem !== null)
+        throw new KlusterError(
+          'pair_unreachable',
+          `the site of the primary cluster cannot call this site: ${answer.problem}`,
+        );
       await writeSides(context, async (sides, sql) => {
-        await sides.setKeys(sql, cluster, { secret, channel: answer.channel });
+        await sides.setKeys(sql, cluster, { ...keys, channel: answer.channel });
         await sides.change(sql, cluster, { peer: answer.primary, peerSeenAt: new Date() });
       });
       return null;
@@ -107,7 +116,7 @@ function joinStep(paras: CreateParas, { pair, primary, standby }: CreatePrepared
     async undo(context) {
       const side = await findSide(context, cluster);
       if (side?.pair !== pair) return;
-      await dismissPeer(context, side).catch(async (error: unknown) => {
+      await dismissPeer(context, side, false).catch(async (error: unknown) => {
         if (!(error instanceof KlusterError) || error.kind !== 'pair_unreachable') throw error;
         await context.note(
           `${clusterText(primary)} does not answer: it leaves the pair when it reaches this site again`,
@@ -140,13 +149,16 @@ async function catchUp(context: Context, id: number): Promise<void> {
   await changeSide(context, cluster, { isStopped: false }, { states: ['creating'] });
   for (let workedAt = performance.now(); ; await sleep(pollMs, context.signal)) {
     const facts = await keepFollowing(context, cluster);
-    const { state, following } = await sideNow(context, cluster);
+    const { state, following, shards, peer } = await sideNow(context, cluster);
     if (state !== 'creating') return;
-    // The watch copies it again, but only when this job has given up the lock of the cluster.
-    const lost = facts?.shards.find((shard) => shard.lost !== null)?.lost ?? null;
+    // The watch copies it, but only when this job has given up the lock of the cluster.
+    const added = peer.shards.find((shard) => !shards.some((pair) => pair.peer === shard.id));
+    const lost =
+      facts?.shards.find((shard) => shard.lost !== null)?.lost ??
+      (added === undefined ? null : `the primary cluster has got ${added.name} meanwhile`);
     if (lost !== null) {
       await changeSide(context, cluster, { state: 'running' }, { states: ['creating'] });
-      return context.note(`the standby answers queries when a shard has been copied again: ${lost}`);
+      return context.note(`the standby answers queries when one more copy is complete: ${lost}`);
     }
     const { problem = null, lagMs = null } = following ?? {};
     context.work({

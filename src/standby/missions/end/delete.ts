@@ -1,23 +1,21 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
+import { unfinishedJobs } from '../../../catalog/inspection.ts';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../core/json.ts';
 import { flag } from '../../../core/parameters/fields.ts';
 import { isStaleEpoch } from '../../../jobs/environment.ts';
 import { defineMission, type JobView } from '../../../jobs/mission.ts';
-import { pointOfNoReturn, serial, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import type { Side, SideState, SideView } from '../../core/side.ts';
+import type { Side, SideView } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
-import { openCluster } from '../closure/close.ts';
-import { dropPairAccount } from '../copy/pair-accounts.ts';
 import { greet } from '../pair/greeting.ts';
 import { codes, namedSide, pairFields, pairLocks } from '../pair/named-side.ts';
 import { admitMs } from '../pair/other-jobs.ts';
-import { changeSide, findSide } from '../pair/sides.ts';
-import { deleteJob, dismissPeer, isRefused, removeSide } from './leaving.ts';
-import { isWhole, releaseStandby } from './release.ts';
+import { deleteJob, isRefused } from './leaving.ts';
+import { deletePlan, DeletePrepared } from './plan.ts';
+import { isWhole } from './release.ts';
 
 const deleteParas = Type.Object({
   ...pairFields,
@@ -30,19 +28,6 @@ const deleteParas = Type.Object({
     }),
   ),
 });
-
-const Prepared = Type.Object({
-  pair: Type.String(),
-  /** The sides that this job ends itself; a standby first. */
-  clusters: Type.Array(Type.Integer()),
-  /** The other installation ends its side. A standby there ends first, because it needs its primary until then. */
-  peer: Type.Enum(['first', 'last', 'not']),
-  hasPrimary: Type.Boolean(),
-  shards: Type.Array(Type.Integer()),
-});
-type Prepared = Static<typeof Prepared>;
-
-const changing: ReadonlySet<SideState> = new Set(['switching', 'promoting']);
 
 /** Null if the peer has left the pair, or is silent and `force` is given. */
 async function answeringPeer(context: Context, side: Side, isForced: boolean): Promise<SideView | null> {
@@ -73,100 +58,56 @@ function riskOf(side: Side, peer: SideView | null): string | undefined {
   return `the copy on the standby cluster ${String(standby.cluster)} is not complete, so this cluster could only be deleted`;
 }
 
-async function prepare(context: Context, paras: Static<typeof deleteParas>): Promise<Prepared> {
-  const side = await namedSide(context, paras);
-  const isForced = paras.force === true;
-  const peer = await answeringPeer(context, side, isForced);
-  // Also with `force`: only the two sides together know which of them has the last writes.
-  const unsettled = [side, ...(peer === null ? [] : [peer])].find(
-    ({ state }) => peer !== null && changing.has(state),
+/** Only the two sides together know which of them has the last writes. With `force`, a promotion may have failed for good. */
+async function requireSettled(
+  context: Context,
+  side: Side,
+  peer: SideView | null,
+  isForced: boolean,
+): Promise<void> {
+  const jobs = await context.services.catalog.database.read(unfinishedJobs, context.signal);
+  const mayGoOn = isForced && !jobs.some(({ locks }) => locks.includes(`promotion:${side.pair}`));
+  const unsettled = [side, ...(peer === null ? [] : [peer])].find(({ state }) =>
+    state === 'promoting' ? !mayGoOn : state === 'switching' && peer !== null && peer.state !== 'promoting',
   );
   if (unsettled !== undefined)
     throw new KlusterError(
       'pair_wrong_state',
       `cluster ${String(unsettled.cluster)} is ${unsettled.state}: wait for the end of this`,
     );
-  const risk = isForced ? undefined : riskOf(side, peer);
+}
+
+async function prepare(context: Context, paras: Static<typeof deleteParas>): Promise<DeletePrepared> {
+  const side = await namedSide(context, paras);
+  const isForced = paras.force === true;
+  const peer = await answeringPeer(context, side, isForced);
+  await requireSettled(context, side, peer, isForced);
+  const hasAsked = peer?.state === 'deleting' && !side.isLocal;
+  const risk = isForced || hasAsked ? undefined : riskOf(side, peer);
   if (risk !== undefined)
     throw new KlusterError('pair_wrong_state', `${risk}. With force, the pair ends all the same`);
   // Applications may still try it, so only a request that names it opens it.
-  const isDeposed = peer?.role === 'primary' && peer.term < side.term;
-  if (isDeposed)
-    await context.note(`the deposed ${clusterText(peer)} stays closed until delete_rcr with force names it`);
-  const hasAsked = peer?.state === 'deleting' && !side.isLocal;
-  const other = peer === null || isDeposed || hasAsked ? null : peer;
+  const isLeft =
+    peer !== null &&
+    (['deposed', 'promoting'].includes(peer.state) || (peer.role === 'primary' && peer.term < side.term));
+  if (isLeft) await context.note(`${clusterText(peer)} stays closed until delete_rcr with force names it`);
+  const other = isLeft || hasAsked ? null : peer;
   const isFirst = other?.role === 'standby';
-  const twin = other !== null && side.isLocal ? [other.cluster] : [];
+  const own = { cluster: side.cluster, state: side.state };
+  const twin = other !== null && side.isLocal ? [{ cluster: other.cluster, state: other.state }] : [];
   return {
     pair: side.pair,
-    clusters: isFirst ? [...twin, side.cluster] : [side.cluster, ...twin],
+    named: side.cluster,
+    sides: isFirst ? [...twin, own] : [own, ...twin],
     peer: other === null || side.isLocal ? 'not' : isFirst ? 'first' : 'last',
-    hasPrimary: peer !== null,
-    shards: side.shards.map(({ own }) => own),
+    hasPrimary: peer?.role === 'primary' || side.role === 'primary',
+    isForced,
+    shards: side.shards.map(({ own: id }) => id),
   };
 }
 
-/** In ms; a standby may have much to apply. */
-const releaseMs = 24 * 3_600_000;
-
-function plan({ force }: Static<typeof deleteParas>, { pair, clusters, peer, hasPrimary }: Prepared) {
-  const forSides = (
-    key: string,
-    title: string,
-    act: (context: Context, side: Side) => Promise<unknown>,
-  ): Step<Services> => ({
-    kind: 'step',
-    key,
-    title,
-    deadlineMs: releaseMs,
-    async run(context) {
-      for (const cluster of clusters) {
-        const side = await findSide(context, cluster);
-        if (side?.pair === pair) await act(context, side);
-      }
-      return null;
-    },
-  });
-  /** With `force`, what is lost must not keep the pair. */
-  const unlessForced =
-    (what: string, act: (context: Context, side: Side) => Promise<void>) => (context: Context, side: Side) =>
-      act(context, side).catch(async (error: unknown) => {
-        if (force !== true || context.attempt < 3 || context.signal.aborted || isStaleEpoch(error))
-          throw error;
-        await context.note(`${what}: ${errorText(error)}`);
-      });
-  const peerStep = forSides(
-    'peer',
-    'end the pair at the other site',
-    unlessForced('run delete_rcr at the other site too', dismissPeer),
-  );
-  return serial(deleteJob, 'end the pair', [
-    pointOfNoReturn,
-    forSides('mark', 'record that the pair ends', (context, { cluster }) =>
-      changeSide(context, cluster, { state: 'deleting' }),
-    ),
-    ...(peer === 'first' ? [peerStep] : []),
-    forSides('release', 'make the clusters independent', (context, side) =>
-      side.role === 'standby'
-        ? releaseStandby(context, side, hasPrimary)
-        : openCluster(context.services, side.cluster, context.signal),
-    ),
-    ...(peer === 'last' ? [peerStep] : []),
-    forSides(
-      'account',
-      'drop the account of the pair',
-      unlessForced('a shard still has the account of the pair', (context, { cluster }) =>
-        dropPairAccount(context, cluster),
-      ),
-    ),
-    forSides('forget', 'remove the pair from the catalog', (context, { cluster }) =>
-      removeSide(context, cluster),
-    ),
-  ]);
-}
-
 function attachment({ prepared, status, steps }: JobView): JsonObject | null {
-  if (!Value.Check(Prepared, prepared)) return null;
+  if (!Value.Check(DeletePrepared, prepared)) return null;
   const isReleased = steps.some(({ path, state }) => path.endsWith('/release') && state === 'done');
   const step = status === 'done' ? 'done' : isReleased ? 'update_meta_record' : 'delete_rcrs';
   return {
@@ -185,7 +126,7 @@ export const deleteRcr = defineMission<Services>()({
   aliases: [],
   summary: 'End a pair: the standby becomes an independent cluster',
   paras: deleteParas,
-  prepared: Prepared,
+  prepared: DeletePrepared,
   example: { cluster_id: '2' },
   doneText: 'OK',
   async admit(services, paras) {
@@ -195,6 +136,6 @@ export const deleteRcr = defineMission<Services>()({
     };
   },
   prepare,
-  plan,
+  plan: (_, prepared) => deletePlan(prepared),
   attachment,
 });

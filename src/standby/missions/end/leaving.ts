@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { unfinishedJobs } from '../../../catalog/inspection.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import type { ClusterId } from '../../../core/ids.ts';
+import { jobId, type ClusterId } from '../../../core/ids.ts';
 import { sleep } from '../../../core/timing.ts';
 import { ownJob } from '../../../jobs/directory.ts';
 import { followers } from '../../catalog/followers.ts';
@@ -48,44 +48,55 @@ export async function keepContact(scope: Scope, side: Side): Promise<void> {
 }
 
 /** The job that a call of the peer has submitted last. */
-const askedJobNote = defineSideNote('delete-job', Type.Integer());
+const askedJobNote = defineSideNote(
+  'delete-job',
+  Type.Object({ id: Type.Integer(), isReported: Type.Boolean() }),
+);
 
 /** `waits`: a job ends this side. `left`: it has ended, or a job of a user ends it, which may wait for the caller. */
 const leaveCall = definePeerCall({
   name: 'leave',
-  request: Type.Null(),
+  request: Type.Object({ isForced: Type.Boolean() }),
   answer: Type.Enum(['waits', 'left']),
   deadlineMs: 30_000,
 });
 
-export const leaveHandler = definePeerHandler(leaveCall, async (scope) => {
+export const leaveHandler = definePeerHandler(leaveCall, async (scope, { isForced }) => {
   const { side, services, signal } = scope;
   if (hasNoStandbyYet(side)) return forgetPair(scope, side).then(() => 'left' as const);
   const asked = await readNote(scope, side.cluster, askedJobNote);
   const running = (await services.catalog.database.read(unfinishedJobs, signal)).filter(
     ({ jobType, locks }) => jobType === deleteJob && locks.includes(`cluster:${String(side.cluster)}`),
   );
-  if (running.length > 0) return running.every(({ id }) => id === asked) ? 'waits' : 'left';
-  // The caller has checked what needs `force`.
-  const order = ownJob(deleteJob, { cluster_id: String(side.cluster), force: '1' });
-  const job = await services.jobs.submit({
+  if (running.length > 0) return running.every(({ id }) => id === asked?.id) ? 'waits' : 'left';
+  if (asked?.isReported === false) {
+    await writeNote(scope, side.cluster, askedJobNote, { ...asked, isReported: true }).catch(unlessEnded);
+    const { error } = await services.jobs.waitFor(jobId(asked.id), signal);
+    if (error === null) return 'left';
+    throw new KlusterError('pair_wrong_state', `its job ${String(asked.id)} has failed: ${error.message}`);
+  }
+  const order = ownJob(deleteJob, { cluster_id: String(side.cluster), force: isForced });
+  const id = await services.jobs.submit({
     ...order,
-    idempotencyKey: `leave-${side.pair}-${String(asked ?? 0)}`,
+    idempotencyKey: `leave-${side.pair}-${String(asked?.id ?? 0)}-${String(isForced)}`,
   });
-  await writeNote(scope, side.cluster, askedJobNote, job).catch((error: unknown) => {
-    // The job was faster.
-    if (!(error instanceof KlusterError && error.kind === 'pair_not_found')) throw error;
-  });
+  await writeNote(scope, side.cluster, askedJobNote, { id, isReported: false }).catch(unlessEnded);
   return 'waits';
 });
+
+/** The job may end at any moment. */
+function unlessEnded(error: unknown): void {
+  if (!(error instanceof KlusterError && error.kind === 'pair_not_found')) throw error;
+}
 
 const pollMs = 300;
 
 /** Ends the other side, and waits for this. */
-export async function dismissPeer(scope: Scope, side: Side): Promise<void> {
+export async function dismissPeer(scope: Scope, side: Side, isForced: boolean): Promise<void> {
   const peer = await peerOf(scope, side);
   try {
-    while ((await peer.call(leaveCall, null, scope.signal)) === 'waits') await sleep(pollMs, scope.signal);
+    while ((await peer.call(leaveCall, { isForced }, scope.signal)) === 'waits')
+      await sleep(pollMs, scope.signal);
   } catch (error) {
     if (!isRefused(error)) throw error;
   }

@@ -5,7 +5,6 @@ import type { OperationView } from '../../../core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { AgentPlace } from '../../../core/model.ts';
-import { sleep } from '../../../core/timing.ts';
 import { isStaleEpoch } from '../../../jobs/environment.ts';
 import { KeyedMutex } from '../../../jobs/keyed-mutex.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
@@ -33,9 +32,10 @@ const turnNote = defineSideNote('follower-turn', Type.Integer());
 
 const removalMs = 15_000;
 /** In ms; the spool stays behind when a follower moves, so the restart of an agent must not move it. */
-const silenceMs = 8000;
+const silenceMs = 5000;
 const fullSpoolSilenceMs = 120_000;
-const startMs = 20;
+/** In ms; a peer or a spool that is further behind counts as silent, or as full. */
+const behindMs = 10_000;
 
 const turns = new KeyedMutex();
 
@@ -54,12 +54,18 @@ const keyOf = ({ spool, turn }: FollowerPlace): string => `follow-${spool}-${Str
 const presentPlace = (scope: Scope, cluster: ClusterId): Promise<FollowerPlace | undefined> =>
   readSides(scope, (_, sql) => followers.present(sql, cluster));
 
-/** Whether a follower on a silent machine is given up. While the peer is silent too, only its spool has the last changes. */
-function isGivenUp({ following, peerSeenAt, delaySeconds, isStopped }: Side, { goal }: Orders): boolean {
-  const isWaitedFor = goal === 'all' || goal === 'arrived';
-  const isFull = !isWaitedFor && (delaySeconds > 0 || isStopped);
-  const silentMs = (isWaitedFor ? Date.now() : peerSeenAt.getTime()) - (following?.at ?? 0);
-  return silentMs > (isFull ? fullSpoolSilenceMs : silenceMs);
+/** By spool: since when this manager finds its machine silent. */
+const silences = new Map<string, number>();
+
+/** Whether a follower on a silent machine is given up. Without the peer, only its spool has the last changes. */
+function isGivenUp(side: Side, { spool }: FollowerPlace, { goal }: Orders): boolean {
+  const { following, peerSeenAt, delaySeconds, isStopped } = side;
+  const since = silences.get(spool) ?? performance.now();
+  silences.set(spool, since);
+  if (goal !== 'arrived' && Date.now() - peerSeenAt.getTime() > behindMs) return false;
+  const waitingMs = (following?.receivedUntil ?? 0) - (following?.appliedUntil ?? 0);
+  const isFull = goal !== 'all' && (delaySeconds > 0 || isStopped || waitingMs > behindMs);
+  return performance.now() - since > (isFull ? fullSpoolSilenceMs : silenceMs);
 }
 
 /** Undefined if the agent does not know the operation. */
@@ -71,6 +77,14 @@ function viewOf({ services, signal }: Scope, place: FollowerPlace): Promise<Oper
       if (error instanceof KlusterError && error.kind === 'operation_not_found') return undefined;
       throw error;
     });
+}
+
+async function isDeleted(
+  { services: { catalog }, signal }: Scope,
+  { hostaddr }: AgentPlace,
+): Promise<boolean> {
+  const machines = await catalog.database.read((sql) => catalog.machines.list(sql), signal);
+  return !machines.some((machine) => machine.hostaddr === hostaddr);
 }
 
 interface Start {
@@ -127,12 +141,18 @@ async function running(scope: Scope, order: Start): Promise<FollowerPlace> {
   const former = await presentPlace(scope, side.cluster);
   if (former === undefined) return start(scope, order);
   if (scope.services.liveness.isSilent(former.hostaddr)) {
-    if (isGivenUp(side, orders)) return start(scope, order);
+    if (isGivenUp(side, former, orders)) return start(scope, order);
     throw new KlusterError(
       'agent_unreachable',
       `the agent on ${former.hostaddr}, where the follower runs, is silent`,
     );
   }
+  silences.delete(former.spool);
+  if (
+    !wanted.machines.some(({ hostaddr }) => hostaddr === former.hostaddr) &&
+    (await isDeleted(scope, former))
+  )
+    return start(scope, order);
   const view = await viewOf(scope, former);
   if (view?.state === 'running' && former.digest === wanted.digest) return former;
   const place = await start(scope, { ...order, former });
@@ -163,37 +183,6 @@ export async function runFollower(
   return facts;
 }
 
-/** `runFollower` for a job, while the state of the side keeps the watch away. */
-export const steerFollower = (
-  scope: Scope,
-  cluster: ClusterId,
-  orders: Orders,
-  waitMs: number,
-): Promise<FollowerFacts | null> =>
-  aloneWithFollower(scope, cluster, (side) => {
-    if (side.shards.some(({ state }) => state === 'following'))
-      return runFollower(scope, side, { orders, waitMs });
-    throw new KlusterError('pair_wrong_state', `the shards of cluster ${String(cluster)} are being copied`);
-  });
-
-/**
- * Steers until the follower has reached a goal. The signal must end it.
- * @param seen gets the facts about once a second, and may throw
- */
-export async function reachGoal(
-  scope: Scope,
-  cluster: ClusterId,
-  orders: Extract<Orders, { goal: 'all' | 'arrived' }>,
-  seen?: (facts: FollowerFacts) => void,
-): Promise<FollowerFacts> {
-  for (;;) {
-    const facts = await steerFollower(scope, cluster, orders, 1000);
-    if (facts?.hasReached === true) return facts;
-    if (facts !== null) seen?.(facts);
-    await sleep(startMs, scope.signal);
-  }
-}
-
 const retireFollower = (scope: Scope, cluster: ClusterId): Promise<void> =>
   writeSides(scope, (_, sql) => followers.retire(sql, cluster));
 
@@ -218,26 +207,27 @@ export function endFollower(scope: Scope, cluster: ClusterId): Promise<void> {
 }
 
 /** @returns false if the machine may still have something */
-async function removeFromMachine({ services, signal }: Scope, place: FollowerPlace): Promise<boolean> {
-  const { agents, catalog, liveness, logger } = services;
+async function removeFromMachine(scope: Scope, place: FollowerPlace): Promise<boolean> {
+  const { agents, liveness, logger } = scope.services;
+  silences.delete(place.spool);
+  if (liveness.isSilent(place.hostaddr)) return isDeleted(scope, place);
   try {
-    if (liveness.isSilent(place.hostaddr)) return false;
-    await withDeadline(removalMs, signal, async (bounded) => {
+    await withDeadline(removalMs, scope.signal, async (signal) => {
       const host = agents.of(place);
-      await host.removeOperation(keyOf(place), { signal: bounded });
+      await host.removeOperation(keyOf(place), { signal });
       await runOnce(
         host,
         { name: dropSpoolKind, kind: dropSpoolKind, request: { name: place.spool } },
-        bounded,
+        signal,
       );
     });
     return true;
   } catch (error) {
-    if (signal.aborted || isStaleEpoch(error)) throw error;
-    const machines = await catalog.database.read((sql) => catalog.machines.list(sql), signal);
-    if (!machines.some(({ hostaddr }) => hostaddr === place.hostaddr)) return true;
+    if (scope.signal.aborted || isStaleEpoch(error)) throw error;
+    // An agent of an earlier version has refused the follower too.
+    if (error instanceof KlusterError && error.kind === 'bad_request') return true;
     logger.warn({ spool: place.spool, reason: errorText(error) }, 'a former follower is removed later');
-    return false;
+    return isDeleted(scope, place);
   }
 }
 

@@ -76,26 +76,35 @@ async function store(scope: Scope, side: Side, following: FollowingSeen): Promis
   if (isNew) await withoutChecks(scope, cluster, () => enforceClosure(scope, cluster, false));
 }
 
+/** In ms; each change of a side is several KB in the binary log of the metadata, so similar figures are stored only this often. */
+const storeMs = 4000;
+
+function isNews(before: FollowingSeen | null, now: FollowingSeen): boolean {
+  if (before?.isConsistent !== now.isConsistent || before.problem !== now.problem) return true;
+  const [lag, formerLag] = [now.lagMs ?? 0, before.lagMs ?? 0];
+  return (
+    Math.abs(now.at - before.at) >= storeMs || Math.abs(lag - formerLag) > Math.max(1000, formerLag / 10)
+  );
+}
+
+/** A side, and what its follower has said about it. */
+interface Kept {
+  readonly side: Side;
+  readonly facts: FollowerFacts | null;
+}
+
 /**
  * Keeps the follower of a standby running as the side says, stores its progress, and lets the compute nodes answer queries
- * while the standby is consistent. In the states of jobs it does nothing.
- * @param use gets the facts while the side is still as they describe it
+ * while the standby is consistent.
+ * @returns null in the states of jobs, in which it does nothing
  */
-export function keepFollowing(
-  scope: Scope,
-  cluster: ClusterId,
-  use?: (side: Side, facts: FollowerFacts | null) => Promise<void>,
-): Promise<FollowerFacts | null> {
+export function keepSide(scope: Scope, cluster: ClusterId, stores: 'always' | 'news'): Promise<Kept | null> {
   return aloneWithFollower(scope, cluster, async (side) => {
     const { role, state, isStopped } = side;
     // `create_rcr` lets it begin when it cannot be undone any more.
     const isKept = state === 'running' || state === 'alone' || (state === 'creating' && !isStopped);
     if (!isKept) return null;
-    if (role === 'primary') {
-      await dismissFollower(scope, cluster);
-      await use?.(side, null);
-      return null;
-    }
+    if (role === 'primary') return dismissFollower(scope, cluster).then(() => ({ side, facts: null }));
     let facts: FollowerFacts | null = null;
     let problem: string | null = null;
     try {
@@ -104,8 +113,12 @@ export function keepFollowing(
       if (scope.signal.aborted || isStaleEpoch(error)) throw error;
       problem = errorText(error);
     }
-    await store(scope, side, seenNow(side, facts, problem));
-    await use?.(side, facts);
-    return facts;
+    const seen = seenNow(side, facts, problem);
+    if (stores === 'always' || isNews(side.following, seen)) await store(scope, side, seen);
+    return { side, facts };
   });
 }
+
+/** For a job that has changed the side, or waits for the standby. */
+export const keepFollowing = async (scope: Scope, cluster: ClusterId): Promise<FollowerFacts | null> =>
+  (await keepSide(scope, cluster, 'always'))?.facts ?? null;

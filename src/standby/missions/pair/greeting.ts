@@ -13,7 +13,11 @@ const storeMs = 5000;
 
 async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
   const peerSeenAt = new Date();
-  const isSame = Value.Equal(peer, side.peer);
+  // A primary only repeats the figures of its standby.
+  const isSame = Value.Equal(
+    peer.role === 'primary' ? { ...peer, following: side.peer.following } : peer,
+    side.peer,
+  );
   // An answer can overtake an older one.
   if (peer.term < side.peer.term) return;
   if (isSame && Math.abs(peerSeenAt.getTime() - side.peerSeenAt.getTime()) < storeMs) return;

@@ -1,12 +1,13 @@
 import Type, { type Static } from 'typebox';
 import { clustersWithExtensionBefore } from '../../../catalog/logs/extension-versions.ts';
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../core/ids.ts';
 import { completenessRule } from '../../../missions/clusters/in-the-making.ts';
 import { remotePeer } from '../../client/remote-peer.ts';
 import { ChannelKey, definePeerCall, type PeerAccess, type PeerCall } from '../../core/peer.ts';
 import { ClusterView, mirrored, SideView } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
+import { greet } from './greeting.ts';
 import { requireNoUnawareJob } from './other-jobs.ts';
 import { findSide, keysOf, sideNow, writeSides, type Scope } from './sides.ts';
 import { clusterView, sideView } from './views.ts';
@@ -49,7 +50,12 @@ const JoinRequest = Type.Object({
 type JoinRequest = Static<typeof JoinRequest>;
 
 /** The key of the invitation has gone through the hands of people, so the pair gets another one. */
-const JoinAnswer = Type.Object({ channel: ChannelKey, primary: SideView });
+const JoinAnswer = Type.Object({
+  channel: ChannelKey,
+  primary: SideView,
+  /** Why the primary cannot call the standby; null if it can. */
+  problem: Type.Union([Type.String(), Type.Null()]),
+});
 type JoinAnswer = Static<typeof JoinAnswer>;
 
 async function acceptStandby(
@@ -75,12 +81,17 @@ async function acceptStandby(
         shards: mirrored(standby.shardPairs),
         isLocal,
         peer: standby,
-        keys: { secret, channel },
+        keys: { secret, channel, choosesSecrets: false },
       }),
     );
   }
-  const primary = await sideView(scope, await sideNow(scope, cluster));
-  return { channel: scope.services.catalog.sides.newChannelKey(), primary };
+  const side = await sideNow(scope, cluster);
+  const problem = await greet(scope, side).then(() => null, errorText);
+  return {
+    channel: scope.services.catalog.sides.newChannelKey(),
+    primary: await sideView(scope, side),
+    problem,
+  };
 }
 
 const describe = definePeerCall({

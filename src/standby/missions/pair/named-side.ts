@@ -94,11 +94,12 @@ function sideWith(
     namesInstallation(info, side.peer.metaDb);
   const isOwn = (side: Side): boolean =>
     side.peer.cluster === cluster && side.cluster === info.cluster_id && namesInstallation(info, metaDb);
-  const found = sides.find((side) => (side.role === role ? isOwn(side) && !side.isLocal : isPeer(side)));
-  if (found !== undefined) return found;
+  // Both sites may use the same ids, so only `meta_db` can say that the ids are meant the other way round.
+  const named = sides.find(isPeer) ?? (info.meta_db === undefined ? undefined : sides.find(isOwn));
+  if (named !== undefined && (named.role === role) !== isPeer(named)) return named;
   const names = `cluster ${String(cluster)} and the cluster ${String(info.cluster_id)} of ${field}`;
   // A request that is repeated after a switch must not switch back.
-  if (sides.some((side) => isPeer(side) || isOwn(side)))
+  if (named !== undefined)
     throw new KlusterError(
       'pair_wrong_state',
       `${names} are a pair, but the latter is not the ${role} cluster`,

@@ -56,9 +56,14 @@ function refusal(jobType: string, need: Need, side: Side): KlusterError | undefi
     );
   if (need === 'consistent') {
     if (side.role === 'primary' || side.following?.isConsistent === true) return undefined;
-    return new KlusterError('pair_wrong_state', `${jobType} must wait until ${own} has caught up with its copy of ${peer}`);
+    return new KlusterError(
+      'pair_wrong_state',
+      `${jobType} must wait until ${own} has caught up with its copy of ${peer}`,
+    );
   }
-  if (takesWrites(side)) return undefined;
+  // Applications run DDL until a switch closes the cluster, and the switch waits for its end.
+  const isAwaited = jobType === 'change_table' && side.role === 'primary' && side.state === 'switching';
+  if (isAwaited || takesWrites(side)) return undefined;
   return side.role === 'standby'
     ? new KlusterError('cluster_is_standby', `${jobType} is not possible on ${own}, the standby of ${peer}`)
     : new KlusterError('pair_wrong_state', `${jobType} is not possible while ${own} is ${side.state}`);

@@ -70,7 +70,8 @@ export const keysOf = (scope: Scope, cluster: ClusterId): Promise<SideKeys> =>
 
 /** For `remotePeer` on an agent. It also works for a peer within this installation. */
 export async function peerAccessOf(scope: Scope, { cluster, pair, peer }: Side): Promise<PeerAccess> {
-  return { pair, cluster: peer.cluster, managers: peer.managers, ...(await keysOf(scope, cluster)) };
+  const { secret, channel } = await keysOf(scope, cluster);
+  return { pair, cluster: peer.cluster, managers: peer.managers, secret, channel };
 }
 
 export async function peerOf(scope: Scope, side: Side): Promise<Peer> {

@@ -20,6 +20,7 @@ import {
   type RotatePasswordsParas,
   type RotatePasswordsPrepared,
 } from './parameters.ts';
+import { replacePairSecret } from './pair-secret.ts';
 import { storeOnMachines } from './store-on-machines.ts';
 
 /** For example after a machine was stolen, which knew the passwords of the clusters of its nodes. */
@@ -57,7 +58,9 @@ async function prepareRotatePasswords(
       'nodes_away',
       `${absent.instanceId} of ${cluster.name} is ${absent.status}: all nodes must work when passwords change`,
     );
+  const { database, sides } = services.catalog;
   return {
+    isPaired: (await database.read((sql) => sides.find(sql, cluster.id), signal)) !== undefined,
     clusterId: cluster.id,
     clusterName: cluster.name,
     shards: shards.map(({ id, name }) => ({ id, name })),
@@ -91,6 +94,7 @@ function rotatePasswordsPlan(prepared: RotatePasswordsPrepared): Group<Services>
       shards.map((shard) => endOnShard(prepared, shard)),
     ),
     forget(prepared),
+    ...(prepared.isPaired === true ? [replacePairSecret(prepared)] : []),
   ]);
 }
 

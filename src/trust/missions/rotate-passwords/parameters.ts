@@ -21,6 +21,7 @@ export const rotatePasswordsPrepared = Type.Object({
   clusterName: Type.String(),
   shards: Type.Array(Type.Object({ id: Type.Integer(), name: Type.String() })),
   comps: Type.Array(namedComp),
+  isPaired: Type.Optional(Type.Boolean()),
 });
 
 export type RotatePasswordsPrepared = Type.Static<typeof rotatePasswordsPrepared>;
