@@ -136,7 +136,7 @@ export interface Receiving {
 export interface ReceivedCopy {
   /** A directory on the disk that gets the data. */
   readonly place: string;
-  /** Afterwards the data have only the accounts of this instance. Call `remove` before, and after an error. */
+  /** The accounts of this instance replace those of the other cluster's services. Call `remove` before, and after an error. */
   receive(receiving: Receiving, signal: AbortSignal): Promise<void>;
   /**
    * Makes them the data of the instance.

@@ -35,6 +35,7 @@ export const testedElsewhere = [
   'manualsw_rcr',
   'promote_rcr',
   'return_rcr',
+  'copy_standby_shards',
   'change_table',
   'check_import',
   'import_database',

@@ -78,7 +78,7 @@ describe('without replicas', () => {
     ({ primary, standby } = await ground.createClusters());
     await fill(primary);
     const source = (await firstShard(primary)).primary;
-    await onNode(source, 'CREATE DATABASE direct', 'CREATE TABLE direct.t (id int PRIMARY KEY)');
+    await onNode(source, 'CREATE DATABASE direct', 'CREATE TABLE direct.t (id int PRIMARY KEY)', 'CREATE USER klusterer');
     const branches = ["'kept'", "'dropped'", "'other', 'form', 7"];
     for (const [index, xid] of branches.entries())
       await onNode(source, `XA START ${xid}`, `INSERT INTO direct.t VALUES (${String(index)})`, `XA END ${xid}`, `XA PREPARE ${xid}`);
@@ -100,8 +100,10 @@ describe('without replicas', () => {
     await expectNoLeftCopy();
   });
 
-  test('a copy has no account of the primary cluster', { timeout }, async () => {
-    const { hostaddr, port } = (await firstShard(standby)).primary;
+  test('a copy has the accounts of applications, and none of the primary cluster’s services', { timeout }, async () => {
+    const copy = (await firstShard(standby)).primary;
+    const { hostaddr, port } = copy;
+    expect(await onNode(copy, "SELECT user FROM mysql.user WHERE user = 'klusterer'")).toHaveLength(1);
     const address = { hostaddr, port, ...(await ground.probe.account(primary, 'management')) };
     await expect(withMysql(address, AbortSignal.timeout(timeout), () => Promise.resolve())).rejects.toThrow(/Access denied/);
   });
@@ -131,7 +133,7 @@ describe('without replicas', () => {
     await ground.done('create_backup_storage', { name: 'copies', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') });
     await ground.done('manual_backup_cluster', { cluster_id: standby });
     const shard = await firstShard(standby);
-    const variable = { cluster_id: standby, shard_id: shard.id, variable: 'max_heap_table_size', value: '33554432' };
+    const variable = { hostaddr: shard.primary.hostaddr, port: shard.primary.port, variable: 'max_heap_table_size', value: '33554432' };
     await installation.client.submit({ job_type: 'set_variable', paras: variable });
     await expectFollowing(primary, standby);
     const before = (await copyJobs(standby)).length;
@@ -188,7 +190,7 @@ describe('without replicas', () => {
     const { installation } = ground;
     const before = (await ground.side(standby))?.shards;
     await installation.killManager();
-    const mode = 'fail:copy_standby_shards:copy_standby_shards/fetch/shard_1:after-run';
+    const mode = 'fail:copy_standby_shards:copy_standby_shards/claim:after-run';
     await installation.startManager({ mode, file: join(await scratchDirectory(), 'points') });
     const job = await ground.run('copy_standby_shards', { cluster_id: standby, shard_id: (await firstShard(standby)).id });
     expect(job.error?.message).toContain('fault injected');

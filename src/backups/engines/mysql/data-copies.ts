@@ -29,6 +29,7 @@ import {
   dropAccountStatements,
   dropOwnAccountStatements,
   privateAccountStatements,
+  type DroppedAccounts,
 } from '../../../engines/mysql/accounts/accounts.ts';
 import { dropForeignChannels, replicationChannel } from '../../../engines/mysql/replication/channel.ts';
 import { ClonePace } from '../../../engines/mysql/clone-pace.ts';
@@ -93,7 +94,7 @@ export class MysqlCopies implements DataCopies {
     // A group clones its members without the manager.
     this.#last = new LastCopy(input.layout, input.spec.groupName === undefined);
     this.received = new MysqlReceivedCopy(input.layout, input.user, (copy, work, signal) =>
-      this.#takeOver(copy, ({ session }) => work(session), signal),
+      this.#takeOver(copy, ({ session }) => work(session), 'services', signal),
     );
   }
 
@@ -172,18 +173,19 @@ export class MysqlCopies implements DataCopies {
     const [from, to] = [join(layout.data, redoDirectory), join(layout.redo, redoDirectory)];
     await copyTree({ from, to, user, signal });
     await removeTree(from);
-    await this.#takeOver(layout, open, signal);
+    await this.#takeOver(layout, open, 'all', signal);
   }
 
   /** Makes the data of another server fit for this instance. */
   async #takeOver(
     layout: MysqlLayout,
     open: (engine: OpenedCopy) => Promise<void>,
+    dropped: DroppedAccounts,
     signal: AbortSignal,
   ): Promise<void> {
     const use = async (engine: OpenedCopy): Promise<void> => {
       await open(engine);
-      await this.#replaceAccounts(engine.session);
+      await this.#replaceAccounts(engine.session, dropped);
     };
     const server = await this.#privateServer(layout, {
       lifetime: 'lasting',
@@ -254,8 +256,8 @@ export class MysqlCopies implements DataCopies {
     return { spec: plain, layout, ...conduct, installation, user, login, statements };
   }
 
-  /** Data from another cluster get the accounts of this instance; all others are deleted. */
-  async #replaceAccounts(session: SqlSession): Promise<void> {
+  /** Data from another cluster get the accounts of this instance. */
+  async #replaceAccounts(session: SqlSession, dropped: DroppedAccounts): Promise<void> {
     const { accounts, localPassword } = this.#input;
     const installation = await this.#input.installation();
     const components = (await hasTrackingComponent(session)) ? [] : installTrackingStatements(installation);
@@ -265,7 +267,7 @@ export class MysqlCopies implements DataCopies {
       components,
       dialect: mysqlDialect(installation.version),
     });
-    for (const statement of [...dropAccountStatements, ...own, ...dropOwnAccountStatements])
+    for (const statement of [...dropAccountStatements(dropped), ...own, ...dropOwnAccountStatements])
       await session.query(statement);
   }
 

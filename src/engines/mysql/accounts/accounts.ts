@@ -153,14 +153,19 @@ export function bootstrapStatements({
   ];
 }
 
+/** Patterns for the names of users. Views and routines of applications need the accounts that have defined them. */
+const droppedUsers = { all: '%', services: 'kluster|_%' } as const;
+export type DroppedAccounts = keyof typeof droppedUsers;
+
 /** For data from another cluster: deletes its accounts, except the built-in ones and the one that does this. */
-export const dropAccountStatements: readonly string[] = [
+export const dropAccountStatements = (which: DroppedAccounts): readonly string[] => [
   'SET SESSION sql_log_bin = OFF',
   'SET GLOBAL super_read_only = OFF',
   'SET SESSION group_concat_max_len = 16777216',
   `SET @accounts = (SELECT GROUP_CONCAT(QUOTE(user), '@', QUOTE(host)) FROM mysql.user
      WHERE CONCAT(user, '@', host) NOT IN ('root@localhost', 'mysql.sys@localhost', 'mysql.session@localhost',
-       'mysql.infoschema@localhost', CURRENT_USER()))`,
+       'mysql.infoschema@localhost', CURRENT_USER())
+       AND user LIKE ${quoteText(droppedUsers[which])} ESCAPE '|')`,
   "SET @statement = IF(@accounts IS NULL, 'DO 0', CONCAT('DROP USER ', @accounts))",
   'PREPARE statement FROM @statement',
   'EXECUTE statement',

@@ -14,7 +14,7 @@ import { chooseDonor, confirmCopy } from './donor-calls.ts';
 import { startOf, type CopiedShard } from './order.ts';
 
 const keyOf = (context: Context, work: 'fetch' | 'adopt', node: StorageNode): string =>
-  `${work}-${startOf(context)}-node${String(node.id)}`;
+  `${work}-job${String(context.jobId)}-node${String(node.id)}`;
 
 const isOfKind = (error: unknown, kind: KlusterError['kind']): boolean =>
   error instanceof KlusterError && error.kind === kind;
@@ -33,11 +33,11 @@ async function fetchRequest(context: Context, now: ShardNow, { peer }: CopiedSha
   const { primary, cluster } = now;
   // An interrupted copy may have left a server that does not start.
   if (primary.status === 'creating') await startForClone(context, primary);
-  const other = await peerOf(context, await sideNow(context, cluster.id));
-  const donor = await other.call(chooseDonor, { shard: peer }, context.signal);
+  const side = await sideNow(context, cluster.id);
+  const donor = await (await peerOf(context, side)).call(chooseDonor, { shard: peer }, context.signal);
   const { password } = pairLogin((await keysOf(context, cluster.id)).secret);
   const sealedPassword = context.services.agents.of(primary).seal('operation-passwords', password);
-  return { instanceId: primary.instanceId, donor, sealedPassword, start: startOf(context) };
+  return { instanceId: primary.instanceId, donor, sealedPassword, start: startOf(context, side) };
 }
 
 /**

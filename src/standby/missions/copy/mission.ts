@@ -1,17 +1,20 @@
 import { Check } from 'typebox/value';
-import { clusterId } from '../../../core/ids.ts';
+import { clusterId, shardId } from '../../../core/ids.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial, type PlanNode, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { shardOrders } from '../../../missions/add-shards/plan.ts';
 import { recordShards } from '../../../missions/add-shards/steps/record-shards.ts';
 import { admitChange } from '../../../missions/clusters/admit-change.ts';
+import { setMirrorsOnly } from '../../../missions/clusters/mirror-steps.ts';
 import { reachShards } from '../../../missions/clusters/reach-shard.ts';
 import { installShard } from '../../../missions/clusters/replicate-shard.ts';
 import { updateComputeNodes } from '../../../missions/clusters/update-compute-nodes.ts';
+import { requireEmpty } from '../../../missions/delete-shard/empty-shard.ts';
 import { forget, removeNodes, storeLogs } from '../../../missions/delete-shard/plan.ts';
 import type { DeleteShardPrepared } from '../../../missions/delete-shard/prepared.ts';
 import { machineViolations } from '../../../missions/placing/machine-violations.ts';
+import { findSide } from '../pair/sides.ts';
 import { copyShardsJob } from './findings.ts';
 import {
   copyingSide,
@@ -21,7 +24,7 @@ import {
   prepareCopyShards,
   type CopyShardsPrepared,
 } from './prepare.ts';
-import { changePairs, fetchCopies, installCopies } from './steps.ts';
+import { changePairs, claimStep, fetchCopies, installCopies, recordCopies, replaceData } from './steps.ts';
 
 const admitMs = 20_000;
 const deadlineMs = 120_000;
@@ -64,8 +67,10 @@ function copySteps(prepared: CopyShardsPrepared): readonly PlanNode<Services>[] 
   const replaces = order.shards.length > 0;
   return [
     ...addSteps(prepared),
-    ...(replaces ? [fetchCopies(order)] : []),
+    ...(replaces ? [fetchCopies(order), claimStep(order, prepared.whole)] : []),
     pointOfNoReturn,
+    // The follower may take them into use at once, so no undo must delete them.
+    ...(prepared.added === undefined ? [] : [recordCopies({ ...order, shards: prepared.added.shards })]),
     ...(replaces ? [installCopies(order)] : []),
     ...prepared.removed.map(removeShard),
   ];
@@ -87,13 +92,13 @@ function addSteps({ added, clusterId: id }: CopyShardsPrepared): readonly PlanNo
       ),
       recordShards(decisions, orders),
       fetchCopies(order),
-      installCopies(order),
+      replaceData(order),
       updateComputeNodes(decisions.comps),
     ]),
   ];
 }
 
-/** Unlike `delete_shard`, it does not look at the tables: the shard has missed the changes since it went out of use. */
+/** A standby does not look at the tables: its shard has missed the changes since it went out of use. */
 function removeShard(removal: DeleteShardPrepared): PlanNode<Services> {
   const unpair: Step<Services> = {
     kind: 'step',
@@ -103,6 +108,8 @@ function removeShard(removal: DeleteShardPrepared): PlanNode<Services> {
     async run(context) {
       const cluster = clusterId(removal.clusterId);
       await changePairs(context, { cluster }, (pairs) => pairs.filter(({ own }) => own !== removal.shardId));
+      await setMirrorsOnly(context, cluster, [shardId(removal.shardId)], true);
+      if ((await findSide(context, cluster))?.role !== 'standby') await requireEmpty(context, { ...removal, dropsOld: true });
       return null;
     },
   };

@@ -2,6 +2,8 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
+import { derivedPassword } from '../../../trust/core/seal.ts';
+import type { Side } from '../../core/side.ts';
 
 export interface CopiedShard {
   /** Of the standby's shard, which may have no id yet when the job is planned. */
@@ -18,8 +20,12 @@ export interface CopyOrder {
   readonly areNew?: boolean;
 }
 
-/** Identifies the copies of one job. */
-export const startOf = ({ jobId }: Pick<Context, 'jobId'>): string => `copy-${String(jobId)}`;
+/**
+ * Identifies the copies of one job among those of all installations. The follower derives GTIDs from it, and a copy brings
+ * those of earlier followers with it.
+ */
+export const startOf = ({ jobId, services }: Context, { pair }: Pick<Side, 'pair'>): string =>
+  `copy-${String(jobId)}-${derivedPassword(services.installationSecret, `copies of ${pair}`)}`;
 
 /** @throws KlusterError shard_not_found */
 export async function ownShard(

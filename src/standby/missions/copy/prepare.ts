@@ -45,6 +45,8 @@ export const copyShardsPrepared = Type.Object({
   promised: promises,
   /** Shards whose data it replaces. */
   copied: copiedShards,
+  /** The shards of the peer for which the standby has usable data. */
+  whole: Type.Array(Type.Integer()),
   removed: Type.Array(deleteShardPrepared),
 });
 export type CopyShardsPrepared = Static<typeof copyShardsPrepared>;
@@ -101,6 +103,7 @@ export async function prepareCopyShards(
     ...(decisions !== null && { added: { decisions, shards } }),
     promised: decisions?.promised ?? [],
     copied,
+    whole: side.shards.filter(({ state }) => state === 'following').map(({ peer }) => peer),
     removed: await Promise.all(work.removed.map((id) => removalOf(context, whole, id))),
   };
 }

@@ -13,7 +13,7 @@ import { cloneDeadlineMs } from '../../../missions/nodes/clone-node.ts';
 import { failoverRetry, restartRetry } from '../../../missions/nodes/instances.ts';
 import type { ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { noPair } from '../../catalog/sides.ts';
-import type { ShardPair } from '../../core/side.ts';
+import type { ShardPair, Side } from '../../core/side.ts';
 import { closeCluster } from '../closure/close.ts';
 import { standbyClosure } from '../keep/keep-following.ts';
 import { sideNow, writeSides } from '../pair/sides.ts';
@@ -67,6 +67,12 @@ export function fetchCopies(order: CopyOrder): Group<Services> {
  * empty shards.
  */
 export function installCopies(order: CopyOrder): Group<Services> {
+  const replace = replaceData(order);
+  return { ...replace, steps: [...replace.steps, recordCopies(order)] };
+}
+
+/** `installCopies` without its last step, `recordCopies`. */
+export function replaceData(order: CopyOrder): Group<Services> {
   const shardSteps = (shard: CopiedShard): Group<Services> =>
     serial(shard.name, `replace the data of ${shard.name}`, [
       adoptStep(order, shard),
@@ -76,7 +82,6 @@ export function installCopies(order: CopyOrder): Group<Services> {
   return serial('replace', 'replace the data of the shards', [
     takeOutStep(order),
     parallel('shards', 'put the copies into service', order.shards.map(shardSteps)),
-    recordStep(order),
   ]);
 }
 
@@ -87,12 +92,12 @@ const ownShards = (context: Context, order: CopyOrder): Promise<readonly ShardNo
 export function changePairs(
   context: Context,
   { cluster }: Pick<CopyOrder, 'cluster'>,
-  change: (pairs: readonly ShardPair[]) => readonly ShardPair[],
+  change: (pairs: readonly ShardPair[], side: Side) => readonly ShardPair[],
 ): Promise<boolean> {
   return writeSides(context, async (sides, sql) => {
     const side = await sides.lock(sql, cluster);
     if (side === undefined) return false;
-    const shards = change(side.shards);
+    const shards = change(side.shards, side);
     const isCopying = shards.some(({ state }) => state === 'copying');
     const following =
       isCopying && side.following !== null ? { ...side.following, isConsistent: false } : side.following;
@@ -100,14 +105,47 @@ export function changePairs(
   });
 }
 
-/** From now on the follower leaves these shards alone, and the standby cannot be promoted. */
-async function markCopying(context: Context, order: CopyOrder, shards: readonly ShardNow[]): Promise<void> {
-  const isOwn = ({ own }: ShardPair): boolean => shards.some(({ shard }) => shard.id === own);
-  await changePairs(context, order, (pairs) =>
-    order.areNew === true
-      ? pairs.filter((pair) => !isOwn(pair))
-      : pairs.map((pair) => (isOwn(pair) ? { ...pair, state: 'copying' } : pair)),
-  );
+const isOneOf = (shards: readonly ShardNow[], { own }: ShardPair): boolean => shards.some(({ shard }) => shard.id === own);
+
+const markedCopying = (pairs: readonly ShardPair[], shards: readonly ShardNow[]): readonly ShardPair[] =>
+  pairs.map((pair) => (isOneOf(shards, pair) ? { ...pair, state: 'copying' } : pair));
+
+/**
+ * From now on the follower leaves these shards alone, and the standby cannot be promoted.
+ * @throws KlusterError pair_wrong_state if a promotion or a switch has come first: then applications may have written to them
+ */
+async function claimShards(context: Context, order: CopyOrder): Promise<void> {
+  const shards = await ownShards(context, order);
+  for (const now of shards) await requireMachines(context, now);
+  const isClaimed = await changePairs(context, order, (pairs, { role, state }) => {
+    if (role === 'standby' && (state === 'creating' || state === 'running' || state === 'returning'))
+      return markedCopying(pairs, shards);
+    throw new KlusterError(
+      'pair_wrong_state',
+      `cluster ${String(order.cluster)} keeps its data, because it is ${role}, and ${state}`,
+    );
+  });
+  if (!isClaimed) throw noPair(order.cluster);
+}
+
+/**
+ * For a job that cannot be undone once it replaces data: until here a promotion cancels it, and afterwards none begins.
+ * @param whole the peers of the shards that had usable data when the job began
+ */
+export function claimStep(order: CopyOrder, whole: readonly number[]): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'claim',
+    title: 'stop following the shards',
+    deadlineMs,
+    retry: restartRetry,
+    run: (context) => claimShards(context, order).then(() => null),
+    async undo(context) {
+      await changePairs(context, order, (pairs) =>
+        pairs.map((pair) => (whole.includes(pair.peer) ? { ...pair, state: 'following' } : pair)),
+      );
+    },
+  };
 }
 
 function takeOutStep(order: CopyOrder): Step<Services> {
@@ -118,10 +156,8 @@ function takeOutStep(order: CopyOrder): Step<Services> {
     deadlineMs,
     retry: restartRetry,
     async run(context) {
-      const shards = await ownShards(context, order);
-      for (const now of shards) await requireMachines(context, now);
-      await markCopying(context, order, shards);
-      for (const { shard } of shards) await takeOut(context, shard.id);
+      await claimShards(context, order);
+      for (const { shard } of await ownShards(context, order)) await takeOut(context, shard.id);
       if (order.areNew !== true) {
         const closure = standbyClosure(await sideNow(context, order.cluster), false);
         await closeCluster(context.services, order.cluster, closure, context.signal);
@@ -130,9 +166,9 @@ function takeOutStep(order: CopyOrder): Step<Services> {
       return null;
     },
     async undo(context, output) {
-      const shards = await ownShards(context, order);
-      await markCopying(context, order, shards);
       if (order.areNew === true) return;
+      const shards = await ownShards(context, order);
+      await changePairs(context, order, (pairs) => markedCopying(pairs, shards));
       const empty = async (now: ShardNow): Promise<void> => {
         await discardCopies(context, now);
         // It may serve its copy already.
@@ -195,17 +231,18 @@ function serveStep(order: CopyOrder, shard: CopiedShard): Step<Services> {
   };
 }
 
-function recordStep(order: CopyOrder): Step<Services> {
+export function recordCopies(order: CopyOrder): Step<Services> {
   return {
     kind: 'step',
     key: 'record',
     title: 'let the shards follow the primary cluster',
     deadlineMs,
     async run(context) {
+      const start = startOf(context, await sideNow(context, order.cluster));
       const copied = await Promise.all(
         order.shards.map(async (shard): Promise<ShardPair> => {
           const now = await ownShard(context, order, shard);
-          return { own: now.shard.id, peer: shard.peer, state: 'following', start: startOf(context) };
+          return { own: now.shard.id, peer: shard.peer, state: 'following', start };
         }),
       );
       const isReplaced = (pair: ShardPair): boolean =>
