@@ -2,7 +2,7 @@ import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import type { LoggedDefinition } from '../../../core/definition-rows.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
+import { numberOf, textOf, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
 import { expandPrepared } from '../../../moves/missions/expand-cluster/prepared.ts';
 
 /** A move of tables, or a split, that had not ended at the restored time. */
@@ -39,7 +39,7 @@ export async function readPastMoves(
       ORDER BY job.job_id`,
     [cluster],
   );
-  return rows.map((row) => {
+  return [...rows, ...(await readFollowedMoves(session, cluster))].map((row) => {
     const planned = Value.Parse(expandPrepared, JSON.parse(textOf(row, 'prepared')));
     return {
       job: numberOf(row, 'job_id'),
@@ -48,6 +48,28 @@ export async function readPastMoves(
       isFinal: log.some((entry) => entry.txn_id === planned.token),
     };
   });
+}
+
+/** Those of the primary, if the cluster was a standby. Their shards get the ids of the standby; 0: one without a copy. */
+async function readFollowedMoves(session: SqlSession, cluster: number): Promise<readonly SqlRow[]> {
+  const tables = await session.rows(
+    `SELECT 1 FROM information_schema.TABLES
+      WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'kluster_all_followed_moves'`,
+  );
+  if (tables.length === 0) return [];
+  return session.rows(
+    `WITH pairs AS (
+       SELECT own, pair.peer FROM kluster_sides,
+              JSON_TABLE(shards, '$[*]' COLUMNS (own INT PATH '$.own', peer INT PATH '$.peer')) AS pair
+        WHERE cluster_id = ?)
+     SELECT job_id, COALESCE(target.own, 0) AS dest_shard,
+            CAST(JSON_SET(plan, '$.source', COALESCE(source.own, 0)) AS CHAR) AS prepared
+       FROM kluster_all_followed_moves
+       LEFT JOIN pairs AS source ON source.peer = JSON_VALUE(plan, '$.source' RETURNING SIGNED)
+       LEFT JOIN pairs AS target ON target.peer = JSON_VALUE(plan, '$.target' RETURNING SIGNED)
+      WHERE cluster_id = ? AND NOT has_ended ORDER BY job_id`,
+    [cluster, cluster],
+  );
 }
 
 /**
