@@ -42,7 +42,7 @@ beforeAll(async () => {
   ground = await PairGround.start('127.0.232');
   [primary, standby] = await Promise.all([
     ground.createCluster({ computer_user: 'shop' }),
-    ground.createCluster(),
+    ground.createCluster({ comps: '2', poolers: '1' }),
   ]);
   const [first, second] = await shardsOf(primary);
   await ground.sql(

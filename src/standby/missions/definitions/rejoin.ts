@@ -13,7 +13,7 @@ import { definePeerCall } from '../../core/peer.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { peerOf, sideNow } from '../pair/sides.ts';
 import { requirePrimary, withLog } from './metadata-log.ts';
-import { emptyDefinitions, isEmptying, peerRetry } from './remake.ts';
+import { emptyDefinitions, isEmptying, peerRetry, surveyNodes } from './remake.ts';
 
 /** Which of these transactions the DDL log has. */
 const definitionCall = definePeerCall({
@@ -33,34 +33,68 @@ export const definitionHandler = definePeerHandler(definitionCall, async (scope,
 });
 
 /** So many transactions at the end of the log are compared. */
-const comparedTransactions = 1000;
-const mostNoted = 20;
-const longestStatement = 300;
+const comparedTransactions = 10_000;
+/** In characters; of all statements in the output of the step. */
+const savedLength = 2_000_000;
 const settingsOfEntry = /^\/\*kluster .*?\*\/ /su;
 
-/** The statements at the end of this side's DDL log that never arrived at the peer. */
-async function lostStatements(context: Context, id: ClusterId): Promise<readonly string[]> {
-  const tokens = await withLog(context, id, (session, cluster) =>
-    lastTokens(session, cluster, comparedTransactions),
-  );
+export const lostDefinitionsKey = 'lost_ddl';
+
+export const LostDefinitions = Type.Object({
+  /** In the order of the log. */
+  statements: Type.Array(Type.Object({ database: Type.String(), role: Type.String(), sql: Type.String() })),
+  /** False: more were lost. */
+  is_complete: Type.Boolean(),
+});
+type LostDefinitions = Type.Static<typeof LostDefinitions>;
+
+/** The transactions at the end of this side's DDL log that never arrived at the peer. */
+async function lostTokens(context: Context, id: ClusterId): Promise<ReadonlySet<string>> {
+  const tokens = await withLog(context, id, (session, cluster) => lastTokens(session, cluster, comparedTransactions));
   const peer = await peerOf(context, await sideNow(context, id));
   const known = new Set((await peer.call(definitionCall, { tokens }, context.signal)).tokens);
-  const lost = new Set(tokens.filter((token) => !known.has(token)));
-  if (lost.size === 0) return [];
+  return new Set(tokens.filter((token) => !known.has(token)));
+}
+
+function statementsOf(context: Context, id: ClusterId, lost: ReadonlySet<string>): Promise<LostDefinitions> {
   return withLog(context, id, async (session, { name }) => {
-    const statements: string[] = [];
+    const statements: LostDefinitions['statements'] = [];
+    let length = 0;
     for await (const { entry } of loggedEntries(session, definitionLogTable(name), { after: 0 })) {
       if (!lost.has(entry.txn_id)) continue;
       const text = entry.sql_src.replace(settingsOfEntry, '');
+      length += text.length;
+      if (length > savedLength) return { statements, is_complete: false };
       // Statements about roles and user mappings have passwords.
-      const shown = /password/i.test(text) ? maskedStatement(text) : text;
-      statements.push(`in database ${entry.db_name}: ${shown.slice(0, longestStatement)}`);
+      const sql = /\bpassword\s+'/i.test(text) ? maskedStatement(text) : text;
+      statements.push({ database: entry.db_name, role: entry.role_name, sql });
     }
-    return statements;
+    return { statements, is_complete: lost.size < comparedTransactions };
   });
 }
 
-/** If the peer lacks DDL of this side, the compute nodes are made again. The notes of the job have this DDL. */
+/** Changes nothing. Its output has the DDL that `rejoinDefinitionsStep` takes back; null: none. */
+export function saveLostDefinitionsStep(id: ClusterId): Step<Services> {
+  return {
+    kind: 'step',
+    key: lostDefinitionsKey,
+    title: 'save the DDL that never arrived',
+    deadlineMs: 600_000,
+    retry: peerRetry,
+    async run(context) {
+      const lost = await lostTokens(context, id);
+      if (lost.size === 0) return null;
+      await surveyNodes(context, id);
+      const saved = await statementsOf(context, id, lost);
+      await context.note(
+        `${saved.is_complete ? '' : 'more than '}${String(saved.statements.length)} DDL statements never arrived, so the compute nodes are made again; lost_ddl of this job has the statements`,
+      );
+      return saved;
+    },
+  };
+}
+
+/** If the peer lacks DDL of this side, the compute nodes are made again. */
 export function rejoinDefinitionsStep(id: ClusterId): Step<Services> {
   return {
     kind: 'step',
@@ -69,15 +103,8 @@ export function rejoinDefinitionsStep(id: ClusterId): Step<Services> {
     deadlineMs: 3_600_000,
     retry: peerRetry,
     async run(context) {
-      if (!(await isEmptying(context, id))) {
-        const lost = await lostStatements(context, id);
-        if (lost.length === 0) return null;
-        for (const statement of lost.slice(0, mostNoted))
-          await context.note(`DDL that never arrived, ${statement}`);
-        if (lost.length > mostNoted)
-          await context.note(`at least ${String(lost.length - mostNoted)} more DDL statements never arrived`);
-      }
-      await emptyDefinitions(context, id);
+      if ((await isEmptying(context, id)) || (await lostTokens(context, id)).size > 0)
+        await emptyDefinitions(context, id);
       return null;
     },
   };

@@ -52,6 +52,11 @@ async function survey({ services, signal }: Context, node: ComputeNode): Promise
   return { id, settings: [...(await access.postgres(node, signal, alteredSettings))] };
 }
 
+/** @throws KlusterError if a compute node cannot be made again now */
+export async function surveyNodes(context: Context, id: ClusterId): Promise<Static<typeof RemadeNode>[]> {
+  return Promise.all((await nodesOf(context, id)).map((node) => survey(context, node)));
+}
+
 async function remake(
   context: Context,
   node: ComputeNode,
@@ -94,7 +99,7 @@ export async function emptyDefinitions(context: Context, id: ClusterId): Promise
       ))
     )
       return;
-    const surveyed = await Promise.all(nodes.map((node) => survey(context, node)));
+    const surveyed = await surveyNodes(context, id);
     await catalog.database.write(async (sql) => {
       await catalog.sides.setNote(sql, id, remakingNote, surveyed);
       await removeDefinitions(sql, cluster);

@@ -14,7 +14,7 @@ import { mirrored, type Side } from '../../core/side.ts';
 import { allOf, enforceClosure, shardsOf, withoutChecks } from '../closure/close.ts';
 import { SavedUnsent, saveUnsentSteps } from '../copy/save-unsent.ts';
 import { fetchCopies, installCopies } from '../copy/steps.ts';
-import { rejoinDefinitionsStep } from '../definitions/rejoin.ts';
+import { LostDefinitions, lostDefinitionsKey, rejoinDefinitionsStep, saveLostDefinitionsStep } from '../definitions/rejoin.ts';
 import { dismissFollower } from '../keep/follower.ts';
 import { greet } from '../pair/greeting.ts';
 import { keepFollowing, standbyClosure } from '../keep/keep-following.ts';
@@ -217,6 +217,7 @@ function ownSteps(cluster: ClusterId, own: Own, discardUnsaved: boolean): readon
   return [
     quietStep(cluster, own),
     ...(own.isSaved ? [] : [saveUnsentSteps({ shards, discardUnsaved })]),
+    saveLostDefinitionsStep(cluster),
     fetchCopies(order),
     pointOfNoReturn,
     turnStep(cluster, own),
@@ -266,6 +267,8 @@ export const returnRcr = defineMission<Services>()({
         ? [{ shard: path.slice('save/'.length), ...output }]
         : [],
     );
+    const lost = workOutputs(job)[lostDefinitionsKey];
+    if (Value.Check(LostDefinitions, lost)) return { saved, [lostDefinitionsKey]: lost };
     return saved.length === 0 ? null : { saved };
   },
 });
