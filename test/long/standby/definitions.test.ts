@@ -1,5 +1,8 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { readPastMoves } from '../../../src/backups/missions/restore/past-shards.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** The definitions of a whole pair. The cases build on each other. */
@@ -30,21 +33,32 @@ async function asSuperuser(cluster: number, text: string): Promise<unknown> {
   return ground.probe.onCompute(comp, (client) => client.query(text), 'compute_superuser');
 }
 
-async function promote(): Promise<void> {
-  await ground.done('promote_rcr', {
-    cluster_id: standby,
-    confirm: (await ground.probe.cluster(standby)).name,
-  });
+async function promote(until: string): Promise<void> {
+  const confirm = (await ground.probe.cluster(standby)).name;
+  await ground.done('promote_rcr', { cluster_id: standby, confirm, until });
   [primary, standby] = [standby, primary];
 }
+
+/** A time after all earlier commits, and before all later ones. */
+async function quietMoment(): Promise<string> {
+  await sleep(1500);
+  const moment = new Date().toISOString();
+  await sleep(1500);
+  return moment;
+}
+
+const killAt = (point: string) => ({
+  mode: `kill:${point}`,
+  file: join(ground.installation.home.directory, 'points'),
+});
 
 beforeAll(async () => {
   ground = await PairGround.start('127.0.232');
   [primary, standby] = await Promise.all([
     ground.createCluster({ computer_user: 'shop' }),
-    ground.createCluster({ comps: '2', poolers: '1' }),
+    ground.createCluster({ comps: '2' }),
   ]);
-  const [first, second] = await shardsOf(primary);
+  const [first = 0, second = 0] = await shardsOf(primary);
   await ground.sql(
     primary,
     // The name of the standby's own account.
@@ -58,6 +72,7 @@ beforeAll(async () => {
     'CREATE SEQUENCE down INCREMENT -1',
   );
   await ground.pair(primary, standby);
+  await ground.done('set_poolers', { cluster_id: standby, install_pooler: 1 });
 }, 400_000);
 afterEach(async () => {
   for (const client of sessions.splice(0)) await client.end();
@@ -138,7 +153,7 @@ it('goes on with DDL, sequences and the write gate after a switch', async () => 
 });
 
 it('undoes running DDL and ends a move at a promotion, and the former primary loses the DDL that never arrived', async () => {
-  const [first, second] = await shardsOf(primary);
+  const [first = 0, second = 0] = await shardsOf(primary);
   const move = { cluster_id: primary, src_shard_id: second, dst_shard_id: first, cutover: 'manual' };
   const job = await ground.installation.submit('expand_cluster', {
     ...move,
@@ -153,15 +168,16 @@ it('undoes running DDL and ends a move at a promotion, and the former primary lo
   await ground.sql(primary, "INSERT INTO moved VALUES (3); SELECT nextval('down')");
   await expectSame('SELECT count(*) FROM moved');
   await ground.done('modify_rcr', { cluster_id: standby, work_mode: 'stop_rcr' });
-  await new Promise((resolve) => setTimeout(resolve, 3000));
-  const until = new Date().toISOString();
+  // What a restore of the standby would find.
+  const rows = ground.probe.rows.bind(ground.probe);
+  const [target, source] = await shardsOf(standby);
+  expect(await readPastMoves({ rows }, standby, [])).toMatchObject([{ job, prepared: { source, target } }]);
+  const until = await quietMoment();
   await running.query('COMMIT');
   await ground.sql(primary, "SELECT setval('down', -5000000)");
   await ground.installation.client.cancel(job);
   await ground.installation.ended(job);
-  const confirm = (await ground.probe.cluster(standby)).name;
-  await ground.done('promote_rcr', { cluster_id: standby, confirm, until });
-  [primary, standby] = [standby, primary];
+  await promote(until);
   expect(await ground.sql(primary, "SELECT max(n) AS n, to_regclass('never') AS never FROM items")).toEqual([
     { n: 1, never: null },
   ]);
@@ -175,21 +191,45 @@ it('undoes running DDL and ends a move at a promotion, and the former primary lo
     ).toEqual([]);
 
   await asSuperuser(standby, "ALTER SYSTEM SET work_mem = '7MB'");
-  const returned = await ground.run('return_rcr', { cluster_id: standby });
-  expect(returned.error).toBeNull();
-  expect(JSON.stringify(returned)).toContain('ALTER TABLE items RENAME n TO renamed');
+  const returned = await ground.installation.survive(
+    'return_rcr',
+    { cluster_id: standby },
+    killAt('return_rcr:return_rcr/definitions:emptied'),
+  );
+  expect(returned).toMatchObject({ kills: 1, job: { error: null } });
+  expect(JSON.stringify(returned.job.attachment?.['lost_ddl'])).toContain(
+    'ALTER TABLE items RENAME n TO renamed',
+  );
   await expectSame(
     'SELECT max(n) AS n, (SELECT count(other) FROM never), (SELECT drawn FROM total) FROM items',
   );
   expect(await ground.sql(standby, 'SHOW work_mem')).toEqual([{ work_mem: '7MB' }]);
+  const poolers = await ground.probe.rows('SELECT port FROM proxysql_nodes');
+  expect(poolers).toHaveLength(2);
+  for (const { port } of poolers) {
+    const count = async () =>
+      (await (await session(standby, { port })).query('SELECT n FROM items')).rowCount;
+    await expect.poll(() => count().catch(String), patience).toBe(2000);
+  }
 });
 
-it('uses a new shard as the primary does, also after a promotion', async () => {
+it('uses a new shard, and has a table whose move was switching at the promoted moment', async () => {
   await ground.done('add_shards', { cluster_id: primary, shards: 1, nodes: 1 });
-  const third = (await shardsOf(primary)).at(-1);
+  const [, second = 0, third = 0] = await shardsOf(primary);
   await ground.sql(primary, `CREATE TABLE fresh WITH (shard = ${String(third)}) AS SELECT 1 AS id`);
   await expectSame('TABLE fresh');
-  await promote();
+  await ground.done('modify_rcr', { cluster_id: standby, work_mode: 'stop_rcr' });
+  const { installation } = ground;
+  await installation.killManager();
+  await installation.startManager(killAt('expand_cluster:move_tables/switch:renamed'));
+  const move = { cluster_id: primary, src_shard_id: second, dst_shard_id: third, reverse_window: 0 };
+  const job = await installation.submit('expand_cluster', { ...move, table_list: ['postgres.public.moved'] });
+  await installation.managerEnded();
+  const until = await quietMoment();
+  await installation.startManager();
+  expect((await installation.ended(job)).error).toBeNull();
+  await promote(until);
+  expect(await ground.sql(primary, 'SELECT count(*)::int AS n FROM moved')).toEqual([{ n: 4 }]);
   await ground.sql(primary, 'INSERT INTO mirrored VALUES (2); INSERT INTO fresh VALUES (2)');
   for (const shard of (await ground.probe.cluster(primary)).shards)
     expect(

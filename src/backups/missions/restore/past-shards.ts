@@ -26,7 +26,7 @@ export interface PastShard {
  * @param log the definitions of the cluster at this time
  */
 export async function readPastMoves(
-  session: SqlSession,
+  session: Pick<SqlSession, 'rows'>,
   cluster: number,
   log: readonly Pick<LoggedDefinition, 'txn_id'>[],
 ): Promise<PastMove[]> {
@@ -51,7 +51,10 @@ export async function readPastMoves(
 }
 
 /** Those of the primary, if the cluster was a standby. Their shards get the ids of the standby; 0: one without a copy. */
-async function readFollowedMoves(session: SqlSession, cluster: number): Promise<readonly SqlRow[]> {
+async function readFollowedMoves(
+  session: Pick<SqlSession, 'rows'>,
+  cluster: number,
+): Promise<readonly SqlRow[]> {
   const tables = await session.rows(
     `SELECT 1 FROM information_schema.TABLES
       WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'kluster_all_followed_moves'`,

@@ -45,6 +45,9 @@ const again = { firstDelayMs: 100, maximumDelayMs: 3000 };
 const recoveredMs = 3000;
 /** In ms; how long readers of the standby may hold up a change. */
 const patienceMs = 10_000;
+/** In ms. A standby that is later waits only briefly, or frequent DDL and long queries would let its lag grow without end. */
+const mostLateMs = 30_000;
+const shortPatienceMs = 200;
 const keepAliveMs = 5000;
 const idleMs = 3_600_000;
 
@@ -187,8 +190,10 @@ export class Follower {
   }
 
   readonly #patienceMs = (): number => {
-    const { goal } = this.#notes.orders;
-    return goal === 'all' || goal === 'arrived' ? 0 : patienceMs;
+    const { orders } = this.#notes;
+    if (orders.goal === 'all' || orders.goal === 'arrived') return 0;
+    const lateMs = (this.#following?.facts().lagMs ?? 0) - (orders.goal === 'follow' ? orders.delayMs : 0);
+    return lateMs > mostLateMs ? shortPatienceMs : patienceMs;
   };
 
   #firstFacts(): FollowerFacts {

@@ -50,7 +50,9 @@ type LostDefinitions = Type.Static<typeof LostDefinitions>;
 
 /** The transactions at the end of this side's DDL log that never arrived at the peer. */
 async function lostTokens(context: Context, id: ClusterId): Promise<ReadonlySet<string>> {
-  const tokens = await withLog(context, id, (session, cluster) => lastTokens(session, cluster, comparedTransactions));
+  const tokens = await withLog(context, id, (session, cluster) =>
+    lastTokens(session, cluster, comparedTransactions),
+  );
   const peer = await peerOf(context, await sideNow(context, id));
   const known = new Set((await peer.call(definitionCall, { tokens }, context.signal)).tokens);
   return new Set(tokens.filter((token) => !known.has(token)));

@@ -14,7 +14,12 @@ import { mirrored, type Side } from '../../core/side.ts';
 import { allOf, enforceClosure, shardsOf, withoutChecks } from '../closure/close.ts';
 import { SavedUnsent, saveUnsentSteps } from '../copy/save-unsent.ts';
 import { fetchCopies, installCopies } from '../copy/steps.ts';
-import { LostDefinitions, lostDefinitionsKey, rejoinDefinitionsStep, saveLostDefinitionsStep } from '../definitions/rejoin.ts';
+import {
+  LostDefinitions,
+  lostDefinitionsKey,
+  rejoinDefinitionsStep,
+  saveLostDefinitionsStep,
+} from '../definitions/rejoin.ts';
 import { dismissFollower } from '../keep/follower.ts';
 import { greet } from '../pair/greeting.ts';
 import { keepFollowing, standbyClosure } from '../keep/keep-following.ts';
