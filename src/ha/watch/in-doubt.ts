@@ -1,13 +1,14 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { BranchAges, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
+import { BranchAges, followerCompId, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
 import type { ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../core/model.ts';
 import { completeComputeGrants } from '../../engines/mysql/accounts/compute-grants.ts';
 import { isSuperReadOnly } from '../../engines/mysql/replication/read-only.ts';
 import { preparedBranches } from '../../engines/mysql/replication/xa.ts';
 import type { SqlSession } from '../../engines/sql.ts';
+import { hasFollower } from '../../standby/engines/mysql/follower-locks.ts';
 import { AddressBook } from './address-book.ts';
 import { branchPlace, endLeftBranch, primaryInUse, type BranchPlace } from './branches.ts';
 import type { NextCheck } from './check-queue.ts';
@@ -176,7 +177,8 @@ export class InDoubtWatch {
       for (const [name, age] of ages) {
         const transaction = parseBranchName(name);
         const isKnown = transaction !== undefined && place.comps.has(transaction.compId);
-        if (isKnown && age >= (this.#options.graceMs ?? defaultGraceMs)) {
+        const isLeft = isKnown && age >= (this.#options.graceMs ?? defaultGraceMs);
+        if (isLeft && !(transaction.compId === followerCompId && (await hasFollower(session)))) {
           await this.#end({ session, place, shard: watched.shard, name, transaction }, signal);
           continue;
         }

@@ -105,6 +105,8 @@ test('rows and DDL of all kinds arrive, and what belongs to one side does not', 
     'CREATE TABLE gone.t (id int)',
     'CREATE PROCEDURE gone.p() SELECT 1',
     'DROP PROCEDURE gone.p',
+    'CREATE TRIGGER more BEFORE INSERT ON t FOR EACH ROW SET NEW.n = NEW.n + 1',
+    insert(5),
     'RENAME TABLE gone.t TO app.kept',
     'DROP DATABASE gone',
     "SET session_track_system_variables = '', character_set_client = latin1",
@@ -118,7 +120,7 @@ test('rows and DDL of all kinds arrive, and what belongs to one side does not', 
     'UPDATE t, kunlun_sysdb.own SET t.n = 1, own.id = 5 WHERE t.id = own.id',
   );
   await pair.expectSame(follower);
-  expect(await ids(copyOfA)).toEqual([1, 3, 4]);
+  expect(await ids(copyOfA)).toEqual([1, 3, 4, 5]);
   expect(await run(copyOfA, "SHOW TABLES FROM kunlun_sysdb LIKE 'own'")).toEqual([]);
 });
 
@@ -254,6 +256,10 @@ test('copies are consistent only after the branches that were prepared then have
   await run(a, "XA COMMIT '1-1-1'");
   await expect.poll(() => follower.facts().isConsistent, patience).toBe(true);
   expect(await ids(copyOfA)).toEqual([1]);
+  await sleep(1500);
+  await run(a, insert(2));
+  await passed(follower, 'receivedUntil');
+  expect(await ids(copyOfA)).toEqual([1]);
 });
 
 test('it waits before an uncopied shard comes into use, and goes on when that shard is deleted', async () => {
@@ -266,6 +272,9 @@ test('it waits before an uncopied shard comes into use, and goes on when that sh
   expect([await ids(copyOfA), follower.facts().isConsistent]).toEqual([[], true]);
   pair.define({ shards: [1], inUse: [1] });
   pair.primaries = new Map([[1, a]]);
+  await expect.poll(() => follower.facts().isConsistent, patience).toBe(false);
+  expect(await ids(copyOfA)).toEqual([]);
+  await follower.order({ goal: 'follow', delayMs: 0, isClosed: true });
   await expect
     .poll(() => follower.facts().shards.map(({ isGone }) => isGone), patience)
     .toEqual([false, true]);

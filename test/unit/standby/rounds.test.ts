@@ -209,9 +209,20 @@ test('a clock is corrected only when it is proven wrong, and anew after a jump',
   const [right, wrong] = [clocks.add(0), clocks.add(0)];
   right.read(1_020_000, 1_000_000, 1_030_000);
   wrong.read(6_015_000, 1_000_000, 1_030_000);
-  expect([right.offset, wrong.offset, clocks.offset, clocks.margin]).toEqual([0, 5_000_000, 0, 40_000]);
+  expect([right.offset, wrong.offset, clocks.offset, clocks.margin]).toEqual([0, 5_000_000, 0, 30_000]);
   wrong.read(2_001_000, 2_000_000, 2_002_000);
   expect(wrong.offset).toBe(0);
+});
+
+test('clocks that agree get the same offset, or the difference that their own site has measured', () => {
+  const clocks = new Clocks();
+  const [metadata, shard] = [clocks.add(0), clocks.add(0)];
+  metadata.read(1_036_000, 1_000_000, 1_038_000);
+  shard.read(1_031_000, 1_000_000, 1_030_000);
+  expect([metadata.offset, shard.offset]).toEqual([16_000, 16_000]);
+  shard.ahead = 3000;
+  shard.read(2_031_000, 2_000_000, 2_030_000);
+  expect([metadata.offset, shard.offset, clocks.margin]).toEqual([16_000, 19_000, 10_000]);
 });
 
 test("the follower's clock passes the times of an earlier process", () => {

@@ -65,7 +65,7 @@ export async function closeForWriting(
  * With a binary log, the server normally lets administrators create no triggers, because these could break
  * statement-based logs.
  */
-async function trustingDefinitions(session: SqlSession, work: () => Promise<void>): Promise<void> {
+export async function trustingDefinitions(session: SqlSession, work: () => Promise<void>): Promise<void> {
   const [row] = await session.rows('SELECT @@GLOBAL.log_bin_trust_function_creators AS trusts');
   if (row !== undefined && numberOf(row, 'trusts') === 1) return work();
   await session.query('SET GLOBAL log_bin_trust_function_creators = ON');

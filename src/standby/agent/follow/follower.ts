@@ -48,6 +48,7 @@ const patienceMs = 10_000;
 /** In ms. A standby that is later waits only briefly, or frequent DDL and long queries would let its lag grow without end. */
 const mostLateMs = 30_000;
 const shortPatienceMs = 200;
+const mostRefusals = 3;
 const keepAliveMs = 5000;
 const idleMs = 3_600_000;
 
@@ -62,6 +63,7 @@ export class Follower {
   #following: Following | null = null;
   #earlierTransactions = 0;
   #failure: { readonly text: string; readonly until: number } | null = null;
+  #refusals = { text: '', count: 0 };
   #misfit: Misfit | null = null;
 
   constructor(setting: FollowerSetting, notes: FollowerNotes) {
@@ -109,12 +111,18 @@ export class Follower {
         signal.throwIfAborted();
         failures = performance.now() - begun > recoveredMs ? 1 : failures + 1;
         this.#failure = { text: errorText(error), until: Infinity };
-        if (error instanceof Misfit) this.#misfit = error;
+        if (error instanceof Misfit) this.#noteRefusal(error);
         if (error instanceof SpoolDamaged)
           await rm(this.#setting.directory, { recursive: true, force: true });
         await this.#noted.after(rings, doubledDelayMs(again, failures), signal);
       }
     }
+  }
+
+  #noteRefusal(refusal: Misfit): void {
+    const count = refusal.message === this.#refusals.text ? this.#refusals.count + 1 : 1;
+    this.#refusals = { text: refusal.message, count };
+    if (count >= mostRefusals) this.#misfit = refusal;
   }
 
   /** They are on disk before anything is done about them. */

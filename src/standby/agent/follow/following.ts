@@ -37,6 +37,8 @@ export interface FollowingTools {
 const tickMs = 100;
 /** In µs; before a promotion it waits at most this long for what the primary cluster can still send. */
 const lastCall = 1_000_000;
+/** In µs; how far a round goes beyond the time at which the standby is expected to be consistent. */
+const creep = 1_000_000;
 
 /** The work of a follower from its claim of the shards until its goal, or until the first error on the standby's side. */
 export class Following {
@@ -49,6 +51,7 @@ export class Following {
   readonly #steps: Steps;
   #ordered: { readonly orders: Orders; readonly at: number } | null = null;
   #obstacle: string | null = null;
+  #needsClosure = false;
   #isFinal = false;
   #spans: SequenceSpan[] = [];
 
@@ -95,7 +98,7 @@ export class Following {
       receivedUntil: received > 0 ? Math.max(received + offset, state.appliedUntil) : appliedUntil,
       appliedUntil,
       lagMs: appliedUntil && Math.max(0, Math.round((this.#clocks.now() + offset - appliedUntil) / 1000)),
-      isConsistent: this.#membership.isConsistent(state),
+      isConsistent: !this.#needsClosure && this.#membership.isConsistent(state),
       hasReached: false,
       problem: this.#receptionProblem() ?? this.#obstacle,
       spoolBytes: logs.all.reduce((sum, { spool }) => sum + spool.bytes, 0),
@@ -171,17 +174,21 @@ export class Following {
   #latest(orders: Orders): number {
     if (this.#tools.isStuck || orders.goal === 'pause') return -Infinity;
     if (orders.goal === 'arrived') return (orders.until ?? Infinity) - this.#clocks.offset;
-    // A standby that is not consistent is of no use, and a copy is ahead of the delay anyway.
-    if (orders.goal === 'all' || orders.delayMs === 0 || !this.#membership.isConsistent(this.#steps.state))
-      return Infinity;
-    return this.#clocks.now() - orders.delayMs * 1000;
+    if (orders.goal === 'all' || orders.delayMs === 0) return Infinity;
+    const due = this.#clocks.now() - orders.delayMs * 1000;
+    const { state } = this.#steps;
+    if (this.#membership.isConsistent(state)) return due;
+    // A standby that is not consistent is of no use, so it gives up as much of its delay as it must.
+    const applied = state.appliedUntil - this.#clocks.offset;
+    return Math.max(due, Math.max(this.#membership.consistentAt(state), applied) + creep);
   }
 
   /** @returns false if there was nothing to do */
   async #round(orders: Orders): Promise<boolean> {
     const { logs } = this.#tools;
     for (const log of logs.all) await fillBacklog(log);
-    const members = this.#membership.members(this.#steps.state, this.#latest(orders), this.#isFinal);
+    const mayPass = orders.goal !== 'follow' || orders.isClosed === true;
+    const members = this.#membership.members(this.#steps.state, { latest: this.#latest(orders), mayPass });
     this.#obstacle = members.obstacle;
     const round = chooseRound({
       metadata: logs.metadata.backlog,
@@ -194,7 +201,9 @@ export class Following {
     await this.#steps.apply(round);
     const joining = this.#membership.joining(members);
     for (const { shard } of joining) await shard.store({ hasJoined: true });
-    return !isEmpty(round.cut) || joining.length > 0 || widen(members);
+    const hasWorked = !isEmpty(round.cut) || joining.length > 0 || widen(members);
+    this.#needsClosure = members.needsClosure && !hasWorked;
+    return hasWorked;
   }
 
   #hasAll(orderedAt: number): boolean {

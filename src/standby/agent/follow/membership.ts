@@ -1,3 +1,5 @@
+import type { Spooled } from '../../core/follow/items.ts';
+import type { MetadataPosition } from '../../core/metadata-log.ts';
 import type { SharedState } from '../../engines/mysql/position.ts';
 import type { Log, Logs, ShardLog } from './logs.ts';
 import type { PrimarySite } from './primary-site.ts';
@@ -8,16 +10,36 @@ export interface Members {
   readonly latest: number;
   /** Why it cannot go further. */
   readonly obstacle: string | null;
+  /** It could go further through a time in which the standby is not consistent, if nobody read meanwhile. */
+  readonly needsClosure: boolean;
 }
 
-/** In µs; so much must have arrived beyond a copy before the rounds begin to pass it. */
-const beyondCopy = 1_000_000;
+export interface Permission {
+  readonly latest: number;
+  /** Whether the standby may be inconsistent for a while. */
+  readonly mayPass: boolean;
+}
+
+/** In µs; so much must have arrived beyond an inconsistent time before the rounds enter it. */
+const beyond = 1_000_000;
 
 /** In µs; stands in for marks that are forgotten. */
 const longestCycle = 1_000_000;
 
 /** A time after the copy of a shard. */
 const copiedBefore = ({ spool }: ShardLog): number => spool.first?.begunAt ?? Infinity;
+
+interface Pending {
+  readonly at: number;
+  readonly knownAt: number;
+  readonly position: MetadataPosition;
+}
+
+const isCopied = ({ gtids }: MetadataPosition): boolean => gtids !== null;
+const isWithout =
+  (source: number) =>
+  ({ gtids, inUse }: MetadataPosition): boolean =>
+    gtids !== null && !inUse.includes(source);
 
 /** Knows which shards the primary cluster uses at which time, and whether the standby has them. */
 export class Membership {
@@ -62,30 +84,48 @@ export class Membership {
   }
 
   /**
-   * A consistent standby stays so: it waits before a shard comes into use until it can pass the copy of this shard at once.
-   * @param latest what the orders allow
-   * @param isFinal whether nothing will arrive any more
+   * Three things make a standby inconsistent for a while: a new copy of the definitions, a shard that comes into use before the time
+   * of its copy, and a deleted shard whose last changes have not arrived. A consistent standby enters such a time only if it has all
+   * that it needs to leave it again.
    */
-  members(state: SharedState, latest: number, isFinal: boolean): Members {
-    const { metadata } = this.#logs;
+  members(state: SharedState, permission: Permission): Members {
     const isConsistent = this.isConsistent(state);
-    const reachable = Math.min(latest, this.receivedUntil());
-    const awaited: Log[] = [metadata];
-    for (const [source, at] of this.#usedSince(state)) {
+    const reachable = Math.min(permission.latest, this.receivedUntil());
+    let { latest } = permission;
+    let needsClosure = false;
+    const mayEnter = (end: number): boolean => {
+      const canLeave = reachable >= end + beyond;
+      needsClosure ||= isConsistent && canLeave && !permission.mayPass;
+      return !isConsistent || (canLeave && permission.mayPass);
+    };
+    const copy = this.#pending(state).find(({ position }) => position.gtids === null);
+    if (copy !== undefined && !mayEnter(this.#timeOf(state, copy.knownAt, isCopied))) latest = Math.min(latest, copy.at - 1);
+    const awaited: Log[] = [this.#logs.metadata];
+    for (const [source, { at, knownAt }] of this.#usedSince(state)) {
       const log = this.#bySource.get(source);
-      if (state.broken.includes(source) || (!isFinal && this.#hasEnded(source))) continue;
-      const isTooNew =
-        isConsistent && log?.shard.position.hasJoined === false && reachable < copiedBefore(log) + beyondCopy;
-      if (log === undefined || isTooNew) {
-        const isMissed = log === undefined && at <= latest;
-        const obstacle = isMissed
-          ? `it waits for a copy of shard ${String(source)} of the primary cluster`
-          : null;
-        return { awaited, latest: Math.min(latest, at - 1), obstacle };
+      if (state.broken.includes(source)) continue;
+      const hasEnded = this.#hasEnded(source);
+      if (hasEnded && mayEnter(this.#timeOf(state, knownAt, isWithout(source)))) continue;
+      if (log === undefined) {
+        const obstacle = at > latest || hasEnded ? null : `it waits for a copy of shard ${String(source)} of the primary cluster`;
+        return { awaited, latest: Math.min(latest, at - 1), obstacle, needsClosure: needsClosure && obstacle === null };
       }
+      if (!log.shard.position.hasJoined && !mayEnter(copiedBefore(log))) latest = Math.min(latest, at - 1);
       awaited.push(log);
     }
-    return { awaited, latest, obstacle: null };
+    return { awaited, latest, obstacle: null, needsClosure };
+  }
+
+  /** A time at which a standby that is not consistent will be so, unless it must wait for prepared branches. */
+  consistentAt(state: SharedState): number {
+    const copies = this.#logs.shards.filter(
+      ({ followed, shard }) => !shard.position.hasJoined && state.metadata.inUse.includes(followed.source),
+    );
+    return Math.max(
+      state.metadata.gtids === null ? this.#timeOf(state, 0, isCopied) : 0,
+      ...state.broken.map((source) => this.#timeOf(state, 0, isWithout(source))),
+      ...copies.map(copiedBefore),
+    );
   }
 
   /**
@@ -100,14 +140,26 @@ export class Membership {
     );
   }
 
+  /** The positions of the metadata log that are not applied yet. */
+  #pending({ through }: SharedState): readonly Pending[] {
+    return this.#logs.metadata.backlog.items.filter(
+      (item): item is Spooled & Pending => item.kind !== 'transaction' && item.position !== undefined && item.knownAt > through,
+    );
+  }
+
+  /** When the metadata log has such a position, after this stamp. It may be too late; Infinity if none has arrived. */
+  #timeOf(state: SharedState, after: number, isWanted: (position: MetadataPosition) => boolean): number {
+    const { mark } = this.#logs.metadata.spool;
+    const found = this.#pending(state).find(({ knownAt, position }) => knownAt > after && isWanted(position));
+    return found?.at ?? (mark?.position !== undefined && isWanted(mark.position) ? mark.at : Infinity);
+  }
+
   /** The shards that are in use, or will be, in the order of these times. */
-  #usedSince(state: SharedState): ReadonlyMap<number, number> {
+  #usedSince(state: SharedState): ReadonlyMap<number, Pick<Pending, 'at' | 'knownAt'>> {
     const now = state.metadata.gtids === null ? [...this.#bySource.keys()] : state.metadata.inUse;
-    const since = new Map(now.map((source) => [source, -Infinity]));
-    for (const item of this.#logs.metadata.backlog.items) {
-      if (item.kind === 'transaction' || item.knownAt <= state.through) continue;
-      for (const source of item.position?.inUse ?? []) if (!since.has(source)) since.set(source, item.at);
-    }
+    const since = new Map(now.map((source) => [source, { at: -Infinity, knownAt: 0 }]));
+    for (const item of this.#pending(state))
+      for (const source of item.position.inUse) if (!since.has(source)) since.set(source, item);
     return since;
   }
 

@@ -30,7 +30,7 @@ export interface StepTools {
   readonly lacks: (source: number, time: number) => boolean;
 }
 
-/** A change does not fit the shard, so only a new copy helps. */
+/** A shard has refused a change. If it does so again and again, only a new copy helps. */
 export class Misfit extends Error {
   override readonly name = 'Misfit';
   readonly source: number;
@@ -41,9 +41,14 @@ export class Misfit extends Error {
   }
 }
 
-/** Errors about databases, tables, columns, keys and rows that exist or are missing, and about the types of columns. */
-const misfits: ReadonlySet<number | undefined> = new Set([
-  1007, 1008, 1032, 1049, 1050, 1051, 1054, 1060, 1061, 1062, 1091, 1146, 1451, 1452, 1610, 1677, 13_146,
+/** Errors that say nothing about the change itself. */
+const passing: ReadonlySet<number | undefined> = new Set([
+  // Disks, files and memory.
+  3, 1004, 1016, 1021, 1026, 1030, 1037, 1038, 1041, 1114, 1135, 1197, 1206, 1598, 1878,
+  // Locks, and statements that were ended.
+  1053, 1205, 1213, 1317, 1613, 1614, 3024,
+  // The server is no primary any more.
+  1180, 1181, 1290, 1836, 3100, 3101, 3796,
 ]);
 /** In ms. An idle cluster's position in the metadata log is stored this often, because old logs are deleted. */
 const storeMs = 60_000;
@@ -207,7 +212,7 @@ function changeOf(log: ShardLog, { committed, gtids }: Taken, shared: SharedStat
 
 const fitting = ({ followed }: ShardLog, work: Promise<void>): Promise<void> =>
   work.catch((error: unknown) => {
-    throw error instanceof EngineSqlError && misfits.has(error.errno)
+    throw error instanceof EngineSqlError && !error.connectionLost && !passing.has(error.errno)
       ? new Misfit(followed.source, error)
       : error;
   });

@@ -31,3 +31,8 @@ export async function endFollowerSessions(session: SqlSession): Promise<void> {
     await releaseLock(session, name);
   }
 }
+
+/** Such a follower ends its prepared branches itself, however long another shard needs to prepare a large one. */
+export async function hasFollower(session: SqlSession): Promise<boolean> {
+  return (await session.rows('SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL', [rowsLock])).length > 0;
+}

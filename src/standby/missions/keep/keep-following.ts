@@ -26,8 +26,8 @@ export const standbyClosure = ({ peer }: Pick<Side, 'peer'>, isConsistent: boole
         hint: 'Connect to the primary cluster, or wait until the standby has caught up.',
       };
 
-const ordersOf = ({ isStopped, delaySeconds }: Side): Orders =>
-  isStopped ? { goal: 'pause' } : { goal: 'follow', delayMs: delaySeconds * 1000 };
+const ordersOf = ({ isStopped, delaySeconds, following }: Side): Orders =>
+  isStopped ? { goal: 'pause' } : { goal: 'follow', delayMs: delaySeconds * 1000, isClosed: following?.isConsistent !== true };
 
 const inMs = (microseconds: number | null): number | null =>
   microseconds === null ? null : Math.floor(microseconds / 1000);

@@ -30,7 +30,7 @@ const usualSettings = {
 };
 
 /**
- * Executes a DDL statement of another server's log, unless this server has the GTID already.
+ * Executes a DDL statement of another server's log. The server skips it if it has the GTID already.
  * @param session only for such statements, and of no use after an error
  */
 export async function replayDefinition(
@@ -53,14 +53,9 @@ export async function replayDefinition(
   if (!isSendable) {
     const characterSet = literal(settings['character_set_client'] ?? 'binary');
     await session.query(`SET @text = X'${text.toString('hex')}', collation_connection = ${characterSet}`);
+    await session.query('PREPARE definition FROM @text');
   }
-  const [done] = await session.query(
-    `SELECT 1 FROM DUAL WHERE GTID_SUBSET(${quoteText(gtid)}, @@GLOBAL.gtid_executed)`,
-  );
-  if (done === undefined) {
-    if (!isSendable) await session.query('PREPARE definition FROM @text');
-    await session.query(`SET SESSION gtid_next = ${quoteText(gtid)}`);
-    await session.query(isSendable ? text.toString() : 'EXECUTE definition', { timeoutMs });
-  }
+  await session.query(`SET SESSION gtid_next = ${quoteText(gtid)}`);
+  await session.query(isSendable ? text.toString() : 'EXECUTE definition', { timeoutMs });
   await session.query("SET SESSION gtid_next = 'AUTOMATIC', character_set_client = utf8mb4");
 }

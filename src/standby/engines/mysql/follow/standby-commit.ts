@@ -88,7 +88,6 @@ export class StandbyCommit {
     else {
       await this.#metadata.query('START TRANSACTION');
       await inMetadata?.(this.#metadata);
-      // Only now, because the manager aborts a branch that stays prepared for some seconds.
       await onEach(changes, ({ shard }) => shard.end(name, 'prepare'));
       const shards = changes.map(({ id }) => id);
       if ((await this.#decide(transaction, 'commit', shards)) === 'abort')

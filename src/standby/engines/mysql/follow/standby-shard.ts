@@ -3,8 +3,10 @@ import { linkedSignal } from '../../../../core/abort.ts';
 import { uuidText } from '../../../../core/binary-log/gtid-events.ts';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { followerCompId, parseBranchName } from '../../../../core/global-transaction.ts';
+import { GtidSet } from '../../../../core/gtid-set.ts';
 import { colonAddress } from '../../../../core/model.ts';
 import { sleep } from '../../../../core/timing.ts';
+import { executedGtids } from '../../../../engines/mysql/replication/gtid.ts';
 import { applierBlockers, disconnectHolders } from '../../../../engines/mysql/replication/lock-holders.ts';
 import { isSuperReadOnly } from '../../../../engines/mysql/replication/read-only.ts';
 import { endBranch, preparedBranches } from '../../../../engines/mysql/replication/xa.ts';
@@ -18,6 +20,7 @@ import {
 import { openWithLargePackets } from '../../../../engines/mysql/session/large-packets.ts';
 import { quoteText } from '../../../../engines/mysql/session/quote.ts';
 import type { SqlAddress, SqlSession } from '../../../../engines/sql.ts';
+import { trustingDefinitions } from '../../../../moves/engines/mysql/write-fence.ts';
 import type { LoggedDefinition } from '../../../core/follow/logged-definition.ts';
 import { definitionLock, endFollowerSessions, rowsLock, takeLock } from '../follower-locks.ts';
 import { claimPosition, readPosition, updatePosition, type Position } from '../position.ts';
@@ -162,13 +165,17 @@ export class StandbyShard {
     const session = new MysqlSession({ ...address, statementTimeoutMs }, signal, link);
     // First the lock: a later follower then ends this session, or makes the following write fail.
     if (isNew) await takeLock(session, definitionLock);
-    const { statements, lastStatement } = this.#position;
-    await this.store({
-      statements: statements + (lastStatement === original ? 0 : 1),
-      lastStatement: original,
-    });
-    const gtid = `${uuidText(createHash('sha256').update(start).digest())}:${String(this.#position.statements)}`;
-    await this.#unblocked(link, replayDefinition(session, definition, gtid));
+    const source = uuidText(createHash('sha256').update(start).digest());
+    const executed = GtidSet.parse(await executedGtids(this.session));
+    let { statements } = this.#position;
+    // A copy may have GTIDs of this source from an earlier life of its data.
+    if (this.#position.lastStatement !== original)
+      do statements += 1;
+      while (executed.has(source, statements));
+    await this.store({ statements, lastStatement: original });
+    if (executed.has(source, statements)) return;
+    const replay = (): Promise<void> => this.#unblocked(link, replayDefinition(session, definition, `${source}:${String(statements)}`));
+    await (/\b(?:TRIGGER|FUNCTION)\b/i.test(definition.text.toString()) ? trustingDefinitions(this.session, replay) : replay());
   }
 
   close(): void {
