@@ -1,7 +1,12 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import { withDeadline } from '../../core/abort.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
-import { BranchAges, followerCompId, parseBranchName, type GlobalTransaction } from '../../core/global-transaction.ts';
+import {
+  BranchAges,
+  followerCompId,
+  parseBranchName,
+  type GlobalTransaction,
+} from '../../core/global-transaction.ts';
 import type { ShardId, StorageNodeId } from '../../core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../core/model.ts';
 import { completeComputeGrants } from '../../engines/mysql/accounts/compute-grants.ts';

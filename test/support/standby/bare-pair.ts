@@ -134,6 +134,7 @@ export class BarePair {
         directory: join(this.#directory, machine),
         site: { peer, addressOf: (server) => ({ ...account, ...server }) },
         definitions: () => ({
+          lastToken: () => Promise.resolve(null),
           awaitReaders: () => Promise.resolve(),
           async apply(session, transactions) {
             for (const { position } of transactions)

@@ -171,11 +171,15 @@ export class Follower {
     metadata: SqlSession,
     signal: AbortSignal,
   ): Promise<Orders | null> {
-    const { request, directory, site, definitions } = this.#setting;
+    const { request, directory, site } = this.#setting;
+    const definitions = this.#setting.definitions();
     const commit = await StandbyCommit.open(metadata, request.metadata.commitLog);
     for (const { shard } of shards) await commit.recover(shard);
     await onEach(shards, ({ shard }) => shard.claim());
-    const { logs, state } = await openLogs(directory, shards, request.metadataStart);
+    const { logs, state } = await openLogs(directory, shards, {
+      start: request.metadataStart,
+      lastToken: await definitions.lastToken(metadata),
+    });
     this.#earlierTransactions += this.#following?.facts().transactions ?? 0;
     this.#failure &&= { ...this.#failure, until: performance.now() + recoveredMs };
     this.#following = new Following(
@@ -184,7 +188,7 @@ export class Follower {
         logs,
         site,
         commit,
-        definitions: definitions(),
+        definitions,
         metadata,
         signal,
         orders: () => this.#notes.orders,

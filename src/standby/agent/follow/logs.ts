@@ -5,7 +5,7 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import { Backlog } from '../../core/follow/backlog.ts';
 import type { Spooled } from '../../core/follow/items.ts';
 import type { FollowedShard } from '../../core/follow/protocol.ts';
-import type { MetadataPosition } from '../../core/metadata-log.ts';
+import { positionAfter, type MetadataPosition } from '../../core/metadata-log.ts';
 import { onEach } from '../../engines/mysql/follow/standby-commit.ts';
 import type { StandbyShard } from '../../engines/mysql/follow/standby-shard.ts';
 import { firstState, type SharedState } from '../../engines/mysql/position.ts';
@@ -41,7 +41,7 @@ const nameOf = ({ source }: FollowedShard): string => `shard-${String(source)}`;
 export async function openLogs(
   directory: string,
   shards: readonly Pick<ShardLog, 'followed' | 'shard'>[],
-  metadataStart: MetadataPosition,
+  definitions: { readonly start: MetadataPosition; readonly lastToken: string | null },
 ): Promise<{ readonly logs: Logs; readonly state: SharedState }> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const wanted = new Set([metadataName, ...shards.map(({ followed }) => nameOf(followed))]);
@@ -58,7 +58,10 @@ export async function openLogs(
     logs.push({ followed, shard, spool, backlog: new Backlog(), isApplied });
   }
   const stored = shards.flatMap(({ shard }) => shard.position.shared ?? []);
-  let state = stored.toSorted((one, other) => other.serial - one.serial)[0] ?? firstState(metadataStart);
+  let state = stored.toSorted((one, other) => other.serial - one.serial)[0] ?? firstState(definitions.start);
+  // The metadata or the shards of the standby have lost commits. A new copy of the definitions makes them agree again.
+  if (state.metadata.token !== definitions.lastToken)
+    state = { ...state, metadata: positionAfter(definitions.lastToken), spool: '' };
   const spool = await Spool.open(join(directory, metadataName));
   if (spool.first?.id !== state.spool || Number(spool.first.before) > state.through) {
     await spool.clear();

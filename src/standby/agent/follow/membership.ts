@@ -99,7 +99,8 @@ export class Membership {
       return !isConsistent || (canLeave && permission.mayPass);
     };
     const copy = this.#pending(state).find(({ position }) => position.gtids === null);
-    if (copy !== undefined && !mayEnter(this.#timeOf(state, copy.knownAt, isCopied))) latest = Math.min(latest, copy.at - 1);
+    if (copy !== undefined && !mayEnter(this.#timeOf(state, copy.knownAt, isCopied)))
+      latest = Math.min(latest, copy.at - 1);
     const awaited: Log[] = [this.#logs.metadata];
     for (const [source, { at, knownAt }] of this.#usedSince(state)) {
       const log = this.#bySource.get(source);
@@ -107,8 +108,16 @@ export class Membership {
       const hasEnded = this.#hasEnded(source);
       if (hasEnded && mayEnter(this.#timeOf(state, knownAt, isWithout(source)))) continue;
       if (log === undefined) {
-        const obstacle = at > latest || hasEnded ? null : `it waits for a copy of shard ${String(source)} of the primary cluster`;
-        return { awaited, latest: Math.min(latest, at - 1), obstacle, needsClosure: needsClosure && obstacle === null };
+        const obstacle =
+          at > latest || hasEnded
+            ? null
+            : `it waits for a copy of shard ${String(source)} of the primary cluster`;
+        return {
+          awaited,
+          latest: Math.min(latest, at - 1),
+          obstacle,
+          needsClosure: needsClosure && obstacle === null,
+        };
       }
       if (!log.shard.position.hasJoined && !mayEnter(copiedBefore(log))) latest = Math.min(latest, at - 1);
       awaited.push(log);
@@ -143,7 +152,8 @@ export class Membership {
   /** The positions of the metadata log that are not applied yet. */
   #pending({ through }: SharedState): readonly Pending[] {
     return this.#logs.metadata.backlog.items.filter(
-      (item): item is Spooled & Pending => item.kind !== 'transaction' && item.position !== undefined && item.knownAt > through,
+      (item): item is Spooled & Pending =>
+        item.kind !== 'transaction' && item.position !== undefined && item.knownAt > through,
     );
   }
 

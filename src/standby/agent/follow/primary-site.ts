@@ -82,6 +82,11 @@ export class PrimarySite {
       : null;
   }
 
+  /** How far the clock of the shard's primary is ahead of the metadata server's; null if it is not known. */
+  aheadOf(shard: number): number | null {
+    return this.#last?.shards.find(({ id }) => id === shard)?.aheadUs ?? null;
+  }
+
   /** A time before which the primary cluster has deleted the shard; Infinity if it has not. */
   deletedBefore(shard: number): number {
     if (this.#last === null || this.#last.shards.some(({ id }) => id === shard)) {

@@ -165,6 +165,7 @@ export class ShardReceiver extends Receiver {
     const knownAt = clocks.now();
     if (numberOf(row, 'is_closed') === 1)
       throw new KlusterError('engine_sql', `its primary ${colonAddress(address)} is read-only`);
+    clock.ahead = this.reception.site.aheadOf(this.#shard.source);
     clock.read(numberOf(row, 'now'), askedAt, knownAt);
     const at = Math.min(numberOf(row, 'now') - clock.offset, knownAt);
     return { askedAt, knownAt, at, executed: GtidSet.parse(textOf(row, 'executed')) };

@@ -16,7 +16,7 @@ import type { SharedState } from '../../engines/mysql/position.ts';
 import { frameKinds, SpoolDamaged } from './frames.ts';
 import type { Log, Logs, ShardLog } from './logs.ts';
 
-export type Definitions = Pick<FollowedDefinitions, 'apply' | 'awaitReaders'>;
+export type Definitions = Pick<FollowedDefinitions, 'apply' | 'awaitReaders' | 'lastToken'>;
 
 export interface StepTools {
   readonly logs: Logs;

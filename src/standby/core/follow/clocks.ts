@@ -9,7 +9,10 @@ interface Range {
   readonly high: number;
 }
 
-const overlap = (one: Range, other: Range): Range => ({ low: Math.max(one.low, other.low), high: Math.min(one.high, other.high) });
+const overlap = (one: Range, other: Range): Range => ({
+  low: Math.max(one.low, other.low),
+  high: Math.min(one.high, other.high),
+});
 const isPossible = ({ low, high }: Range): boolean => low <= high;
 
 /** An offset counts as right until it is proven wrong: a new estimate would reorder the times before and after it. */

@@ -35,9 +35,12 @@ export const FollowerSecrets = Type.Object({
 export type FollowerSecrets = Static<typeof FollowerSecrets>;
 
 export const Orders = Type.Union([
-  Type.Object({ goal: Type.Literal('follow'), delayMs: Type.Integer({ minimum: 0 }),
- /** Whether the standby refuses queries. Otherwise the follower reports an inconsistency before it causes it, and waits. */
- isClosed: Type.Optional(Type.Boolean()) }),
+  Type.Object({
+    goal: Type.Literal('follow'),
+    delayMs: Type.Integer({ minimum: 0 }),
+    /** Whether the standby refuses queries. Otherwise the follower reports an inconsistency before it causes it, and waits. */
+    isClosed: Type.Optional(Type.Boolean()),
+  }),
   /** Receives, and applies nothing after the present round. */
   Type.Object({ goal: Type.Literal('pause') }),
   /** Applies all that the primary cluster had committed or prepared when the first order with this id came. */

@@ -27,7 +27,9 @@ export const standbyClosure = ({ peer }: Pick<Side, 'peer'>, isConsistent: boole
       };
 
 const ordersOf = ({ isStopped, delaySeconds, following }: Side): Orders =>
-  isStopped ? { goal: 'pause' } : { goal: 'follow', delayMs: delaySeconds * 1000, isClosed: following?.isConsistent !== true };
+  isStopped
+    ? { goal: 'pause' }
+    : { goal: 'follow', delayMs: delaySeconds * 1000, isClosed: following?.isConsistent !== true };
 
 const inMs = (microseconds: number | null): number | null =>
   microseconds === null ? null : Math.floor(microseconds / 1000);

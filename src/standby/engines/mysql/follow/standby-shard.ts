@@ -174,8 +174,11 @@ export class StandbyShard {
       while (executed.has(source, statements));
     await this.store({ statements, lastStatement: original });
     if (executed.has(source, statements)) return;
-    const replay = (): Promise<void> => this.#unblocked(link, replayDefinition(session, definition, `${source}:${String(statements)}`));
-    await (/\b(?:TRIGGER|FUNCTION)\b/i.test(definition.text.toString()) ? trustingDefinitions(this.session, replay) : replay());
+    const replay = (): Promise<void> =>
+      this.#unblocked(link, replayDefinition(session, definition, `${source}:${String(statements)}`));
+    await (/\b(?:TRIGGER|FUNCTION)\b/i.test(definition.text.toString())
+      ? trustingDefinitions(this.session, replay)
+      : replay());
   }
 
   close(): void {
