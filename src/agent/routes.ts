@@ -103,6 +103,11 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
     if (instance.view().pid !== null) await instance.engine.useSize?.(AbortSignal.timeout(consoleMs));
     return {};
   });
+  server.post<WithId>('/v1/instances/:id/reconnect', async ({ params }) => {
+    const instance = instances.find(idOf(params));
+    if (instance.view().pid !== null) await capabilityOf(instance.engine, 'reconnect')(AbortSignal.timeout(consoleMs));
+    return {};
+  });
   server.put<WithId>('/v1/instances/:id/held', async ({ params, body }) => {
     const hold = capabilityOf(instances.find(idOf(params)).engine, 'holdClients');
     await hold(parseBody(HeldBody, body).isHeld, AbortSignal.timeout(consoleMs));

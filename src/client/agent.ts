@@ -285,6 +285,11 @@ export class AgentClient {
     await this.#call({ method: 'PUT', path, body: { isHeld }, deadlineMs: quickMs }, options);
   }
 
+  /** Lets a pooler replace its connections to the compute node. */
+  async reconnect(id: InstanceId, options?: CallOptions): Promise<void> {
+    await this.#call({ method: 'POST', path: instancePath(id, '/reconnect'), body: {}, deadlineMs: quickMs }, options);
+  }
+
   /** Replaces the accounts that the instance gives to new or restored data. `sealedAccounts`: Account[] as encrypted JSON. */
   async setAccounts(id: InstanceId, sealedAccounts: string, options?: CallOptions): Promise<void> {
     const path = instancePath(id, '/accounts');

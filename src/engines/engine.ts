@@ -252,6 +252,8 @@ export interface EngineCapabilities {
    * after some time, and when another agent takes over.
    */
   readonly holdClients?: (isHeld: boolean, signal: AbortSignal) => Promise<void>;
+  /** For a server that passes clients on: replaces its connections to the server behind it. No client is disconnected. */
+  readonly reconnect?: (signal: AbortSignal) => Promise<void>;
   /** Lets the running server use the size of its specification. Missing if the manager does this, or a restart. */
   readonly useSize?: (signal: AbortSignal) => Promise<void>;
   /** Missing if the engine has no metrics. */

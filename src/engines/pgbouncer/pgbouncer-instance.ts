@@ -123,6 +123,10 @@ export class PgbouncerInstance implements EngineInstance {
     if (!isHeld) clearTimeout(this.#holdTimer);
   };
 
+  readonly reconnect = async (signal: AbortSignal): Promise<void> => {
+    await this.#console(signal, (ask) => ask('RECONNECT'));
+  };
+
   #resumeLater(delayMs: number): void {
     clearTimeout(this.#holdTimer);
     const resume = (): void => {

@@ -66,7 +66,9 @@ export async function repairShard(
       return access.mysql(action.node, signal, leaveGroup, usualLimits);
     case 'bootstrap_group':
       await context.ledger.requireLeadership(signal);
-      return access.mysql(action.node, signal, bootstrapAgain, usualLimits);
+      await access.mysql(action.node, signal, bootstrapAgain, usualLimits);
+      // A group that was closed while it was down has opened its primary for everybody.
+      return isClosed(context.cluster) ? closeUnlessOpened(context, action.node, signal) : undefined;
     case 'record_primary':
       return recordElected(context, action.node, signal);
   }

@@ -6,6 +6,7 @@ import type { Services } from '../../jobs/services.ts';
 import { repeatInTerm } from '../../manager/repeat-in-term.ts';
 import type { Resources } from '../../system/resources.ts';
 import type { Side } from '../core/side.ts';
+import { keepPoolers } from '../missions/closure/poolers.ts';
 import { keepShards } from '../missions/copy/keep-shards.ts';
 import { keepContact } from '../missions/end/leaving.ts';
 import { removeRetiredFollowers } from '../missions/keep/follower.ts';
@@ -25,6 +26,7 @@ interface Duty {
 const duties: readonly Duty[] = [
   { subject: 'peers', intervalMs: 1000, check: keepContact },
   { subject: 'roles', intervalMs: 500, check: settleSide },
+  { subject: 'poolers', intervalMs: 2000, check: keepPoolers },
   {
     subject: 'followers',
     intervalMs: 1000,

@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { numberOf } from '../../../src/engines/sql.ts';
@@ -107,6 +109,26 @@ describe('a switch', { timeout }, () => {
     expect((await ground.installation.ended(id)).error).toBeNull();
     await expectSwitched(transfers);
     expect(await ground.sql(primary, 'TABLE late')).toEqual([{ id: 1 }]);
+  });
+
+  it('is followed by clients that ask the poolers of both clusters for a primary', async () => {
+    const ports: number[] = [];
+    for (const cluster of [primary, standby]) {
+      await ground.done('set_poolers', { cluster_id: cluster, install_pooler: '1' });
+      ports.push(...(await ground.installation.client.cluster(String(cluster))).proxies.map(({ port }) => port));
+    }
+    const { hostaddr, user, password } = await ground.address(primary);
+    const chosen = async (wanted: string): Promise<number> => {
+      const hosts = `host=${hostaddr},${hostaddr} port=${ports.join()} user=${user} dbname=postgres target_session_attrs=${wanted}`;
+      const env = { ...process.env, PGPASSWORD: password };
+      return Number((await promisify(execFile)('psql', ['-XAtc', '\\echo :PORT', hosts], { env })).stdout);
+    };
+    const both = () => Promise.all([chosen('read-write'), chosen('read-only')]).catch(String);
+    expect(await both()).toEqual(ports);
+    await ground.done('manualsw_rcr', { cluster_id: primary, allow_sw_delay: '30' });
+    [primary, standby] = [standby, primary];
+    await expect.poll(both, patience).toEqual(ports.toReversed());
+    for (const cluster of [primary, standby]) await ground.done('set_poolers', { cluster_id: cluster, install_pooler: '0' });
   });
 
   it('survives the death of the manager at every step', async () => {

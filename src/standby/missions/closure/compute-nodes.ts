@@ -4,6 +4,7 @@ import { sleep, within } from '../../../core/timing.ts';
 import { applyTopology } from '../../../engines/postgres/topology.ts';
 import { numberOf, type SqlSession } from '../../../engines/sql.ts';
 import type { Scope } from '../pair/sides.ts';
+import { reconnectPoolers } from './poolers.ts';
 
 /** In ms; writes may be waiting. The shards refuse a compute node that takes longer. */
 const patienceMs = 600;
@@ -19,7 +20,9 @@ async function awaitCommits(session: SqlSession, signal: AbortSignal): Promise<v
   }
 }
 
-async function tell({ services: { catalog }, signal }: Scope, id: ComputeNodeId): Promise<void> {
+async function tell(scope: Scope, id: ComputeNodeId): Promise<void> {
+  const { catalog } = scope.services;
+  const { signal } = scope;
   const { topology, at, access } = await catalog.database.read(
     (sql) => catalog.topologies.wanted(sql, id),
     signal,
@@ -28,6 +31,7 @@ async function tell({ services: { catalog }, signal }: Scope, id: ComputeNodeId)
     await applyTopology(session, topology);
     if (topology.closure !== undefined) await awaitCommits(session, signal);
   });
+  await reconnectPoolers(scope, topology.cluster_id, id);
 }
 
 /**

@@ -7,6 +7,7 @@ import { definePeerCall } from '../../core/peer.ts';
 import type { Side } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
 import { enforceClosure, withoutChecks } from '../closure/close.ts';
+import { dismissFollower } from '../keep/follower.ts';
 import { greet } from '../pair/greeting.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { readSides, writeSides, type Scope } from '../pair/sides.ts';
@@ -18,10 +19,11 @@ const replacedBy = ({ peer }: Side): Closure => ({
 });
 
 /** Whether the peer has gone on without this side. The standby of the next term only waits for this side to open. */
-export const isOvertaken = ({ role, term, state, peer }: Side): boolean =>
-  peer.term > term &&
-  (role === 'primary' || peer.role === 'primary') &&
-  (state === 'running' || state === 'switching' || state === 'alone' || state === 'creating');
+export function isOvertaken({ role, term, state, peer }: Side): boolean {
+  if (state === 'promoting') return peer.role === 'primary' && peer.term > term + 1;
+  const isSettled = state === 'deposed' || state === 'returning' || state === 'deleting';
+  return !isSettled && peer.term > term && (role === 'primary' || peer.role === 'primary');
+}
 
 /** @returns false if nothing was to be done */
 function recordDeposed(scope: Scope, cluster: ClusterId, isDue: (side: Side) => boolean): Promise<boolean> {
@@ -38,6 +40,7 @@ function recordDeposed(scope: Scope, cluster: ClusterId, isDue: (side: Side) => 
 
 export async function depose(scope: Scope, cluster: ClusterId, isDue = isOvertaken): Promise<void> {
   if (!(await recordDeposed(scope, cluster, isDue))) return;
+  await dismissFollower(scope, cluster);
   // At once, because a check of a damaged shard can take seconds. And again, because such a check may open the shard.
   await Promise.allSettled([enforceClosure(scope, cluster)]);
   await withoutChecks(scope, cluster, () => enforceClosure(scope, cluster, false));

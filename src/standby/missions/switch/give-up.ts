@@ -45,11 +45,11 @@ export async function bringNear(context: Context, side: Side, limitMs: number): 
   const peer = await peerOf(context, side);
   let best = { lagMs: Infinity, at: performance.now() };
   for (;;) {
-    const { lagMs, problem } = await peer.call(hurryCall, { term: side.term }, context.signal);
+    const mostMs = performance.now() - best.at > steadyMs ? limitMs : nearMs;
+    const { lagMs, problem } = await peer.call(hurryCall, { term: side.term, nearMs: mostMs }, context.signal);
     if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
-    const unchangedMs = performance.now() - best.at;
-    if (problem === null && (lagMs ?? Infinity) <= (unchangedMs > steadyMs ? limitMs : nearMs)) return;
-    if (unchangedMs > patienceMs)
+    if (problem === null && (lagMs ?? Infinity) <= mostMs) return;
+    if (performance.now() - best.at > patienceMs)
       throw givenUp(`the standby does not catch up: ${problem ?? `its lag stays at ${String(lagMs)} ms`}`);
     context.work({
       doing: problem ?? 'the standby catches up',
@@ -228,7 +228,7 @@ export async function goOn(
 /** For a former primary. Can be repeated. */
 export async function tellSuccessor(scope: Scope, cluster: ClusterId): Promise<void> {
   const side = await sideNow(scope, cluster);
-  if (side.role === 'standby')
+  if (side.role === 'standby' && side.state !== 'promoting' && side.state !== 'deposed')
     await (await peerOf(scope, side)).call(takeOverCall, { term: side.term }, scope.signal);
 }
 

@@ -66,7 +66,7 @@ export const jobHandler = definePeerHandler(jobCall, async (scope, { askingJob, 
       ? // It must not switch back if another job is faster.
         { allow_sw_delay: String(order.limitSeconds), slave_info: { cluster_id: String(side.peer.cluster) } }
       : { discard_unsaved: order.discardsUnsaved ? '1' : '0' };
-  const submission = ownJob(order.jobType, { cluster_id: String(side.cluster), ...own });
+  const submission = ownJob(order.jobType, { cluster_id: String(side.cluster), rcr_id: String(side.rcrId), ...own });
   const id = found?.id ?? (await services.jobs.submit({ ...submission, userName: 'peer', idempotencyKey }));
   if (isCancelled) await cancelIfPossible(scope, id);
   try {

@@ -23,6 +23,7 @@ import { deposeCall } from './depose.ts';
 import { beginFollowing } from './give-up.ts';
 import { arrivedNote, takeOverNote, type Arrived } from './notes.ts';
 import { cancelIfPossible, outputsOf } from './peer-jobs.ts';
+import { computeObstacle } from './readiness.ts';
 import { notConsistent, obstacleOf, requireWhole, steer, wrongState } from './steer.ts';
 import { becomePrimaryCluster } from './take-over.ts';
 
@@ -105,6 +106,8 @@ async function promotableSide(scope: Scope, paras: PromoteParas): Promise<Side> 
       `must be the name of the standby cluster: ${nickName}`,
       codes.invalid,
     );
+  if (side.peer.role === 'standby' && side.peer.term > side.term)
+    throw wrongState(side, 'the other cluster has given up its role in a switch, so this one opens by itself');
   requireWhole(side);
   const until = untilOf(paras);
   if (until === null) return side;
@@ -168,7 +171,8 @@ function holdStep({ cluster, term, until }: Promotion): Step<Services> {
       requireWhole(side);
       // An earlier job has ended the follower, and could not open the cluster.
       if ((await readNote(context, cluster, arrivedNote))?.term === term) return null;
-      const facts = await heldFacts(context, side);
+      const [facts, obstacle] = await Promise.all([heldFacts(context, side), computeObstacle(context, cluster, 'no failure')]);
+      if (obstacle !== null) throw new KlusterError('definitions_not_applied', obstacle);
       if (facts?.isConsistent !== true) throw notConsistent(cluster);
       if (until !== null && (facts.appliedUntil ?? 0) > until) throw tooLate(facts.appliedUntil ?? 0);
       return null;
@@ -211,18 +215,20 @@ async function receiveRest(context: Context, side: Side, until: number | null): 
 }
 
 async function applyArrived(context: Context, side: Side, { term, until }: Promotion): Promise<Arrived> {
-  let workedAt = performance.now();
+  let worked = { at: performance.now(), progress: '' };
   const facts = await steer(context, side, { goal: 'arrived', until }, (now) => {
     if (now?.hasReached === true) return true;
     const obstacle = obstacleOf(now);
     context.work({
-      doing: obstacle ?? 'applying what has arrived',
+      doing: 'applying what has arrived',
       done: now?.transactions ?? 0,
       total: 0,
       unit: 'rows',
     });
-    if (obstacle === null) workedAt = performance.now();
-    else if (performance.now() - workedAt > patienceMs)
+    // A lost primary is always a problem, which does not keep the follower from applying.
+    const progress = [now?.transactions, now?.appliedUntil].join();
+    if (obstacle === null || progress !== worked.progress) worked = { at: performance.now(), progress };
+    else if (performance.now() - worked.at > patienceMs)
       throw new KlusterError('pair_wrong_state', `the standby cannot apply what has arrived: ${obstacle}`);
     return false;
   });
@@ -232,7 +238,11 @@ async function applyArrived(context: Context, side: Side, { term, until }: Promo
   );
   // A follower on another machine knows only the time of the last change.
   const seen = (side.following?.appliedUntil ?? 0) * 1000;
-  return { term, lastMoment: Math.max(facts.appliedUntil ?? 0, seen) || null, shards, spans: facts.spans };
+  const lastMoment = Math.max(facts.appliedUntil ?? 0, seen);
+  const received = Math.min((side.following?.receivedUntil ?? 0) * 1000, until ?? Infinity);
+  if (received - lastMoment > lastChangesMs * 1000)
+    await context.note(`changes until ${momentText(received)} had arrived, but could not be applied: ${obstacleOf(facts) ?? 'the machine that had stored them is lost'}`);
+  return { term, lastMoment: lastMoment || null, shards, spans: facts.spans };
 }
 
 const Applied = Type.Object({ last_moment: Type.Union([Type.String(), Type.Null()]) });

@@ -70,6 +70,9 @@ async function switchableSide(scope: Scope, paras: SwitchParas): Promise<Side> {
     throw new KlusterError('pair_wrong_state', 'the standby is stopped: start it first');
   if (standby !== undefined && standby.following?.isConsistent !== true) throw notConsistent(standby.cluster);
   const side = sides.find(({ role }) => role === 'primary') ?? named;
+  const { database, imports } = scope.services.catalog;
+  // Its workers write to the cluster, or read its logs.
+  await database.read((sql) => imports.requireNone(sql, side.cluster), scope.signal);
   const view = await clusterView(scope, side.cluster);
   if (view.shards.length !== side.peer.shards.length)
     throw new KlusterError(

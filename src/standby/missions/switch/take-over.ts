@@ -14,6 +14,7 @@ import { endFollower } from '../keep/follower.ts';
 import { definePeerHandler, type CallScope } from '../pair/peer-handler.ts';
 import { changeSide, sideNow, writeSides, type Scope } from '../pair/sides.ts';
 import { Starts, takeOverNote } from './notes.ts';
+import { computeObstacle } from './readiness.ts';
 import { notConsistent, obstacleOf, requireWhole, steer, wrongState } from './steer.ts';
 
 const CaughtUp = Type.Object({
@@ -32,7 +33,8 @@ const Progress = Type.Object({
 /** The standby follows without its delay, until the switch has ended. */
 export const hurryCall = definePeerCall({
   name: 'hurry',
-  request: Type.Object({ term: Type.Integer() }),
+  /** With at most this lag it also checks its compute nodes. */
+  request: Type.Object({ term: Type.Integer(), nearMs: Type.Number() }),
   answer: Progress,
   deadlineMs: 15_000,
 });
@@ -62,12 +64,14 @@ async function joinSwitch(scope: CallScope, term: number): Promise<Side> {
   throw wrongState(await sideNow(scope, side.cluster), 'a switch needs a standby that follows');
 }
 
-export const hurryHandler = definePeerHandler(hurryCall, async (scope, { term }) => {
+export const hurryHandler = definePeerHandler(hurryCall, async (scope, { term, nearMs }) => {
   const side = await joinSwitch(scope, term);
   // Not the goal `all`: a follower that has reached it closes its connections, and opening them would prolong the pause.
   const facts = await steer(scope, side, { goal: 'follow', delayMs: 0 }, () => true);
   if (facts?.isConsistent === false) throw notConsistent(side.cluster);
-  return { lagMs: facts?.lagMs ?? null, problem: obstacleOf(facts) };
+  const lagMs = facts?.lagMs ?? null;
+  const isNear = obstacleOf(facts) === null && lagMs !== null && lagMs <= nearMs;
+  return { lagMs, problem: isNear ? await computeObstacle(scope, side.cluster, 'all DDL') : obstacleOf(facts) };
 });
 
 export const catchUpHandler = definePeerHandler(catchUpCall, async (scope, { term, id }) => {
@@ -118,6 +122,7 @@ export function becomePrimaryCluster(scope: Scope, { cluster, pair }: Side, open
       await takeOverDefinitions(scope, side, opening);
       reached?.('defined');
       await writeSides(scope, async (sides, sql) => {
+        if (((await sides.lock(sql, cluster))?.peer.term ?? 0) > term) throw wrongState(side, 'the other cluster was promoted meanwhile');
         const change = {
           role: 'primary',
           term,
