@@ -105,7 +105,8 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
   });
   server.post<WithId>('/v1/instances/:id/reconnect', async ({ params }) => {
     const instance = instances.find(idOf(params));
-    if (instance.view().pid !== null) await capabilityOf(instance.engine, 'reconnect')(AbortSignal.timeout(consoleMs));
+    if (instance.view().pid !== null)
+      await capabilityOf(instance.engine, 'reconnect')(AbortSignal.timeout(consoleMs));
     return {};
   });
   server.put<WithId>('/v1/instances/:id/held', async ({ params, body }) => {

@@ -287,7 +287,10 @@ export class AgentClient {
 
   /** Lets a pooler replace its connections to the compute node. */
   async reconnect(id: InstanceId, options?: CallOptions): Promise<void> {
-    await this.#call({ method: 'POST', path: instancePath(id, '/reconnect'), body: {}, deadlineMs: quickMs }, options);
+    await this.#call(
+      { method: 'POST', path: instancePath(id, '/reconnect'), body: {}, deadlineMs: quickMs },
+      options,
+    );
   }
 
   /** Replaces the accounts that the instance gives to new or restored data. `sealedAccounts`: Account[] as encrypted JSON. */

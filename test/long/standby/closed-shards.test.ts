@@ -13,15 +13,24 @@ beforeAll(async () => {
 afterAll(() => ground?.close(), timeout);
 
 async function record(cluster: number, refuses: Closure['refuses']): Promise<void> {
-  await ground.probe.change("REPLACE INTO kluster_closed_clusters VALUES (?, ?, 'it is a test', 'Wait.')", [cluster, refuses]);
-  await ground.probe.change('UPDATE kluster_topology SET generation = generation + 1 WHERE cluster_id = ?', [cluster]);
+  await ground.probe.change("REPLACE INTO kluster_closed_clusters VALUES (?, ?, 'it is a test', 'Wait.')", [
+    cluster,
+    refuses,
+  ]);
+  await ground.probe.change('UPDATE kluster_topology SET generation = generation + 1 WHERE cluster_id = ?', [
+    cluster,
+  ]);
 }
 
-const shardOf = async (cluster: number) => (await ground.probe.cluster(cluster)).shards[0] ?? expect.fail('there is no shard');
+const shardOf = async (cluster: number) =>
+  (await ground.probe.cluster(cluster)).shards[0] ?? expect.fail('there is no shard');
 
 const writersOn = (node: StorageNode): Promise<unknown> =>
   ground.probe
-    .storageRow(node, "SELECT IF(@@super_read_only, 'nobody', IF(@@read_only, 'manager', 'everybody')) AS writers")
+    .storageRow(
+      node,
+      "SELECT IF(@@super_read_only, 'nobody', IF(@@read_only, 'manager', 'everybody')) AS writers",
+    )
     .then((row) => row['writers'], String);
 
 describe.for(['rbr', 'mgr'])('a closed shard with the mode %s', { timeout }, (haMode) => {
@@ -44,12 +53,15 @@ describe.for(['rbr', 'mgr'])('a closed shard with the mode %s', { timeout }, (ha
     await expect.poll(hasSuccessor, { ...patience, interval: 30 }).toBe(true);
     expect(seen).not.toContain('everybody');
 
-    const switchOver = async () => (await ground.run('manual_switch', { cluster_id: cluster, shard_id: id })).error;
+    const switchOver = async () =>
+      (await ground.run('manual_switch', { cluster_id: cluster, shard_id: id })).error;
     await expect.poll(() => switchOver().catch(String), { ...patience, interval: 3000 }).toBeNull();
     await expect.poll(async () => writersOn((await shardOf(cluster)).primary), patience).toBe('manager');
 
     await record(cluster, 'nothing');
-    await expect.poll(() => ground.sql(cluster, 'INSERT INTO notes DEFAULT VALUES').catch(String), patience).toEqual([]);
+    await expect
+      .poll(() => ground.sql(cluster, 'INSERT INTO notes DEFAULT VALUES').catch(String), patience)
+      .toEqual([]);
     await ground.done('delete_cluster', { cluster_id: cluster });
   });
 });

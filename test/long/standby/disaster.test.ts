@@ -95,11 +95,15 @@ async function switchTo(successor: Site, former: Site, askedAt: Site): Promise<v
   const [from, to] = successor === west ? ([0, 1] as const) : ([1, 0] as const);
   const transfers = await startTransfers(from);
   await define(former);
-  const { pause_ms: pauseMs } = await job(askedAt, 'manualsw_rcr', { allow_sw_delay: '20' });
+  const { error, notes } = await askedAt.ground.run('manualsw_rcr', {
+    cluster_id: askedAt.cluster,
+    allow_sw_delay: '20',
+  });
+  expect(error).toBeNull();
   await transfers.flowAt(to);
   await define(successor);
   await transfers.stop();
-  console.info(`switch: ${JSON.stringify({ pauseMs, betweenWrites: transfers.pauses() })}`);
+  console.info(`switch: ${JSON.stringify({ notes, betweenWrites: transfers.pauses() })}`);
   expect(transfers.pauses()).toHaveLength(1);
   await expectTransfers(await address(successor), transfers.acknowledged);
   await expectFollowing(successor, former);

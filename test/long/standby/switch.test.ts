@@ -115,7 +115,9 @@ describe('a switch', { timeout }, () => {
     const ports: number[] = [];
     for (const cluster of [primary, standby]) {
       await ground.done('set_poolers', { cluster_id: cluster, install_pooler: '1' });
-      ports.push(...(await ground.installation.client.cluster(String(cluster))).proxies.map(({ port }) => port));
+      ports.push(
+        ...(await ground.installation.client.cluster(String(cluster))).proxies.map(({ port }) => port),
+      );
     }
     const { hostaddr, user, password } = await ground.address(primary);
     const chosen = async (wanted: string): Promise<number> => {
@@ -128,7 +130,8 @@ describe('a switch', { timeout }, () => {
     await ground.done('manualsw_rcr', { cluster_id: primary, allow_sw_delay: '30' });
     [primary, standby] = [standby, primary];
     await expect.poll(both, patience).toEqual(ports.toReversed());
-    for (const cluster of [primary, standby]) await ground.done('set_poolers', { cluster_id: cluster, install_pooler: '0' });
+    for (const cluster of [primary, standby])
+      await ground.done('set_poolers', { cluster_id: cluster, install_pooler: '0' });
   });
 
   it('survives the death of the manager at every step', async () => {

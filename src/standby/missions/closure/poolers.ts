@@ -8,7 +8,10 @@ import { isClosed, isInUse, type ProxyNode } from '../../../core/model.ts';
 import { defineSideNote, type Side } from '../../core/side.ts';
 import { readNote, writeNote, type Scope } from '../pair/sides.ts';
 
-async function poolersOf({ services: { catalog }, signal }: Scope, cluster: ClusterId): Promise<readonly ProxyNode[]> {
+async function poolersOf(
+  { services: { catalog }, signal }: Scope,
+  cluster: ClusterId,
+): Promise<readonly ProxyNode[]> {
   const all = await catalog.database.read((sql) => catalog.proxies.list(sql, cluster), signal);
   return all.filter((proxy) => proxy.protocol === 'postgres' && isInUse(proxy));
 }
@@ -17,7 +20,8 @@ const reconnect = ({ services, signal }: Scope, pooler: ProxyNode): Promise<void
   services.agents.of(pooler).reconnect(pooler.instanceId, { signal });
 
 export async function reconnectPoolers(scope: Scope, cluster: ClusterId, comp: ComputeNodeId): Promise<void> {
-  for (const pooler of await poolersOf(scope, cluster)) if (pooler.compId === comp) await reconnect(scope, pooler);
+  for (const pooler of await poolersOf(scope, cluster))
+    if (pooler.compId === comp) await reconnect(scope, pooler);
 }
 
 /** By the instance of a pooler: whether its compute node was closed when it connected again. */

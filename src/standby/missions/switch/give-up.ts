@@ -9,6 +9,7 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import { shardId, type ClusterId } from '../../../core/ids.ts';
 import type { Closure } from '../../../core/model.ts';
 import { sleep } from '../../../core/timing.ts';
+import type { PhaseClock } from '../../../ha/act/phase-clock.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import type { Side } from '../../core/side.ts';
@@ -46,7 +47,11 @@ export async function bringNear(context: Context, side: Side, limitMs: number): 
   let best = { lagMs: Infinity, at: performance.now() };
   for (;;) {
     const mostMs = performance.now() - best.at > steadyMs ? limitMs : nearMs;
-    const { lagMs, problem } = await peer.call(hurryCall, { term: side.term, nearMs: mostMs }, context.signal);
+    const { lagMs, problem } = await peer.call(
+      hurryCall,
+      { term: side.term, nearMs: mostMs },
+      context.signal,
+    );
     if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
     if (problem === null && (lagMs ?? Infinity) <= mostMs) return;
     if (performance.now() - best.at > patienceMs)
@@ -160,9 +165,14 @@ const handingOver = ({ peer }: Side): Closure => ({
 
 /**
  * Stops the writes, lets the standby apply the rest, and gives up the role. After an error the caller must call `goOn`.
- * @returns when the writes were stopped, by `performance.now()`
+ * @param clock is started when the writes stop
  */
-export async function giveUpRole(context: Context, side: Side, limitMs: number): Promise<number> {
+export async function giveUpRole(
+  context: Context,
+  side: Side,
+  limitMs: number,
+  clock: PhaseClock,
+): Promise<void> {
   const { services } = context;
   const { cluster, term } = side;
   const peer = await peerOf(context, side);
@@ -178,6 +188,7 @@ export async function giveUpRole(context: Context, side: Side, limitMs: number):
   const ends = await withoutDefinitions(context, cluster, () =>
     withoutChecks(context, cluster, async () => {
       closedAt = performance.now();
+      clock.start();
       await writeSides(context, async (sides, sql) => {
         const now = await sides.lock(sql, cluster);
         if (now?.state !== 'switching')
@@ -188,6 +199,7 @@ export async function giveUpRole(context: Context, side: Side, limitMs: number):
       return inTime((scope) => closeAndRead(scope, cluster));
     }),
   );
+  clock.mark('closed');
   context.faultPoint('closed');
   doing = 'the standby had not answered';
   const request = { term, id: randomUUID() };
@@ -199,10 +211,11 @@ export async function giveUpRole(context: Context, side: Side, limitMs: number):
     }
   });
   requireEverything(ends, caughtUp);
+  clock.mark('applied');
   context.faultPoint('caught-up');
   await decide(context, side, caughtUp.starts);
+  clock.mark('decided');
   context.faultPoint('decided');
-  return closedAt;
 }
 
 /**

@@ -43,7 +43,11 @@ const jobCall = definePeerCall({
 const waitMs = 3000;
 
 export const outputsOf = ({ steps }: Pick<JobView, 'steps'>): Static<typeof PeerJobOutput> =>
-  Object.fromEntries(steps.flatMap(({ path, output }) => (output === undefined ? [] : [[path.slice(path.indexOf('/') + 1), output]])));
+  Object.fromEntries(
+    steps.flatMap(({ path, output }) =>
+      output === undefined ? [] : [[path.slice(path.indexOf('/') + 1), output]],
+    ),
+  );
 
 /** @returns false if the job has ended, or must be finished */
 export function cancelIfPossible({ services }: Scope, id: JobId): Promise<boolean> {
@@ -66,7 +70,11 @@ export const jobHandler = definePeerHandler(jobCall, async (scope, { askingJob, 
       ? // It must not switch back if another job is faster.
         { allow_sw_delay: String(order.limitSeconds), slave_info: { cluster_id: String(side.peer.cluster) } }
       : { discard_unsaved: order.discardsUnsaved ? '1' : '0' };
-  const submission = ownJob(order.jobType, { cluster_id: String(side.cluster), rcr_id: String(side.rcrId), ...own });
+  const submission = ownJob(order.jobType, {
+    cluster_id: String(side.cluster),
+    rcr_id: String(side.rcrId),
+    ...own,
+  });
   const id = found?.id ?? (await services.jobs.submit({ ...submission, userName: 'peer', idempotencyKey }));
   if (isCancelled) await cancelIfPossible(scope, id);
   try {

@@ -107,7 +107,10 @@ async function promotableSide(scope: Scope, paras: PromoteParas): Promise<Side> 
       codes.invalid,
     );
   if (side.peer.role === 'standby' && side.peer.term > side.term)
-    throw wrongState(side, 'the other cluster has given up its role in a switch, so this one opens by itself');
+    throw wrongState(
+      side,
+      'the other cluster has given up its role in a switch, so this one opens by itself',
+    );
   requireWhole(side);
   const until = untilOf(paras);
   if (until === null) return side;
@@ -171,7 +174,10 @@ function holdStep({ cluster, term, until }: Promotion): Step<Services> {
       requireWhole(side);
       // An earlier job has ended the follower, and could not open the cluster.
       if ((await readNote(context, cluster, arrivedNote))?.term === term) return null;
-      const [facts, obstacle] = await Promise.all([heldFacts(context, side), computeObstacle(context, cluster, 'no failure')]);
+      const [facts, obstacle] = await Promise.all([
+        heldFacts(context, side),
+        computeObstacle(context, cluster, 'no failure'),
+      ]);
       if (obstacle !== null) throw new KlusterError('definitions_not_applied', obstacle);
       if (facts?.isConsistent !== true) throw notConsistent(cluster);
       if (until !== null && (facts.appliedUntil ?? 0) > until) throw tooLate(facts.appliedUntil ?? 0);
@@ -241,7 +247,9 @@ async function applyArrived(context: Context, side: Side, { term, until }: Promo
   const lastMoment = Math.max(facts.appliedUntil ?? 0, seen);
   const received = Math.min((side.following?.receivedUntil ?? 0) * 1000, until ?? Infinity);
   if (received - lastMoment > lastChangesMs * 1000)
-    await context.note(`changes until ${momentText(received)} had arrived, but could not be applied: ${obstacleOf(facts) ?? 'the machine that had stored them is lost'}`);
+    await context.note(
+      `changes until ${momentText(received)} had arrived, but could not be applied: ${obstacleOf(facts) ?? 'the machine that had stored them is lost'}`,
+    );
   return { term, lastMoment: lastMoment || null, shards, spans: facts.spans };
 }
 

@@ -13,8 +13,15 @@ const limits = { connectTimeoutMs: 3000, statementTimeoutMs: 5000 };
  * @param needs `all DDL`: it must also have applied the whole DDL log
  * @returns why no compute node is ready; null if one is
  */
-export async function computeObstacle(scope: Scope, cluster: ClusterId, needs: 'all DDL' | 'no failure'): Promise<string | null> {
-  const { services: { catalog }, signal } = scope;
+export async function computeObstacle(
+  scope: Scope,
+  cluster: ClusterId,
+  needs: 'all DDL' | 'no failure',
+): Promise<string | null> {
+  const {
+    services: { catalog },
+    signal,
+  } = scope;
   const { name } = await loggedCluster(scope, cluster);
   const { comps, entry } = await catalog.database.read(
     async (sql) => ({
@@ -34,7 +41,9 @@ export async function computeObstacle(scope: Scope, cluster: ClusterId, needs: '
       throw new KlusterError('definitions_not_applied', `${comp.name} has not applied all DDL yet`);
   };
   try {
-    await Promise.any(comps.map((comp) => access.postgres(comp, signal, (session) => check(session, comp), limits)));
+    await Promise.any(
+      comps.map((comp) => access.postgres(comp, signal, (session) => check(session, comp), limits)),
+    );
     return null;
   } catch (error) {
     signal.throwIfAborted();

@@ -4,6 +4,7 @@ import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../core/ids.ts';
 import { integer } from '../../../core/parameters/fields.ts';
 import { sleep } from '../../../core/timing.ts';
+import { PhaseClock } from '../../../ha/act/phase-clock.ts';
 import { defineMission, type JobView } from '../../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -131,9 +132,9 @@ async function exchangeRoles(
   limitMs: number,
 ): Promise<Static<typeof Switched> | null> {
   const { cluster } = side;
-  let closedAt: number;
+  const clock = new PhaseClock();
   try {
-    closedAt = await giveUpRole(context, side, limitMs);
+    await giveUpRole(context, side, limitMs, clock);
   } catch (error) {
     if (await goOn(context, cluster, 'switching')) {
       await sleep(lateClosingMs, context.signal);
@@ -146,8 +147,9 @@ async function exchangeRoles(
   }
   const [told] = await Promise.allSettled([tellSuccessor(context, cluster)]);
   if (told.status === 'rejected') return null;
-  const pauseMs = Math.round(performance.now() - closedAt);
-  await context.note(`writes were refused for ${String(pauseMs)} ms`);
+  clock.mark('opened');
+  const pauseMs = clock.msUntil(['opened']);
+  await context.note(`writes were refused for at most ${String(pauseMs)} ms: ${clock.text()}`);
   return { pause_ms: pauseMs };
 }
 

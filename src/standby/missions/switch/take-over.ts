@@ -71,7 +71,10 @@ export const hurryHandler = definePeerHandler(hurryCall, async (scope, { term, n
   if (facts?.isConsistent === false) throw notConsistent(side.cluster);
   const lagMs = facts?.lagMs ?? null;
   const isNear = obstacleOf(facts) === null && lagMs !== null && lagMs <= nearMs;
-  return { lagMs, problem: isNear ? await computeObstacle(scope, side.cluster, 'all DDL') : obstacleOf(facts) };
+  return {
+    lagMs,
+    problem: isNear ? await computeObstacle(scope, side.cluster, 'all DDL') : obstacleOf(facts),
+  };
 });
 
 export const catchUpHandler = definePeerHandler(catchUpCall, async (scope, { term, id }) => {
@@ -122,7 +125,8 @@ export function becomePrimaryCluster(scope: Scope, { cluster, pair }: Side, open
       await takeOverDefinitions(scope, side, opening);
       reached?.('defined');
       await writeSides(scope, async (sides, sql) => {
-        if (((await sides.lock(sql, cluster))?.peer.term ?? 0) > term) throw wrongState(side, 'the other cluster was promoted meanwhile');
+        if (((await sides.lock(sql, cluster))?.peer.term ?? 0) > term)
+          throw wrongState(side, 'the other cluster was promoted meanwhile');
         const change = {
           role: 'primary',
           term,
