@@ -139,7 +139,7 @@ it('goes on with DDL, sequences and the write gate after a switch', async () => 
   await asSuperuser(primary, "SELECT kluster.set_write_gate('ddl')");
   await ground.done('manualsw_rcr', { cluster_id: standby, allow_sw_delay: 60 });
   [primary, standby] = [standby, primary];
-  await expect(ground.sql(primary, 'DROP TABLE last')).rejects.toThrow();
+  await expect(ground.sql(primary, 'DROP TABLE moved')).rejects.toMatchObject({ sqlState: '25006' });
   await asSuperuser(primary, 'SELECT kluster.set_write_gate(NULL)');
   const [, second] = await shardsOf(primary);
   await ground.sql(
@@ -204,7 +204,7 @@ it('undoes running DDL and ends a move at a promotion, and the former primary lo
     'SELECT max(n) AS n, (SELECT count(other) FROM never), (SELECT drawn FROM total) FROM items',
   );
   expect(await ground.sql(standby, 'SHOW work_mem')).toEqual([{ work_mem: '7MB' }]);
-  const poolers = await ground.probe.rows('SELECT port FROM proxysql_nodes');
+  const poolers = await ground.probe.rows('SELECT port FROM kluster_poolers');
   expect(poolers).toHaveLength(2);
   for (const { port } of poolers) {
     const count = async () =>
