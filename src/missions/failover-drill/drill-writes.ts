@@ -34,18 +34,25 @@ export class DrillWrites {
   readonly #address: SqlAddress;
   readonly #table: string;
   readonly #acknowledged: Acknowledged[] = [];
+  readonly #afterFailureMs: number;
   #next: number;
-  #failure = 'no write has failed';
+  #failure: string | null = null;
 
   /** @param table quoted name of a table with the one column `id` */
-  constructor(address: SqlAddress, table: string, firstId = 1) {
+  constructor(address: SqlAddress, table: string, { firstId = 1, afterFailureMs = pauseMs } = {}) {
     this.#address = address;
     this.#table = table;
     this.#next = firstId;
+    this.#afterFailureMs = afterFailureMs;
   }
 
   get failure(): string {
-    return this.#failure;
+    return this.#failure ?? 'no write has failed';
+  }
+
+  /** Whether a write has succeeded or failed. */
+  get hasTried(): boolean {
+    return this.#failure !== null || this.#acknowledged.length > 0;
   }
 
   get acknowledged(): readonly Acknowledged[] {
@@ -73,7 +80,7 @@ export class DrillWrites {
   ): Promise<void> {
     await until(options.signal, options.deadlineMs, 'writes to succeed', () => {
       const found = this.#acknowledged.filter(({ at }) => at > since).length;
-      return Promise.resolve(found >= count || `${String(found)} have succeeded; ${this.#failure}`);
+      return Promise.resolve(found >= count || `${String(found)} have succeeded; ${this.failure}`);
     });
   }
 
@@ -92,7 +99,7 @@ export class DrillWrites {
         await withPostgres(this.#address, signal, (session) => this.#writeIn(session, signal));
       } catch (error) {
         this.#failure = errorText(error);
-        await pause(pauseMs, signal);
+        await pause(this.#afterFailureMs, signal);
       }
     }
   }

@@ -70,7 +70,7 @@ it('the primary site stops, delays and starts the standby', { timeout }, async (
 });
 
 it('a drill switches there and back, and leaves nothing', { timeout }, async () => {
-  const result = await east.done('rcr_drill', { cluster_id: 'east', confirm: 'east' });
+  const result = await east.done('rcr_drill', { cluster_id: 'east', confirm: 'east', allow_sw_delay: '1m' });
   const number = expect.any(Number) as number;
   expect(result).toMatchObject({ pause_ms: number, pause_back_ms: number, writes: number });
   expect(await east.side(1)).toMatchObject({ role: 'primary', state: 'running', term: 3 });

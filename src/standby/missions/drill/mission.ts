@@ -12,6 +12,7 @@ import { readPairs } from '../../queries/list-pairs.ts';
 import { clusterCodes, namedSide, pairFields } from '../pair/named-side.ts';
 import { admitMs } from '../pair/other-jobs.ts';
 import { readSides, type Scope } from '../pair/sides.ts';
+import { manualswRcr } from '../switch/switch-mission.ts';
 import { drillPaths, drillPlan, SwitchResult } from './plan.ts';
 
 const drillParas = Type.Object({
@@ -23,6 +24,7 @@ const drillParas = Type.Object({
     codes: clusterCodes,
     example: 'shop',
   }),
+  allow_sw_delay: manualswRcr.paras.properties.allow_sw_delay,
 });
 
 async function drillableSide(scope: Scope, paras: Static<typeof drillParas>): Promise<Side> {
@@ -75,7 +77,8 @@ export const rcrDrill = defineMission<Services>()({
     const { cluster, shards } = await drillableSide(context, paras);
     return { cluster, shards: shards.length };
   },
-  plan: (_, { cluster, shards }) => drillPlan(clusterId(cluster), shards),
+  plan: ({ allow_sw_delay: limit }, { cluster, shards }) =>
+    drillPlan({ cluster: clusterId(cluster), shards, paras: { cluster_id: cluster, ...(limit !== undefined && { allow_sw_delay: limit }) } }),
   attachment({ steps }) {
     const [there, back] = Object.values(drillPaths).map(
       (path) => steps.find((step) => step.path === path)?.output,

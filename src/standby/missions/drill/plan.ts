@@ -2,6 +2,7 @@ import Type, { type Static } from 'typebox';
 import { onCompute, servingComputeNode } from '../../../backups/missions/logical/compute-session.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
+import type { JsonObject } from '../../../core/json.ts';
 import { pause, until } from '../../../core/timing.ts';
 import { pointOfNoReturn, serial, type Group, type Step, type StepContext } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -83,13 +84,20 @@ async function prove(
   throw failed(`the new primary lacks ${String(lost.length)} of ${String(ids.length)} acknowledged rows`);
 }
 
-function switchStep(cluster: ClusterId, key: keyof typeof drillPaths, title: string): Step<Services> {
+interface Drill {
+  readonly cluster: ClusterId;
+  readonly shards: number;
+  /** Of each switch. */
+  readonly paras: JsonObject;
+}
+
+function switchStep({ cluster, paras }: Drill, key: keyof typeof drillPaths, title: string): Step<Services> {
   const child = childJob({
     key,
     title,
     deadlineMs: 600_000,
     jobType: 'manualsw_rcr',
-    paras: () => ({ cluster_id: cluster }),
+    paras: () => paras,
     result: (job) => manualswRcr.attachment(job)?.['pause_ms'] ?? null,
   });
   return {
@@ -119,7 +127,8 @@ async function onPrimary(context: Context, cluster: ClusterId, statements: reado
 
 const dropping = ({ jobId }: Context): string => `DROP SCHEMA IF EXISTS ${drillSchema(jobId)} CASCADE`;
 
-export function drillPlan(cluster: ClusterId, shards: number): Group<Services> {
+export function drillPlan(drill: Drill): Group<Services> {
+  const { cluster, shards, paras } = drill;
   return serial('rcr_drill', 'switch to the standby and back while rows are written', [
     {
       kind: 'step',
@@ -136,12 +145,12 @@ export function drillPlan(cluster: ClusterId, shards: number): Group<Services> {
         // A primary needs no peer to drop its table.
         const side = await findSide(context, cluster);
         if (side?.role === 'standby' && (await awaitSettled(context, cluster)) === 'standby')
-          await runJob(context, 'manualsw_rcr', { cluster_id: cluster });
+          await runJob(context, 'manualsw_rcr', paras);
         await onPrimary(context, cluster, [dropping(context)]);
       },
     },
-    switchStep(cluster, 'there', 'switch to the standby'),
-    switchStep(cluster, 'back', 'switch back'),
+    switchStep(drill, 'there', 'switch to the standby'),
+    switchStep(drill, 'back', 'switch back'),
     pointOfNoReturn,
     {
       kind: 'step',

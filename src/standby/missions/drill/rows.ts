@@ -31,8 +31,9 @@ export type RowsAnswer = Static<typeof Answer>;
 
 /** In ms. */
 const writingMs = 500;
+const firstWriteMs = 10_000;
 /** Each call takes its ids from a random range, so that no two calls need to agree. */
-const idsOfCall = 1000;
+const idsOfCall = 4096;
 
 /** Does what an application would do on a cluster of the pair. */
 export async function drillRows(
@@ -49,8 +50,17 @@ export async function drillRows(
   }
   const { compute_superuser: account } = await readClusterAccounts(services, cluster, signal);
   const address = { hostaddr: comp.hostaddr, port: comp.port, ...account, database: drillDatabase };
-  const application = new DrillWrites(address, table, randomInt(2 ** 40) * idsOfCall);
-  await application.during(signal, () => pause(writingMs, signal));
+  const application = new DrillWrites(address, table, {
+    firstId: randomInt(2 ** 40) * idsOfCall,
+    // Many new sessions would slow down the switch that refuses their writes.
+    afterFailureMs: writingMs,
+  });
+  await application.during(signal, async () => {
+    // On a busy machine the first write alone can take longer.
+    const end = performance.now() + firstWriteMs;
+    do await pause(writingMs, signal);
+    while (!application.hasTried && performance.now() < end);
+  });
   return { ids: application.acknowledged.map(({ id }) => id), failure: application.failure };
 }
 
