@@ -78,7 +78,11 @@ export const rcrDrill = defineMission<Services>()({
     return { cluster, shards: shards.length };
   },
   plan: ({ allow_sw_delay: limit }, { cluster, shards }) =>
-    drillPlan({ cluster: clusterId(cluster), shards, paras: { cluster_id: cluster, ...(limit !== undefined && { allow_sw_delay: limit }) } }),
+    drillPlan({
+      cluster: clusterId(cluster),
+      shards,
+      paras: { cluster_id: cluster, ...(limit !== undefined && { allow_sw_delay: limit }) },
+    }),
   attachment({ steps }) {
     const [there, back] = Object.values(drillPaths).map(
       (path) => steps.find((step) => step.path === path)?.output,
