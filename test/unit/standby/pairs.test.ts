@@ -77,7 +77,7 @@ describe('the engines of a pair', () => {
 });
 
 /** They change only the nodes of a cluster, or read it, or check the pair themselves. */
-const forAnyCluster = [
+const forAnyCluster = new Set([
   'delete_cluster',
   'add_nodes',
   'delete_node',
@@ -97,19 +97,19 @@ const forAnyCluster = [
   'finish_import',
   'cancel_import',
   'copy_standby_shards',
-];
+]);
 
 it('knows of each job type whether a standby can run it', () => {
   const unknown = missions.filter(
     ({ jobType, paras }) =>
       Object.keys(paras.properties).some((name) => idKindOf(name) === 'cluster') &&
       !Object.hasOwn(pairNeeds, jobType) &&
-      !forAnyCluster.includes(jobType) &&
+      !forAnyCluster.has(jobType) &&
       !jobType.includes('rcr'),
   );
   expect(unknown.map(({ jobType }) => jobType)).toEqual([]);
   for (const [jobType, needs] of Object.entries(pairNeeds)) {
-    const { properties = {} } =
+    const { properties } =
       missions.find((mission) => mission.jobType === jobType)?.paras ?? expect.fail(jobType);
     expect(Object.keys(properties)).toEqual(expect.arrayContaining(Object.keys(needs)));
   }

@@ -66,7 +66,7 @@ function recordStep(paras: CreateParas, prepared: CreatePrepared): Step<Services
           cluster,
           pair,
           role: 'standby',
-          shards: shardPairs(prepared).map(({ name: _, ...shard }) => shard),
+          shards: shardPairs(prepared).map(({ own, peer, state, start }) => ({ own, peer, state, start })),
           isLocal: invitation === undefined,
           peer: { ...primary, ...common, role: 'primary', isStopped: true, following: null, shardPairs: [] },
           keys: {

@@ -77,6 +77,10 @@ async function requireSettled(
     );
 }
 
+/** Applications may still try a former primary, so only a request that names it opens it. */
+const staysClosed = ({ role, state, term }: SideView, side: Side): boolean =>
+  state === 'deposed' || state === 'promoting' || (role === 'primary' && term < side.term);
+
 async function prepare(context: Context, paras: Static<typeof deleteParas>): Promise<DeletePrepared> {
   const side = await namedSide(context, paras);
   const isForced = paras.force === true;
@@ -86,10 +90,7 @@ async function prepare(context: Context, paras: Static<typeof deleteParas>): Pro
   const risk = isForced || hasAsked ? undefined : riskOf(side, peer);
   if (risk !== undefined)
     throw new KlusterError('pair_wrong_state', `${risk}. With force, the pair ends all the same`);
-  // Applications may still try it, so only a request that names it opens it.
-  const isLeft =
-    peer !== null &&
-    (['deposed', 'promoting'].includes(peer.state) || (peer.role === 'primary' && peer.term < side.term));
+  const isLeft = peer !== null && staysClosed(peer, side);
   if (isLeft) await context.note(`${clusterText(peer)} stays closed until delete_rcr with force names it`);
   const other = isLeft || hasAsked ? null : peer;
   const isFirst = other?.role === 'standby';

@@ -34,7 +34,18 @@ const ordersOf = ({ isStopped, delaySeconds, following }: Side): Orders =>
 const inMs = (microseconds: number | null): number | null =>
   microseconds === null ? null : Math.floor(microseconds / 1000);
 
-/** Figures that the follower does not know stay as they were. `at` moves only when it has answered. */
+/** Figures that the follower does not know stay as they were. */
+const withFacts = (before: FollowingSeen, facts: FollowerFacts): FollowingSeen => ({
+  at: Date.now(),
+  receivedUntil: inMs(facts.receivedUntil) ?? before.receivedUntil,
+  appliedUntil: inMs(facts.appliedUntil) ?? before.appliedUntil,
+  lagMs: facts.lagMs,
+  spoolBytes: facts.spoolBytes,
+  isConsistent: facts.isConsistent ?? before.isConsistent,
+  problem: facts.problem,
+});
+
+/** `at` moves only when it has answered. */
 function seenNow(side: Side, facts: FollowerFacts | null, problem: string | null): FollowingSeen {
   const before = side.following ?? {
     at: Date.now(),
@@ -46,14 +57,11 @@ function seenNow(side: Side, facts: FollowerFacts | null, problem: string | null
     problem: null,
   };
   const isCopied = side.shards.every(({ state }) => state === 'following');
-  const appliedUntil = inMs(facts?.appliedUntil ?? null) ?? before.appliedUntil;
+  const now = facts === null ? { ...before, lagMs: null } : withFacts(before, facts);
   return {
-    at: facts === null ? before.at : Date.now(),
-    receivedUntil: inMs(facts?.receivedUntil ?? null) ?? before.receivedUntil,
-    appliedUntil,
-    lagMs: facts?.lagMs ?? (appliedUntil === null ? null : Math.max(0, Date.now() - appliedUntil)),
-    spoolBytes: facts?.spoolBytes ?? before.spoolBytes,
-    isConsistent: isCopied && (facts?.isConsistent ?? before.isConsistent),
+    ...now,
+    lagMs: now.lagMs ?? (now.appliedUntil === null ? null : Math.max(0, Date.now() - now.appliedUntil)),
+    isConsistent: isCopied && now.isConsistent,
     problem: (problem ?? facts?.problem)?.slice(0, longestProblem) ?? null,
   };
 }

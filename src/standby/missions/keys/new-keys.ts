@@ -53,7 +53,11 @@ function changeKeys(
 const withSecret = (keys: SideKeys, secret: string, channel: ChannelKey): SideKeys =>
   keys.secret === secret ? { ...keys, channel } : { ...keys, secret, channel, otherSecret: keys.secret };
 
-const withOneSecret = ({ otherSecret: _, ...keys }: SideKeys): SideKeys => keys;
+const withOneSecret = ({ secret, channel, choosesSecrets }: SideKeys): SideKeys => ({
+  secret,
+  channel,
+  choosesSecrets,
+});
 
 export const keyHandlers: readonly PeerHandler[] = [
   definePeerHandler(wantCall, (scope) =>
