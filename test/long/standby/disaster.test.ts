@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { numberOf } from '../../../src/engines/sql.ts';
@@ -162,6 +163,27 @@ describe('a pair at two sites', { timeout }, () => {
     await transfers.stop();
     expect(transfers.pauses()).toEqual([]);
     await expectFollowing(east, west);
+  });
+
+  it('keeps both sides closed if the primary dies after its decision, until the standby is promoted', async () => {
+    const transfers = await startTransfers(0);
+    const { installation } = east.ground;
+    await installation.killManager();
+    const file = join(installation.home.directory, 'points');
+    await installation.startManager({ mode: 'kill:manualsw_rcr:manualsw_rcr/switch:decided', file });
+    const id = await installation.submit('manualsw_rcr', { cluster_id: east.cluster, allow_sw_delay: '20' });
+    await installation.managerEnded();
+    for (const site of [east, west])
+      await expect(sql(site, 'DELETE FROM transfers')).rejects.toMatchObject({ sqlState: '25006' });
+    await job(west, 'promote_rcr', { confirm: (await west.ground.probe.cluster(west.cluster)).name });
+    await transfers.flowAt(1);
+    await installation.startManager();
+    expect((await installation.ended(id)).error).toBeNull();
+    await transfers.stop();
+    expect(transfers.pauses()).toHaveLength(1);
+    await expectTransfers(await address(west), transfers.acknowledged);
+    await expectFollowing(west, east);
+    await switchTo(east, west, east);
   });
 
   it('survives the loss of the primary site, which returns and gets its role back', async () => {
