@@ -11,7 +11,8 @@ import { timeAfterCommits } from '../../support/time-after-commits.ts';
 const timeout = 400_000;
 const sums = `SELECT (SELECT sum(v)::text FROM a) AS a, (SELECT sum(v)::text FROM b) AS b,
   (SELECT sum(v)::text FROM c) AS c, (SELECT sum(v)::text FROM everywhere) AS everywhere`;
-const change = 'BEGIN; UPDATE a SET v = v + 1; UPDATE b SET v = v + 2; UPDATE c SET v = v + 3; UPDATE everywhere SET v = v + 4; COMMIT';
+const change =
+  'BEGIN; UPDATE a SET v = v + 1; UPDATE b SET v = v + 2; UPDATE c SET v = v + 3; UPDATE everywhere SET v = v + 4; COMMIT';
 
 let ground: PairGround;
 
@@ -22,7 +23,8 @@ beforeAll(async () => {
 afterAll(() => ground.close(), timeout);
 
 const shardsOf = async (cluster: number) => (await ground.probe.cluster(cluster)).shards;
-const firstShard = async (cluster: number) => (await shardsOf(cluster))[0] ?? expect.fail('there is no shard');
+const firstShard = async (cluster: number) =>
+  (await shardsOf(cluster))[0] ?? expect.fail('there is no shard');
 const onNode = (node: StorageNode, ...texts: readonly string[]) =>
   ground.probe.onStorage(node, async (session) => {
     for (const text of texts.slice(0, -1)) await session.query(text);
@@ -65,9 +67,14 @@ async function expectNoLeftCopy(): Promise<void> {
 
 async function end(primary: number, standby: number): Promise<void> {
   await ground.done('delete_rcr', { cluster_id: standby });
-  const left = await onNode((await firstShard(primary)).primary, "SELECT user FROM mysql.user WHERE user = 'kluster_standby'");
+  const left = await onNode(
+    (await firstShard(primary)).primary,
+    "SELECT user FROM mysql.user WHERE user = 'kluster_standby'",
+  );
   expect(left).toEqual([]);
-  await Promise.all([primary, standby].map((cluster) => ground.done('delete_cluster', { cluster_id: cluster })));
+  await Promise.all(
+    [primary, standby].map((cluster) => ground.done('delete_cluster', { cluster_id: cluster })),
+  );
 }
 
 describe('without replicas', () => {
@@ -78,11 +85,25 @@ describe('without replicas', () => {
     ({ primary, standby } = await ground.createClusters());
     await fill(primary);
     const source = (await firstShard(primary)).primary;
-    await onNode(source, 'CREATE DATABASE direct', 'CREATE TABLE direct.t (id int PRIMARY KEY)', 'CREATE USER klusterer');
+    await onNode(
+      source,
+      'CREATE DATABASE direct',
+      'CREATE TABLE direct.t (id int PRIMARY KEY)',
+      'CREATE USER klusterer',
+    );
     const branches = ["'kept'", "'dropped'", "'other', 'form', 7"];
     for (const [index, xid] of branches.entries())
-      await onNode(source, `XA START ${xid}`, `INSERT INTO direct.t VALUES (${String(index)})`, `XA END ${xid}`, `XA PREPARE ${xid}`);
-    const job = await ground.installation.submit('create_rcr', { cluster_id: standby, master_info: { cluster_id: primary } });
+      await onNode(
+        source,
+        `XA START ${xid}`,
+        `INSERT INTO direct.t VALUES (${String(index)})`,
+        `XA END ${xid}`,
+        `XA PREPARE ${xid}`,
+      );
+    const job = await ground.installation.submit('create_rcr', {
+      cluster_id: standby,
+      master_info: { cluster_id: primary },
+    });
     const isOpened = (work: unknown): boolean => JSON.stringify(work ?? '').includes('prepared transactions');
     const isWaiting = ({ steps }: { steps: readonly { path: string; work?: unknown }[] }): boolean =>
       steps.some(({ path, work }) => path.endsWith('fetch/shard_1') && isOpened(work));
@@ -100,17 +121,27 @@ describe('without replicas', () => {
     await expectNoLeftCopy();
   });
 
-  test('a copy has the accounts of applications, and none of the primary cluster’s services', { timeout }, async () => {
-    const copy = (await firstShard(standby)).primary;
-    const { hostaddr, port } = copy;
-    expect(await onNode(copy, "SELECT user FROM mysql.user WHERE user = 'klusterer'")).toHaveLength(1);
-    const address = { hostaddr, port, ...(await ground.probe.account(primary, 'management')) };
-    await expect(withMysql(address, AbortSignal.timeout(timeout), () => Promise.resolve())).rejects.toThrow(/Access denied/);
-  });
+  test(
+    'a copy has the accounts of applications, and none of the primary cluster’s services',
+    { timeout },
+    async () => {
+      const copy = (await firstShard(standby)).primary;
+      const { hostaddr, port } = copy;
+      expect(await onNode(copy, "SELECT user FROM mysql.user WHERE user = 'klusterer'")).toHaveLength(1);
+      const address = { hostaddr, port, ...(await ground.probe.account(primary, 'management')) };
+      await expect(withMysql(address, AbortSignal.timeout(timeout), () => Promise.resolve())).rejects.toThrow(
+        /Access denied/,
+      );
+    },
+  );
 
   test('the standby follows a split, an added shard and a deleted one', { timeout }, async () => {
     const { id } = await firstShard(primary);
-    const split = await ground.run('split_shard', { cluster_id: primary, shard_id: id, table_list: ['postgres.public.c'] });
+    const split = await ground.run('split_shard', {
+      cluster_id: primary,
+      shard_id: id,
+      table_list: ['postgres.public.c'],
+    });
     expect([split.error, split.notes.filter((note) => note.includes('standby'))]).toEqual([null, []]);
     await expectFollowing(primary, standby);
     await ground.done('add_shards', { cluster_id: primary, shards: 1, nodes: 1 });
@@ -130,10 +161,19 @@ describe('without replicas', () => {
 
   test('a shard whose logs are lost is copied again, and its backups go on', { timeout }, async () => {
     const { installation } = ground;
-    await ground.done('create_backup_storage', { name: 'copies', stype: 'LOCAL', path: join(await ownDirectory(), 'backups') });
+    await ground.done('create_backup_storage', {
+      name: 'copies',
+      stype: 'LOCAL',
+      path: join(await ownDirectory(), 'backups'),
+    });
     await ground.done('manual_backup_cluster', { cluster_id: standby });
     const shard = await firstShard(standby);
-    const variable = { hostaddr: shard.primary.hostaddr, port: shard.primary.port, variable: 'max_heap_table_size', value: '33554432' };
+    const variable = {
+      hostaddr: shard.primary.hostaddr,
+      port: shard.primary.port,
+      variable: 'max_heap_table_size',
+      value: '33554432',
+    };
     await installation.client.submit({ job_type: 'set_variable', paras: variable });
     await expectFollowing(primary, standby);
     const before = (await copyJobs(standby)).length;
@@ -143,15 +183,21 @@ describe('without replicas', () => {
     await onNode(source, 'FLUSH BINARY LOGS');
     await eventually(async () => {
       const [newest] = await onNode(source, 'SHOW BINARY LOG STATUS');
-      expect(await onNode(source, `PURGE BINARY LOGS TO '${String(newest?.['File'])}'`, 'SHOW BINARY LOGS')).toHaveLength(1);
+      expect(
+        await onNode(source, `PURGE BINARY LOGS TO '${String(newest?.['File'])}'`, 'SHOW BINARY LOGS'),
+      ).toHaveLength(1);
     });
     await installation.startAgent(hostaddr);
     await expectFollowing(primary, standby);
     expect((await copyJobs(standby)).slice(before)).toMatchObject([{ copied: ['shard_1'] }]);
     expect(await onNode(shard.primary, 'SELECT @@max_heap_table_size AS v')).toEqual([{ v: 33_554_432 }]);
 
-    const [withGap, target] = [await timeAfterCommits(), await ground.createCluster({ shards: (await shardsOf(standby)).length })];
-    const restore = (time: string) => ground.run('cluster_restore', { src_cluster_id: standby, dst_cluster_id: target, restore_time: time });
+    const [withGap, target] = [
+      await timeAfterCommits(),
+      await ground.createCluster({ shards: (await shardsOf(standby)).length }),
+    ];
+    const restore = (time: string) =>
+      ground.run('cluster_restore', { src_cluster_id: standby, dst_cluster_id: target, restore_time: time });
     expect((await restore(withGap)).error?.kind).toBe('restore_time_unreachable');
     await ground.done('manual_backup_cluster', { cluster_id: standby });
     await expectFollowing(primary, standby);
@@ -175,7 +221,8 @@ describe('without replicas', () => {
     const shard = await firstShard(standby);
     const job = await installation.submit('copy_standby_shards', { cluster_id: standby, shard_id: shard.id });
     for (const step of ['fetch/shard_1', 'shard_1/adopt']) {
-      const runs = ({ path, state }: { path: string; state: string }): boolean => path.endsWith(step) && state === 'running';
+      const runs = ({ path, state }: { path: string; state: string }): boolean =>
+        path.endsWith(step) && state === 'running';
       await installation.when(job, step, ({ steps }) => steps.some(runs), patience.timeout);
       await new Promise((resolve) => setTimeout(resolve, 400));
       await installation.killAgent(shard.primary.hostaddr);
@@ -192,7 +239,10 @@ describe('without replicas', () => {
     await installation.killManager();
     const mode = 'fail:copy_standby_shards:copy_standby_shards/claim:after-run';
     await installation.startManager({ mode, file: join(await scratchDirectory(), 'points') });
-    const job = await ground.run('copy_standby_shards', { cluster_id: standby, shard_id: (await firstShard(standby)).id });
+    const job = await ground.run('copy_standby_shards', {
+      cluster_id: standby,
+      shard_id: (await firstShard(standby)).id,
+    });
     expect(job.error?.message).toContain('fault injected');
     await installation.killManager();
     await installation.startManager();
@@ -203,7 +253,8 @@ describe('without replicas', () => {
 
   test('only a shard of a standby can be copied again', { timeout }, async () => {
     const shard = (await firstShard(primary)).id;
-    const submit = (cluster: number) => ground.installation.submit('copy_standby_shards', { cluster_id: cluster, shard_id: shard });
+    const submit = (cluster: number) =>
+      ground.installation.submit('copy_standby_shards', { cluster_id: cluster, shard_id: shard });
     await expect(submit(primary)).rejects.toThrow(/is the primary cluster/);
     await expect(submit(standby)).rejects.toThrow(/must be a shard of cluster/);
   });
@@ -213,7 +264,8 @@ test.for([
   ['rbr', 'mgr'],
   ['mgr', 'rbr'],
 ] as const)('all nodes get the copy, from %s to %s', { timeout }, async ([from, to]) => {
-  const create = (mode: string): Promise<number> => ground.createCluster({ ha_mode: mode, shards: '1', nodes: '3' });
+  const create = (mode: string): Promise<number> =>
+    ground.createCluster({ ha_mode: mode, shards: '1', nodes: '3' });
   const [primary, standby] = await Promise.all([create(from), create(to)]);
   await fill(primary);
   await ground.pair(primary, standby);

@@ -29,7 +29,10 @@ function rowsOf(session: SqlSession, table: string): Promise<readonly SqlRow[]> 
 export async function readOwnTables(session: SqlSession): Promise<OwnTables> {
   const [proxies] = await rowsOf(session, directory);
   return {
-    fences: (await rowsOf(session, fences)).map((row) => ({ comp: numberOf(row, 'comp_id'), fence: textOf(row, 'fence') })),
+    fences: (await rowsOf(session, fences)).map((row) => ({
+      comp: numberOf(row, 'comp_id'),
+      fence: textOf(row, 'fence'),
+    })),
     proxyTurn: proxies === undefined ? null : numberOf(proxies, 'turn'),
   };
 }

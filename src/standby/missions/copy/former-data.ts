@@ -56,6 +56,8 @@ export async function inheritFormerTables(context: Context, now: ShardNow): Prom
   const { access, cluster, nodes, primary } = now;
   const { tables = null } = (await readNote(context, cluster.id, noteOf(now))) ?? {};
   if (tables !== null)
-    await access.mysql(primary, context.signal, (session) => restoreOwnTables(session, tables, { members: nodes, primary }));
+    await access.mysql(primary, context.signal, (session) =>
+      restoreOwnTables(session, tables, { members: nodes, primary }),
+    );
   await writeNote(context, cluster.id, noteOf(now), undefined);
 }

@@ -109,7 +109,8 @@ function removeShard(removal: DeleteShardPrepared): PlanNode<Services> {
       const cluster = clusterId(removal.clusterId);
       await changePairs(context, { cluster }, (pairs) => pairs.filter(({ own }) => own !== removal.shardId));
       await setMirrorsOnly(context, cluster, [shardId(removal.shardId)], true);
-      if ((await findSide(context, cluster))?.role !== 'standby') await requireEmpty(context, { ...removal, dropsOld: true });
+      if ((await findSide(context, cluster))?.role !== 'standby')
+        await requireEmpty(context, { ...removal, dropsOld: true });
       return null;
     },
   };

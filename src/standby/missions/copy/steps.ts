@@ -105,7 +105,8 @@ export function changePairs(
   });
 }
 
-const isOneOf = (shards: readonly ShardNow[], { own }: ShardPair): boolean => shards.some(({ shard }) => shard.id === own);
+const isOneOf = (shards: readonly ShardNow[], { own }: ShardPair): boolean =>
+  shards.some(({ shard }) => shard.id === own);
 
 const markedCopying = (pairs: readonly ShardPair[], shards: readonly ShardNow[]): readonly ShardPair[] =>
   pairs.map((pair) => (isOneOf(shards, pair) ? { ...pair, state: 'copying' } : pair));
