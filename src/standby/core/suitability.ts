@@ -1,7 +1,7 @@
 import { cloneRefusal, replicationRefusal, seriesOf } from '../../core/versions/mysql-versions.ts';
 import type { ClusterView } from './side.ts';
 
-export const majorOf = (version: string): number => Number.parseInt(version, 10);
+const majorOf = (version: string): number => Number.parseInt(version, 10);
 
 export const clusterText = ({ cluster, nickName, clusterName }: ClusterView): string =>
   `cluster ${String(cluster)} (${nickName || clusterName})`;

@@ -12,7 +12,7 @@ import {
 } from '../../../moves/core/binary-log/row-events.ts';
 
 /** The places of columns, from 0. The log has no names, so migrations may add columns only at the end of these tables. */
-export const loggedColumns = {
+const loggedColumns = {
   entries: { id: 0 },
   decisions: { comp_node_id: 1, txn_id: 2, next_txn_cmd: 3 },
   kluster_all_shared_sequences: { cluster_id: 0, id: 1, next_value: 2, exhausted: 3 },

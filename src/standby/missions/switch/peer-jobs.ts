@@ -111,7 +111,7 @@ async function endOf(
   }
 }
 
-export const peerJobPath = 'at_peer';
+const peerJobPath = 'at_peer';
 
 /** Lets the installation of the peer run the job, and waits for its end. The output is `PeerJobOutput` as text. */
 export function peerJobStep(cluster: ClusterId, order: Order, title: string): Step<Services> {
