@@ -24,7 +24,7 @@ const shardOf = async (cluster: number, index: number): Promise<ProbedShard> =>
 
 beforeAll(async () => {
   ground = await PairGround.start('127.0.236');
-  ({ primary, standby } = await ground.createClusters({ ha_mode: 'rbr', nodes: '2' }));
+  ({ primary, standby } = await ground.createClusters({ ha_mode: 'rbr', nodes: '3' }));
   await ground.sql(primary, ...bankTables([(await shardOf(primary, 0)).id, (await shardOf(primary, 1)).id]));
   await ground.pair(primary, standby);
 }, timeout);

@@ -25,6 +25,7 @@ const diskCheckMs = 250;
 /** In bytes; databases may use the same disk. Below the reserve, a spool takes only what the rounds need next. */
 const reserveOf = (total: number): number => Math.min(Math.max(total / 10, 1024 ** 3), 20 * 1024 ** 3);
 const leastFree = 128 * 1024 ** 2;
+const smallSpool = 64 * 1024 ** 2;
 
 /** Brings one log into its spool, through all faults of the primary cluster and of the network. */
 export abstract class Receiver {
@@ -74,7 +75,8 @@ export abstract class Receiver {
     while (performance.now() >= this.#hasRoomUntil) {
       const { bsize, bavail, blocks } = await statfs(directory);
       const free = bsize * bavail;
-      if (free >= reserveOf(bsize * blocks)) this.#hasRoomUntil = performance.now() + diskCheckMs;
+      if (free >= (spool.bytes < smallSpool ? leastFree : reserveOf(bsize * blocks)))
+        this.#hasRoomUntil = performance.now() + diskCheckMs;
       else if (free >= leastFree && spool.isScanned) return;
       else {
         // Usually the scan is only some milliseconds behind.

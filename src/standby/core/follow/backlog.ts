@@ -5,7 +5,7 @@ import { isShared, partsOf, type ShardTransaction, type Spooled } from './items.
 const mostItems = 20_000;
 const mostBytes = 1024 ** 3;
 /** In µs. A full backlog covers at least this time. */
-const leastSpan = 30_000_000;
+const leastSpan = 15_000_000;
 const widest = 16;
 
 /** A prepared branch that waits for its decision. */

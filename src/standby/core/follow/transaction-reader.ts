@@ -15,6 +15,8 @@ export interface TransactionSink {
 }
 
 const pieceBytes = 256 * 1024;
+/** In base64 it must fit into a string of Node.js. */
+const largestPiece = 380 * 1000 ** 2;
 const serverAt = 5;
 /** No node has this id. A replica of the standby would skip events with its own one. */
 const noServer = 0xff_ff_ff_ff;
@@ -88,6 +90,7 @@ export class TransactionReader {
   endPiece(): void {
     const last = this.#rows.at(-1);
     if (last === undefined) return;
+    if (this.#bytes > largestPiece) throw cannotFollow('a change of one row has more than 380 MB');
     const events = [...this.#maps.values(), ...this.#rows];
     const piece = Buffer.concat(events);
     let at = 0;

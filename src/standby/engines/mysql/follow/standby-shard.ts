@@ -1,20 +1,16 @@
 import { createHash } from 'node:crypto';
-import { linkedSignal } from '../../../../core/abort.ts';
 import { uuidText } from '../../../../core/binary-log/gtid-events.ts';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { followerCompId, parseBranchName } from '../../../../core/global-transaction.ts';
 import { GtidSet } from '../../../../core/gtid-set.ts';
 import { colonAddress } from '../../../../core/model.ts';
-import { sleep } from '../../../../core/timing.ts';
 import { executedGtids } from '../../../../engines/mysql/replication/gtid.ts';
-import { applierBlockers, disconnectHolders } from '../../../../engines/mysql/replication/lock-holders.ts';
 import { isSuperReadOnly } from '../../../../engines/mysql/replication/read-only.ts';
 import { endBranch, preparedBranches } from '../../../../engines/mysql/replication/xa.ts';
 import {
   closeMysql,
   MysqlSession,
   openMysql,
-  withMysql,
   type MysqlLink,
 } from '../../../../engines/mysql/session/connection.ts';
 import { openWithLargePackets } from '../../../../engines/mysql/session/large-packets.ts';
@@ -24,19 +20,14 @@ import { trustingDefinitions } from '../../../../moves/engines/mysql/write-fence
 import type { LoggedDefinition } from '../../../core/follow/logged-definition.ts';
 import { definitionLock, endFollowerSessions, rowsLock, takeLock } from '../follower-locks.ts';
 import { claimPosition, readPosition, updatePosition, type Position } from '../position.ts';
+import { withoutBlockers, type BlockedServer } from './blockers.ts';
 import { replayDefinition } from './replay-definition.ts';
 
-export interface ShardPlace extends Pick<Position, 'start' | 'turn'> {
-  readonly address: SqlAddress;
-  readonly signal: AbortSignal;
-  /** In ms; clients that block the follower for longer are disconnected. */
-  readonly patienceMs: () => number;
-}
+export type ShardPlace = BlockedServer & Pick<Position, 'start' | 'turn'>;
 
 /** In ms; a single row event can change thousands of rows without an index, and a commit waits for replicas. */
 const statementTimeoutMs = 3_600_000;
 const statementBytes = 512 * 1024;
-const blockedMs = 200;
 
 /** The primary of a shard of the standby, as its follower changes it. */
 export class StandbyShard {
@@ -187,39 +178,8 @@ export class StandbyShard {
   }
 
   /** Readers hold up DDL with their metadata locks, and rows with `FOR SHARE`. */
-  async #unblocked<T>({ connection }: MysqlLink, work: Promise<T>): Promise<T> {
-    const { address, signal, patienceMs } = this.#place;
-    const waiting = linkedSignal(signal);
-    const free = async (): Promise<void> => {
-      const since = performance.now();
-      do await sleep(blockedMs, waiting.signal);
-      while (performance.now() - since < patienceMs());
-      await withMysql(address, waiting.signal, async (session) => {
-        // A long statement needs locks again at its end, and the readers of that time have not had their time yet.
-        let known = new Map<number, number>();
-        let firstSeen = since;
-        for (;;) {
-          const found = (await applierBlockers(session, connection.threadId)).filter(
-            ({ user }) => user !== address.user,
-          );
-          const [before, seenAt] = [known, firstSeen];
-          known = new Map(found.map(({ connection: id }) => [id, before.get(id) ?? seenAt]));
-          const isDue = (id: number): boolean => performance.now() - (known.get(id) ?? 0) >= patienceMs();
-          await disconnectHolders(
-            session,
-            found.filter((holder) => isDue(holder.connection)),
-          );
-          await sleep(blockedMs, waiting.signal);
-          firstSeen = performance.now();
-        }
-      });
-    };
-    try {
-      return await Promise.race([work, free().then(() => work)]);
-    } finally {
-      waiting.abort(new Error('the statement has ended'));
-      waiting.release();
-    }
+  #unblocked<T>({ connection }: MysqlLink, work: Promise<T>): Promise<T> {
+    return withoutBlockers(this.#place, connection.threadId, work);
   }
 }
 
