@@ -33,7 +33,7 @@ const writersOn = (node: StorageNode): Promise<unknown> =>
     )
     .then((row) => row['writers'], String);
 
-describe.for(['rbr', 'mgr'])('a closed shard with the mode %s', { timeout }, (haMode) => {
+describe.for(['mgr', 'rbr'])('a closed shard with the mode %s', { timeout }, (haMode) => {
   it('is never open for clients after a failover or a switchover, until its cluster opens', async () => {
     const cluster = await ground.createCluster({ ha_mode: haMode, shards: '1', nodes: '3' });
     await ground.sql(cluster, 'CREATE TABLE notes (id serial PRIMARY KEY)');

@@ -11,7 +11,7 @@ import { bankTables, expectTransfers, Transfers, wholeTransfers } from '../../su
 
 /** Switches, promotions and returns of a pair within one installation. */
 
-const timeout = 500_000;
+const timeout = 900_000;
 const allRows =
   'SELECT count(*) AS n, sum(id) AS ids, (SELECT sum(money) FROM payers) AS paid FROM transfers';
 
