@@ -22,10 +22,13 @@ export function closeForClients(
 ): Promise<void> {
   const close = async (opened: readonly PromiseSettledResult<SqlSession>[]): Promise<void> => {
     const [closing, control] = [sessionOf(opened[0]), sessionOf(opened[1])];
-    if (cluster.haMode === 'mgr' && !(await isSuperReadOnly(control)))
-      await letGroupOpenPrimaries(control, false);
-    await closeForWrites({ closing, control }, access.serviceUsers, makeClientsReadOnly);
-    await endClients(control, access.serviceUsers, signal);
+    try {
+      if (cluster.haMode === 'mgr' && !(await isSuperReadOnly(control)))
+        await letGroupOpenPrimaries(control, false);
+    } finally {
+      await closeForWrites({ closing, control }, access.serviceUsers, makeClientsReadOnly);
+      await endClients(control, access.serviceUsers, signal);
+    }
   };
   return access.mysqlEach([primary, primary], signal, close, limits);
 }

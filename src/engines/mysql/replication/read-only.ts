@@ -45,13 +45,13 @@ export async function makeClientsWritable(session: SqlSession, cluster: Openness
  * health checks open it. Only a primary without `super_read_only` can change this; all members then follow.
  */
 export async function letGroupOpenPrimaries(session: SqlSession, opens: boolean): Promise<void> {
-  const action = ['mysql_disable_super_read_only_if_primary', 'AFTER_PRIMARY_ELECTION'];
-  const [row] = await session.rows(
-    'SELECT enabled FROM performance_schema.replication_group_member_actions WHERE name = ? AND event = ?',
-    action,
+  // As literals, because the functions refuse parameters of a prepared statement.
+  const action = "'mysql_disable_super_read_only_if_primary', 'AFTER_PRIMARY_ELECTION'";
+  const [row] = await session.query(
+    `SELECT enabled FROM performance_schema.replication_group_member_actions WHERE (name, event) = (${action})`,
   );
   if (row === undefined || (numberOf(row, 'enabled') === 1) === opens) return;
-  await session.rows(`SELECT group_replication_${opens ? 'enable' : 'disable'}_member_action(?, ?)`, action);
+  await session.query(`SELECT group_replication_${opens ? 'enable' : 'disable'}_member_action(${action})`);
 }
 
 /** Also turns `read_only` on. Waits for running transactions, so the caller must set a deadline. */
