@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Closure, StorageNode } from '../../../src/core/model.ts';
+import { underscoreAddress, type Closure, type StorageNode } from '../../../src/core/model.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** The health checks keep the shards of a closed cluster closed, whichever node is the primary. */
@@ -53,8 +53,11 @@ describe.for(['mgr', 'rbr'])('a closed shard with the mode %s', { timeout }, (ha
     await expect.poll(hasSuccessor, { ...patience, interval: 30 }).toBe(true);
     expect(seen).not.toContain('everybody');
 
-    const switchOver = async () =>
-      (await ground.run('manual_switch', { cluster_id: cluster, shard_id: id })).error;
+    const switchOver = async () => {
+      const present = underscoreAddress((await shardOf(cluster)).primary);
+      const paras = { cluster_id: cluster, shard_id: id, master_hostaddr: present };
+      return (await ground.run('manual_switch', paras)).error;
+    };
     await expect.poll(() => switchOver().catch(String), { ...patience, interval: 3000 }).toBeNull();
     await expect.poll(async () => writersOn((await shardOf(cluster)).primary), patience).toBe('manager');
 
