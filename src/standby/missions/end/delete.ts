@@ -92,18 +92,24 @@ async function prepare(context: Context, paras: Static<typeof deleteParas>): Pro
     throw new KlusterError('pair_wrong_state', `${risk}. With force, the pair ends all the same`);
   const isLeft = peer !== null && staysClosed(peer, side);
   if (isLeft) await context.note(`${clusterText(peer)} stays closed until delete_rcr with force names it`);
-  const other = isLeft || hasAsked ? null : peer;
+  return {
+    pair: side.pair,
+    named: side.cluster,
+    ...orderOf(side, isLeft || hasAsked ? null : peer),
+    hasPrimary: peer?.role === 'primary' || side.role === 'primary',
+    isForced,
+    shards: side.shards.map(({ own: id }) => id),
+  };
+}
+
+/** The standby ends first, because it needs the primary for the last changes. */
+function orderOf(side: Side, other: SideView | null): Pick<DeletePrepared, 'sides' | 'peer'> {
   const isFirst = other?.role === 'standby';
   const own = { cluster: side.cluster, state: side.state };
   const twin = other !== null && side.isLocal ? [{ cluster: other.cluster, state: other.state }] : [];
   return {
-    pair: side.pair,
-    named: side.cluster,
     sides: isFirst ? [...twin, own] : [own, ...twin],
     peer: other === null || side.isLocal ? 'not' : isFirst ? 'first' : 'last',
-    hasPrimary: peer?.role === 'primary' || side.role === 'primary',
-    isForced,
-    shards: side.shards.map(({ own: id }) => id),
   };
 }
 
