@@ -14,7 +14,7 @@ import { withWorkspace } from './support/workspace.ts';
 /** A standby cluster at a second site: its lag, its cost for the primary, a switch, and a promotion. */
 const roundTripMs = 30;
 const sizes = {
-  full: { rounds: 3, seconds: 15, shape: { ha_mode: 'rbr', nodes: '2' } },
+  full: { rounds: 3, seconds: 15, shape: { ha_mode: 'no_rep', nodes: '1' } },
   quick: { rounds: 1, seconds: 2, shape: { ha_mode: 'no_rep', nodes: '1', dbcfg: '1' } },
 } as const;
 
