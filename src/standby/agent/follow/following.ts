@@ -52,6 +52,7 @@ export class Following {
   #ordered: { readonly orders: Orders; readonly at: number } | null = null;
   #obstacle: string | null = null;
   #needsClosure = false;
+  #leaving: number[] = [];
   #isFinal = false;
   #spans: SequenceSpan[] = [];
 
@@ -110,6 +111,7 @@ export class Following {
         isGone: this.#membership.isGone(log.followed.source, state),
       })),
       metadata: state.metadata,
+      leaving: this.#leaving,
       spans: this.#spans,
     };
   }
@@ -183,12 +185,25 @@ export class Following {
     return Math.max(due, Math.max(this.#membership.consistentAt(state), applied) + creep);
   }
 
+  /** The same, but not beyond the end of a shard from which readers still get mirrored tables. */
+  #beforeLeaving(orders: Orders): number {
+    const latest = this.#latest(orders);
+    const unused = orders.goal === 'follow' ? orders.unused : undefined;
+    const leaving = unused === undefined ? [] : [...this.#membership.leaving(this.#steps.state, latest)];
+    this.#leaving = leaving.map(([source]) => source);
+    const awaited = leaving.filter(([source]) => unused?.includes(source) === false);
+    return Math.min(latest, ...awaited.map(([, end]) => end));
+  }
+
   /** @returns false if there was nothing to do */
   async #round(orders: Orders): Promise<boolean> {
     const { logs } = this.#tools;
     for (const log of logs.all) await fillBacklog(log);
     const mayPass = orders.goal !== 'follow' || orders.isClosed === true;
-    const members = this.#membership.members(this.#steps.state, { latest: this.#latest(orders), mayPass });
+    const members = this.#membership.members(this.#steps.state, {
+      latest: this.#beforeLeaving(orders),
+      mayPass,
+    });
     this.#obstacle = members.obstacle;
     const round = chooseRound({
       metadata: logs.metadata.backlog,

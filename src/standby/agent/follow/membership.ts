@@ -125,6 +125,17 @@ export class Membership {
     return { awaited, latest, obstacle: null, needsClosure };
   }
 
+  /** The copied shards in use that go out of use up to this time, each with the last time at which it is used. */
+  leaving(state: SharedState, latest: number): ReadonlyMap<number, number> {
+    const pending = this.#pending(state).filter(({ at }) => at <= latest);
+    return new Map(
+      state.metadata.inUse.flatMap((source) => {
+        const end = pending.find(({ position }) => isWithout(source)(position));
+        return end === undefined || !this.#bySource.has(source) ? [] : [[source, end.at - 1] as const];
+      }),
+    );
+  }
+
   /** A time at which a standby that is not consistent will be so, unless it must wait for prepared branches. */
   consistentAt(state: SharedState): number {
     const copies = this.#logs.shards.filter(

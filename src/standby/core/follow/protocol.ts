@@ -40,6 +40,8 @@ export const Orders = Type.Union([
     delayMs: Type.Integer({ minimum: 0 }),
     /** Whether the standby refuses queries. Otherwise the follower reports an inconsistency before it causes it, and waits. */
     isClosed: Type.Optional(Type.Boolean()),
+    /** The shards of the primary cluster from whose copies the standby reads no mirrored tables. */
+    unused: Type.Optional(Type.Array(Type.Integer())),
   }),
   /** Receives, and applies nothing after the present round. */
   Type.Object({ goal: Type.Literal('pause') }),
@@ -114,6 +116,8 @@ export const FollowerFacts = Type.Object({
   shards: Type.Array(ShardFacts),
   /** What is applied of the metadata log. */
   metadata: orNull(MetadataPosition),
+  /** Shards that go out of use next. They then get no mirrored rows, so the follower waits until its orders call them unused. */
+  leaving: Type.Optional(Type.Array(Type.Integer())),
   /** When `arrived` is reached: the values of sequences in the part of the log that was left out. */
   spans: Type.Array(SequenceSpan),
 });

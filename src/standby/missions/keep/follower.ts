@@ -179,7 +179,7 @@ export async function runFollower(
   const operation = { host: scope.services.agents.of(place), key: keyOf(place) };
   const facts = await orderFollower(operation, message, scope.signal);
   // Here, because a cluster that opens needs the marks of the last facts.
-  await markShards(scope, side, facts?.metadata ?? null);
+  if (facts !== null) await markShards(scope, side, facts);
   return facts;
 }
 

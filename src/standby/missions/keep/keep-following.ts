@@ -7,6 +7,7 @@ import type { FollowerFacts, Orders } from '../../core/follow/protocol.ts';
 import type { FollowingSeen, Side } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
 import { enforceClosure, withoutChecks } from '../closure/close.ts';
+import { unusedSources } from '../definitions/shard-use.ts';
 import { aloneWithFollower, dismissFollower, runFollower } from './follower.ts';
 import { writeSides, type Scope } from '../pair/sides.ts';
 
@@ -26,10 +27,10 @@ export const standbyClosure = ({ peer }: Pick<Side, 'peer'>, isConsistent: boole
         hint: 'Connect to the primary cluster, or wait until the standby has caught up.',
       };
 
-const ordersOf = ({ isStopped, delaySeconds, following }: Side): Orders =>
+const ordersOf = ({ isStopped, delaySeconds, following }: Side, unused: number[]): Orders =>
   isStopped
     ? { goal: 'pause' }
-    : { goal: 'follow', delayMs: delaySeconds * 1000, isClosed: following?.isConsistent !== true };
+    : { goal: 'follow', delayMs: delaySeconds * 1000, isClosed: following?.isConsistent !== true, unused };
 
 const inMs = (microseconds: number | null): number | null =>
   microseconds === null ? null : Math.floor(microseconds / 1000);
@@ -118,7 +119,8 @@ export function keepSide(scope: Scope, cluster: ClusterId, stores: 'always' | 'n
     let facts: FollowerFacts | null = null;
     let problem: string | null = null;
     try {
-      facts = await runFollower(scope, side, { orders: ordersOf(side), waitMs: 0 });
+      const orders = ordersOf(side, await unusedSources(scope, side));
+      facts = await runFollower(scope, side, { orders, waitMs: 0 });
     } catch (error) {
       if (scope.signal.aborted || isStaleEpoch(error)) throw error;
       problem = errorText(error);
