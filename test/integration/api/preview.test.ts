@@ -80,7 +80,8 @@ it('every type of job has a preview, which changes no row', async () => {
   }
   expect(await checksums()).toEqual(before);
   const known = new Set([...planned, ...refused.keys()]);
-  expect(missions.map(({ jobType }) => jobType).filter((type) => !known.has(type))).toEqual(testedElsewhere);
+  const others = missions.map(({ jobType }) => jobType).filter((type) => !known.has(type));
+  expect(others.toSorted()).toEqual(testedElsewhere.toSorted());
   // The other job types need something that is missing here: a backup, a table, an unregistered machine.
   expect([...planned]).toEqual(
     expect.arrayContaining([

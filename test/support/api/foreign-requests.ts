@@ -20,8 +20,8 @@ const identifiers: readonly {
   { pattern: /^port$/, value: ({ shards: [shard] }) => shard?.nodes[0]?.port },
 ];
 
-/** Ids that identify nothing in a cluster. */
-const otherIds = new Set(['rack_id']);
+/** Ids that identify nothing in a cluster. `rcr_id` is only compared with the pair of `cluster_id`. */
+const otherIds = new Set(['rack_id', 'rcr_id']);
 
 interface JobTypeOfTest {
   readonly paras: { readonly properties: object };
