@@ -91,6 +91,10 @@ beforeAll(async () => {
     for (const statement of earlierTables) await session.query(statement);
     const columns = laterColumns.map((name) => `${name} int`).join(', ');
     for (const table of laterTables) await session.query(`CREATE TABLE ${table} (${columns})`);
+    // This version reads it with each cluster.
+    await session.query(
+      'CREATE TABLE kluster_closed_clusters (cluster_id int, refuses text, reason text, hint text)',
+    );
     await session.query('CREATE PROCEDURE kluster_set_ro_weights() DO 1');
   });
   const made: MadeCluster[] = [];
@@ -116,7 +120,7 @@ beforeAll(async () => {
     }
   });
   await database.define(async (session) => {
-    await session.query(`DROP TABLE ${laterTables.join(', ')}`);
+    await session.query(`DROP TABLE kluster_closed_clusters, ${laterTables.join(', ')}`);
     await session.query('DROP PROCEDURE kluster_set_ro_weights');
   });
   await migrate(database);
