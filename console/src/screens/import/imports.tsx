@@ -1,12 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Fragment, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
 import type { ImportPhase, ImportStatus } from '../../../../src/imports/core/import-status.ts';
 import { sizeText } from '../../../../src/core/size-text.ts';
 import { importsQuery } from '../../data/imports.ts';
 import { jobTypesQuery } from '../../data/queries.ts';
 import { useWords } from '../../data/settings.tsx';
 import { ActionButton } from '../../parts/action-button.tsx';
+import { FactRows } from '../../parts/fact-rows.tsx';
 import { Loading, Notice, Problem } from '../../parts/notices.tsx';
 import { durationText, Time } from '../../parts/time.tsx';
 import { StartImport } from './start-import.tsx';
@@ -79,12 +80,7 @@ function Import({ one }: { readonly one: ImportStatus }) {
         </Notice>
       )}
       <dl className="fact-list">
-        {facts.map(([name, value]) => (
-          <Fragment key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </Fragment>
-        ))}
+        <FactRows facts={facts} />
         {(phase === 'copying' || phase === 'comparing') && (
           <>
             <dt>{words.rows}</dt>

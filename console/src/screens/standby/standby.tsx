@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
-import { Fragment, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
 import type { PairStatus } from '../../../../src/client/index.ts';
 import { sizeText } from '../../../../src/core/size-text.ts';
 import { client } from '../../data/client.ts';
@@ -8,6 +8,7 @@ import { useWords } from '../../data/settings.tsx';
 import { ageText, PairMap } from '../../map/pair-map.tsx';
 import { ActionButton } from '../../parts/action-button.tsx';
 import { CopyLine } from '../../parts/copy.tsx';
+import { FactRows } from '../../parts/fact-rows.tsx';
 import { Loading, Problem } from '../../parts/notices.tsx';
 import { durationText, Time } from '../../parts/time.tsx';
 import { pairActions } from './pair-actions.ts';
@@ -58,12 +59,7 @@ function Pair({ pair }: { readonly pair: PairStatus }) {
       <h2>{words.standby.title}</h2>
       <PairMap pair={pair} />
       <dl className="fact-list">
-        {facts.map(([name, value]) => (
-          <Fragment key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </Fragment>
-        ))}
+        <FactRows facts={facts} />
       </dl>
       <div className="buttons">
         {pairActions(pair, words).map((action) => (
