@@ -13,6 +13,7 @@ import { followTablesOperation } from '../../moves/agent/operations/follow-table
 import { dropSpoolOperation, followClusterOperation } from '../../standby/agent/operations/follow-cluster.ts';
 import { importRowsOperation } from '../../imports/agent/operations/import-rows.ts';
 import type { OperationKind } from './operation.ts';
+import { readArchiveOperation } from '../../standby/agent/operations/read-archive.ts';
 import { restoreImageOperation } from '../../backups/agent/operations/restore-image.ts';
 import { rewriteTableOperation } from '../../moves/agent/operations/rewrite-table.ts';
 import {
@@ -37,6 +38,7 @@ export const operationKinds: readonly OperationKind[] = [
   archiveLogsOperation,
   followClusterOperation,
   dropSpoolOperation,
+  readArchiveOperation,
   copyTablesOperation,
   copyRowsOperation,
   rewriteTableOperation,

@@ -1,5 +1,5 @@
 import { Decompress } from 'fzstd';
-import { eventHeader } from './log-events.ts';
+import { EventCutter } from './event-cutter.ts';
 
 /** Fields in front of the payload. Each has a type, a length and a value, all as length-encoded integers. */
 const [endOfFields, compression] = [0, 2];
@@ -16,26 +16,12 @@ export function* compressedEvents(body: Buffer): Generator<Buffer> {
   // Types, lengths and the algorithm are below 251, except for `none`, and so have one byte.
   for (; body.readUInt8(at) !== endOfFields; at += 2 + body.readUInt8(at + 1))
     if (body.readUInt8(at) === compression && body.readUInt8(at + 2) === zstd) algorithm = zstd;
-  let parts: Uint8Array[] = [];
-  let bytes = 0;
-  let needed: number = eventHeader.bytes;
-  const collect = (part: Uint8Array): void => {
-    parts.push(part);
-    bytes += part.length;
-  };
+  const cutter = new EventCutter();
+  const collect = (part: Uint8Array): void => cutter.add(part);
   const stream = algorithm === zstd ? new Decompress(collect) : { push: collect };
   for (at += 1; at < body.length; at += portion) {
     stream.push(body.subarray(at, at + portion));
-    if (bytes < needed) continue;
-    let rest = Buffer.concat(parts);
-    for (;;) {
-      needed = rest.length < eventHeader.bytes ? eventHeader.bytes : rest.readUInt32LE(eventHeader.lengthAt);
-      if (needed < eventHeader.bytes) throw new RangeError('a compressed transaction is damaged');
-      if (rest.length < needed) break;
-      yield rest.subarray(0, needed);
-      rest = rest.subarray(needed);
-    }
-    [parts, bytes] = [[rest], rest.length];
+    yield* cutter.take();
   }
-  if (bytes > 0) throw new RangeError('a compressed transaction ends within an event');
+  if (cutter.isWithinEvent) throw new RangeError('a compressed transaction ends within an event');
 }

@@ -1,3 +1,4 @@
+import { openArchiveHandler, readArchiveHandler } from '../missions/follow/archive.ts';
 import { primariesHandler } from '../missions/follow/primaries.ts';
 import { applicationHandler } from '../missions/definitions/application-account.ts';
 import { metadataLogHandler } from '../missions/definitions/metadata-log.ts';
@@ -26,6 +27,9 @@ export const peerHandlers: readonly PeerHandler[] = [
   metadataLogHandler,
   definitionHandler,
   applicationHandler,
+  // Archived logs.
+  openArchiveHandler,
+  readArchiveHandler,
   // Copies.
   chooseDonorHandler,
   confirmCopyHandler,

@@ -73,6 +73,10 @@ export class CatalogProbe {
     await this.#catalog.database.administer((session) => session.execute(text, parameters));
   }
 
+  onMetadata<T>(run: (session: SqlSession) => Promise<T>): Promise<T> {
+    return this.#catalog.database.administer(run);
+  }
+
   /** Runs `work`. Meanwhile the manager can read these storage nodes in the catalog, but cannot make one the primary. */
   async withoutPromotion<T>(nodes: readonly number[], work: () => Promise<T>): Promise<T> {
     return this.#catalog.database.read(async (sql) => {

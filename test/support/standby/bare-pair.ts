@@ -6,6 +6,7 @@ import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
 import { Follower } from '../../../src/standby/agent/follow/follower.ts';
+import { openArchive } from '../../../src/standby/core/follow/archive-calls.ts';
 import { readPrimaries, type FollowerFacts, type Orders } from '../../../src/standby/core/follow/protocol.ts';
 import {
   positionAfter,
@@ -185,6 +186,8 @@ export class BarePair {
       }));
       return { now: nowUs(), authority: '', shards };
     }
+    // As a manager of an earlier version, which offers no archive.
+    if (name === openArchive.name) throw new KlusterError('pair_wrong_state', `the call ${name} is unknown`);
     const { from } = request as { from: MetadataPosition };
     return {
       transactions: this.#log.slice(from.entry ?? 0),

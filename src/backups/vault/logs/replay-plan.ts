@@ -40,6 +40,8 @@ export interface ReplayWish {
   readonly from: GtidSet;
   /** In µs since 1970; null: up to the end of the logs. */
   readonly until: number | null;
+  /** The transactions that count, if a running server has named them. Default: `survivingGtids`. */
+  readonly surviving?: GtidSet;
 }
 
 /**
@@ -67,9 +69,10 @@ export const executedAfter = ({ head, gtids }: LogInHistory): GtidSet => head.pr
  * order, but in different files. So the logs are sorted by the transactions that their servers had executed
  * before.
  */
-export function planReplay(stored: readonly LogInHistory[], { from, until }: ReplayWish): ReplayPlan {
+export function planReplay(stored: readonly LogInHistory[], wish: ReplayWish): ReplayPlan {
+  const { from, until } = wish;
   const logs = withWholeHeads(stored, from);
-  const surviving = survivingGtids(logs);
+  const surviving = wish.surviving ?? survivingGtids(logs);
   const lost = from.subtract(surviving);
   const abandoned = surviving.subtract(from).isEmpty ? GtidSet.empty : lost;
   const steps: ReplayStep[] = [];

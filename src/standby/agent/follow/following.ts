@@ -80,7 +80,7 @@ export class Following {
     this.#receivers = new Map(
       logs.shards.map((log) => [
         log,
-        new ShardReceiver(reception(log), log.followed, log.shard.position.gtids),
+        new ShardReceiver(reception(log), log.followed, log.shard.position.gtids, tools.site.peer),
       ]),
     );
     this.#membership = new Membership(logs, site);
@@ -218,6 +218,8 @@ export class Following {
     for (const { shard } of joining) await shard.store({ hasJoined: true });
     const hasWorked = !isEmpty(round.cut) || joining.length > 0 || widen(members);
     this.#needsClosure = members.needsClosure && !hasWorked;
+    if (members.needsArrival && !hasWorked)
+      for (const receiver of this.#receivers.values()) receiver.giveUpIfFull();
     return hasWorked;
   }
 

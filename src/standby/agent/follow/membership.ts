@@ -12,6 +12,8 @@ export interface Members {
   readonly obstacle: string | null;
   /** It could go further through a time in which the standby is not consistent, if nobody read meanwhile. */
   readonly needsClosure: boolean;
+  /** It waits before such a time until the spools reach beyond its end. */
+  readonly needsArrival?: boolean;
 }
 
 export interface Permission {
@@ -93,9 +95,11 @@ export class Membership {
     const reachable = Math.min(permission.latest, this.receivedUntil());
     let { latest } = permission;
     let needsClosure = false;
+    let needsArrival = false;
     const mayEnter = (end: number): boolean => {
       const canLeave = reachable >= end + beyond;
       needsClosure ||= isConsistent && canLeave && !permission.mayPass;
+      needsArrival ||= isConsistent && !canLeave && end < Infinity && permission.latest >= end + beyond;
       return !isConsistent || (canLeave && permission.mayPass);
     };
     const copy = this.#pending(state).find(({ position }) => position.gtids === null);
@@ -122,7 +126,7 @@ export class Membership {
       if (!log.shard.position.hasJoined && !mayEnter(copiedBefore(log))) latest = Math.min(latest, at - 1);
       awaited.push(log);
     }
-    return { awaited, latest, obstacle: null, needsClosure };
+    return { awaited, latest, obstacle: null, needsClosure, needsArrival };
   }
 
   /** The copied shards in use that go out of use up to this time, each with the last time at which it is used. */

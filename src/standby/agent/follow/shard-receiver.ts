@@ -19,8 +19,10 @@ import {
   TransactionReader,
   type TransactionSink,
 } from '../../core/follow/transaction-reader.ts';
+import type { Peer } from '../../core/peer.ts';
 import { frameKinds } from './frames.ts';
 import { Receiver, slowCycleMs, type Reception } from './receiver.ts';
+import { ShardArchive, type EventSource } from './shard-archive.ts';
 
 /** What a server has answered when it was asked for its transactions. */
 interface Look {
@@ -31,11 +33,23 @@ interface Look {
   readonly executed: GtidSet;
 }
 
-interface Connection extends LogServer {
-  readonly stream: LogStream;
+/** The log of a server, or the archive. */
+interface Input {
+  readonly stream: EventSource;
+  /** The format description of its events. */
+  readonly format: () => Buffer;
+  readonly signal: AbortSignal;
   /** They have arrived, and are read from `next` on. */
   events: readonly LogEvent[];
   next: number;
+}
+
+/** The transactions that a server no longer has in its logs, as `executed`. */
+interface Purged extends Look {
+  readonly format: Buffer;
+}
+
+interface Connection extends LogServer, Input {
   /** The spool has all their transactions. They wait for the confirmation of the server. */
   looks: Look[];
 }
@@ -46,6 +60,8 @@ const backlogSeconds = 30;
 const keptLooks = 100;
 const commitMs = 5;
 const keepAliveMs = 5000;
+/** In ms; a spool that has taken nothing for so long is full. */
+const fullMs = 60_000;
 
 /**
  * Receives the transactions of a shard of the primary cluster. The log also has transactions that wait for acknowledgements,
@@ -54,15 +70,20 @@ const keepAliveMs = 5000;
 export class ShardReceiver extends Receiver {
   readonly #shard: FollowedShard;
   readonly #sink: TransactionSink;
+  readonly #archive: ShardArchive;
   #known: GtidSet;
   #added = new GtidRuns();
   #lost: string | null = null;
+  /** From the first reading of the archive until the next mark. */
+  #isCatchingUp = false;
+  #flushingSince = Infinity;
 
   /** @param applied the position of the standby's shard */
-  constructor(reception: Reception, shard: FollowedShard, applied: GtidSet) {
+  constructor(reception: Reception, shard: FollowedShard, applied: GtidSet, peer: Peer) {
     super(reception);
     const { spool } = reception;
     this.#shard = shard;
+    this.#archive = new ShardArchive(peer, shard.source);
     this.#sink = {
       rows: (piece) => spool.addData(frameKinds.rows, piece),
       statement: (event) => spool.addData(frameKinds.statement, event),
@@ -79,6 +100,21 @@ export class ShardReceiver extends Receiver {
   override get problem(): string | null {
     const problem = this.#lost ?? this.problemNow;
     return problem === null ? null : `shard ${String(this.#shard.source)} of the primary cluster: ${problem}`;
+  }
+
+  /** For rounds that wait until the whole break has arrived. If the disk cannot hold it, only a copy helps. */
+  giveUpIfFull(): void {
+    if (this.#isCatchingUp && performance.now() - this.#flushingSince > fullMs)
+      this.#lost ??= `the disk of ${this.reception.directory} has no room for its archived binary logs`;
+  }
+
+  protected override async flush(signal: AbortSignal): Promise<void> {
+    this.#flushingSince = performance.now();
+    try {
+      await super.flush(signal);
+    } finally {
+      this.#flushingSince = Infinity;
+    }
   }
 
   protected async receive(parent: AbortSignal): Promise<void> {
@@ -99,7 +135,7 @@ export class ShardReceiver extends Receiver {
     };
     const watching = untilReplaced().catch((error: unknown) => linked.abort(error));
     try {
-      await this.#connect(address, signal);
+      await this.#readArchive(await this.#connect(address, signal), signal);
     } catch (error) {
       if (!(error instanceof KlusterError && error.kind === 'standby_shard_lost')) throw error;
       this.#lost = error.message;
@@ -110,7 +146,8 @@ export class ShardReceiver extends Receiver {
     }
   }
 
-  #connect(address: SqlAddress, signal: AbortSignal): Promise<never> {
+  /** Follows the server's log. Returns only if the log begins too late. */
+  #connect(address: SqlAddress, signal: AbortSignal): Promise<Purged> {
     return withMysql(address, signal, async (session) => {
       const server = { address: { ...address, keepAliveMs }, session, signal };
       const known = this.#received();
@@ -120,17 +157,29 @@ export class ShardReceiver extends Receiver {
         await this.#look(server);
         throw cannotFollow(`${colonAddress(address)} has lost transactions that the standby has received`);
       }
-      if (!known.contains(GtidSet.parse(await purgedGtids(session))))
-        throw cannotFollow(
-          `${colonAddress(address)} has deleted binary logs that the standby has not received`,
-        );
-      const stream = await LogStream.open(server, known, null);
+      const purged = GtidSet.parse(await purgedGtids(session));
+      const stream = await LogStream.open(server, known.union(purged), null);
+      const format = (): Buffer => stream.format;
       try {
-        return await this.#follow({ ...server, stream, events: [], next: 0, looks: [] });
+        // A new look, because its times must be later than all purged transactions.
+        if (!known.contains(purged))
+          return { ...(await this.#look(server)), executed: purged, format: format() };
+        return await this.#follow({ ...server, stream, format, events: [], next: 0, looks: [] });
       } finally {
         stream.close();
       }
     });
+  }
+
+  /** It writes no mark. As in any long backlog, the times of the transactions let the rounds go on. */
+  async #readArchive(purged: Purged, signal: AbortSignal): Promise<void> {
+    const wish = { received: () => this.#received(), purged: purged.executed };
+    this.#isCatchingUp = true;
+    await this.#archive.read(wish, signal, async (stream) => {
+      const input = { stream, format: () => purged.format, signal, events: [], next: 0 };
+      if (!(await this.#readUpTo(input, purged))) throw new RangeError('it has sent other transactions');
+    });
+    this.noteSuccess();
   }
 
   async #follow(connection: Connection): Promise<never> {
@@ -179,6 +228,7 @@ export class ShardReceiver extends Receiver {
       const { at, knownAt, askedAt } = look;
       await this.#keepSegment(connection);
       spool.addItem({ kind: 'mark', at, knownAt, askedAt, offset: clock.offset });
+      this.#isCatchingUp = false;
       connection.looks = connection.looks.filter((later) => later.askedAt > askedAt);
     }
     await this.flush(connection.signal);
@@ -190,19 +240,19 @@ export class ShardReceiver extends Receiver {
     return this.#known;
   }
 
-  async #keepSegment({ stream }: Connection): Promise<void> {
+  async #keepSegment({ format }: Input): Promise<void> {
     const { spool, clocks } = this.reception;
     if (!spool.needsSegment) return;
     await spool.begin({
       id: this.#shard.start,
       begunAt: clocks.now(),
       before: this.#received().toString(),
-      format: withoutChecksums(stream.format).toString('base64'),
+      format: withoutChecksums(format()).toString('base64'),
     });
   }
 
   /** False if it has met a transaction that the look does not have. */
-  async #readUpTo(connection: Connection, look: Look): Promise<boolean> {
+  async #readUpTo(connection: Input, look: Look): Promise<boolean> {
     // The server waits while nobody takes its heartbeats.
     if (connection.next === connection.events.length)
       Object.assign(connection, { events: connection.stream.take(), next: 0 });
@@ -221,7 +271,7 @@ export class ShardReceiver extends Receiver {
   }
 
   /** @param gtid with the length of the further events */
-  async #readTransaction(connection: Connection, gtid: GtidEvent, look: Look): Promise<void> {
+  async #readTransaction(connection: Input, gtid: GtidEvent, look: Look): Promise<void> {
     const { spool, clock, site } = this.reception;
     const from = spool.place;
     const reader = new TransactionReader(this.#sink, ownDatabases);
@@ -258,7 +308,7 @@ export class ShardReceiver extends Receiver {
 }
 
 /** For a connection whose events are all read. */
-async function nextEvent(connection: Connection): Promise<LogEvent> {
+async function nextEvent(connection: Input): Promise<LogEvent> {
   for (;;) {
     [connection.events, connection.next] = [connection.stream.take(), 0];
     const [event] = connection.events;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setImmediate as pause } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { EventCutter } from '../../../../../src/core/binary-log/event-cutter.ts';
 import { LogReader } from '../../../../../src/core/binary-log/log-reader.ts';
 import { GtidSet } from '../../../../../src/core/gtid-set.ts';
 import { sharedAbort } from '../../../../../src/core/shared-abort.ts';
@@ -11,8 +12,10 @@ import { fetchLogs } from '../../../../../src/backups/vault/logs/fetch-logs.ts';
 import type { LogEnd } from '../../../../../src/backups/vault/logs/kept-transactions.ts';
 import { LogArchiver } from '../../../../../src/backups/vault/logs/log-archiver.ts';
 import { LogStore } from '../../../../../src/backups/vault/logs/log-store.ts';
+import { readTransactions } from '../../../../../src/backups/vault/logs/read-transactions.ts';
 import { RelayArchiver } from '../../../../../src/backups/vault/logs/relay-archiver.ts';
 import { planReplay, portionsOf } from '../../../../../src/backups/vault/logs/replay-plan.ts';
+import { loggedTransaction } from '../../../../support/binary-log-writer.ts';
 import { LoggingShard } from '../../../../support/shards/logging-shard.ts';
 import { MemoryVault } from '../../../../support/vaults/memory-vault.ts';
 
@@ -231,6 +234,38 @@ it('leads from any image to any time, whatever happens while logs are archived',
         ],
       ],
     },
+  );
+});
+
+it('gives a standby exactly the transactions that it lacks, or nothing', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(happening, { maxLength: 40 }), fc.nat(), fc.nat(), async (all, a, b) => {
+      const archived = new ArchivedShard();
+      for (const one of all) await archived.let(one);
+      const { shard, store } = archived;
+      const missing = await archived.shipReceived();
+      const start = a % (shard.history.length + 1);
+      const end = start + (b % (shard.history.length - start + 1));
+      const known = shard.executedAfter(start);
+      const wanted = shard.executedAfter(end).subtract(known);
+      const [cutter, events] = [new EventCutter(), Array<Buffer>()];
+      const read = async (): Promise<void> => {
+        for await (const { bytes } of readTransactions(store, { known, wanted, portionBytes: 333 }, never)) {
+          expect(bytes.length).toBeLessThanOrEqual(333);
+          cutter.add(bytes);
+          events.push(...cutter.take());
+        }
+      };
+      const failure = await read().catch((error: unknown) => error);
+      const isStored = wanted.intersect(missing.union(archived.held)).isEmpty;
+      const isWhole = isStored || failure === undefined;
+      const expected = isWhole ? shard.history.slice(start, end).map(loggedTransaction) : [];
+      expect(failure).toEqual(
+        isWhole ? undefined : expect.objectContaining({ kind: 'restore_time_unreachable' }),
+      );
+      expect(Buffer.concat(events).equals(Buffer.concat(expected))).toBe(true);
+    }),
+    { numRuns: 40 },
   );
 });
 
