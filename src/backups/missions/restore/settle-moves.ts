@@ -19,6 +19,7 @@ import type { SqlSession } from '../../../engines/sql.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { moveOf } from '../../../moves/missions/expand-cluster/move.ts';
+import { reopenUnfinished } from '../../../moves/missions/repartition/reopen.ts';
 import { restartRetry } from '../../../missions/nodes/instances.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { PastMove } from './past-shards.ts';
@@ -49,7 +50,12 @@ export function settleMoves(prepared: RestorePrepared): Step<Services> {
     async run(context) {
       const { services, signal } = context;
       const { moves = [], drops = [] } = context.outputOf(stepPaths.cut, PastMoves);
-      for (const { id, image } of placementOf(context, prepared).shards) {
+      const { shards } = placementOf(context, prepared);
+      await reopenUnfinished(
+        context,
+        shards.map(({ id }) => shardId(id)),
+      );
+      for (const { id, image } of shards) {
         const now = await readShard(services, shardId(id), signal);
         await now.access.mysql(now.primary, signal, (session) =>
           settleShard(session, image.shardId, { moves, drops }),

@@ -1,7 +1,7 @@
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { numberOf, textOf, type SqlSession } from '../../../engines/sql.ts';
 import { quoteIdentifier, quoteTable, quoteText } from '../../../engines/mysql/session/quote.ts';
-import type { TableName } from '../../../engines/mysql/user-tables.ts';
+import { copiesDatabase, type TableName } from '../../../engines/mysql/user-tables.ts';
 
 export interface ClosedTable extends TableName {
   /** Error message for clients that write; at most 128 characters. */
@@ -96,6 +96,28 @@ export async function openForWriting(session: SqlSession, mark: string): Promise
     await session.query(
       `DROP TRIGGER IF EXISTS ${quoteIdentifier(textOf(row, 'db'))}.${quoteIdentifier(textOf(row, 'name'))}`,
     );
+}
+
+const unfinishedPrefix = 'unfinished_';
+const unfinishedTable = (job: number): string =>
+  quoteTable({ database: copiesDatabase, table: `${unfinishedPrefix}${String(job)}` });
+
+/** An empty table tells a restored cluster or a promoted standby that the job had not ended. Set it before the fence. */
+export async function markUnfinished(session: SqlSession, job: number): Promise<void> {
+  await session.query(`CREATE DATABASE IF NOT EXISTS ${quoteIdentifier(copiesDatabase)}`);
+  await session.query(`CREATE TABLE IF NOT EXISTS ${unfinishedTable(job)} (nothing int PRIMARY KEY)`);
+}
+
+export async function unmarkUnfinished(session: SqlSession, job: number): Promise<void> {
+  await session.query(`DROP TABLE IF EXISTS ${unfinishedTable(job)}`);
+}
+
+export async function unfinishedFences(session: SqlSession): Promise<readonly number[]> {
+  const rows = await session.rows(
+    'SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME REGEXP ?',
+    [copiesDatabase, `^${unfinishedPrefix}[0-9]+$`],
+  );
+  return rows.map((row) => Number(textOf(row, 'name').slice(unfinishedPrefix.length)));
 }
 
 async function holdersOf(session: SqlSession, tables: readonly TableName[]): Promise<string> {

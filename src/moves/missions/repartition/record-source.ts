@@ -3,6 +3,7 @@ import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import type { RepartitionParas } from './parameters.ts';
 import type { RepartitionPrepared } from './prepared.ts';
+import { unmarkSource } from './source-steps.ts';
 
 const dayMs = 86_400_000;
 const defaultDays = 7;
@@ -17,7 +18,10 @@ export function recordSource(
     key: 'record_source',
     title: drops ? `schedule the drop of the old tables in ${String(days)} days` : 'record the old tables',
     deadlineMs: 60_000,
-    async run({ services: { catalog }, signal, jobId }) {
+    async run(context) {
+      const { services, signal, jobId } = context;
+      const { catalog } = services;
+      await unmarkSource(context, from.cluster);
       const dropAt = drops ? Date.now() + days * dayMs : null;
       const info = { database: from.database, tables: tables.map((table) => table.from), dropAt };
       const former = { job: jobId, clusterId: clusterId(from.cluster), info };

@@ -7,7 +7,9 @@ import { readTableShape } from '../../../engines/postgres/table-shape.ts';
 import {
   closeForWriting,
   fenceOf,
+  markUnfinished,
   openForWriting,
+  unmarkUnfinished,
   type ClosedTable,
 } from '../../engines/mysql/write-fence.ts';
 import type { Step } from '../../../jobs/plan.ts';
@@ -77,9 +79,10 @@ async function closeOnce(context: Context, prepared: RepartitionPrepared): Promi
     for (const now of await shardsOf(context, prepared.from.cluster)) {
       const here = parts.filter(({ shard }) => shard === 'all' || shard === now.shard.id);
       if (here.length === 0) continue;
-      const busy = await now.access.mysql(now.primary, signal, (session) =>
-        closeForWriting(session, here, fenceOf(jobId)),
-      );
+      const busy = await now.access.mysql(now.primary, signal, async (session) => {
+        await markUnfinished(session, jobId);
+        return closeForWriting(session, here, fenceOf(jobId));
+      });
       context.faultPoint('shard_closed');
       if (busy !== null) return `${now.shard.name}: ${busy}`;
     }
@@ -91,4 +94,11 @@ async function openSource(context: Context, prepared: RepartitionPrepared): Prom
   const { signal, jobId } = context;
   for (const now of await shardsOf(context, prepared.from.cluster))
     await now.access.mysql(now.primary, signal, (session) => openForWriting(session, fenceOf(jobId)));
+  await unmarkSource(context, prepared.from.cluster);
+}
+
+export async function unmarkSource(context: Context, cluster: number): Promise<void> {
+  const { signal, jobId } = context;
+  for (const now of await shardsOf(context, cluster))
+    await now.access.mysql(now.primary, signal, (session) => unmarkUnfinished(session, jobId));
 }

@@ -6,6 +6,7 @@ import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { awaitDefinitions } from '../../../engines/postgres/definitions.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import { expandPrepared } from '../../../moves/missions/expand-cluster/prepared.ts';
+import { reopenUnfinished } from '../../../moves/missions/repartition/reopen.ts';
 import { endFollowing, followedMoves, lockSequences, storeSequences } from '../../catalog/followed-rows.ts';
 import type { LoggedCluster } from '../../catalog/metadata-log/present-state.ts';
 import type { SequenceSpan } from '../../core/metadata-log.ts';
@@ -36,7 +37,12 @@ export async function takeOverDefinitions(scope: Scope, side: Side, order: TakeO
 }
 
 /** No job of this cluster continues the primary's moves. They end as in a restore. */
-async function settleMoves({ services, signal }: Scope, side: Side, cluster: LoggedCluster): Promise<void> {
+async function settleMoves(scope: Scope, side: Side, cluster: LoggedCluster): Promise<void> {
+  const { services, signal } = scope;
+  await reopenUnfinished(
+    scope,
+    side.shards.map(({ own }) => own),
+  );
   const followed = await services.catalog.database.read((sql) => followedMoves(sql, cluster), signal);
   if (followed.length === 0) return;
   const all = followed.map((move) => ({
