@@ -1,8 +1,7 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { epoch as epochOf, type Epoch } from '../../core/ids.ts';
+import type { Epoch } from '../../core/ids.ts';
 import type { HostPort } from '../../core/model.ts';
 import { doubledDelayMs, sleep } from '../../core/timing.ts';
-import { disconnect } from '../../engines/mysql/session/clients.ts';
 import { MysqlSession, withMysql, type MysqlLink } from '../../engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import {
@@ -16,7 +15,8 @@ import {
 import { isCommitted, markCommit } from './commit-marks.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { isAway, isLockConflict, MetadataError, metadataError } from './metadata-error.ts';
-import { firstRow, numberOf, timestampText, type Sql, type SqlValue } from './sql.ts';
+import { timestampText, type Sql, type SqlValue } from './sql.ts';
+import { beginWrite, killLeadershipHolders, newTerm, requireCurrent } from './terms.ts';
 
 export interface MetadataOptions {
   readonly hostaddr: string;
@@ -173,6 +173,25 @@ export class MetadataDatabase {
     const attempt = (): Promise<T> =>
       this.transaction({ begin: ['START TRANSACTION READ ONLY'], signal }, run);
     return this.moving(signal, attempt);
+  }
+
+  /** Reads without a transaction, which saves two round trips. Each statement has its own snapshot. */
+  peek<T>(run: (sql: Sql) => Promise<T>, signal: AbortSignal = never()): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      for (;;) {
+        const { link, reused } = await this.pool.acquire(signal);
+        try {
+          const result = await run(transactionSql(new MysqlSession(this.address, signal, link)));
+          this.pool.release(link);
+          return result;
+        } catch (error) {
+          this.pool.discard(link);
+          // The server had closed an idle connection.
+          if (!(reused && error instanceof MetadataError && error.connectionLost)) throw error;
+        }
+      }
+    };
+    return this.moving(signal, () => translated(attempt));
   }
 
   /**
@@ -348,51 +367,4 @@ export class MetadataDatabase {
     }
     this.pool.release(link);
   }
-}
-
-const beginWrite = ['SET TRANSACTION ISOLATION LEVEL READ COMMITTED', 'START TRANSACTION'] as const;
-
-/** Checks the epoch. FOR SHARE prevents a new term until this transaction has ended. */
-async function requireCurrent(sql: Sql, epoch: Epoch): Promise<void> {
-  const current = await firstRow(
-    sql,
-    'SELECT epoch, holder FROM kluster_leadership WHERE id = 1 FOR SHARE',
-    [],
-    (row) => ({ epoch: numberOf(row, 'epoch'), holder: String(row['holder']) }),
-  );
-  if (current?.epoch === epoch) return;
-  const now = current === undefined ? 'nobody' : `${current.holder} with epoch ${String(current.epoch)}`;
-  throw new KlusterError(
-    'stale_epoch',
-    `the metadata were not changed: epoch ${String(epoch)} is outdated, ${now} is the leader`,
-  );
-}
-
-/**
- * Runs in one transaction on a separate connection. It waits up to one second for transactions of the former
- * term.
- */
-async function newTerm(session: SqlSession, holder: string, atLeast: number): Promise<Epoch> {
-  await session.query('SET SESSION innodb_lock_wait_timeout = 1');
-  for (const statement of beginWrite) await session.query(statement);
-  const [last] = await session.rows('SELECT epoch FROM kluster_leadership WHERE id = 1 FOR UPDATE');
-  const next = epochOf(Math.max((last === undefined ? 0 : numberOf(last, 'epoch')) + 1, atLeast));
-  await session.execute(
-    `INSERT INTO kluster_leadership (id, epoch, holder, since) VALUES (1, ?, ?, UTC_TIMESTAMP(6)) AS term
-     ON DUPLICATE KEY UPDATE epoch = term.epoch, holder = term.holder, since = term.since`,
-    [next, holder],
-  );
-  await session.query('COMMIT');
-  return next;
-}
-
-async function killLeadershipHolders(session: SqlSession): Promise<void> {
-  const holders = await session.rows(
-    `SELECT DISTINCT threads.PROCESSLIST_ID AS id
-       FROM performance_schema.data_locks AS locks
-       JOIN performance_schema.threads AS threads ON threads.THREAD_ID = locks.THREAD_ID
-      WHERE locks.OBJECT_SCHEMA = DATABASE() AND locks.OBJECT_NAME = 'kluster_leadership'
-        AND locks.LOCK_STATUS = 'GRANTED' AND threads.PROCESSLIST_ID <> CONNECTION_ID()`,
-  );
-  for (const holder of holders) await disconnect(session, numberOf(holder, 'id'));
 }

@@ -1,4 +1,5 @@
 import Type, { type Static, type TSchema } from 'typebox';
+import { Compile } from 'typebox/compile';
 import Value from 'typebox/value';
 import { dateOf, oneOf } from '../../catalog/database/columns.ts';
 import {
@@ -74,7 +75,7 @@ const columns: Readonly<Record<keyof ChangeableSide, string>> = {
   peerSeenAt: 'peer_seen_at',
 };
 
-const selectSides = `SELECT cluster_id, pair, rcr_id, is_local, watch_errors, created_at,
+const selectSides = `SELECT cluster_id, pair, rcr_id, is_local, watch_errors, created_at, sealed_keys,
   ${Object.values(columns).join(', ')} FROM kluster_sides`;
 
 const stored = (value: ChangeableSide[keyof ChangeableSide]): SqlValue =>
@@ -82,6 +83,9 @@ const stored = (value: ChangeableSide[keyof ChangeableSide]): SqlValue =>
 
 const json = <Schema extends TSchema>(row: SqlRow, column: string, schema: Schema): Static<Schema> =>
   Value.Parse(schema, JSON.parse(textOrNull(row, column) ?? 'null'));
+
+const viewForm = Compile(SideView);
+const WatchErrors = Type.Record(Type.String(), Type.String());
 
 const parseSide = (row: SqlRow): Side => ({
   cluster: clusterId(numberOf(row, 'cluster_id')),
@@ -99,9 +103,9 @@ const parseSide = (row: SqlRow): Side => ({
   lagLimitSeconds: numberOf(row, 'lag_limit_seconds'),
   following: json(row, 'following_seen', SideView.properties.following),
   isLocal: numberOf(row, 'is_local') === 1,
-  peer: json(row, 'peer', SideView),
+  peer: viewForm.Parse(JSON.parse(textOf(row, 'peer'))),
   peerSeenAt: dateOf(row, 'peer_seen_at'),
-  watchErrors: json(row, 'watch_errors', Type.Record(Type.String(), Type.String())),
+  watchErrors: json(row, 'watch_errors', WatchErrors),
   createdAt: dateOf(row, 'created_at'),
 });
 
@@ -158,6 +162,16 @@ export class Sides {
 
   find(sql: Sql, cluster: number): Promise<Side | undefined> {
     return firstRow(sql, `${selectSides} WHERE cluster_id = ?`, [cluster], parseSide);
+  }
+
+  findWithKeys(
+    sql: Sql,
+    cluster: number,
+  ): Promise<{ readonly side: Side; readonly keys: SideKeys } | undefined> {
+    return firstRow(sql, `${selectSides} WHERE cluster_id = ?`, [cluster], (row) => ({
+      side: parseSide(row),
+      keys: this.#keysIn(row),
+    }));
   }
 
   /** Like `find`. Nobody else changes the side until the transaction ends. */
@@ -228,14 +242,18 @@ export class Sides {
 
   /** @throws KlusterError pair_not_found */
   async keys(sql: Sql, cluster: ClusterId): Promise<SideKeys> {
-    const sealed = await firstRow(
+    const keys = await firstRow(
       sql,
       'SELECT sealed_keys FROM kluster_sides WHERE cluster_id = ?',
       [cluster],
-      (row) => textOf(row, 'sealed_keys'),
+      (row) => this.#keysIn(row),
     );
-    if (sealed === undefined) throw noPair(cluster);
-    return Value.Parse(SideKeys, JSON.parse(unseal(this.#key, 'pair-keys', sealed)));
+    if (keys === undefined) throw noPair(cluster);
+    return keys;
+  }
+
+  #keysIn(row: SqlRow): SideKeys {
+    return Value.Parse(SideKeys, JSON.parse(unseal(this.#key, 'pair-keys', textOf(row, 'sealed_keys'))));
   }
 
   /** @param error null if the check has succeeded */

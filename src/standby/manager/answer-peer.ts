@@ -11,21 +11,19 @@ import { invited } from '../core/invitation.ts';
 import type { CallEnvelope, CallReply, PeerCall } from '../core/peer.ts';
 import type { Side } from '../core/side.ts';
 import { invitedHandlers } from '../missions/pair/joining.ts';
-import { readSides, type Scope } from '../missions/pair/sides.ts';
+import { peekSides, type Scope } from '../missions/pair/sides.ts';
 import { peerHandlers } from './peer-handlers.ts';
 
 const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
 
 /** All refusals are equal, so that a stranger learns nothing about the clusters. */
 async function calledSide(scope: Scope, { cluster, pair, secret }: CallEnvelope): Promise<Side> {
-  const side = await readSides(scope, async (sides, sql) => {
-    const found = await sides.find(sql, cluster);
-    if (found?.pair !== pair) return undefined;
-    const known = await sides.keys(sql, found.cluster);
-    const opens = (own = known.secret): boolean => timingSafeEqual(digest(own), digest(secret));
-    return opens() || opens(known.otherSecret) ? found : undefined;
-  });
-  if (side !== undefined) return side;
+  const found = await peekSides(scope, (sides, sql) => sides.findWithKeys(sql, cluster));
+  if (found?.side.pair === pair) {
+    const { side, keys } = found;
+    const opens = (own = keys.secret): boolean => timingSafeEqual(digest(own), digest(secret));
+    if (opens() || opens(keys.otherSecret)) return side;
+  }
   throw new KlusterError('pair_refused', `cluster ${String(cluster)} is not in this pair`);
 }
 

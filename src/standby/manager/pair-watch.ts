@@ -12,7 +12,7 @@ import { keepContact } from '../missions/end/leaving.ts';
 import { removeRetiredFollowers } from '../missions/keep/follower.ts';
 import { keepSide } from '../missions/keep/keep-following.ts';
 import { keepKeys } from '../missions/keys/new-keys.ts';
-import { findSide, readSides, writeSides, type Scope } from '../missions/pair/sides.ts';
+import { findSide, peekSides, writeSides, type Scope } from '../missions/pair/sides.ts';
 import { settleSide } from '../missions/switch/settle.ts';
 
 interface Duty {
@@ -35,7 +35,7 @@ const duties: readonly Duty[] = [
       if (kept !== null) await keepShards(scope, kept.side, kept.facts);
     },
   },
-  { subject: 'keys', intervalMs: 2000, check: keepKeys },
+  { subject: 'keys', intervalMs: 3000, check: keepKeys },
 ];
 
 const refreshMs = 2000;
@@ -69,7 +69,7 @@ export function watchPairs(context: WatchContext, services: Services): readonly 
       limits: { routine: 32, urgent: 4 },
       refreshMs,
       async refresh(signal) {
-        const all = await readSides({ services, signal }, (sides, sql) => sides.list(sql));
+        const all = await peekSides({ services, signal }, (sides, sql) => sides.list(sql));
         for (const { cluster } of all) loop.add(cluster);
         loop.removeOthers(new Set(all.map(({ cluster }) => cluster)));
       },

@@ -154,6 +154,8 @@ export async function openMysql(address: SqlAddress, signal: AbortSignal): Promi
         ssl: tls ?? anyServer,
         connectTimeout: connectTimeoutMs,
         multipleStatements: address.severalStatements === true,
+        // Otherwise the driver captures a stack for each statement, which `sqlError` does not show.
+        trace: false,
         ...valueOptions,
       }).catch((error: unknown) => {
         cut();

@@ -14,7 +14,7 @@ export interface SiteAccess {
 }
 
 /** In ms, from one cycle to the next. A change waits for up to two of them. */
-const cycleMs = { hurried: 10, busy: 100, idle: 250 };
+const cycleMs = { hurried: 10, busy: 200, idle: 300 };
 const busyMs = 3000;
 
 /**

@@ -18,7 +18,7 @@ import { FollowedDefinitions } from '../../engines/mysql/definitions/followed-de
 import { sourceAddress } from '../../engines/mysql/source-address.ts';
 import { Follower, FollowerNotes } from '../follow/follower.ts';
 
-const reportMs = 100;
+const reportMs = 500;
 
 const spoolOf = ({ stateDirectory }: OperationContext, name: string): string =>
   join(stateDirectory, 'spools', name);

@@ -12,7 +12,7 @@ async function poolersOf(
   { services: { catalog }, signal }: Scope,
   cluster: ClusterId,
 ): Promise<readonly ProxyNode[]> {
-  const all = await catalog.database.read((sql) => catalog.proxies.list(sql, cluster), signal);
+  const all = await catalog.database.peek((sql) => catalog.proxies.list(sql, cluster), signal);
   return all.filter((proxy) => proxy.protocol === 'postgres' && isInUse(proxy));
 }
 

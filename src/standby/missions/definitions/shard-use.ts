@@ -2,7 +2,7 @@ import { topologyChanged } from '../../../catalog/topology-changed.ts';
 import type { Sql } from '../../../catalog/database/sql.ts';
 import type { FollowerFacts } from '../../core/follow/protocol.ts';
 import type { ShardPair, Side } from '../../core/side.ts';
-import { readSides, writeSides, type Scope } from '../pair/sides.ts';
+import { peekSides, writeSides, type Scope } from '../pair/sides.ts';
 
 /**
  * A shard that the primary cluster is adding or deleting has only a part of the mirrored rows. So the standby uses its copy of such a
@@ -25,7 +25,7 @@ export async function markShards(
         full.some(({ id }) => id === own) !== inUse.has(peer),
     );
   };
-  if ((await readSides(scope, (_, sql) => wronglyMarked(sql, side.shards))).length === 0) return;
+  if ((await peekSides(scope, (_, sql) => wronglyMarked(sql, side.shards))).length === 0) return;
   await writeSides(scope, async (sides, sql) => {
     const now = await sides.lock(sql, side.cluster);
     if (now?.role !== 'standby' || now.term !== side.term) return;
@@ -37,6 +37,6 @@ export async function markShards(
 
 /** The shards of the primary cluster whose copies have this mark. */
 export async function unusedSources(scope: Scope, side: Side): Promise<number[]> {
-  const full = await readSides(scope, (_, sql) => scope.services.catalog.shards.listFull(sql, side.cluster));
+  const full = await peekSides(scope, (_, sql) => scope.services.catalog.shards.listFull(sql, side.cluster));
   return side.shards.filter(({ own }) => !full.some(({ id }) => id === own)).map(({ peer }) => peer);
 }

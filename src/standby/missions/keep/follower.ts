@@ -23,7 +23,7 @@ import { startPosition } from '../definitions/metadata-log.ts';
 import { markShards } from '../definitions/shard-use.ts';
 import { orderFollower } from '../follow/order-follower.ts';
 import { wantedFollower, type WantedFollower } from './follower-request.ts';
-import { readNote, readSides, sideNow, writeSides, type Scope } from '../pair/sides.ts';
+import { peekSides, readNote, sideNow, writeSides, type Scope } from '../pair/sides.ts';
 
 // One operation of one agent keeps a standby up to date. The catalog says where it is before it starts, so none is unknown.
 
@@ -52,7 +52,7 @@ export async function aloneWithFollower<T>(
 const keyOf = ({ spool, turn }: FollowerPlace): string => `follow-${spool}-${String(turn)}`;
 
 const presentPlace = (scope: Scope, cluster: ClusterId): Promise<FollowerPlace | undefined> =>
-  readSides(scope, (_, sql) => followers.present(sql, cluster));
+  peekSides(scope, (_, sql) => followers.present(sql, cluster));
 
 /** By spool: since when this manager finds its machine silent. */
 const silences = new Map<string, number>();
@@ -233,7 +233,7 @@ async function removeFromMachine(scope: Scope, place: FollowerPlace): Promise<bo
 
 /** Those of silent machines stay recorded until the machines are back or deleted. */
 export async function removeRetiredFollowers(scope: Scope): Promise<void> {
-  for (const place of await readSides(scope, (_, sql) => followers.retired(sql))) {
+  for (const place of await peekSides(scope, (_, sql) => followers.retired(sql))) {
     if (await removeFromMachine(scope, place))
       await writeSides(scope, (_, sql) => followers.remove(sql, place.spool));
   }

@@ -11,7 +11,8 @@ const greeting = definePeerCall({ name: 'greet', request: SideView, answer: Side
 /** In ms; a view that has not changed is stored this often, so that readers can tell its age. */
 const storeMs = 5000;
 
-async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
+/** @returns the side afterwards */
+async function hear(scope: Scope, side: Side, peer: SideView): Promise<Side> {
   const peerSeenAt = new Date();
   // A primary only repeats the figures of its standby.
   const isSame = Value.Equal(
@@ -19,8 +20,8 @@ async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
     side.peer,
   );
   // An answer can overtake an older one.
-  if (peer.term < side.peer.term) return;
-  if (isSame && Math.abs(peerSeenAt.getTime() - side.peerSeenAt.getTime()) < storeMs) return;
+  if (peer.term < side.peer.term) return side;
+  if (isSame && Math.abs(peerSeenAt.getTime() - side.peerSeenAt.getTime()) < storeMs) return side;
   const repeats = side.role === 'primary' && peer.role === 'standby' && peer.term === side.term;
   const decided = {
     isStopped: peer.isStopped,
@@ -37,12 +38,12 @@ async function hear(scope: Scope, side: Side, peer: SideView): Promise<void> {
     if (await sides.change(sql, cluster, { state: 'running' }, { pair, states: ['creating'] }))
       await pairInvitations.remove(sql, cluster);
   });
+  return sideNow(scope, cluster);
 }
 
-export const greetingHandler = definePeerHandler(greeting, async (scope, peer) => {
-  await hear(scope, scope.side, peer);
-  return sideView(scope, await sideNow(scope, scope.side.cluster));
-});
+export const greetingHandler = definePeerHandler(greeting, async (scope, peer) =>
+  sideView(scope, await hear(scope, scope.side, peer)),
+);
 
 /**
  * The sides tell each other their roles, terms, managers and shards. Both store what they have heard.
@@ -50,6 +51,5 @@ export const greetingHandler = definePeerHandler(greeting, async (scope, peer) =
  */
 export async function greet(scope: Scope, side: Side): Promise<Side> {
   const peer = await (await peerOf(scope, side)).call(greeting, await sideView(scope, side), scope.signal);
-  await hear(scope, await sideNow(scope, side.cluster), peer);
-  return { ...(await sideNow(scope, side.cluster)), peer };
+  return { ...(await hear(scope, await sideNow(scope, side.cluster), peer)), peer };
 }

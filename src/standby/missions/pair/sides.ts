@@ -26,6 +26,14 @@ export function readSides<T>(
   return catalog.database.read((sql) => read(catalog.sides, sql), signal);
 }
 
+/** For one statement. The watch and the calls of a pair make dozens of them each second. */
+export function peekSides<T>(
+  { services: { catalog }, signal }: Scope,
+  read: (sides: Sides, sql: Sql) => Promise<T>,
+): Promise<T> {
+  return catalog.database.peek((sql) => read(catalog.sides, sql), signal);
+}
+
 export function writeSides<T>(
   { services: { catalog }, signal }: Scope,
   write: (sides: Sides, sql: Sql) => Promise<T>,
@@ -34,7 +42,7 @@ export function writeSides<T>(
 }
 
 export const findSide = (scope: Scope, cluster: number): Promise<Side | undefined> =>
-  readSides(scope, (sides, sql) => sides.find(sql, cluster));
+  peekSides(scope, (sides, sql) => sides.find(sql, cluster));
 
 /** @throws KlusterError pair_not_found */
 export async function sideNow(scope: Scope, cluster: number): Promise<Side> {
@@ -55,7 +63,7 @@ export const readNote = <Schema extends TSchema>(
   scope: Scope,
   cluster: ClusterId,
   note: SideNote<Schema>,
-): Promise<Static<Schema> | undefined> => readSides(scope, (sides, sql) => sides.note(sql, cluster, note));
+): Promise<Static<Schema> | undefined> => peekSides(scope, (sides, sql) => sides.note(sql, cluster, note));
 
 /** @param value undefined removes the note */
 export const writeNote = <Schema extends TSchema>(
@@ -66,7 +74,7 @@ export const writeNote = <Schema extends TSchema>(
 ): Promise<void> => writeSides(scope, (sides, sql) => sides.setNote(sql, cluster, note, value));
 
 export const keysOf = (scope: Scope, cluster: ClusterId): Promise<SideKeys> =>
-  readSides(scope, (sides, sql) => sides.keys(sql, cluster));
+  peekSides(scope, (sides, sql) => sides.keys(sql, cluster));
 
 /** For `remotePeer` on an agent. It also works for a peer within this installation. */
 export async function peerAccessOf(scope: Scope, { cluster, pair, peer }: Side): Promise<PeerAccess> {
