@@ -3,6 +3,7 @@ import { DatabaseError } from 'pg';
 import { TwoSites } from '../test/support/sites/two-sites.ts';
 import type { BenchOptions } from './options.ts';
 import { figureTable, roundsOf, shown, type Result } from './page/result.ts';
+import { withSpareCores } from './standby/cores.ts';
 import { BenchPair } from './standby/pair.ts';
 import { Transfers } from './standby/writes.ts';
 import { connectTo } from './support/application.ts';
@@ -21,13 +22,13 @@ const sizes = {
 const targets: Targets = {
   'followed rate ÷ highest rate': { atLeast: 0.5 },
   'lag, p95, ms': { atMost: 1000 },
-  'writes per second of processor time ÷ without a standby': { atLeast: 0.95 },
+  'highest rate ÷ without a standby': { atLeast: 0.95 },
   'longest pause of a switch, ms': { atMost: 2000 },
   'from the promotion to the first write, ms': { atMost: 10_000 },
   'lost or repeated writes': { atMost: 0 },
 };
 
-/** The standby only receives meanwhile, because it shares the cores with the primary. The last one stays. */
+/** The last standby stays. */
 async function measureCost(pair: BenchPair, transfers: Transfers, size: { rounds: number; seconds: number }) {
   const rounds: Figures[] = [];
   await transfers.unlimited(Math.ceil(size.seconds / 3));
@@ -35,14 +36,11 @@ async function measureCost(pair: BenchPair, transfers: Transfers, size: { rounds
     if (round > 0) await pair.removeStandby();
     const without = await transfers.unlimited(size.seconds);
     const createMs = await pair.addStandby();
-    await pair.run('west', 'modify_rcr', { work_mode: 'stop_rcr' });
     const paired = await transfers.unlimited(size.seconds);
-    await pair.run('west', 'modify_rcr', { work_mode: 'start_rcr' });
     rounds.push({
       'create_rcr, s': createMs / 1000,
-      'highest rate without a standby, transfers/s': without.rate,
-      'writes per second ÷ without a standby, on shared cores': paired.rate / without.rate,
-      'writes per second of processor time ÷ without a standby': paired.perCpuSecond / without.perCpuSecond,
+      'highest rate without a standby, transfers/s': without,
+      'highest rate ÷ without a standby': paired / without,
     });
   }
   return medians(rounds);
@@ -89,8 +87,13 @@ export async function benchStandby(options: BenchOptions): Promise<Result> {
   const { seconds, shape, ...size } = sizes[options.quick ? 'quick' : 'full'];
   const rounds = options.rounds ?? size.rounds;
   let sites: TwoSites | undefined;
-  const work = async (directory: string): Promise<Figures> => {
-    sites = await TwoSites.start(directory, { network: '10.79', machines: Number(shape.nodes), roundTripMs });
+  const work = async (directory: string, east: string): Promise<Figures> => {
+    sites = await TwoSites.start(directory, {
+      network: '10.79',
+      machines: Number(shape.nodes),
+      roundTripMs,
+      cores: { east },
+    });
     const pair = new BenchPair(sites, shape);
     await pair.createCluster('east');
     const transfers = await Transfers.prepare(pair, directory);
@@ -107,7 +110,13 @@ export async function benchStandby(options: BenchOptions): Promise<Result> {
     }
     return figures;
   };
-  const figures = await withWorkspace([], work, async () => sites?.link.close());
+  const figures = await withSpareCores((spare) =>
+    withWorkspace(
+      [],
+      (directory) => work(directory, spare),
+      async () => sites?.link.close(),
+    ),
+  );
   report('standby', figures, targets);
   return {
     table: figureTable(figures, Object.fromEntries(Object.keys(figures).map((name) => [name, name]))),

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ProcessInstallation } from '../../test/support/installation-process.ts';
 import { leftProcesses } from '../../test/support/leftovers.ts';
 import type { Pgbench } from '../../test/support/pgbench.ts';
 import { meanwhile } from '../backup/meanwhile.ts';
@@ -24,13 +25,46 @@ COMMIT;
 /** pgbench's random schedule may fall a little short of its rate. */
 const shareOfRate = 0.53;
 
-/** Of all processes of an installation. */
-async function cpuSecondsIn(directory: string): Promise<number> {
+/** The first pattern that matches the command of a process names its program. */
+const programs = [
+  ['manager', /manager-main/],
+  ['agent', /agent-main/],
+  ['metadata', /mysqld.*metadata/],
+  ['shards', /mysqld/],
+  ['compute node', /./],
+] as const;
+
+/** Of all processes of an installation, by program. */
+async function cpuSecondsIn(directory: string): Promise<ReadonlyMap<string, number>> {
   const servers = (await leftProcesses({ id: directory, directory }, 0))
     .filter(({ command }) => command.includes(directory))
-    .map(({ pid, startTime }) => ({ pid, startTime: Number(startTime) }));
-  const usages = await Promise.all(servers.map((server) => usageOf(server, servers)));
-  return usages.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
+    .map(({ pid, startTime, command }) => ({ pid, startTime: Number(startTime), command }));
+  const seconds = new Map<string, number>();
+  for (const server of servers) {
+    const [program = ''] = programs.find(([, pattern]) => pattern.test(server.command)) ?? [];
+    seconds.set(program, (seconds.get(program) ?? 0) + (await usageOf(server, servers)).cpuSeconds);
+  }
+  return seconds;
+}
+
+/** Runs transfers, and prints what each program of the site has spent on one. */
+async function profiled(
+  { home }: ProcessInstallation,
+  seconds: number,
+  run: () => Promise<number>,
+): Promise<number> {
+  const before = await cpuSecondsIn(home.directory);
+  const rate = await run();
+  // The time of a session counts for its server when the session has ended.
+  await sleep(200);
+  const spent = [...(await cpuSecondsIn(home.directory))].map(
+    ([program, total]) => [program, (total - (before.get(program) ?? 0)) / (rate * seconds)] as const,
+  );
+  const profile = spent.map(([program, each]) => `${program} ${(each * 1e6).toFixed(0)}`).toSorted();
+  console.error(
+    `${basename(home.directory)}, ${rate.toFixed(0)} transfers/s, µs for each: ${profile.join(', ')}`,
+  );
+  return rate;
 }
 
 /** Transfers between accounts on two shards of the primary. */
@@ -65,15 +99,11 @@ export class Transfers {
     return new Transfers(pair, await pgbenchAt(url), script);
   }
 
-  /** The highest rate, and the transfers for each second of processor time of all processes at the primary's site. */
-  async unlimited(seconds: number): Promise<{ readonly rate: number; readonly perCpuSecond: number }> {
-    const { directory } = this.#pair.sites.east.home;
-    const used = (): Promise<number> => cpuSecondsIn(directory);
-    const before = await used();
-    const rate = await this.#pgbench.rate([...this.#words, `--time=${String(seconds)}`]);
-    // The time of a session counts for its server when the session has ended.
-    await sleep(200);
-    return { rate, perCpuSecond: (rate * seconds) / ((await used()) - before) };
+  /** The highest rate. */
+  unlimited(seconds: number): Promise<number> {
+    return profiled(this.#pair.sites.east, seconds, () =>
+      this.#pgbench.rate([...this.#words, `--time=${String(seconds)}`]),
+    );
   }
 
   /** At half of this rate. */
@@ -83,12 +113,14 @@ export class Transfers {
       await lagBetween(east, west);
       const lags: number[] = [];
       const limits = [`--rate=${String(highest * shareOfRate)}`, `--time=${String(seconds)}`];
-      const followed = await meanwhile(
-        () => this.#pgbench.rate([...this.#words, ...limits]),
-        async () => {
-          lags.push(await lagBetween(east, west));
-          await sleep(50 + 100 * Math.random());
-        },
+      const followed = await profiled(this.#pair.sites.west, seconds, () =>
+        meanwhile(
+          () => this.#pgbench.rate([...this.#words, ...limits]),
+          async () => {
+            lags.push(await lagBetween(east, west));
+            await sleep(50 + 100 * Math.random());
+          },
+        ),
       );
       return {
         'followed rate, transfers/s': followed,

@@ -17,6 +17,8 @@ export interface SiteLayout {
   readonly machines: number;
   /** Between the sites, there and back. Default: none. */
   readonly roundTripMs?: number;
+  /** Lists for `taskset`. Default: the cores of this process. */
+  readonly cores?: Partial<Record<SiteName, string>>;
 }
 
 const otherSite = (site: SiteName): SiteName => (site === 'east' ? 'west' : 'east');
@@ -59,7 +61,8 @@ export class SiteNetwork {
   enter(site: SiteName): readonly string[] {
     const namespace = this.#sites.get(site);
     if (namespace === undefined) throw new Error(`the network has no site ${site}`);
-    return namespace.enter;
+    const cores = this.#layout.cores?.[site];
+    return cores === undefined ? namespace.enter : ['taskset', '--cpu-list', cores, ...namespace.enter];
   }
 
   /** Drops the packets that these sites send to the other one. Connections stay open on both sides. */
@@ -119,8 +122,10 @@ export class SiteNetwork {
     await this.#router.ip('link', 'add', site, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', inside.pid);
     await this.#port(site, `${prefix}.254`);
     const machines = Array.from({ length: this.#layout.machines }, (_, index) => index + 11);
-    for (const host of [1, ...machines])
-      await inside.ip('address', 'add', `${prefix}.${String(host)}/24`, 'dev', 'eth0');
+    await inside.ip('address', 'add', `${prefix}.1/24`, 'dev', 'eth0');
+    // As secondary addresses of the network they would be called from the first one, which the members of a group refuse.
+    for (const host of machines)
+      await inside.ip('address', 'add', `${prefix}.${String(host)}/32`, 'dev', 'eth0');
     for (const device of ['lo', 'eth0']) await inside.ip('link', 'set', device, 'up');
     await inside.ip('route', 'add', `${this.#layout.network}.0.0/22`, 'via', `${prefix}.254`);
   }
