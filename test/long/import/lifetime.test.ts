@@ -8,11 +8,11 @@ import { expectHealthy } from '../../support/healthy.ts';
 import { Application } from '../../support/import/application.ts';
 import { generateSource } from '../../support/import/generated-source.ts';
 import { startSourceServer } from '../../support/import/source-server.ts';
-import { Striker } from '../../support/import/striker.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { isSound } from '../../support/lifetime/indexes.ts';
 import { runJob } from '../../support/lifetime/jobs.ts';
 import { seedsOf } from '../../support/lifetime/seeds.ts';
+import { Striker } from '../../support/lifetime/striker.ts';
 import { connect, Twins } from '../../support/lifetime/twins.ts';
 import { startPostgresServer } from '../../support/postgres-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -77,7 +77,7 @@ test.for(seeds)(
     await definer.end();
 
     const striker = new Striker(
-      { ...servers, random: new Random(seed), log },
+      { ...servers, clusters: [cluster], points: /import/u, random: new Random(seed), log },
       `${String(oneIn)}:${String(seed)}`,
     );
     const job = async (jobType: string, paras: JsonObject = {}): Promise<void> => {

@@ -7,17 +7,19 @@ import { textOf } from '../../../src/engines/sql.ts';
 import type { Random } from '../../chaos/support/random.ts';
 import type { CatalogProbe } from '../catalog/catalog-probe.ts';
 import type { Faults, ProcessInstallation } from '../installation-process.ts';
-import { killAgents } from '../lifetime/jobs.ts';
-import type { SourceServer } from './source-server.ts';
+import { killAgents } from './jobs.ts';
 
 const victims = ['manager', 'agents', 'compute node', 'source', 'primary'] as const;
 type Victim = (typeof victims)[number];
 
 interface Scene {
   readonly installation: ProcessInstallation;
-  readonly source: SourceServer;
+  /** Of an import. */
+  readonly source?: { crash(): Promise<void> };
   readonly probe: CatalogProbe;
-  readonly cluster: number;
+  readonly clusters: readonly number[];
+  /** Matches the fault points of the jobs that are disturbed. */
+  readonly points: RegExp;
   readonly random: Random;
   readonly log: (line: string) => void;
 }
@@ -60,14 +62,15 @@ export class Striker {
       const pid = installation.managerPid ?? expect.fail('there is no manager');
       if (!/^State:\s+T/mu.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) continue;
       const point = (await readFile(this.#faults.file, 'utf8')).trim().split('\n').at(-1) ?? '';
-      if (point.includes('import')) await this.strike(point);
+      if (this.#scene.points.test(point)) await this.strike(point);
       if (installation.managerPid === pid) process.kill(pid, 'SIGCONT');
     }
   }
 
   async strike(when: string): Promise<void> {
     const { installation, source, random, log } = this.#scene;
-    if (this.#coming.length === 0) this.#coming = [...random.shuffled(victims)];
+    if (this.#coming.length === 0)
+      this.#coming = random.shuffled(victims).filter((one) => one !== 'source' || source !== undefined);
     const victim = this.#coming.pop() ?? 'manager';
     log(`  ${victim} killed at ${when}`);
     this.strikes += 1;
@@ -78,7 +81,7 @@ export class Striker {
       case 'agents':
         return killAgents(installation);
       case 'source':
-        return source.crash();
+        return source?.crash();
       case 'compute node':
       case 'primary':
         return this.#processOf(victim).then(
@@ -90,8 +93,8 @@ export class Striker {
 
   /** Asks the server itself, because the manager may be stopped. */
   async #processOf(victim: 'compute node' | 'primary'): Promise<number> {
-    const { probe, cluster, random } = this.#scene;
-    const { comps, shards } = await probe.cluster(cluster);
+    const { probe, clusters, random } = this.#scene;
+    const { comps, shards } = await probe.cluster(random.pick(clusters));
     const [row = {}] =
       victim === 'primary'
         ? [await probe.storageRow(random.pick(shards).primary, 'SELECT @@pid_file AS file')]
