@@ -15,7 +15,7 @@ import {
   type StoredJobStatus,
   type StoredStep,
 } from './job-records.ts';
-import { firstRow, numberOf, textOf, type Sql } from './database/sql.ts';
+import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
 
 /** Changes of a job that are stored in one transaction. */
 export interface JobChanges {
@@ -240,6 +240,11 @@ export async function unfinishedDecisions(
   );
 }
 
+const parseRequest = (row: SqlRow): { readonly id: JobId; readonly paras: JsonObject } => ({
+  id: parseJobId(row),
+  paras: JSON.parse(textOf(row, 'paras')) as JsonObject,
+});
+
 /**
  * Parameters, without secrets, of the jobs of one type that are queued or run forward. Jobs that are being
  * undone are left out.
@@ -251,7 +256,19 @@ export async function unfinishedRequests(
   return await sql.rows(
     `SELECT job_id, paras FROM kluster_jobs WHERE phase IN ('queued', 'forward') AND job_type = ? ORDER BY job_id`,
     [jobType],
-    (row) => ({ id: parseJobId(row), paras: JSON.parse(textOf(row, 'paras')) as JsonObject }),
+    parseRequest,
+  );
+}
+
+/** The same for the jobs that have begun and not ended. */
+export async function begunRequests(
+  sql: Sql,
+  jobType: string,
+): Promise<readonly { readonly id: JobId; readonly paras: JsonObject }[]> {
+  return await sql.rows(
+    `SELECT job_id, paras FROM kluster_jobs WHERE phase NOT IN ('queued', 'ended') AND job_type = ? ORDER BY job_id`,
+    [jobType],
+    parseRequest,
   );
 }
 

@@ -162,14 +162,19 @@ export async function recordMirroring(context: Context, cluster: ClusterId, shar
   }
 }
 
+/** Removes a shard from the lists of the other shards. Changes nothing else; can be repeated. */
+export async function forgetMirroring(context: Context, cluster: ClusterId, shard: ShardId): Promise<void> {
+  for (const id of await fullShards(context, cluster)) {
+    if (id !== shard) await onShard(context, id, (session) => forgetMirror(session, shard));
+  }
+}
+
 /**
  * Removes a shard from the mirrored tables; nothing is written to them there when the call ends. Can be
  * repeated.
  */
 export async function endMirroring(context: Context, cluster: ClusterId, removed: ShardId): Promise<void> {
-  for (const id of await fullShards(context, cluster)) {
-    if (id !== removed) await onShard(context, id, (session) => forgetMirror(session, removed));
-  }
+  await forgetMirroring(context, cluster, removed);
   const { compute } = await readClusterAccounts(context.services, cluster, context.signal);
   await until(
     context.signal,

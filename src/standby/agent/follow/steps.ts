@@ -47,6 +47,8 @@ const passing: ReadonlySet<number | undefined> = new Set([
   3, 1004, 1016, 1021, 1026, 1030, 1037, 1038, 1041, 1114, 1135, 1197, 1206, 1598, 1878,
   // Locks, and statements that were ended.
   1053, 1205, 1213, 1317, 1613, 1614, 3024,
+  // A group takes no rows of a table without a primary key, and a new copy would not change this.
+  3098,
   // The server is no primary any more.
   1180, 1181, 1290, 1836, 3100, 3101, 3796,
 ]);

@@ -7,6 +7,7 @@ import { shardOrders } from '../../../missions/add-shards/plan.ts';
 import { recordShards } from '../../../missions/add-shards/steps/record-shards.ts';
 import { admitChange } from '../../../missions/clusters/admit-change.ts';
 import { setMirrorsOnly } from '../../../missions/clusters/mirror-steps.ts';
+import { forgetMirroring } from '../../../missions/clusters/mirrored-tables.ts';
 import { reachShards } from '../../../missions/clusters/reach-shard.ts';
 import { installShard } from '../../../missions/clusters/replicate-shard.ts';
 import { updateComputeNodes } from '../../../missions/clusters/update-compute-nodes.ts';
@@ -109,6 +110,8 @@ function removeShard(removal: DeleteShardPrepared): PlanNode<Services> {
       const cluster = clusterId(removal.clusterId);
       await changePairs(context, { cluster }, (pairs) => pairs.filter(({ own }) => own !== removal.shardId));
       await setMirrorsOnly(context, cluster, [shardId(removal.shardId)], true);
+      // It is listed if this cluster has added it as the primary.
+      await forgetMirroring(context, cluster, shardId(removal.shardId));
       if ((await findSide(context, cluster))?.role !== 'standby')
         await requireEmpty(context, { ...removal, dropsOld: true });
       return null;

@@ -4,6 +4,7 @@ import type { Context } from '../../../missions/clusters/orders.ts';
 import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { derivedPassword } from '../../../trust/core/seal.ts';
 import type { Side } from '../../core/side.ts';
+import type { Scope } from '../pair/sides.ts';
 
 export interface CopiedShard {
   /** Of the standby's shard, which may have no id yet when the job is planned. */
@@ -42,6 +43,17 @@ export async function ownShard(
 }
 
 /** The data of all nodes are replaced, so a silent machine would stop the copy halfway. */
-export async function requireMachines({ services, signal }: Context, { nodes }: ShardNow): Promise<void> {
-  await Promise.all(nodes.map((node) => services.agents.of(node).about({ signal })));
+export async function requireMachines(
+  { services, signal }: Scope,
+  { shard, nodes }: Pick<ShardNow, 'shard' | 'nodes'>,
+): Promise<void> {
+  try {
+    await Promise.all(nodes.map((node) => services.agents.of(node).about({ signal })));
+  } catch (error) {
+    if (!(error instanceof KlusterError && error.kind === 'agent_unreachable')) throw error;
+    throw new KlusterError(
+      error.kind,
+      `all nodes of ${shard.name} get a copy, so start this machine, or delete its nodes: ${error.message}`,
+    );
+  }
 }

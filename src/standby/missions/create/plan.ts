@@ -12,7 +12,7 @@ import { beginDefinitionsStep } from '../definitions/application-account.ts';
 import { dismissPeer, forgetPair } from '../end/leaving.ts';
 import { greet } from '../pair/greeting.ts';
 import { newSecret } from '../pair/invite.ts';
-import { keepFollowing, standbyClosure } from '../keep/keep-following.ts';
+import { keepFollowing, missingCopy, standbyClosure } from '../keep/keep-following.ts';
 import { changeSide, findSide, keysOf, sideNow, writeSides } from '../pair/sides.ts';
 import { sideView } from '../pair/views.ts';
 import {
@@ -149,16 +149,14 @@ async function catchUp(context: Context, id: number): Promise<void> {
   await changeSide(context, cluster, { isStopped: false }, { states: ['creating'] });
   for (let workedAt = performance.now(); ; await sleep(pollMs, context.signal)) {
     const facts = await keepFollowing(context, cluster);
-    const { state, following, shards, peer } = await sideNow(context, cluster);
-    if (state !== 'creating') return;
-    // The watch copies it, but only when this job has given up the lock of the cluster.
-    const added = peer.shards.find((shard) => !shards.some((pair) => pair.peer === shard.id));
-    const lost =
-      facts?.shards.find((shard) => shard.lost !== null)?.lost ??
-      (added === undefined ? null : `the primary cluster has got ${added.name} meanwhile`);
-    if (lost !== null) {
-      await changeSide(context, cluster, { state: 'running' }, { states: ['creating'] });
-      return context.note(`the standby answers queries when one more copy is complete: ${lost}`);
+    const side = await sideNow(context, cluster);
+    const { state, following } = side;
+    if (state !== 'creating') {
+      // The watch makes it, but only when this job has given up the lock of the cluster.
+      const missing = following?.isConsistent === true ? null : missingCopy(side, facts);
+      if (missing !== null)
+        await context.note(`the standby answers queries when one more copy is complete: ${missing}`);
+      return;
     }
     const { problem = null, lagMs = null } = following ?? {};
     context.work({

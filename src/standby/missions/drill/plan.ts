@@ -7,9 +7,10 @@ import { pause, until } from '../../../core/timing.ts';
 import { pointOfNoReturn, serial, type Group, type Step, type StepContext } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { childJob, runJob } from '../../../missions/child-job.ts';
-import type { SideRole } from '../../core/side.ts';
+import { takesWrites, type SideRole } from '../../core/side.ts';
 import { greet } from '../pair/greeting.ts';
-import { findSide, peerOf, sideNow } from '../pair/sides.ts';
+import { findSide, peerOf, readNote, sideNow, writeNote } from '../pair/sides.ts';
+import { drillNote } from '../switch/notes.ts';
 import { manualswRcr } from '../switch/switch-mission.ts';
 import { drillDatabase, drillRows, drillRowsCall, drillSchema, type RowsAnswer } from './rows.ts';
 
@@ -55,16 +56,20 @@ async function writing<T>(context: Context, end: End, work: Promise<T>): Promise
   return [result, ids];
 }
 
+const failed = (message: string): KlusterError => new KlusterError('standby_drill_failed', message);
+
+const maySwitch = async (context: Context, cluster: ClusterId): Promise<boolean> =>
+  (await readNote(context, cluster, drillNote)) === context.jobId;
+
 /** The switch is only possible when both sides have ended the one before. */
 async function awaitSettled(context: Context, cluster: ClusterId): Promise<SideRole> {
   await until(context.signal, patienceMs, 'the standby to follow', async () => {
     const { state, peer } = await greet(context, await sideNow(context, cluster));
+    if (!(await maySwitch(context, cluster))) throw failed('a cluster was promoted meanwhile');
     return (state === 'running' && peer.state === 'running') || `the clusters are ${state} and ${peer.state}`;
   });
   return (await sideNow(context, cluster)).role;
 }
-
-const failed = (message: string): KlusterError => new KlusterError('standby_drill_failed', message);
 
 /** @returns the number of acknowledged rows */
 async function prove(
@@ -135,7 +140,8 @@ export function drillPlan(drill: Drill): Group<Services> {
       key: 'table',
       title: 'create a table on all shards',
       deadlineMs: 600_000,
-      run: (context) => {
+      async run(context) {
+        await writeNote(context, cluster, drillNote, context.jobId);
         const schema = drillSchema(context.jobId);
         const layout = `distribute_by = id, partitions = ${String(shards)}`;
         const table = `CREATE TABLE ${schema}.writes (id bigint PRIMARY KEY) WITH (${layout})`;
@@ -144,6 +150,8 @@ export function drillPlan(drill: Drill): Group<Services> {
       async undo(context) {
         // A primary needs no peer to drop its table.
         const side = await findSide(context, cluster);
+        if (side !== undefined && !takesWrites(side) && !(await maySwitch(context, cluster)))
+          return context.note(`drop the schema ${drillSchema(context.jobId)} on the primary cluster`);
         if (side?.role === 'standby' && (await awaitSettled(context, cluster)) === 'standby')
           await runJob(context, 'manualsw_rcr', paras);
         await onPrimary(context, cluster, [dropping(context)]);

@@ -44,6 +44,10 @@ async function answeringPeer(context: Context, side: Side, isForced: boolean): P
     await context.note(
       `${clusterText(side.peer)} does not answer: run delete_rcr there too, when it is back`,
     );
+    if (side.peer.role === 'primary' && side.peer.state !== 'deposed')
+      await context.note(
+        `${clusterText(side.peer)} accepts writes when it is back: keep applications away from it`,
+      );
     return null;
   }
 }

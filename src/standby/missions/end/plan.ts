@@ -88,6 +88,17 @@ const ifReady =
     if (side.role === 'primary' || (await isAtRest(context, side))) await act(context, side, former);
   };
 
+function release(context: Context, side: Side): Promise<void> {
+  if (side.state !== 'deleting')
+    throw new KlusterError(
+      'pair_wrong_state',
+      `cluster ${String(side.cluster)} has become ${side.state} meanwhile`,
+    );
+  return side.role === 'standby'
+    ? releaseStandby(context, side)
+    : openCluster(context.services, side.cluster, context.signal);
+}
+
 export function deletePlan(prepared: DeletePrepared): Group<Services> {
   const step = (key: string, title: string, act: Act): Step<Services> => ({
     kind: 'step',
@@ -103,10 +114,6 @@ export function deletePlan(prepared: DeletePrepared): Group<Services> {
     'end the pair at the other site',
     unlessForced(prepared, () => 'run delete_rcr at the other site too', dismiss),
   );
-  const release: Act = (context, side) =>
-    side.role === 'standby'
-      ? releaseStandby(context, side)
-      : openCluster(context.services, side.cluster, context.signal);
   const drop = ifReady((context, { cluster }) => dropPairAccount(context, cluster));
   return serial(deleteJob, 'end the pair', [
     { ...step('mark', 'record that the pair ends', mark), undo: forSides(prepared, unmark(prepared)) },

@@ -1,4 +1,4 @@
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../core/timing.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
@@ -7,9 +7,11 @@ import { SequenceSpan } from '../../core/metadata-log.ts';
 import { defaultSequenceGap } from '../../core/sequence-gap.ts';
 import { defineSideNote, type Side } from '../../core/side.ts';
 import { openCluster } from '../closure/close.ts';
+import { endImportGates } from '../definitions/import-gates.ts';
 import { takeOverDefinitions } from '../definitions/take-over.ts';
 import { aloneWithFollower, endFollower, runFollower } from '../keep/follower.ts';
 import { readNote, writeNote } from '../pair/sides.ts';
+import { arrivedNote, startsNote, takeOverNote } from '../switch/notes.ts';
 
 /** Where the standby has ended. It is stored, because a follower that is shut out cannot tell it again. */
 const Ending = Type.Object({
@@ -17,7 +19,14 @@ const Ending = Type.Object({
   spans: Type.Array(SequenceSpan),
   sequenceGap: Type.Integer(),
 });
+type Ending = Static<typeof Ending>;
 const endingNote = defineSideNote('ending', Ending);
+
+const endingAt = ({ isConsistent, spans }: FollowerFacts, sequenceGap: number): Ending => ({
+  isConsistent: isConsistent === true,
+  spans,
+  sequenceGap,
+});
 
 /** In ms; how long a follower may have a problem before the standby does without the last changes. */
 const patienceMs = 10_000;
@@ -48,13 +57,13 @@ async function reach(context: Context, { cluster }: Side, orders: Orders): Promi
 }
 
 /** A standby that is stopped or delayed stays as it is: somebody wants it to be behind. */
-async function lastFacts(context: Context, side: Side, hasPrimary: boolean): Promise<FollowerFacts> {
+async function lastChanges(context: Context, side: Side, hasPrimary: boolean): Promise<Ending> {
   const isHeldBack = side.isStopped || side.delaySeconds > 0;
   const all =
     hasPrimary && !isHeldBack
       ? await reach(context, side, { goal: 'all', id: `delete-${side.pair}-${String(context.jobId)}` })
       : null;
-  if (all !== null && typeof all !== 'string') return all;
+  if (all !== null && typeof all !== 'string') return endingAt(all, 0);
   const facts = await reach(context, side, { goal: 'arrived', until: isHeldBack ? 0 : null });
   const standby = `the standby cluster ${String(side.cluster)}`;
   if (typeof facts === 'string')
@@ -64,7 +73,19 @@ async function lastFacts(context: Context, side: Side, hasPrimary: boolean): Pro
   await context.note(
     `${standby} has the data that the primary cluster had at ${moment}${all === null ? '' : `: ${all}`}`,
   );
-  return facts;
+  return endingAt(facts, hasPrimary && all === null ? 0 : defaultSequenceGap);
+}
+
+/** A promotion or a switch that has failed after the last round has left shards that no follower can claim. */
+async function earlierEnding(context: Context, { cluster, term }: Side): Promise<Ending | undefined> {
+  const arrived = await readNote(context, cluster, arrivedNote);
+  if (arrived !== undefined && arrived.term > term)
+    return { isConsistent: true, spans: arrived.spans, sequenceGap: defaultSequenceGap };
+  const switched =
+    (await readNote(context, cluster, takeOverNote)) ?? (await readNote(context, cluster, startsNote));
+  return switched === undefined
+    ? undefined
+    : { isConsistent: true, spans: [], sequenceGap: defaultSequenceGap };
 }
 
 /**
@@ -73,13 +94,12 @@ async function lastFacts(context: Context, side: Side, hasPrimary: boolean): Pro
  */
 export async function bringToRest(context: Context, side: Side, hasPrimary: boolean): Promise<void> {
   if (await isAtRest(context, side)) return;
-  const facts = isWhole(side) ? await lastFacts(context, side, hasPrimary) : null;
-  const sequenceGap = hasPrimary ? 0 : defaultSequenceGap;
-  await writeNote(context, side.cluster, endingNote, {
-    isConsistent: facts?.isConsistent === true,
-    spans: facts?.spans ?? [],
-    sequenceGap,
-  });
+  const ending =
+    (await earlierEnding(context, side)) ??
+    (isWhole(side)
+      ? await lastChanges(context, side, hasPrimary)
+      : { isConsistent: false, spans: [], sequenceGap: 0 });
+  await writeNote(context, side.cluster, endingNote, ending);
 }
 
 export const isAtRest = async (context: Context, { cluster }: Side): Promise<boolean> =>
@@ -108,4 +128,5 @@ export async function releaseStandby(context: Context, side: Side): Promise<void
   context.faultPoint('shut-out');
   await takeOverDefinitions(context, side, ending);
   await openCluster(services, cluster, signal);
+  await endImportGates(context, cluster);
 }

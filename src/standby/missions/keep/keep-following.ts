@@ -9,7 +9,7 @@ import { clusterText } from '../../core/suitability.ts';
 import { enforceClosure, withoutChecks } from '../closure/close.ts';
 import { unusedSources } from '../definitions/shard-use.ts';
 import { aloneWithFollower, dismissFollower, runFollower } from './follower.ts';
-import { writeSides, type Scope } from '../pair/sides.ts';
+import { changeSide, writeSides, type Scope } from '../pair/sides.ts';
 
 /** In characters. */
 const longestProblem = 1000;
@@ -98,6 +98,15 @@ function isNews(before: FollowingSeen | null, now: FollowingSeen): boolean {
   );
 }
 
+/** Why a standby needs `copy_standby_shards` before it can be consistent; null if it does not. */
+export function missingCopy({ shards, peer }: Side, facts: FollowerFacts | null): string | null {
+  const added = peer.shards.find((shard) => !shards.some((pair) => pair.peer === shard.id));
+  return (
+    facts?.shards.find((shard) => shard.lost !== null)?.lost ??
+    (added === undefined ? null : `the primary cluster has got ${added.name} meanwhile`)
+  );
+}
+
 /** A side, and what its follower has said about it. */
 interface Kept {
   readonly side: Side;
@@ -127,6 +136,8 @@ export function keepSide(scope: Scope, cluster: ClusterId, stores: 'always' | 'n
     }
     const seen = seenNow(side, facts, problem);
     if (stores === 'always' || isNews(side.following, seen)) await store(scope, side, seen);
+    if (state === 'creating' && missingCopy(side, facts) !== null)
+      await changeSide(scope, cluster, { state: 'running' }, { states: ['creating'] });
     return { side, facts };
   });
 }

@@ -1,6 +1,8 @@
 import Value from 'typebox/value';
 import { unfinishedJobs } from '../../../catalog/inspection.ts';
+import { begunRequests } from '../../../catalog/jobs.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { cloneRefusal } from '../../../core/versions/mysql-versions.ts';
 import type { AnyMission, AnyParas } from '../../../jobs/mission.ts';
 import type { Services } from '../../../jobs/services.ts';
 import {
@@ -9,23 +11,25 @@ import {
 } from '../../../missions/update-cluster/prepared.ts';
 import { takesWrites, type Side } from '../../core/side.ts';
 import { clusterText, followRefusal, versionsOf } from '../../core/suitability.ts';
+import { clusterView } from './views.ts';
 import { findSide, type Scope } from './sides.ts';
 
 /**
  * What a job type needs of the clusters that its parameters name.
  * - `writable`: it changes rows, definitions or shards, or uses a compute node to write.
+ * - `copyable`: also, it makes a shard of which the standby needs a copy.
  * - `unpaired`: it replaces the data in a way that no log shows.
  * - `consistent`: it stores the rows, which must show one moment.
  */
-type Need = 'writable' | 'unpaired' | 'consistent';
+type Need = 'writable' | 'copyable' | 'unpaired' | 'consistent';
 
 const writes = { cluster_id: 'writable' } as const;
 
 /** By job type and parameter. delete_cluster checks for itself, because it also takes names. */
 export const pairNeeds: Readonly<Record<string, Readonly<Record<string, Need>>>> = {
-  add_shards: writes,
+  add_shards: { cluster_id: 'copyable' },
   delete_shard: writes,
-  split_shard: writes,
+  split_shard: { cluster_id: 'copyable' },
   expand_cluster: writes,
   rebalance: writes,
   move_back: writes,
@@ -76,7 +80,20 @@ async function requireNeeds(scope: Scope, jobType: string, paras: AnyParas): Pro
     const side = typeof cluster === 'number' ? await findSide(scope, cluster) : undefined;
     const error = side === undefined ? undefined : refusal(jobType, need, side);
     if (error !== undefined) throw error;
+    if (side !== undefined && need === 'copyable') await requireCopyable(scope, side);
   }
+}
+
+/** Between the updates of the two clusters, the standby would wait for the copy of a new shard, and apply nothing. */
+async function requireCopyable(scope: Scope, side: Side): Promise<void> {
+  const [why] = versionsOf(await clusterView(scope, side.cluster)).mysql.flatMap((own) =>
+    versionsOf(side.peer).mysql.flatMap((other) => cloneRefusal(own, other) ?? []),
+  );
+  if (why === undefined) return;
+  throw new KlusterError(
+    'version_mismatch',
+    `the standby could not get the new shard: ${why}. Update both clusters to the same series first`,
+  );
 }
 
 /** @throws KlusterError version_mismatch if the standby could not follow its primary after the update of one of them */
@@ -140,4 +157,21 @@ export async function requireNoUnawareJob({ services, signal }: Scope, cluster: 
     'pair_wrong_state',
     `cluster ${String(cluster)} can get a standby when its job ${String(job.id)} (${job.jobType}) has ended`,
   );
+}
+
+/** They take no lock of a cluster. Their undo writes to the shards, which a standby must not do. */
+const copyingJobs = ['repartition_tables', 'logical_restore'];
+
+/** @throws KlusterError pair_wrong_state */
+export async function requireNoCopyingJob({ services, signal }: Scope, cluster: number): Promise<void> {
+  for (const jobType of copyingJobs) {
+    const jobs = await services.catalog.database.read((sql) => begunRequests(sql, jobType), signal);
+    const parameters = Object.keys(pairNeeds[jobType] ?? {});
+    const job = jobs.find(({ paras }) => parameters.some((name) => Number(paras[name]) === cluster));
+    if (job === undefined) continue;
+    throw new KlusterError(
+      'pair_wrong_state',
+      `cluster ${String(cluster)} can give up its role when its job ${String(job.id)} (${jobType}) has ended`,
+    );
+  }
 }

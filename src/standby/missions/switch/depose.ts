@@ -11,6 +11,7 @@ import { dismissFollower } from '../keep/follower.ts';
 import { greet } from '../pair/greeting.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { readSides, writeSides, type Scope } from '../pair/sides.ts';
+import { drillNote } from './notes.ts';
 
 const replacedBy = ({ peer }: Side): Closure => ({
   refuses: 'writes',
@@ -32,6 +33,7 @@ function recordDeposed(scope: Scope, cluster: ClusterId, isDue: (side: Side) => 
     const side = await sides.lock(sql, cluster);
     if (side === undefined || !isDue(side)) return false;
     await sides.change(sql, cluster, { state: 'deposed' });
+    await sides.setNote(sql, cluster, drillNote, undefined);
     if (side.role === 'primary') await catalog.closures.set(sql, cluster, replacedBy(side));
     logger.warn({ cluster }, `the cluster refuses writes from now on: ${replacedBy(side).reason}`);
     return true;
@@ -55,9 +57,11 @@ export const deposeCall = definePeerCall({
 });
 
 export const deposeHandler = definePeerHandler(deposeCall, async (scope, { term }) => {
-  await depose(scope, scope.side.cluster, (side) =>
-    isOvertaken({ ...side, peer: { ...side.peer, role: 'primary', term } }),
-  );
+  await depose(scope, scope.side.cluster, (side) => {
+    // Whoever has begun to delete the pair did not know of this promotion.
+    const state = side.state === 'deleting' && side.peer.term <= side.term ? 'running' : side.state;
+    return isOvertaken({ ...side, state, peer: { ...side.peer, role: 'primary', term } });
+  });
   return null;
 });
 

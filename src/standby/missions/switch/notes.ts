@@ -16,6 +16,9 @@ export const startsNote = defineSideNote('starts', Starts);
 /** Of a primary: the job that has put it into the state `switching`. */
 export const switchJobNote = defineSideNote('switch-job', Type.Integer());
 
+/** The drill that may switch. A promotion of either side removes it, because the operator decides then. */
+export const drillNote = defineSideNote('drill', Type.Integer());
+
 /** Of a standby that opens because its primary has given up the role: the new term. */
 export const takeOverNote = defineSideNote('take-over', Type.Integer());
 

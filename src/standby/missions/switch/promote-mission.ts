@@ -16,12 +16,13 @@ import { defaultSequenceGap } from '../../core/sequence-gap.ts';
 import type { Side } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
 import { copyShardsJob } from '../copy/findings.ts';
+import { endImportGates } from '../definitions/import-gates.ts';
 import { codes, namedSide, pairFields } from '../pair/named-side.ts';
 import { admitMs } from '../pair/other-jobs.ts';
 import { changeSide, peerOf, readNote, sideNow, writeNote, type Scope } from '../pair/sides.ts';
 import { deposeCall } from './depose.ts';
 import { beginFollowing } from './give-up.ts';
-import { arrivedNote, takeOverNote, type Arrived } from './notes.ts';
+import { arrivedNote, drillNote, takeOverNote, type Arrived } from './notes.ts';
 import { cancelIfPossible, outputsOf } from './peer-jobs.ts';
 import { computeObstacle } from './readiness.ts';
 import { notConsistent, obstacleOf, requireWhole, steer, wrongState } from './steer.ts';
@@ -64,14 +65,20 @@ const promoteParas = Type.Object({
 });
 type PromoteParas = Static<typeof promoteParas>;
 
-/** `term`: the one that begins. */
-const Prepared = Type.Object({ cluster: Type.Integer(), term: Type.Integer() });
+const Prepared = Type.Object({
+  cluster: Type.Integer(),
+  /** The one that begins. */
+  term: Type.Integer(),
+  /** An earlier promotion has failed after its point of no return, and may have deposed the primary. */
+  isRepeated: Type.Optional(Type.Boolean()),
+});
 
 interface Promotion {
   readonly cluster: ClusterId;
   readonly term: number;
   /** In µs since 1970. */
   readonly until: number | null;
+  readonly isRepeated: boolean;
 }
 
 const momentText = (microseconds: number): string => new Date(microseconds / 1000).toISOString();
@@ -112,18 +119,25 @@ async function promotableSide(scope: Scope, paras: PromoteParas): Promise<Side> 
       'the other cluster has given up its role in a switch, so this one opens by itself',
     );
   requireWhole(side);
-  const until = untilOf(paras);
-  if (until === null) return side;
-  if (until > Date.now() * 1000)
+  await requireReachable(scope, side, paras);
+  return side;
+}
+
+async function requireReachable(scope: Scope, side: Side, paras: PromoteParas): Promise<void> {
+  const [until, now] = [untilOf(paras), Date.now() * 1000];
+  if (until === null) return;
+  if (until > now)
     throw parasError(
       'until',
       paras.until ?? '',
       `must not be in the future${zoneHint(paras.until ?? '')}`,
       codes.invalid,
     );
-  const applied = (side.following?.appliedUntil ?? 0) * 1000;
+  // The watch does not see how far a failed promotion has come.
+  const arrived = await readNote(scope, side.cluster, arrivedNote);
+  const ended = arrived !== undefined && arrived.term > side.term ? (arrived.lastMoment ?? now) : 0;
+  const applied = Math.max((side.following?.appliedUntil ?? 0) * 1000, ended);
   if (applied > until) throw tooLate(applied);
-  return side;
 }
 
 /** A copy would replace the data of a shard. */
@@ -152,7 +166,7 @@ async function heldFacts(context: Context, side: Side): Promise<FollowerFacts | 
 const urgentRetry: RetryPolicy = { attempts: 120, firstDelayMs: 200, maximumDelayMs: 1000 };
 
 /** Until its end the promotion can be refused, and the primary notices nothing. */
-function holdStep({ cluster, term, until }: Promotion): Step<Services> {
+function holdStep({ cluster, term, until, isRepeated }: Promotion): Step<Services> {
   return {
     kind: 'step',
     key: 'hold',
@@ -184,8 +198,7 @@ function holdStep({ cluster, term, until }: Promotion): Step<Services> {
       return null;
     },
     async undo(context) {
-      const isEnded = (await readNote(context, cluster, arrivedNote))?.term === term;
-      if (isEnded || (await readNote(context, cluster, takeOverNote)) !== undefined) return;
+      if (isRepeated || (await readNote(context, cluster, takeOverNote)) !== undefined) return;
       await changeSide(context, cluster, { state: 'running' }, { role: 'standby', states: ['promoting'] });
     },
   };
@@ -264,6 +277,7 @@ function applyStep(promotion: Promotion): Step<Services> {
     weight: 3,
     deadlineMs: applyMs,
     async run(context): Promise<Static<typeof Applied>> {
+      await writeNote(context, cluster, drillNote, undefined);
       let arrived = await readNote(context, cluster, arrivedNote);
       if (arrived?.term !== term) {
         const side = await sideNow(context, cluster);
@@ -291,6 +305,7 @@ function openStep({ cluster, term }: Promotion, sequenceGap: number): Step<Servi
       const spans = (await readNote(context, cluster, arrivedNote))?.spans ?? [];
       const opening = { term, state: 'alone', sequenceGap, spans, reached: context.faultPoint } as const;
       await becomePrimaryCluster(context, await sideNow(context, cluster), opening);
+      await endImportGates(context, cluster);
       return null;
     },
   };
@@ -310,12 +325,16 @@ export const promoteRcr = defineMission<Services>()({
     return { admitted: true, locks: [`promotion:${pair}`] };
   },
   async prepare(context, paras) {
-    const { cluster, term, peer } = await promotableSide(context, paras);
+    const { cluster, term, state, peer } = await promotableSide(context, paras);
     const begun = (await readNote(context, cluster, arrivedNote))?.term ?? 0;
-    return { cluster, term: begun > term ? begun : Math.max(term, peer.term) + 1 };
+    return {
+      cluster,
+      term: begun > term ? begun : Math.max(term, peer.term) + 1,
+      isRepeated: state === 'promoting',
+    };
   },
-  plan(paras, { cluster, term }) {
-    const promotion = { cluster: clusterId(cluster), term, until: untilOf(paras) };
+  plan(paras, { cluster, term, isRepeated = false }) {
+    const promotion = { cluster: clusterId(cluster), term, until: untilOf(paras), isRepeated };
     return serial('promote_rcr', `promote cluster ${String(cluster)}`, [
       holdStep(promotion),
       pointOfNoReturn,

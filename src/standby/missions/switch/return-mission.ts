@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
+import { topologyChanged } from '../../../catalog/topology-changed.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, shardId, type ClusterId } from '../../../core/ids.ts';
 import { flag } from '../../../core/parameters/fields.ts';
@@ -12,6 +13,7 @@ import { restartRetry } from '../../../missions/nodes/instances.ts';
 import { definePeerCall } from '../../core/peer.ts';
 import { mirrored, type Side } from '../../core/side.ts';
 import { allOf, enforceClosure, shardsOf, withoutChecks } from '../closure/close.ts';
+import { requireMachines } from '../copy/order.ts';
 import { SavedUnsent, saveUnsentSteps } from '../copy/save-unsent.ts';
 import { fetchCopies, installCopies } from '../copy/steps.ts';
 import {
@@ -111,7 +113,9 @@ async function prepareOwn(scope: Scope, side: Side): Promise<Own> {
   const { peer } = side;
   const arrived = await (await peerOf(scope, side)).call(arrivedCall, null, scope.signal);
   const pairs = mirrored(peer.shardPairs).filter((pair) => peer.shards.some(({ id }) => id === pair.peer));
-  const shards = (await shardsOf(scope, side.cluster)).map(({ shard: { id, name } }) => ({
+  const records = await shardsOf(scope, side.cluster);
+  await allOf(records.map((record) => requireMachines(scope, record)));
+  const shards = records.map(({ shard: { id, name } }) => ({
     own: id,
     name,
     peer: pairs.find(({ own }) => own === id)?.peer ?? null,
@@ -170,6 +174,10 @@ function turnStep(cluster: ClusterId, own: Own): Step<Services> {
         if (!(await sides.change(sql, cluster, change, { states: ['returning'] })))
           throw wrongState(side, 'something else has changed the pair meanwhile');
         await sides.setNote(sql, cluster, startsNote, undefined);
+        // Nobody may read mirrored tables from a shard that keeps its old rows.
+        for (const { own: id } of own.shards.filter(({ peer }) => peer === null))
+          await context.services.catalog.shards.setMirrorsOnly(sql, shardId(id), true);
+        await topologyChanged(sql, cluster);
         await context.services.catalog.closures.set(sql, cluster, standbyClosure(side, false));
       });
       return null;

@@ -15,7 +15,7 @@ import { allOf, enforceOpening } from '../closure/close.ts';
 import { greet } from '../pair/greeting.ts';
 import { keepFollowing } from '../keep/keep-following.ts';
 import { codes, namedSide, pairFields, pairLocks } from '../pair/named-side.ts';
-import { admitMs } from '../pair/other-jobs.ts';
+import { admitMs, requireNoCopyingJob } from '../pair/other-jobs.ts';
 import { sideNow, writeSides, type Scope } from '../pair/sides.ts';
 import { clusterView } from '../pair/views.ts';
 import { beginFollowing, bringNear, giveUpRole, goOn, tellSuccessor } from './give-up.ts';
@@ -74,6 +74,7 @@ async function switchableSide(scope: Scope, paras: SwitchParas): Promise<Side> {
   const { database, imports } = scope.services.catalog;
   // Its workers write to the cluster, or read its logs.
   await database.read((sql) => imports.requireNone(sql, side.cluster), scope.signal);
+  await requireNoCopyingJob(scope, side.cluster);
   const view = await clusterView(scope, side.cluster);
   if (view.shards.length !== side.peer.shards.length)
     throw new KlusterError(
@@ -115,6 +116,8 @@ function nearStep(cluster: ClusterId, term: number, limitMs: number): Step<Servi
       const side = await sideNow(context, cluster);
       if (side.state !== 'switching' || side.term !== term)
         throw wrongState(side, 'a switch needs a pair that runs');
+      // None begins in this state.
+      await requireNoCopyingJob(context, cluster);
       await bringNear(context, side, limitMs);
       if (await endWaysBack(context, cluster)) await bringNear(context, side, limitMs);
       return null;
