@@ -17,7 +17,7 @@ const refused = (jobType: string, paras: JsonObject) =>
   expect(ground.installation.submit(jobType, paras)).rejects;
 const publicRows = () =>
   ground.probe.rows(
-    `SELECT info.*, sync.meta_sync_state FROM cluster_rcr_infos AS info
+    `SELECT info.*, sync.meta_sync_state, sync.sync_gtid FROM cluster_rcr_infos AS info
        JOIN cluster_rcr_meta_sync AS sync ON sync.rcr_infos_id = info.id`,
   );
 
@@ -75,6 +75,7 @@ describe('a pair', { timeout: 300_000 }, () => {
         status: 'running',
         sync_host_delay: 1800,
         meta_sync_state: 'sync',
+        sync_gtid: expect.stringMatching(/:1-\d+/u) as string,
       },
     ]);
   });
