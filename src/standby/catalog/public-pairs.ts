@@ -90,7 +90,7 @@ export async function publishPair(sql: Sql, side: Side): Promise<void> {
     ],
   );
   await sql.execute(
-    'UPDATE cluster_rcr_meta_sync SET dump_host = ?, meta_sync_state = ?, update_ts = NOW() WHERE rcr_infos_id = ?',
-    [primary.metaDb.split(',')[0] ?? '', syncStateOf(side), side.rcrId],
+    'UPDATE cluster_rcr_meta_sync SET dump_host = ?, meta_sync_state = ?, sync_gtid = ?, update_ts = NOW() WHERE rcr_infos_id = ?',
+    [primary.metaDb.split(',')[0] ?? '', syncStateOf(side), following?.metadataGtids ?? '', side.rcrId],
   );
 }

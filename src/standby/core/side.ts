@@ -85,6 +85,8 @@ export const FollowingSeen = Type.Object({
   spoolBytes: Type.Number(),
   isConsistent: Type.Boolean(),
   problem: orNull(Type.String()),
+  /** The transactions of the primary's metadata server that the standby has passed. */
+  metadataGtids: Type.Optional(Type.String()),
 });
 export type FollowingSeen = Static<typeof FollowingSeen>;
 

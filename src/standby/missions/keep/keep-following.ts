@@ -44,6 +44,7 @@ const withFacts = (before: FollowingSeen, facts: FollowerFacts): FollowingSeen =
   spoolBytes: facts.spoolBytes,
   isConsistent: facts.isConsistent ?? before.isConsistent,
   problem: facts.problem,
+  metadataGtids: facts.metadata?.gtids ?? before.metadataGtids ?? '',
 });
 
 /** `at` moves only when it has answered. */
