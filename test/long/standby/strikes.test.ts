@@ -39,7 +39,9 @@ test(
     const { primary: east, standby: west } = await ground.createClusters();
     const { name, shards } = await probe.cluster(east);
     await ground.sql(east, ...bankTables([shards[0]?.id ?? 0, shards[1]?.id ?? 0]));
-    const addresses = [await ground.address(east), await ground.address(west)] as const;
+    // The standby gets the password of the primary.
+    const first = await ground.address(east);
+    const addresses = [first, { ...(await ground.address(west)), password: first.password }] as const;
     const transfers = new Transfers(addresses);
     onTestFinished(() => transfers.stop());
     const job = (jobType: string, cluster: number, more: JsonObject = {}) =>
