@@ -36,6 +36,7 @@ const gtidSet = Type.String({ maxLength: 100_000, pattern: String.raw`^[0-9a-zA-
 export const SaveTransactionsBody = Type.Object({
   operationKey: Type.String({ minLength: 1, maxLength: 100, pattern: '^[A-Za-z0-9-]+$' }),
   known: gtidSet,
+  hasEndedBranches: Type.Optional(Type.Boolean()),
 });
 export const FormerSettingBody = Type.Object({
   name: Type.String({ maxLength: 128, pattern: '^[A-Za-z_][A-Za-z0-9_.$]*$' }),

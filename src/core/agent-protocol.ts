@@ -222,6 +222,8 @@ export interface SaveTransactionsRequest {
   readonly operationKey: string;
   /** GTID set of transactions that need not be saved. */
   readonly known: string;
+  /** Whether the branches (XA) that `known` prepares have ended already. Then the files do not end them again. */
+  readonly hasEndedBranches?: boolean;
 }
 
 export interface SavedTransactions {

@@ -8,8 +8,9 @@ import { GtidSet } from '../../../core/gtid-set.ts';
 import type { InstanceId } from '../../../core/ids.ts';
 import { makeOwnDirectory, syncDirectory } from '../../../system/file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../../installation/installation.ts';
-import { copyBytes, moveFile, removeFiles, withPlainFile } from '../../../system/plain-file.ts';
+import { copyBytes, moveFile, openLog, removeFiles, withPlainFile } from '../../../system/plain-file.ts';
 import { runProgram } from '../../../system/run-program.ts';
+import { tidyLogText } from './tidy-log-text.ts';
 
 interface LogPlace {
   readonly id: InstanceId;
@@ -39,7 +40,7 @@ const kinds = [
  */
 export async function saveTransactions(
   place: LogPlace,
-  { operationKey, known }: SaveTransactionsRequest,
+  { operationKey, known, hasEndedBranches = false }: SaveTransactionsRequest,
 ): Promise<SavedTransactions> {
   let lacking = GtidSet.parse(known);
   let saved = GtidSet.empty;
@@ -49,7 +50,7 @@ export async function saveTransactions(
     const file = join(place.logdir, savedDirectory, `${place.id}.${operationKey}${suffix}.sql`);
     if (!(await exists(file))) {
       const logs = await logsOf(place.binlog, pattern);
-      const reason = await decode(place, { logs, known: lacking, file });
+      const reason = await decode(place, { logs, known: lacking, file }, hasEndedBranches && saved.isEmpty);
       if (reason !== null) torn.push(reason);
     }
     const found = await gtidsIn(file);
@@ -80,7 +81,11 @@ interface Decoding {
 /**
  * Writes the file if there are transactions for it. Returns the reason if the end of the last log is damaged.
  */
-async function decode(place: LogPlace, { logs, known, file }: Decoding): Promise<string | null> {
+async function decode(
+  place: LogPlace,
+  { logs, known, file }: Decoding,
+  withoutLoneEnds: boolean,
+): Promise<string | null> {
   const last = logs.at(-1);
   if (last === undefined) return null;
   // Beside the logs: the shared directory is only created when there is something to keep.
@@ -94,9 +99,30 @@ async function decode(place: LogPlace, { logs, known, file }: Decoding): Promise
     if (earlier.length > 0) await readLogs(place, { logs: earlier, known, file: partial });
     torn = await readTorn(place, { logs: [last], known, file: partial }, earlier.length > 0);
   }
-  if ((await gtidsIn(partial)).isEmpty) await removeFiles([partial]);
-  else await keep(partial, file, place.user);
+  if (!(await gtidsIn(partial)).isEmpty) {
+    const tidy = `${partial}.tidy`;
+    await writeTidy({ from: partial, to: tidy, user: place.user }, withoutLoneEnds);
+    await keep(tidy, file, place.user);
+  }
+  await removeFiles([partial]);
   return torn;
+}
+
+async function writeTidy(
+  { from, to, user }: { readonly from: string; readonly to: string; readonly user: EngineUser },
+  withoutLoneEnds: boolean,
+): Promise<void> {
+  await removeFiles([to]);
+  const target = await openLog(to, user);
+  try {
+    const written = await withPlainFile(from, async (source) => {
+      const text = source.createReadStream({ encoding: 'latin1', autoClose: false });
+      for await (const part of tidyLogText(text, withoutLoneEnds)) await target.appendFile(part, 'latin1');
+    });
+    if (written === null) throw new Error(`${from} is gone`);
+  } finally {
+    await target.close();
+  }
 }
 
 /** Gives the file its final name and flushes it to disk, because the logs may be deleted next. */

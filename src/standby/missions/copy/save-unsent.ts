@@ -63,7 +63,12 @@ async function saveUnsent(
     const own = (await executedOn(node))?.subtract(known);
     unsent = unsent.union(own ?? GtidSet.empty);
     if (own !== undefined && saved.contains(own)) continue;
-    const request = { operationKey: `job${String(jobId)}-unsent`, known: known.union(saved).toString() };
+    const request = {
+      operationKey: `job${String(jobId)}-unsent`,
+      known: known.union(saved).toString(),
+      // The standby commits a branch as soon as any shard's log shows the decision.
+      hasEndedBranches: saved.isEmpty,
+    };
     const written = await services.agents.of(node).saveTransactions(node.instanceId, request, { signal });
     saved = saved.union(GtidSet.parse(written.gtids));
     files.push(...written.files.map((path) => ({ hostaddr: node.hostaddr, path })));
@@ -79,9 +84,7 @@ async function saveUnsent(
   }
   if (files.length > 0) {
     const places = files.map(({ hostaddr, path }) => `${path} on ${hostaddr}`).join(', ');
-    await context.note(
-      `${String(saved.size)} transactions of ${shard.name} never arrived; they are saved in ${places}`,
-    );
+    await context.note(`the transactions of ${shard.name} that never arrived are saved in ${places}`);
   }
   return { transactions: saved.size, gtids: saved.toString(), files };
 }
