@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import { errorText, type KlusterError } from '../core/errors/kluster-error.ts';
 import type { Caller } from './access.ts';
+import { CallerGone } from './caller-gone.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -34,7 +35,7 @@ export const logRedaction = {
  * reason, and messages never contain secrets.
  */
 export function logFailure(request: FastifyRequest, error: KlusterError): void {
-  if (request.failureLogged) return;
+  if (request.failureLogged || error.cause instanceof CallerGone) return;
   request.failureLogged = true;
   const [path] = request.url.split('?', 1);
   const line = { method: request.method, path, kind: error.kind, code: error.code, reason: errorText(error) };
