@@ -68,7 +68,7 @@ describe('a switch', { timeout }, () => {
   it.for(['there', 'back'])('loses no write: %s', async (way) => {
     await ground.sql(primary, `CREATE TABLE ${way} (id int PRIMARY KEY)`, `INSERT INTO ${way} VALUES (1)`);
     const transfers = await startTransfers();
-    const request = { cluster_id: primary, slave_info: { cluster_id: standby } };
+    const request = { cluster_id: primary, slave_info: { cluster_id: standby }, allow_sw_delay: '30' };
     const attachment = await ground.done('manualsw_rcr', request);
     expect(attachment).toMatchObject({ step: 'done', pause_ms: expect.any(Number) as number });
     await expectSwitched(transfers);
@@ -100,7 +100,10 @@ describe('a switch', { timeout }, () => {
     onTestFinished(() => client.end());
     await client.query('BEGIN; CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)');
     const transfers = await startTransfers();
-    const id = await ground.installation.submit('manualsw_rcr', { cluster_id: primary });
+    const id = await ground.installation.submit('manualsw_rcr', {
+      cluster_id: primary,
+      allow_sw_delay: '30',
+    });
     await ground.installation.when(id, 'switching', ({ steps }) =>
       steps.some(({ path, state }) => path.endsWith('/switch') && state === 'running'),
     );

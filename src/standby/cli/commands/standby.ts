@@ -16,6 +16,7 @@ import {
   type Call,
   type WaitingOptions,
 } from '../../../cli/waiting-command.ts';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../core/json.ts';
 import { PairList, type PairStatus } from '../../core/pair-status.ts';
 import { pairText } from '../pair-text.ts';
@@ -115,7 +116,12 @@ async function withPrimary(call: Call, primary: string | undefined): Promise<Cal
   const { api, context, paras } = call;
   if (primary !== undefined) {
     if ('invitation' in paras) throw usageError('Give either --primary or --invitation-file');
-    const { cluster_id: id } = await api.cluster(primary);
+    const { cluster_id: id } = await api.cluster(primary).catch((error: unknown) => {
+      if (!(error instanceof KlusterError && error.kind === 'cluster_not_found')) throw error;
+      throw usageError(
+        `This installation has no cluster ${primary}. For one at another site, run \`kluster standby invite\` there, and leave out --primary`,
+      );
+    });
     return { ...call, paras: { ...paras, master_info: { cluster_id: id } } };
   }
   if ('invitation' in paras) return call;

@@ -4,7 +4,7 @@ export const standbyErrors = {
     code: 70001,
     status: 404,
     meaning: 'The cluster is in no pair, or not in the pair that the request names.',
-    hint: '`kluster standby status` shows the pairs. create_rcr makes one.',
+    hint: '`kluster standby status` shows the pairs, and `kluster standby create` (create_rcr) makes one.',
   },
   pair_unreachable: {
     code: 70001,
@@ -16,13 +16,13 @@ export const standbyErrors = {
     code: 70001,
     status: 409,
     meaning: 'The other side does not know this pair: it has deleted the pair, or was set up anew.',
-    hint: 'End the pair on this side too, with delete_rcr.',
+    hint: 'End the pair on this side too: `kluster standby delete` (delete_rcr).',
   },
   pair_invitation_refused: {
     code: 70001,
     status: 409,
     meaning: 'The invitation was used before, has expired, or was altered.',
-    hint: 'Make a new one at the site of the primary cluster, with invite_rcr.',
+    hint: 'Make a new one at the site of the primary cluster: `kluster standby invite` (invite_rcr).',
   },
   pair_wrong_state: {
     code: 70001,
@@ -47,7 +47,7 @@ export const standbyErrors = {
     code: 70001,
     status: 409,
     meaning: 'The job is not possible while the cluster is in a pair.',
-    hint: 'End the pair first, with delete_rcr.',
+    hint: 'End the pair first: `kluster standby delete` (delete_rcr).',
   },
   cluster_is_standby: {
     code: 70001,
@@ -77,7 +77,7 @@ export const standbyErrors = {
     code: 70001,
     status: 409,
     meaning: 'The roles were not exchanged. The primary cluster accepts writes, and nothing is lost.',
-    hint: 'Remove the cause that the message names, or allow more time with allow_sw_delay.',
+    hint: 'Remove the cause that the message names, or allow more time with `--timeout` (allow_sw_delay).',
   },
   standby_not_consistent: {
     code: 70001,

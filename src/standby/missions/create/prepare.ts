@@ -121,7 +121,7 @@ export async function prepareCreate(scope: Scope, paras: CreateParas): Promise<C
     throw parasError(
       'invitation',
       '********',
-      'is from this installation: name the primary cluster with master_info',
+      'is from this installation: use it at the other site, or name the primary cluster with master_info (--primary)',
       codes.invalid,
     );
   await requireSuited(scope, { primary, standby });

@@ -38,7 +38,12 @@ async function drillableSide(scope: Scope, paras: Static<typeof drillParas>): Pr
   if (status === undefined) throw noPair(side.cluster);
   const { role, state, reason, peer, delay_seconds: delay } = status;
   if (role !== 'primary')
-    throw parasError('cluster_id', side.cluster, `must be the primary cluster, ${peer.cluster_name}`, 70_503);
+    throw parasError(
+      'cluster_id',
+      side.cluster,
+      `must be the primary cluster, ${peer.cluster_name}${side.isLocal ? '' : ': run the drill at its site'}`,
+      70_503,
+    );
   if (paras.confirm !== cluster?.name && paras.confirm !== cluster?.nickName)
     throw parasError(
       'confirm',

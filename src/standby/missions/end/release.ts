@@ -114,7 +114,7 @@ export async function releaseStandby(context: Context, side: Side): Promise<void
   const { cluster } = side;
   const ending = await readNote(context, cluster, endingNote);
   if (ending?.isConsistent !== true) {
-    const reason = 'it was a standby, and its pair was deleted before its copy was complete';
+    const reason = 'this cluster was a standby, and its pair was deleted before its copy was complete';
     const { database, closures } = services.catalog;
     await database.write(
       (sql) => closures.set(sql, cluster, { refuses: 'queries', reason, hint: 'Delete the cluster.' }),

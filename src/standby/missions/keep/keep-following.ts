@@ -18,12 +18,12 @@ export const standbyClosure = ({ peer }: Pick<Side, 'peer'>, isConsistent: boole
   isConsistent
     ? {
         refuses: 'writes',
-        reason: `it is the standby of ${clusterText(peer)}`,
+        reason: `this cluster is the standby of ${clusterText(peer)}`,
         hint: 'Connect to the primary cluster.',
       }
     : {
         refuses: 'queries',
-        reason: `it is the standby of ${clusterText(peer)}, and its copy is not complete yet`,
+        reason: `this cluster is the standby of ${clusterText(peer)}, and its copy is not complete yet`,
         hint: 'Connect to the primary cluster, or wait until the standby has caught up.',
       };
 

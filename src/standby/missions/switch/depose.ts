@@ -16,7 +16,7 @@ import { drillNote } from './notes.ts';
 const replacedBy = ({ peer }: Side): Closure => ({
   refuses: 'writes',
   reason: `${clusterText(peer)} was promoted, and is the primary cluster now`,
-  hint: 'Connect to the primary cluster. return_rcr makes this cluster its standby.',
+  hint: 'Connect to the primary cluster. kluster standby return makes this cluster its standby.',
 });
 
 /** Whether the peer has gone on without this side. The standby of the next term only waits for this side to open. */

@@ -64,6 +64,8 @@ async function switchableSide(scope: Scope, paras: SwitchParas): Promise<Side> {
   const busy = sides.find(
     ({ role, state }) => state !== 'running' && !(role === 'standby' && state === 'switching'),
   );
+  if (busy?.state === 'deposed' || busy?.state === 'alone')
+    throw wrongState(busy, 'after a promotion, a switch needs the return first (kluster standby return)');
   if (busy !== undefined) throw wrongState(busy, 'a switch needs a pair that runs');
   const standby = sides.find(({ role }) => role === 'standby');
   // The primary has only heard these, so it asks the standby later.

@@ -58,6 +58,12 @@ async function joinSwitch(scope: CallScope, term: number): Promise<Side> {
   if (side.isStopped) throw new KlusterError('pair_wrong_state', 'the standby is stopped: start it first');
   requireWhole(side);
   if (side.role === 'standby' && side.term === term && side.state === state) return side;
+  const problem = side.following?.problem ?? null;
+  if (side.delaySeconds > 0 && problem !== null)
+    throw new KlusterError(
+      'pair_wrong_state',
+      `the standby keeps its delay, because it could not catch up: ${problem}`,
+    );
   const mayBegin = { role: 'standby', term, states: ['running', state] } as const;
   if (await changeSide(scope, side.cluster, { state, peer: { ...side.peer, state } }, mayBegin))
     return { ...side, state };
