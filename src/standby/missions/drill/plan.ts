@@ -56,8 +56,6 @@ async function writing<T>(context: Context, end: End, work: Promise<T>): Promise
   return [result, ids];
 }
 
-const failed = (message: string): KlusterError => new KlusterError('standby_drill_failed', message);
-
 const maySwitch = async (context: Context, cluster: ClusterId): Promise<boolean> =>
   (await readNote(context, cluster, drillNote)) === context.jobId;
 
@@ -65,11 +63,14 @@ const maySwitch = async (context: Context, cluster: ClusterId): Promise<boolean>
 async function awaitSettled(context: Context, cluster: ClusterId): Promise<SideRole> {
   await until(context.signal, patienceMs, 'the standby to follow', async () => {
     const { state, peer } = await greet(context, await sideNow(context, cluster));
-    if (!(await maySwitch(context, cluster))) throw failed('a cluster was promoted meanwhile');
+    if (!(await maySwitch(context, cluster)))
+      throw new KlusterError('pair_wrong_state', 'the drill ends, because a cluster was promoted');
     return (state === 'running' && peer.state === 'running') || `the clusters are ${state} and ${peer.state}`;
   });
   return (await sideNow(context, cluster)).role;
 }
+
+const failed = (message: string): KlusterError => new KlusterError('standby_drill_failed', message);
 
 /** @returns the number of acknowledged rows */
 async function prove(
