@@ -17,6 +17,8 @@
 #include "utils/relcache.h"
 
 #include "base/compat.h"
+#include "index/index_column.h"
+#include "remote/connections/failure.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "constraints/foreign_key_violation.h"
@@ -163,11 +165,69 @@ raise_referenced(const KlusterForeignKey *violated)
 		 errtableconstraint(relation, key->name)));
 }
 
+static bool
+refuses(char action)
+{
+	return action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT;
+}
+
+/* Those of the foreign keys with which a row of the table with this index can keep another one from changing. */
+static List *
+refusing_keys(const List *constraints, const char *index)
+{
+	List *keys = NIL;
+	const ListCell *cell;
+
+	foreach(cell, constraints)
+	{
+		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+		Relation relation;
+
+		if (!kluster_is_sharded(key->relid) || kluster_is_compute_key(key->constraint) ||
+			!(refuses(key->on_delete) || refuses(key->on_update)))
+			continue;
+		relation = table_open(key->relid, AccessShareLock);
+		if (kluster_named_index_column(kluster_index_columns(relation), index) != NULL)
+			keys = lappend(keys, key);
+		table_close(relation, AccessShareLock);
+	}
+	return keys;
+}
+
+/* The message names only an index of the referencing table. If several of its keys are possible, the error names none. */
+static void
+raise_misreported(Oid relid, const char *index)
+{
+	List *keys = OidIsValid(relid) ? refusing_keys(kluster_foreign_keys_of(relid, 0), index) : NIL;
+	List *direct = NIL;
+	List *defined = NIL;
+	ListCell *cell;
+
+	foreach(cell, keys)
+		if (((KlusterForeignKey *) lfirst(cell))->referenced == relid)
+			direct = lappend(direct, lfirst(cell));
+	keys = direct != NIL ? direct : refusing_keys(kluster_all_foreign_keys(), index);
+	foreach(cell, keys)
+		defined = list_append_unique_oid(defined, kluster_defined_foreign_key(lfirst(cell))->constraint);
+	if (list_length(defined) == 1)
+		raise_referenced(linitial(keys));
+	ereport(ERROR,
+			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
+			 errmsg("update or delete violates a foreign key constraint"),
+			 keys == NIL ? 0
+						 : errdetail("Key is still referenced from table \"%s\".",
+									 get_rel_name(kluster_defined_foreign_key(linitial(keys))->relid))));
+}
+
 void
 kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message)
 {
-	KlusterForeignKey *key = kluster_violated_key(relid, message);
+	char *index = kluster_misreported_index(message);
+	KlusterForeignKey *key;
 
+	if (index != NULL)
+		raise_misreported(relid, index);
+	key = kluster_violated_key(relid, message);
 	if (key == NULL)
 		return;
 	if (strstr(message, "Cannot delete or update a parent row") != NULL)

@@ -187,16 +187,19 @@ kluster_insert_without_checks(const KlusterChange *change)
 KlusterUnchecked *
 kluster_without_checks(const KlusterChange *change, KlusterConnection *connection)
 {
+	char *message =
+		kluster_violates_foreign_key(connection) ? pstrdup(mysql_error(kluster_mysql(connection))) : NULL;
+	bool is_unnamed = message != NULL && kluster_misreported_index(message) != NULL;
 	KlusterForeignKey *violated =
-		kluster_violates_foreign_key(connection)
-			? kluster_violated_key(change->relation, pstrdup(mysql_error(kluster_mysql(connection))))
-			: NULL;
+		message == NULL || is_unnamed ? NULL : kluster_violated_key(change->relation, message);
 	KlusterChangeText *text = kluster_read_change(change->sql);
 	List *values = text == NULL ? change->key_values : concerned_keys(change->relation, text);
 	KlusterUnchecked *unchecked;
 	ListCell *cell;
 
-	if (violated == NULL || !kluster_can_hold_later(violated, change->estate) || values == NIL)
+	/* If the shard has not named the key, the checks of this node find it. */
+	if (values == NIL ||
+		!(is_unnamed ? text != NULL : violated != NULL && kluster_can_hold_later(violated, change->estate)))
 		return NULL;
 	unchecked = kluster_insert_without_checks(change);
 	unchecked->values = values;

@@ -37,6 +37,9 @@
 /* A group has refused a commit: the server is not its primary, or the transaction is too large. */
 #define GROUP_REFUSES_COMMIT 3100
 
+/* A value cannot be cast for a multi-valued index. */
+#define INDEXED_JSON_IS_INVALID 3903
+
 /* Maximum length of a statement in an error message. A batch of rows would hide the error. */
 #define SHOWN_BYTES 1000
 
@@ -127,6 +130,17 @@ kluster_is_connection_failure(unsigned int code)
 	return ERRCODE_TO_CATEGORY(state) == ERRCODE_CONNECTION_EXCEPTION && code != ER_ACCESS_DENIED_ERROR;
 }
 
+char *
+kluster_misreported_index(const char *message)
+{
+	const char *name = strstr(message, "functional index 'kluster$terms_");
+
+	if (name == NULL)
+		return NULL;
+	name = strchr(name, '\'') + 1;
+	return pnstrdup(name, strcspn(name, "'"));
+}
+
 unsigned int
 kluster_error_code(KlusterConnection *connection)
 {
@@ -135,6 +149,8 @@ kluster_error_code(KlusterConnection *connection)
 	if (connection->mysql == NULL)
 		return CR_SERVER_LOST;
 	code = connection->explained != 0 ? connection->explained : mysql_errno(connection->mysql);
+	if (code == INDEXED_JSON_IS_INVALID && kluster_misreported_index(mysql_error(connection->mysql)) != NULL)
+		return ER_ROW_IS_REFERENCED_2;
 	return code == 0 ? CR_UNKNOWN_ERROR : code;
 }
 
