@@ -216,6 +216,18 @@ describe('connections', () => {
     }
   });
 
+  it('are also replaced for a read without a transaction, and freed after its error', async () => {
+    const single = server.another({ connectionLimit: 1 });
+    const peek = (text = 'SELECT CONNECTION_ID() AS id') =>
+      single.peek((sql) => sql.rows(text, [], (row) => Number(row['id'])));
+    const [first] = await peek();
+    expect(await peek()).toEqual([first]);
+    await database.administer((session) => session.query(`KILL CONNECTION ${String(first)}`));
+    expect(await peek()).not.toContain(first);
+    await expect(peek('SELECT id FROM no_such_table')).rejects.toMatchObject({ errno: 1146 });
+    expect(await peek()).toHaveLength(1);
+  });
+
   it('are shared in turn: more callers than connections all get theirs', async () => {
     const narrow = server.another({ connectionLimit: 2 });
     const answers = await Promise.all(Array.from({ length: 40 }, () => connectionId(narrow)));
