@@ -17,11 +17,15 @@ export async function dieAt(node: ComputeNode, point: string, statement: string)
   await expect(victim.query(statement)).rejects.toThrow();
   await restarting;
   for (const deadline = performance.now() + 60_000; ; await sleep(100)) {
+    let session: Client | undefined;
     try {
-      const session = await node.session();
-      await session.query('SELECT 1');
+      session = await node.session();
+      // A superuser gets in before the node has applied its log, and would be ended for a lock in the way of that.
+      const { rows } = await session.query('SELECT FROM kluster.ddl_position() WHERE following');
+      expect(rows).toHaveLength(1);
       return session;
     } catch (error) {
+      await session?.end();
       if (performance.now() > deadline) throw error;
     }
   }
