@@ -8,7 +8,7 @@ const timeoutMs = 90_000;
  * Removes the gates that refuse only DDL, as those of imports do after their cut-over.
  * @returns the databases that an import keeps closed for writes
  */
-export async function openFinishedImports(compute: SqlAddress, signal: AbortSignal): Promise<string[]> {
+export async function removeDefinitionGates(compute: SqlAddress, signal: AbortSignal): Promise<string[]> {
   const closed = await inEachDatabase(compute, signal, async (session, database) => {
     const [known] = await session.rows("SELECT to_regclass('kluster.write_gate') IS NOT NULL AS has_gate");
     if (known?.['has_gate'] !== true) return [];

@@ -2,14 +2,14 @@ import { errorText } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { answeringCompute } from '../../../queries/answering-compute.ts';
-import { openFinishedImports } from '../../engines/postgres/import-gates.ts';
+import { removeDefinitionGates } from '../../engines/postgres/import-gates.ts';
 
 /** For a standby that has opened. It has the write gates of the primary's imports, but no job that would end them. */
 export async function endImportGates(context: Context, cluster: ClusterId): Promise<void> {
   const { services, signal } = context;
   const opening = 'A superuser opens it with SELECT kluster.set_write_gate(NULL)';
   try {
-    for (const database of await openFinishedImports(
+    for (const database of await removeDefinitionGates(
       await answeringCompute(services, cluster, signal),
       signal,
     ))
