@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../../src/core/json.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
+import { cancel } from '../../support/lifetime/jobs.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
@@ -110,6 +111,36 @@ describe('a pair', { timeout }, () => {
     await ground.done('return_rcr', { cluster_id: east });
     await ground.done('modify_rcr', { cluster_id: east, work_mode: 'modify_sync_delay', sync_delay: '0' });
     await ground.expectSame(west, east, 'SELECT count(*) FROM orders');
+  });
+
+  it('lets a deposed primary return only when its repartition_tables has ended, whose undo empties tables', async () => {
+    const { installation, probe } = ground;
+    await ground.sql(
+      west,
+      'CREATE TABLE items (id int PRIMARY KEY)',
+      'CREATE TABLE items_new (id int PRIMARY KEY)',
+    );
+    const [{ primary } = expect.fail('there is no shard')] = (await probe.cluster(west)).shards;
+    const id = await probe.onStorage(primary, async (session) => {
+      await session.query('LOCK TABLES `postgres_$$_public`.items_new READ, `postgres_$$_public`.items READ');
+      const submitted = await installation.submit('repartition_tables', {
+        src_cluster_id: west,
+        dst_cluster_id: west,
+        repartition_tables: 'postgres.public.items=>postgres.public.items_new',
+      });
+      await installation.when(submitted, 'begun', ({ steps }) => steps[0]?.state === 'done');
+      await ground.done('promote_rcr', { cluster_id: east, confirm: await nameOf(east) });
+      await expect(installation.submit('return_rcr', { cluster_id: west })).rejects.toThrow(
+        /when its job \d+ \(repartition_tables\) has ended/u,
+      );
+      await cancel(installation, submitted);
+      return submitted;
+    });
+    await ground.sql(east, 'INSERT INTO items_new VALUES (1)');
+    expect((await installation.ended(id, timeout)).status).toBe('failed');
+    await ground.done('return_rcr', { cluster_id: west });
+    await ground.expectSame(east, west, 'TABLE items_new');
+    await switchFrom(east);
   });
 
   it('ends with force after a promotion that has failed at its end, without the gate of an import', async () => {

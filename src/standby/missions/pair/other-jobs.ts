@@ -171,7 +171,7 @@ export async function requireNoCopyingJob({ services, signal }: Scope, cluster: 
     if (job === undefined) continue;
     throw new KlusterError(
       'pair_wrong_state',
-      `cluster ${String(cluster)} can give up its role when its job ${String(job.id)} (${jobType}) has ended`,
+      `cluster ${String(cluster)} can become a standby when its job ${String(job.id)} (${jobType}) has ended`,
     );
   }
 }

@@ -26,7 +26,7 @@ import { dismissFollower } from '../keep/follower.ts';
 import { greet } from '../pair/greeting.ts';
 import { keepFollowing, standbyClosure } from '../keep/keep-following.ts';
 import { codes, namedSide, pairFields } from '../pair/named-side.ts';
-import { admitMs } from '../pair/other-jobs.ts';
+import { admitMs, requireNoCopyingJob } from '../pair/other-jobs.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { changeSide, peerOf, readNote, sideNow, writeSides, type Scope } from '../pair/sides.ts';
 import { depose } from './depose.ts';
@@ -106,6 +106,7 @@ async function returningSide(scope: Scope, paras: ReturnParas): Promise<Side> {
   if (!mayReturn(side)) throw wrongState(side, 'only a cluster whose standby was promoted can return');
   if (side.peer.role !== 'primary' || side.peer.state !== 'alone')
     throw wrongState(side.peer, 'the promotion must be complete');
+  await requireNoCopyingJob(scope, side.cluster);
   return side;
 }
 
