@@ -28,6 +28,7 @@ export async function definitionsOf(source: SourceServer, database: string): Pro
       UNION ALL SELECT concat('relation ', relname, ' ', relreplident) FROM pg_class WHERE oid > 16383 AND relpersistence <> 't'
       UNION ALL SELECT concat('trigger ', tgname, ' ', tgenabled) FROM pg_trigger
       UNION ALL SELECT concat('function ', proname) FROM pg_proc WHERE oid > 16383
+      UNION ALL SELECT concat('large object ', oid) FROM pg_largeobject_metadata
       ORDER BY 1`,
   );
   return rows.map((row) => textOf(row, 'what'));

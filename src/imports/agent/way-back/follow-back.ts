@@ -9,13 +9,8 @@ import { searchPath } from '../../engines/postgres/definitions/read-tables.ts';
 import { passSourceGate } from '../../engines/postgres/gate/source-gate.ts';
 import { withSource } from '../../engines/postgres/source-connection.ts';
 import { temporaryTables } from '../../engines/postgres/way-back/row-sql.ts';
-import {
-  backName,
-  beginAsWriter,
-  schemaOf,
-  takeOver,
-  type Writer,
-} from '../../engines/postgres/way-back/state.ts';
+import { backName, schemaOf } from '../../engines/postgres/way-back/state-tables.ts';
+import { beginAsWriter, takeOver, type Writer } from '../../engines/postgres/way-back/state.ts';
 import { silenceTriggers } from '../../engines/postgres/way-back/triggers.ts';
 import { readBeginning } from './beginning.ts';
 import { ClusterLogs, type LogOptions } from './cluster-logs.ts';

@@ -2,7 +2,13 @@ import Type from 'typebox';
 import type { SqlSession } from '../../../../engines/sql.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { largeObjects, orLeaveOut } from '../../../core/left-out.ts';
-import { firstUserOid, inUserSchema, isUserRelation, typedRows } from '../definitions/catalog-query.ts';
+import {
+  firstUserOid,
+  inUserSchema,
+  isUserRelation,
+  typedRows,
+  userLargeObjects,
+} from '../definitions/catalog-query.ts';
 import { isUnprovenCheck } from '../definitions/check-kinds.ts';
 import { ownRoutine } from '../definitions/routine-kinds.ts';
 import { hiddenSettings } from '../definitions/settings.ts';
@@ -38,7 +44,7 @@ const differences: readonly Difference[] = [
     problem:
       'Their changes cannot be followed, and a cluster keeps them on one compute node only. The source has',
     advice: `Move their contents into a bytea column. ${orLeaveOut(largeObjects)}`,
-    query: 'SELECT count(*) FROM pg_largeobject_metadata HAVING count(*) > 0',
+    query: `SELECT count(*) FROM ${userLargeObjects} HAVING count(*) > 0`,
   },
   {
     severity: 'error',

@@ -23,6 +23,10 @@ export const firstUserOid = 16_384;
 /** A condition: is this the name of something that an import has made? */
 export const isImportName = (name: string): string => `starts_with(${name}, 'kluster_import_')`;
 
+/** For FROM: the large objects, without those in which a way back saves its state. */
+export const userLargeObjects = `pg_largeobject_metadata WHERE oid NOT IN (
+  SELECT objoid FROM pg_description WHERE classoid = 'pg_largeobject'::regclass AND ${isImportName('description')})`;
+
 /** A condition: does the schema with this oid belong to the application? */
 export const inUserSchema = (oid: string): string =>
   `${oid} IN (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|kluster_import_|information_schema$)')`;

@@ -5,7 +5,7 @@ import { numberOf, textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { keyText, type RowKey } from '../../../../moves/core/binary-log/changed-keys.ts';
 import type { Part } from './cluster-tables.ts';
 import { keys } from './row-sql.ts';
-import { schemaOf } from './state.ts';
+import { schemaOf } from './state-tables.ts';
 
 export type Cells = readonly (string | null)[];
 

@@ -8,7 +8,8 @@ import type { WayBackScope } from '../../../core/way-back.ts';
 import { readClusterTables } from './cluster-tables.ts';
 import { readOldTables } from './old-tables.ts';
 import { dropRowIndexes } from './row-index.ts';
-import { endWayBack, hasState, schemaOf, stateDefinitions, type Sides } from './state.ts';
+import { createState, dropState, openState, schemaOf } from './state-tables.ts';
+import { endWayBack, type Sides } from './state.ts';
 
 /** Why the binary logs cannot be read. They have the rows that foreign keys change, because the gate leaves this to compute nodes. */
 async function logObstacles(cluster: SqlSession): Promise<readonly string[]> {
@@ -48,7 +49,7 @@ export async function prepareWayBack(
   ];
   if (obstacles.length > 0)
     throw new KlusterError('import_obstacles', `there would be no way back: ${obstacles.join('; ')}`);
-  if (!(await hasState(source, name))) await source.query(stateDefinitions(name));
+  if (!(await openState(source, name))) await createState(source, name);
   await source.execute(`UPDATE ${schemaOf(name)}.state SET layouts = $1, scope = $2 WHERE turn = 0`, [
     JSON.stringify(layouts),
     JSON.stringify(scope),
@@ -59,7 +60,7 @@ export async function prepareWayBack(
 export async function removeWayBack(source: SqlSession, name: string): Promise<void> {
   await source.query('BEGIN');
   await endWayBack(source, name);
-  await source.query(`DROP SCHEMA IF EXISTS ${schemaOf(name)} CASCADE`);
+  await dropState(source, name);
   await source.query('COMMIT');
   await dropRowIndexes(source, name);
 }

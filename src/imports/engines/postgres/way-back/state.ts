@@ -1,10 +1,10 @@
 import Value from 'typebox/value';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../../core/timing.ts';
-import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import { SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
 import { Layouts, WayBackPosition, WayBackScope } from '../../../core/way-back.ts';
+import { backName, openState, schemaOf } from './state-tables.ts';
 import { lockSilenced, restoreTriggers } from './triggers.ts';
 
 /** The way back keeps its state in the old database, so that any agent can continue it. */
@@ -32,26 +32,6 @@ const askMs = 3;
 /** In ms; after this time the answer is not imminent. */
 const imminentMs = 1000;
 
-/** Also the channel on which the writer listens, and the application name of its session. */
-export const backName = (name: string): string => `${name}_back`;
-export const schemaOf = (name: string): string => quoteIdentifier(backName(name));
-
-/** A publication for all tables would refuse changes of a table without a primary key. */
-export const stateDefinitions = (name: string): string => `
-  CREATE SCHEMA ${schemaOf(name)}
-    CREATE SEQUENCE asked MINVALUE 0
-    CREATE TABLE state (
-      only_row boolean PRIMARY KEY DEFAULT true, turn bigint NOT NULL DEFAULT 0, has_ended boolean NOT NULL DEFAULT false,
-      answered bigint NOT NULL DEFAULT 0, position jsonb, layouts jsonb, scope jsonb)
-    CREATE TABLE carried (tab oid, part integer, id text, key text[], old text[], bytes bigint, PRIMARY KEY (tab, part, id))
-    CREATE TABLE undo (number serial PRIMARY KEY, tab oid NOT NULL, statement text NOT NULL);
-  INSERT INTO ${schemaOf(name)}.state DEFAULT VALUES;
-  SELECT nextval('${schemaOf(name)}.asked')`;
-
-export async function hasState(source: SqlSession, name: string): Promise<boolean> {
-  return (await source.rows('SELECT FROM pg_namespace WHERE nspname = $1', [backName(name)])).length > 0;
-}
-
 const ended = (): KlusterError =>
   new KlusterError('import_way_back_ended', 'the way back has ended, or another agent has taken it over');
 
@@ -60,6 +40,7 @@ export async function markStart({ source, cluster }: Sides, name: string): Promi
   const shards = new SourceShards(cluster);
   const position: WayBackPosition = { read: {}, stale: [], currentAt: Date.now() };
   for (const shard of await shards.ids()) position.read[shard] = (await shards.executed(shard)).toString();
+  await openState(source, name);
   await source.execute(`UPDATE ${schemaOf(name)}.state SET position = $1 WHERE turn = 0`, [
     JSON.stringify(position),
   ]);
@@ -93,7 +74,7 @@ export async function lastAsked(source: SqlSession, { name, turn }: Writer): Pro
  */
 export async function takeOver(source: SqlSession, writer: Writer): Promise<Stored> {
   const { name, turn } = writer;
-  if (!(await hasState(source, name))) throw ended();
+  if (!(await openState(source, name))) throw ended();
   await lastAsked(source, writer);
   await endWriters(source, name);
   const [row] = await source.rows(
@@ -142,6 +123,7 @@ export async function commitPosition(
  * the wait. The session must not be in a transaction.
  */
 export async function awaitWayBack(source: SqlSession, name: string, signal: AbortSignal): Promise<void> {
+  await openState(source, name);
   const [asked] = await source.rows('SELECT nextval($1) AS number, pg_notify($2, NULL)', [
     `${schemaOf(name)}.asked`,
     backName(name),
@@ -155,12 +137,12 @@ export async function awaitWayBack(source: SqlSession, name: string, signal: Abo
 
 /** Keeps autovacuum from delaying `endWayBack` in the same transaction. The way back goes on. */
 export async function lockForEnd(source: SqlSession, name: string): Promise<void> {
-  if (await hasState(source, name)) await lockSilenced(source, schemaOf(name));
+  if (await openState(source, name)) await lockSilenced(source, schemaOf(name));
 }
 
 /** Shuts the writer out for good, and sets triggers and rules back. The session must be in a transaction. */
 export async function endWayBack(source: SqlSession, name: string): Promise<void> {
-  if (!(await hasState(source, name))) return;
+  if (!(await openState(source, name))) return;
   await endWriters(source, name);
   await source.query(`UPDATE ${schemaOf(name)}.state SET has_ended = true`);
   await restoreTriggers(source, schemaOf(name));

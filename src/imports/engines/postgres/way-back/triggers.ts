@@ -1,3 +1,4 @@
+import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 
 /**
@@ -45,13 +46,12 @@ export async function silenceTriggers(
   schema: string,
   tables: readonly number[],
 ): Promise<void> {
-  for (const row of await source.rows(selectChanges, [`{${tables.join(',')}}`])) {
-    await source.execute(`INSERT INTO ${schema}.undo (tab, statement) VALUES ($1, $2)`, [
-      textOf(row, 'tab'),
-      textOf(row, 'undo'),
-    ]);
-    await source.query(textOf(row, 'change'));
-  }
+  const rows = await source.rows(selectChanges, [`{${tables.join(',')}}`]);
+  await source.execute(
+    `INSERT INTO ${schema}.undo (tab, statement) SELECT * FROM unnest($1::oid[], $2::text[])`,
+    ['tab', 'undo'].map((column) => textArray(rows.map((row) => textOf(row, column)))),
+  );
+  for (const row of rows) await source.query(textOf(row, 'change'));
 }
 
 /** Except the tables that the writer alters in its rounds (hidden-rows.ts). */
