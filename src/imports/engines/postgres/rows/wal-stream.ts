@@ -23,9 +23,11 @@ export interface Received {
 /** Beyond this the socket is not read, so the source waits. */
 const mostQueuedBytes = 4 * 1024 * 1024;
 const bytesOfMessage = 200;
-/** In ms; far below any useful wal_sender_timeout. */
+/** In ms; far below wal_sender_timeout. */
 const statusMs = 1000;
 const silenceMs = 90_000;
+/** While it skips a large transaction, the source answers only after half of this time (walsender.c, WalSndUpdateProgress). */
+const settings = { ...rowSettings, wal_sender_timeout: '60s' };
 /** The bytes that begin the messages of the replication protocol (PostgreSQL manual, "Streaming Replication Protocol"). */
 const code = { copyData: 0x64, walData: 0x77, keepAlive: 0x6b, status: 0x72 } as const;
 const walHeaderBytes = 25;
@@ -74,7 +76,7 @@ export class WalStream {
         await status.stop();
       }
     };
-    return withSource(address, signal, run, { replication: true, settings: rowSettings });
+    return withSource(address, signal, run, { replication: true, settings });
   }
 
   /** The time on the source, in ms since 1970. */
