@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { identifier } from '../../core/parameters/fields.ts';
+import { identifier, text } from '../../core/parameters/fields.ts';
 import { parasError } from '../../core/parameters/violation.ts';
 import { clusterId } from '../../core/ids.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
@@ -84,15 +84,24 @@ export const listImports = defineImmediateJob<Services>()({
     cluster_id: Type.Optional(
       identifier({ description: 'The cluster. Default: all.', codes: { invalid: 70_503 } }),
     ),
+    database: Type.Optional(
+      text({
+        description: 'The database of the cluster. Default: all.',
+        codes: { invalid: 70_027 },
+        maxLength: 63,
+        example: 'shop',
+      }),
+    ),
   }),
   example: { cluster_id: '1' },
   changes: false,
-  async answer({ catalog }, { cluster_id: cluster }, signal) {
+  async answer({ catalog }, { cluster_id: cluster, database }, signal) {
     const all = await catalog.database.read(async (sql) => {
       if (cluster !== undefined && (await catalog.clusters.find(sql, clusterId(cluster))) === undefined)
         throw parasError('cluster_id', cluster, 'must be the id of a cluster', 70_503);
       return catalog.imports.list(sql, cluster);
     }, signal);
-    return { imports: all.map((one) => importStatus(one)) };
+    const named = all.filter((one) => database === undefined || one.database === database);
+    return { imports: named.map((one) => importStatus(one)) };
   },
 });

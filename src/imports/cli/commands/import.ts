@@ -80,8 +80,14 @@ function requireUrl(url: Json | undefined): void {
   throw violationsError([{ field: '--from', value, rule: place.rule, code: 70_027 }]);
 }
 
-async function importsOf({ api, paras: { cluster_id: cluster } }: Call): Promise<readonly ImportStatus[]> {
-  const paras = cluster === undefined ? {} : { cluster_id: cluster };
+async function importsOf({
+  api,
+  paras: { cluster_id: cluster, database },
+}: Call): Promise<readonly ImportStatus[]> {
+  const paras = {
+    ...(cluster !== undefined && { cluster_id: cluster }),
+    ...(database !== undefined && { database }),
+  };
   const reply = await api.submit(requestOf({ jobType: jobTypes.status, paras }));
   return Value.Parse(ImportList, reply.attachment).imports;
 }

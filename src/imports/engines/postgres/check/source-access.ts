@@ -127,8 +127,8 @@ const differenceRules = (it: Server): readonly Rule[] => [
     !ordersByBytes(it),
     'warning',
     'collation',
-    `The source orders text by ${it.collation}. The cluster orders it by code points, so B comes before a. This changes ORDER BY, <, min and max of text, but not equality.`,
-    'Where the order matters, name a collation in the column or the query, such as COLLATE "und-x-icu".',
+    `The source orders text by ${it.collation}. The cluster orders it by code points, so B comes before a. This changes ORDER BY, <, min and max of text, but not equality. upper, lower and initcap can differ too: upper('ß') is SS with ICU, and stays ß in the cluster.`,
+    'Where this matters, name a collation in the column or the query, such as COLLATE "und-x-icu".',
   ],
   [
     /^(?:C|POSIX)$/u.test(it.ctype) && it.encoding === 'UTF8',
