@@ -299,6 +299,10 @@ export class Imports {
     );
   }
 
+  async setPlan(sql: Sql, id: number, plan: ImportPlan): Promise<void> {
+    await sql.execute('UPDATE kluster_import_plans SET plan = ? WHERE id = ?', [JSON.stringify(plan), id]);
+  }
+
   /** @throws KlusterError import_wrong_phase after the end */
   async plan(sql: Sql, id: number): Promise<ImportPlan> {
     const text = await firstRow(sql, 'SELECT plan FROM kluster_import_plans WHERE id = ?', [id], (row) =>

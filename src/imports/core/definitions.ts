@@ -11,6 +11,11 @@ export interface Definition {
   readonly statements: readonly string[];
   /** Owner and privileges. A trial leaves them out, because it creates no roles. */
   readonly rights: readonly string[];
+  /** Remove it, where DROP with its name cannot. */
+  readonly drop?: readonly string[] | undefined;
+  /** Of a table: the ids of those from which it inherits, or of which it is a partition. */
+  readonly parents?: readonly string[] | undefined;
+  readonly isPartition?: boolean | undefined;
   /** Replace `statements` in a trial. */
   readonly trial?: readonly string[] | undefined;
   /** A query that shows in a trial whether the object can be used. */
@@ -29,19 +34,17 @@ export interface Definition {
 
 export const idOf = (catalog: string, oid: number): string => `${catalog}/${String(oid)}`;
 
-function byId(definitions: readonly Definition[]): ReadonlyMap<string, Definition> {
-  return new Map(definitions.flatMap((one) => one.ids.map((id) => [id, one] as const)));
-}
-
 /**
  * Keeps the given order, but puts before each definition what it needs. A circle is cut somewhere; the trial then reports
  * the definition that comes too early.
  */
-export function inOrder(definitions: readonly Definition[]): readonly Definition[] {
-  const owners = byId(definitions);
-  const seen = new Set<Definition>();
-  const ordered: Definition[] = [];
-  const visit = (definition: Definition | undefined): void => {
+export function inOrder<One extends Pick<Definition, 'ids' | 'needs'>>(
+  definitions: readonly One[],
+): readonly One[] {
+  const owners = new Map(definitions.flatMap((one) => one.ids.map((id) => [id, one] as const)));
+  const seen = new Set<One>();
+  const ordered: One[] = [];
+  const visit = (definition: One | undefined): void => {
     if (definition === undefined || seen.has(definition)) return;
     seen.add(definition);
     for (const id of definition.needs) visit(owners.get(id));

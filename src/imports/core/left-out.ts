@@ -21,13 +21,23 @@ export interface LeftOut {
 
 const isTable = ({ name }: Definition): boolean => name.startsWith('table ');
 
-/** A partition is a table of its own until it is attached, so it does not need its partitioned table. */
-function withPartitions(named: ReadonlySet<string>, definitions: readonly Definition[]): ReadonlySet<string> {
+/** Naming a schema names its tables, and naming a table names its partitions and children. They come after it. */
+function withContents(named: readonly string[], definitions: readonly Definition[]): ReadonlySet<string> {
   const names = new Set(named);
-  const tables = new Map(definitions.filter(isTable).map(({ ids, name }) => [ids[0], name]));
-  // The bounds are in the order of their levels, and need the partition and then its table.
-  for (const { name, needs } of definitions.filter((one) => one.name.startsWith('bounds of '))) {
-    if (names.has(tables.get(needs[1]) ?? '')) names.add(name.slice('bounds of '.length));
+  const [gone, emptied] = [new Set<string>(), new Set<string>()];
+  for (const one of definitions) {
+    const {
+      name,
+      ids: [id],
+      needs,
+      parents = [],
+    } = one;
+    if (id === undefined) continue;
+    const schemas = needs.filter((needed) => needed.startsWith('pg_namespace/'));
+    if (isTable(one) && [...schemas, ...parents].some((whole) => gone.has(whole))) names.add(name);
+    if (one.isPartition === true && parents.some((whole) => emptied.has(whole))) names.add(rowsOf(name));
+    if (names.has(name)) gone.add(id);
+    if (names.has(rowsOf(name))) emptied.add(id);
   }
   return names;
 }
@@ -49,12 +59,15 @@ function consequence(cause: Definition, followers: readonly Definition[]): Findi
 }
 
 /** `wanted`: names as findings have them. */
-export function leaveOut(definitions: readonly Definition[], wanted: readonly string[]): LeftOut {
+export function unknownNames(
+  definitions: readonly Definition[],
+  wanted: readonly string[],
+): readonly Finding[] {
   const known = [
     largeObjects,
     ...definitions.flatMap((one) => (isTable(one) ? [one.name, rowsOf(one.name)] : [one.name])),
   ];
-  const unknown = wanted
+  return wanted
     .filter((name) => !known.includes(name))
     .map((object): Finding => {
       const near = [
@@ -73,7 +86,10 @@ export function leaveOut(definitions: readonly Definition[], wanted: readonly st
         advice,
       };
     });
-  const named = withPartitions(new Set(wanted), definitions);
+}
+
+export function leaveOut(definitions: readonly Definition[], wanted: readonly string[]): LeftOut {
+  const named = withContents(wanted, definitions);
   const missing = new MissingDefinitions();
   const gone = definitions.filter((one) => {
     if (!named.has(one.name)) return missing.follows(one);
@@ -81,13 +97,24 @@ export function leaveOut(definitions: readonly Definition[], wanted: readonly st
     return true;
   });
   return {
-    names: new Set([...wanted, ...gone.map(({ name }) => name)]),
+    names: new Set([...named, ...gone.map(({ name }) => name)]),
     ids: new Set(gone.flatMap(({ ids }) => ids)),
-    findings: [
-      ...unknown,
-      ...Array.from(missing.causes, ([cause, followers]) => consequence(cause, followers)),
-    ],
+    findings: Array.from(missing.causes, ([cause, followers]) => consequence(cause, followers)),
   };
+}
+
+/** Those that the cluster gets. */
+export function keptDefinitions(
+  definitions: readonly Definition[],
+  leftOut: Iterable<string>,
+): readonly Definition[] {
+  const names = new Set(leftOut);
+  const missing = new MissingDefinitions();
+  return definitions.filter((one) => {
+    if (one.refusal === undefined && !names.has(one.name)) return !missing.follows(one);
+    missing.add(one);
+    return false;
+  });
 }
 
 /** `emptied`: what was left out, by the oid of the table that lacks these rows. */

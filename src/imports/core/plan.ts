@@ -1,5 +1,7 @@
 import Type, { type Static } from 'typebox';
 import { quotedName } from '../../core/parameters/sql-name.ts';
+import { Entry } from './inventory.ts';
+import { Revision } from './revision.ts';
 
 // What the check has found out about the source. It is stored with the import, and has no secrets. Names are not quoted.
 
@@ -104,7 +106,7 @@ export type PlannedSequence = Static<typeof PlannedSequence>;
 
 export const PartitionedTable = Type.Object({ ...Relation.properties, owner: Type.String() });
 
-/** What the definitions of the source were at the check. */
+/** What the definitions of the source were when the plan was made. */
 const Fingerprint = Type.Object({
   /** Of all `objects`. */
   digest: Type.String(),
@@ -139,6 +141,9 @@ export const ImportPlan = Type.Object({
   /** The materialized views that have rows, quoted, in the order in which they can be filled. */
   filledViews: Type.Optional(Names),
   fingerprint: Fingerprint,
+  /** The plans of earlier versions lack these two, until the manager has added them. */
+  revision: Type.Optional(Revision),
+  inventory: Type.Optional(Type.Array(Entry)),
 });
 export type ImportPlan = Static<typeof ImportPlan>;
 

@@ -33,6 +33,11 @@ export const RowsFacts = Type.Object({
   transactions: Type.Integer(),
   /** Null until the requested comparison has begun. */
   comparison: Type.Union([Comparison, Type.Null()]),
+  /**
+   * `applying`: it creates, copies or compares what the revision of its plan has changed. `outdated`: the source has had
+   * further DDL, and no work is lost if it gets a new plan now. Agents of earlier versions do not tell it.
+   */
+  definitions: Type.Optional(Type.Enum(['applying', 'current', 'outdated'])),
   /** Why the operation waits. */
   error: Type.Union([Type.String(), Type.Null()]),
 });

@@ -3,6 +3,7 @@ import { spread, WatchLoop, type WatchContext } from '../../ha/watch/watch-loop.
 import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
+import { followsDefinitions, foreseeObstacles, keepPlan } from '../missions/keep/plan.ts';
 import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
 import { keepSlot } from '../missions/keep/slot.ts';
 import { activate, needsActivation } from '../missions/keep/target.ts';
@@ -28,6 +29,13 @@ const duties: readonly Duty[] = [
     intervalMs: 3000,
     isNeeded: ({ hasSlot }) => hasSlot,
     check: (scope, { id }) => keepSlot(scope, id),
+  },
+  { subject: 'plans of imports', intervalMs: 2000, isNeeded: followsDefinitions, check: keepPlan },
+  {
+    subject: 'definitions of the sources of imports',
+    intervalMs: 30_000,
+    isNeeded: followsDefinitions,
+    check: (scope, { id }) => foreseeObstacles(scope, id),
   },
   {
     subject: 'unsettled imports',

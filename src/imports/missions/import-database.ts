@@ -28,16 +28,8 @@ import {
 } from './check-import.ts';
 import { awaitRows, compareStep } from './follow-steps.ts';
 import { advance } from './keep/advance.ts';
-import {
-  addressOf,
-  changeImport,
-  importNow,
-  onCluster,
-  readImports,
-  type Place,
-  type Scope,
-} from './keep/sides.ts';
-import { targetOf } from './keep/target.ts';
+import { withPlan } from './keep/plan.ts';
+import { changeImport, importNow, onCluster, readImports, type Place, type Scope } from './keep/sides.ts';
 import { checkParas, databaseOf, limitFields, mebibyte, rateOf, sourceOf } from './parameters.ts';
 import { importLock, longMs, patient } from './running-import.ts';
 
@@ -101,11 +93,7 @@ const checkStep = (paras: ImportParas, place: Place): Step<Services> => ({
 async function definingOf(scope: Scope, id: number) {
   const one = await importNow(scope, id);
   const { application } = await readClusterAccounts(scope.services, one.cluster, scope.signal);
-  return {
-    ...(await targetOf(scope, one, 'following')),
-    source: await addressOf(scope, id),
-    administrator: application.user,
-  };
+  return withPlan(scope, id, (request) => Promise.resolve({ ...request, administrator: application.user }));
 }
 
 const defineStep = (place: Place): Step<Services> => ({
@@ -125,7 +113,7 @@ const defineStep = (place: Place): Step<Services> => ({
         context.work({ doing: `${String(done)} of ${String(total)} definitions`, done: 0, total: 0 }),
     });
     await onCluster(context, place, async (session) => {
-      await defining.prepare(session);
+      await defining.prepare?.(session);
       await createProgress(session, place.name);
     });
     return null;
@@ -142,7 +130,7 @@ const copyStep: Step<Services> = {
     const { workSeen } = await awaitRows(context, context.jobId, {
       doing: 'copying',
       rows: 'copiedRows',
-      isReached: ({ stage }) => stage === 'following',
+      isReached: ({ stage, definitions }) => stage === 'following' && definitions !== 'applying',
     });
     return { rows: workSeen?.copiedRows ?? 0 };
   },
@@ -154,8 +142,7 @@ const completeStep: Step<Services> = {
   title: 'create the remaining indexes and constraints',
   weight: 4,
   async run(context) {
-    for (const warning of await completeTarget(await definingOf(context, context.jobId)))
-      await context.note(warning);
+    for (const warning of await withPlan(context, context.jobId, completeTarget)) await context.note(warning);
     return null;
   },
 };

@@ -5,6 +5,7 @@ import { parasError } from '../../core/parameters/violation.ts';
 import { sleep } from '../../core/timing.ts';
 import { defineMission } from '../../jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial, type Step, type StepContext } from '../../jobs/plan.ts';
+import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cutoverField, cutoverTime, isDue } from '../../moves/missions/expand-cluster/cutover.ts';
 import { alone, settled } from './keep/advance.ts';
@@ -98,11 +99,19 @@ const toSource: Direction = {
 async function lagOf(
   context: Context,
   id: number,
-): Promise<{ readonly lagMs: number | null; readonly problem: string | null }> {
+): Promise<{ readonly lagMs: number | null; readonly problem: string | null; readonly isApplying: boolean }> {
   const facts = await keepWorker(context, id);
   const one = await importNow(context, id);
   if (one.cutOverAt === null) throwIfStopped(one);
-  return { lagMs: facts?.error === null ? facts.lagMs : null, problem: one.workSeen?.problem ?? null };
+  const definitions = (facts !== null && 'stage' in facts ? facts.definitions : undefined) ?? 'current';
+  const works = facts?.error === null;
+  return {
+    lagMs: works && definitions === 'current' ? facts.lagMs : null,
+    problem:
+      one.workSeen?.problem ??
+      (definitions === 'current' ? null : 'the cluster is getting the last DDL of the source'),
+    isApplying: works && definitions === 'applying',
+  };
 }
 
 /**
@@ -112,12 +121,14 @@ async function lagOf(
 async function awaitFlow(context: Context, id: number, isTime: () => boolean = () => true): Promise<void> {
   let best = { lagMs: Infinity, at: performance.now() };
   for (;;) {
-    const { lagMs, problem } = await lagOf(context, id);
+    const { lagMs, problem, isApplying } = await lagOf(context, id);
     if (!isTime()) {
       await sleep(windowPollMs, context.signal);
       best = { lagMs: Infinity, at: performance.now() };
       continue;
     }
+    // It takes as long as the changed tables are large.
+    if (isApplying) best = { lagMs: Infinity, at: performance.now() };
     if (lagMs !== null && lagMs <= smallLagMs) return;
     if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
     if (performance.now() - best.at > patienceMs)
@@ -130,6 +141,9 @@ async function awaitFlow(context: Context, id: number, isTime: () => boolean = (
   }
 }
 
+/** The import has not followed it yet. The next attempt waits for that. */
+class DdlInTheWay extends KlusterError {}
+
 /** The decision is made in the databases. So after every interruption they are asked which side has the writes. */
 function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<Services> {
   const { cutover = 'automatic', max_pause: pauseMs, timeout } = paras;
@@ -140,7 +154,7 @@ function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<
     title,
     weight: 4,
     deadlineMs: longMs,
-    retry: patient,
+    retry: { ...patient, isPassing: (error) => error instanceof DdlInTheWay || isPassingFault(error) },
     async run(context) {
       const before = await settled(context, id);
       if (before.phase === to) return null;
@@ -163,8 +177,9 @@ function switchStep(id: number, direction: Direction, paras: SwitchParas): Step<
         return { pause_ms: switched.pauseMs, attempts: switched.attempts };
       } catch (error) {
         context.signal.throwIfAborted();
-        if ((await settled(context, id)).phase !== to) throw error;
-        return null;
+        if ((await settled(context, id)).phase === to) return null;
+        const isDdl = error instanceof KlusterError && error.kind === 'import_source_changed';
+        throw isDdl ? new DdlInTheWay(error.kind, error.message) : error;
       }
     },
     async undo(context) {

@@ -240,6 +240,37 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
     ]);
   });
 
+  it('finds generated columns that another version or locale computes differently', async () => {
+    const installation = (await unpackedNewerPostgres()) ?? source.installation;
+    const newer = await startSourceServer(await scratchDirectory(), { installation });
+    onTestFinished(() => newer.stop());
+    await newer.query("CREATE DATABASE words TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de'");
+    await newer.query(
+      `CREATE TABLE page (body text, stems tsvector GENERATED ALWAYS AS (to_tsvector('english', body)) STORED,
+         words tsvector GENERATED ALWAYS AS (to_tsvector('simple', body)) STORED, loud text GENERATED ALWAYS AS (upper(body)) STORED);
+       INSERT INTO page SELECT 'cats' FROM generate_series(1, 1200); INSERT INTO page VALUES (NULL), ('added'), ('straße')`,
+      'words',
+    );
+    const checked = await new DefinitionImport(node, { ...newer.address, database: 'words' }).check();
+    const [stem] = await run(node.address, "SELECT to_tsvector('english', 'added')::text AS text");
+    expect(texts(errorsOf(checked))).toEqual({
+      'column public.page.loud': has('STRASSE would become STRAßE'),
+      ...(stem?.['text'] === "'ad':1" && { 'column public.page.stems': has("'add':1 would become 'ad':1") }),
+    });
+    expect(texts(checked.report.findings)).toMatchObject({
+      'column public.page.words': has('later ones may not'),
+      collation: has('upper, lower and initcap'),
+    });
+  });
+
+  it('leaves the rows of all partitions out with those of their table', async () => {
+    const one = await importOf(
+      'rotated',
+      'CREATE TABLE log (day int) PARTITION BY LIST (day); CREATE TABLE a_day PARTITION OF log DEFAULT',
+    );
+    expect((await one.check({ leaveOut: ['rows of table public.log'] })).plan?.tables).toEqual([]);
+  });
+
   it('distributes and mirrors tables, and copies verifiers that it can read', async () => {
     const { source: address } = await importOf(
       'placed',

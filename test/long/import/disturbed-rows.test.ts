@@ -4,6 +4,7 @@ import { until } from '../../../src/core/timing.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { textOf } from '../../../src/engines/sql.ts';
+import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
 import { publish, removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
 import { readSourceTables } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
 import { startComputeEngines, type ComputeEngines } from '../../support/compute-engines.ts';
@@ -289,7 +290,7 @@ describe('the slot of an import', () => {
     const identity = (): Promise<unknown> =>
       rows.onSource("SELECT relreplident FROM pg_class WHERE relname = 'bag'");
     await rows.withSource(async (session) => {
-      const tables = await readSourceTables(session, [{ schema: 'public', name: 'bag' }]);
+      const tables = await readSourceTables(session, (await readTables(session)).tables);
       await publish(session, { name, tables }, signal());
       await rows.remove();
       expect(await identity()).toEqual([{ relreplident: 'f' }]);

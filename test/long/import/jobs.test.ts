@@ -245,10 +245,10 @@ describe('an import', { timeout }, () => {
     expect(await ground.databases()).not.toContain(database);
   });
 
-  it('stops after DDL on the source', async () => {
+  it('stops after DDL on the source that it cannot follow', async () => {
     const { old, words } = await shop();
     await ground.succeeds(...words);
-    await rowsAt(old, 'ALTER TABLE orders ADD COLUMN later int');
+    await rowsAt(old, 'CREATE UNLOGGED TABLE old_orders (id int)');
     await write(old, 'changed');
     expect((await ground.when((one) => one.is_stopped)).problem).toMatch(/orders/);
     await expect.poll(slots, patience).toBe(0);

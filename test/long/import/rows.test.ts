@@ -262,6 +262,19 @@ describe('the rows of an import', () => {
     expect(await operation.failure).toMatchObject({ kind, message: expect.stringMatching(message) });
   });
 
+  test('flow whatever wal_sender_timeout the source has', async () => {
+    const rows = await create({ tables: 'CREATE TABLE item (id int PRIMARY KEY)' });
+    // A long one does harm only with a transaction of many GB. The same setting of the session protects against both.
+    await rows.onSource(`ALTER DATABASE ${rows.source.database} SET wal_sender_timeout = 1`);
+    const operation = rows.start();
+    await operation.catchUp();
+    const senders = () => rows.onSource('SELECT active_pid FROM pg_replication_slots');
+    const before = await senders();
+    await rows.onSource('INSERT INTO item SELECT generate_series(1, 30000)');
+    await operation.catchUp();
+    expect(await senders()).toEqual(before);
+  });
+
   test('stop at a change of a row that the cluster lacks', async () => {
     const rows = await create({ tables: 'CREATE TABLE item (id int PRIMARY KEY, n int)' });
     await rows.onSource('INSERT INTO item VALUES (1, 1)');

@@ -25,6 +25,7 @@ export const importRowsOperation = defineOperation({
       lagMs: null,
       transactions: 0,
       comparison: null,
+      definitions: (plan.revision?.number ?? 0) === 0 ? 'current' : 'applying',
       error: null,
     };
     const reportFacts = (changed: Partial<Facts>): void => {

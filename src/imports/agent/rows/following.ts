@@ -63,6 +63,12 @@ export class Following {
     });
   }
 
+  /** Ends behind the mark, and between two transactions of the source. */
+  async catchUp(mark: Lsn): Promise<void> {
+    await this.#passMark(mark);
+    while (this.#source.position.begun !== null) await this.#round();
+  }
+
   async #passMark(mark: Lsn): Promise<void> {
     while (this.#source.position.lsn < mark) await this.#round();
   }

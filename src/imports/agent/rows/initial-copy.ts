@@ -1,12 +1,16 @@
+import { isDeepStrictEqual } from 'node:util';
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { restMs } from '../../../moves/core/pipeline/pace.ts';
 import { SerialQueue } from '../../../core/serial-queue.ts';
 import { sleep } from '../../../core/timing.ts';
 import { closePostgres, type PostgresLink } from '../../../engines/postgres/connection.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { copyRows, type RowSource, type RowTarget, type Size } from '../../../moves/core/pipeline/copy.ts';
-import type { PlannedTable } from '../../core/plan.ts';
+import { someNames } from '../../core/definitions.ts';
+import { shownName, type PlannedTable } from '../../core/plan.ts';
 import { referencedFirst, withReferring } from '../../core/rows/references.ts';
 import { sourceUrl } from '../../core/source-address.ts';
+import type { SourceTable } from '../../core/source-table.ts';
 import { copyOut, countLines } from '../../engines/postgres/rows/copy-streams.ts';
 import { emptyTables } from '../../engines/postgres/rows/empty-tables.ts';
 import { copyingWriters, type CopiedTable, type Position } from '../../engines/postgres/rows/position.ts';
@@ -37,6 +41,28 @@ interface Mark {
 const pieceBytes = 2 * 1024 * 1024;
 /** With a low limit, so that the rows flow evenly. */
 const piecesPerSecond = 4;
+
+/** In ms. The next table then gets a new snapshot, because VACUUM and CREATE INDEX CONCURRENTLY wait for old ones. */
+const snapshotMs = 10_000;
+
+const outlineOf = ({ oid, schema, name, columns }: PlannedTable | SourceTable): string =>
+  JSON.stringify([oid, schema, name, columns.map((one) => [one.name, one.isGenerated])]);
+
+/**
+ * The others wait for the next plan.
+ * @throws KlusterError import_source_changed if there are only others
+ */
+async function unchangedTables(source: SqlSession, tables: readonly PlannedTable[]) {
+  const wanted = new Set(tables.map((table) => outlineOf(table)));
+  const sources = (await readSourceTables(source, tables)).filter((table) => wanted.has(outlineOf(table)));
+  if (sources.length === 0)
+    throw new KlusterError(
+      'import_source_changed',
+      `the source has changed or dropped ${someNames(tables.map((table) => shownName(table)))}`,
+    );
+  const oids = new Set(sources.map(({ oid }) => oid));
+  return { sources, planned: tables.filter(({ oid }) => oids.has(oid)) };
+}
 
 /** A session on a compute node that is opened again after a failure, so that a failover does not cost the source's snapshot. */
 class LastingSession {
@@ -97,7 +123,7 @@ class PieceWriter implements RowTarget<Piece> {
 }
 
 /**
- * Copies the tables that are not copied yet, from one snapshot. One session reads them, because that is many times faster than
+ * Copies the tables that are not copied yet. One session reads them, because that is many times faster than
  * storing them; several write the pieces. Each finished table is recorded with its snapshot, so a later attempt repeats only
  * the unfinished ones.
  */
@@ -124,7 +150,7 @@ export class InitialCopy {
   ): Promise<readonly CopiedTable[]> {
     const copy = new InitialCopy(run, position, bytesPerSecond);
     try {
-      // A table that the application truncates before its turn needs another pass.
+      // A table that the application truncates or alters before its turn needs another pass.
       for (;;) {
         const copied = await withTarget(run, ({ session }) => run.progress.copiedTables(session));
         const sum = (of: 'rows' | 'bytes'): number => copied.reduce((all, table) => all + table[of], 0);
@@ -147,8 +173,8 @@ export class InitialCopy {
   ): Promise<void> {
     const { plan, progress, signal, report } = this.#run;
     const known = new Set(copied.map(({ table }) => qualified(table)));
-    const planned = referencedFirst(plan.tables.filter((table) => !known.has(qualified(table))));
-    const sources = await readSourceTables(from.session, planned);
+    const left = referencedFirst(plan.tables.filter((table) => !known.has(qualified(table))));
+    const { planned, sources } = await unchangedTables(from.session, left);
     const tables = await this.#control.use(({ session }) => readTargetTables(session, sources));
     await this.#control.use((to) => this.#clear(to, planned, tables));
     const pieces = this.#pieces(from, tables);
@@ -207,13 +233,20 @@ export class InitialCopy {
     const from = { link, signal, server: `the source ${sourceUrl(source)}` };
     const bytesPerSecond = this.#bytesPerSecond;
     const size = Math.min(pieceBytes, (bytesPerSecond ?? Infinity) / piecesPerSecond);
-    const snapshot = await beginSnapshot(session);
+    let snapshot = await beginSnapshot(session);
     let begun = performance.now();
+    let takenAt = begun;
     for (const table of tables) {
+      if (performance.now() - takenAt > snapshotMs) {
+        await session.query('ROLLBACK');
+        [snapshot, takenAt] = [await beginSnapshot(session), performance.now()];
+      }
       const names = table.columns.length === 0 ? '' : `(${columnList(table.columns)})`;
       let [rows, bytes] = [0, 0];
       try {
         if (!(await turnToTable(session, table.source))) continue;
+        // The values of a column that was added before the snapshot would be lost.
+        if (!isDeepStrictEqual(await readSourceTables(session, [table.source]), [table.source])) continue;
         for await (const lines of copyOut(from, `COPY ${qualified(table.source)} ${names} TO STDOUT`, size)) {
           [rows, bytes] = [rows + countLines(lines), bytes + lines.length];
           yield { rows: { table, lines }, upTo: { finished: null } };
@@ -223,7 +256,10 @@ export class InitialCopy {
           begun = performance.now();
         }
       } catch (error) {
-        throw sourceFault(error, table.source);
+        const fault = sourceFault(error, table.source);
+        // An error would cost the table before it, whose last pieces are still being written.
+        if (rows === 0 && fault instanceof KlusterError && fault.kind === 'import_source_changed') continue;
+        throw fault;
       }
       yield { rows: null, upTo: { finished: { table: table.source, snapshot, rows, bytes } } };
     }

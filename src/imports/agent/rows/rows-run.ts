@@ -4,6 +4,7 @@ import {
   closePostgres,
   openPostgres,
   PostgresSession,
+  withPostgres,
   type PostgresLink,
 } from '../../../engines/postgres/connection.ts';
 import { settingsStatement } from '../../../engines/postgres/session-settings.ts';
@@ -14,7 +15,7 @@ import type { RowsFacts } from '../../core/rows-progress.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
 import { clusterPass } from '../../engines/postgres/gate/cluster-gate.ts';
 import { pieceTimeoutMs } from '../../engines/postgres/rows/copy-streams.ts';
-import { sessionName } from '../../engines/postgres/rows/former-sessions.ts';
+import { endFormerSessions, sessionName } from '../../engines/postgres/rows/former-sessions.ts';
 import type { Progress } from '../../engines/postgres/rows/position.ts';
 import type { TargetLink } from '../../engines/postgres/rows/row-writer.ts';
 import { rowSettings } from '../../engines/postgres/rows/source-tables.ts';
@@ -26,7 +27,7 @@ export type Facts = RowsFacts & { readonly bytes: number };
 export interface RowsRun {
   readonly name: string;
   readonly turn: number;
-  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath'>;
+  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath' | 'revision'>;
   readonly source: SourceAddress;
   readonly comps: readonly SqlAddress[];
   readonly progress: Progress;
@@ -40,7 +41,7 @@ const connectTimeoutMs = 10_000;
 const againMs = 500;
 
 /** Errors in data, names, permissions or features stay. Servers that are away come back, and locks are released. */
-function mayPass(error: unknown): boolean {
+export function mayPass(error: unknown): boolean {
   if (error instanceof EngineSqlError) return !/^(?:0A|22|23|3D|3F|42|54)/u.test(error.sqlState ?? '');
   const passing = ['import_source_unreachable', 'import_source_refused', 'step_deadline'];
   return error instanceof KlusterError && passing.includes(error.kind);
@@ -129,4 +130,11 @@ export async function withTarget<T>(run: RowsRun, work: (to: TargetLink) => Prom
   } finally {
     closePostgres(to.link);
   }
+}
+
+/** On all compute nodes that answer. Also those of this turn. */
+export async function endTargetSessions({ comps, name, turn, signal }: RowsRun): Promise<void> {
+  await Promise.allSettled(
+    comps.map((comp) => withPostgres(comp, signal, (session) => endFormerSessions(session, name, turn))),
+  );
 }

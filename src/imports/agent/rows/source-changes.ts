@@ -2,9 +2,9 @@ import type { Pgoutput } from 'pg-logical-replication';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ChangeSource, ChangeWriter, Read } from '../../../moves/core/pipeline/follow.ts';
 import { shownName } from '../../core/plan.ts';
-import type { PartialRow } from '../../core/rows/net-changes.ts';
+import type { PartialRow, Row } from '../../core/rows/net-changes.ts';
 import { parseLsn, type Commit, type Lsn, type Snapshot } from '../../core/rows/snapshot.ts';
-import { copiedColumns, type SourceTable } from '../../core/rows/source-table.ts';
+import { copiedColumns, type SourceTable } from '../../core/source-table.ts';
 import type { Position } from '../../engines/postgres/rows/position.ts';
 import type { TargetTable } from '../../engines/postgres/rows/target-tables.ts';
 import type { WalMessage, WalStream } from '../../engines/postgres/rows/wal-stream.ts';
@@ -38,16 +38,16 @@ const roundBytes = 2 * 1024 * 1024;
 type Tuple = Readonly<Record<string, string | null | undefined>>;
 type RowMessage = Pgoutput.MessageInsert | Pgoutput.MessageUpdate | Pgoutput.MessageDelete;
 
-const valuesOf = ({ columns }: TargetTable, tuple: Tuple): PartialRow =>
-  columns.map(({ name }) => tuple[name]);
-
-function rowChange(table: TargetTable, message: RowMessage): RowChange {
-  if (message.tag === 'insert') return { table, before: null, after: valuesOf(table, message.new) };
+function rowChange(table: TargetTable, message: RowMessage, fills: Row): RowChange {
+  const sent = table.columns.length - fills.length;
+  const valuesOf = (tuple: Tuple): PartialRow =>
+    table.columns.map(({ name }, place) => (place < sent ? tuple[name] : fills[place - sent]));
+  if (message.tag === 'insert') return { table, before: null, after: valuesOf(message.new) };
   const old = message.old ?? message.key;
-  if (message.tag === 'delete') return { table, before: valuesOf(table, old ?? {}), after: null };
-  const after = valuesOf(table, message.new);
+  if (message.tag === 'delete') return { table, before: valuesOf(old ?? {}), after: null };
+  const after = valuesOf(message.new);
   // The old key is sent only if it changes.
-  return { table, before: old === null ? after : valuesOf(table, old), after };
+  return { table, before: old === null ? after : valuesOf(old), after };
 }
 
 function differenceOf(table: SourceTable, relation: Pgoutput.MessageRelation): string | undefined {
@@ -56,9 +56,10 @@ function differenceOf(table: SourceTable, relation: Pgoutput.MessageRelation): s
   const generated = new Set(table.columns.filter((column) => column.isGenerated).map(({ name }) => name));
   const sent = relation.columns.filter(({ name }) => !generated.has(name));
   const copied = copiedColumns(table);
-  const other = copied.find(({ name, typeOid, typeModifier }, place) => {
+  const other = copied.find(({ name, typeOid, typeModifier, fill }, place) => {
     const column = sent[place];
-    return column?.name !== name || column.typeOid >>> 0 !== typeOid || column.typeMod !== typeModifier;
+    if (column === undefined) return fill === undefined;
+    return column.name !== name || column.typeOid >>> 0 !== typeOid || column.typeMod !== typeModifier;
   });
   if (other !== undefined) return `no longer has the column ${other.name} as it was`;
   if (sent.length > copied.length) return `has the new column ${sent.at(-1)?.name ?? ''}`;
@@ -73,6 +74,7 @@ export class SourceChanges implements ChangeSource<RowChange, never> {
   transactions = 0;
   readonly #stream: WalStream;
   readonly #tables: ReadonlyMap<number, FollowedTable>;
+  readonly #fills = new WeakMap<Pgoutput.MessageRelation, Row>();
   /** Where the former follower has ended. */
   readonly #start: Position;
   #lsn: Lsn;
@@ -153,13 +155,11 @@ export class SourceChanges implements ChangeSource<RowChange, never> {
       case 'update':
       case 'delete': {
         const [table] = this.#needing([message.relation]);
-        return table && rowChange(table, message);
+        return table && rowChange(table, message, this.#fillsFor(table.source, message.relation));
       }
       case 'truncate':
         return { truncated: this.#needing(message.relations) };
       case 'relation':
-        this.#requireSame(message);
-        break;
       case 'message':
       case 'origin':
       case 'type':
@@ -184,15 +184,24 @@ export class SourceChanges implements ChangeSource<RowChange, never> {
     return tables;
   }
 
-  /** A relation message describes the table as it was for the changes that follow. */
-  #requireSame(relation: Pgoutput.MessageRelation): void {
-    const table = this.#tables.get(relation.relationOid >>> 0)?.table.source;
-    const difference = table === undefined ? 'is new in the publication' : differenceOf(table, relation);
-    if (difference === undefined) return;
-    throw new KlusterError(
-      'import_source_changed',
-      `the table ${shownName(table ?? relation)} of the source ${difference}`,
-    );
+  /**
+   * The values of the last columns, which the table has got after a change. Its relation describes the table as it was then.
+   * @throws KlusterError import_source_changed
+   */
+  #fillsFor(table: SourceTable, relation: Pgoutput.MessageRelation): Row {
+    const known = this.#fills.get(relation);
+    if (known !== undefined) return known;
+    const difference = differenceOf(table, relation);
+    if (difference !== undefined)
+      throw new KlusterError(
+        'import_source_changed',
+        `the table ${shownName(table)} of the source ${difference}`,
+      );
+    const fills = copiedColumns(table)
+      .filter(({ name }) => !relation.columns.some((sent) => sent.name === name))
+      .map(({ fill }) => fill ?? null);
+    this.#fills.set(relation, fills);
+    return fills;
   }
 }
 

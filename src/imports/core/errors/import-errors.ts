@@ -39,8 +39,8 @@ export const importErrors = {
   import_source_changed: {
     code: 70001,
     status: 409,
-    meaning: 'A definition was changed during the import, so the import has stopped.',
-    hint: 'Cancel the import, and start it again when the definitions stay as they are.',
+    meaning: 'A definition of the source was changed in a way that the import cannot follow.',
+    hint: 'If the import has stopped, cancel it and start it again. Otherwise take the change back, or try again later.',
   },
   import_slot_lost: {
     code: 70001,

@@ -1,5 +1,9 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { ImportChange, ImportRecord } from '../../catalog/imports.ts';
+import type { ImportPlan } from '../../core/plan.ts';
+import { endOf } from '../../core/revision.ts';
+import { readProgress } from '../../engines/postgres/define/progress.ts';
 import { requireSameDefinitions } from '../../engines/postgres/definitions/fingerprint.ts';
 import { beginClusterChange, type Stage } from '../../engines/postgres/gate/cluster-gate.ts';
 import {
@@ -77,6 +81,17 @@ export async function settleByCluster(scope: Scope, one: ImportRecord): Promise<
   return stage === null || stage === 'other' ? abandonSwitch(scope, one) : record(scope, one, stage, null);
 }
 
+/** The plan may have been revised just before the phase changed. */
+async function requireRevised(scope: Scope, one: ImportRecord, { revision }: ImportPlan): Promise<void> {
+  if (revision === undefined || revision.number === 0) return;
+  const progress = await onCluster(scope, one, (session) => readProgress(session, one));
+  if ((progress?.late ?? 0) < endOf(revision.late))
+    throw new KlusterError(
+      'import_source_changed',
+      'the cluster does not have the last DDL of the source yet',
+    );
+}
+
 export async function switchToCluster(
   scope: Scope,
   one: ImportRecord,
@@ -85,6 +100,7 @@ export async function switchToCluster(
   const { signal } = scope;
   const { name } = one;
   const { sides, plan } = await sidesOf(scope, one);
+  await requireRevised(scope, one, plan);
   const unchanged = (source: SqlSession): Promise<void> => requireSameDefinitions(source, plan.fingerprint);
   await sides.withSource(signal, async (source) => {
     await unchanged(source);

@@ -12,6 +12,8 @@ import { requestSignature } from '../../../trust/core/seal.ts';
 import type { ImportRecord, Worker, WorkSeen } from '../../catalog/imports.ts';
 import type { ImportAccounts, ImportRequest } from '../../core/import-request.ts';
 import { beforeCutOver } from '../../core/import-status.ts';
+import { firstRevision } from '../../core/next-revision.ts';
+import type { ImportPlan } from '../../core/plan.ts';
 import { RowsFacts } from '../../core/rows-progress.ts';
 import type { SourceAddress } from '../../core/source-address.ts';
 import { WayBackFacts } from '../../core/way-back.ts';
@@ -74,6 +76,32 @@ export async function keepWorker(scope: Scope, id: number): Promise<RowsFacts | 
       return null;
     }
   });
+}
+
+/**
+ * Stores a plan, unless a cut-over has begun. It takes a turn, so that `keepWorker` replaces the operation.
+ * @param turn it is stored only while this is the newest
+ */
+export async function replacePlan(
+  scope: Scope,
+  { id, name }: ImportRecord,
+  plan: ImportPlan,
+  turn?: number,
+): Promise<void> {
+  const { database, imports } = scope.services.catalog;
+  await turns.run(name, () =>
+    database.write(async (sql) => {
+      const one = await imports.find(sql, id);
+      if (one === undefined || (turn ?? one.turn) !== one.turn) return;
+      if (await imports.change(sql, id, { turn: one.turn + 1 }, beforeCutOver))
+        await imports.setPlan(sql, id, plan);
+    }, scope.signal),
+  );
+}
+
+/** Without what only the manager needs, because a request has a limit. */
+function forAgent(plan: ImportPlan): ImportPlan {
+  return { ...plan, inventory: [], ...(plan.revision?.number === 0 && { revision: firstRevision([]) }) };
 }
 
 /** Everything in a request that can change. */
@@ -211,7 +239,9 @@ async function start(
   };
   const { bytesPerSecond, comparison } = one;
   const request =
-    kind === rowsKind ? { ...common, plan: await planOf(scope, one.id), bytesPerSecond, comparison } : common;
+    kind === rowsKind
+      ? { ...common, plan: forAgent(await planOf(scope, one.id)), bytesPerSecond, comparison }
+      : common;
   await host.beginOperation(keyOf(one, worker), { kind, request }, { signal: scope.signal });
 }
 

@@ -209,7 +209,7 @@ function lackText({ lack, subject }: Lack, names: string, role: string): Pick<Fi
     case 'owner':
       return {
         problem: `It is not the owner of ${names}. Only an owner can publish a table, and close it for the cut-over.`,
-        advice: `Run GRANT ${subject} TO ${role}, or import as ${subject}. The role must inherit the privileges.`,
+        advice: `Run GRANT ${subject} TO ${role}, or import as ${subject}. The role must inherit the privileges. If a hosted service keeps this owner for itself, add --leave-out 'schema NAME' for its schemas.`,
       };
     case 'schema':
       return {

@@ -111,19 +111,24 @@ export const dropTrialDatabase = (target: Target): Promise<void> =>
 
 const cleanUpMs = 120_000;
 
-/** Creates the definitions in a scratch database of the cluster, to learn what it says about them. */
+/** Creates the definitions in a scratch database of the cluster, to learn what it says about them. `inspect` can use them there. */
 export async function tryDefinitions(
   target: Target,
   definitions: readonly Definition[],
   searchPath: string,
+  inspect: (session: TargetSession) => Promise<readonly Finding[]>,
 ): Promise<Trial> {
   const database = trialDatabase(target);
   await dropTrialDatabase(target);
   const start = performance.now();
   const run = async (): Promise<Trial> => {
     await withMaintenance(target, (session) => session.query(`CREATE DATABASE ${quoteIdentifier(database)}`));
-    const tried = await withTarget(target, database, (session) => tryAll(session, definitions, searchPath));
-    return { ...tried, seconds: (performance.now() - start) / 1000 };
+    return withTarget(target, database, async (session) => {
+      const { findings, leftOut } = await tryAll(session, definitions, searchPath);
+      const seconds = (performance.now() - start) / 1000;
+      const isWhole = findings.every(({ severity }) => severity !== 'error');
+      return { findings: [...findings, ...(isWhole ? await inspect(session) : [])], leftOut, seconds };
+    });
   };
   const [ended] = await Promise.allSettled([run()]);
   const [dropped] = await Promise.allSettled([

@@ -1,20 +1,22 @@
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
-import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';
+import { someNames } from '../../../core/definitions.ts';
+import { keptDefinitions } from '../../../core/left-out.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
+import type { Revision, Steps } from '../../../core/revision.ts';
 import type { SourceAddress } from '../../../core/source-address.ts';
-import { inSnapshot, serverVersion } from '../definitions/catalog-query.ts';
-import { requireSameDefinitions } from '../definitions/fingerprint.ts';
-import { definitionsOf } from '../definitions/read-definitions.ts';
-import {
-  readSourceDefinitions,
-  settingDefinitions,
-  type SourceDefinitions,
-} from '../definitions/read-source.ts';
+import { serverVersion } from '../definitions/catalog-query.ts';
+import { readSourceDefinitions, readSteadily, settingDefinitions } from '../definitions/read-source.ts';
 import { withSource } from '../source-connection.ts';
 import { databaseStatements, readFormerState, restoringStatements } from './database-state.ts';
 import { defineRoles, dropRoles, mustRun } from './define-roles.ts';
-import { endStatement, progressStatement, readProgress, startStatements } from './progress.ts';
+import {
+  endStatement,
+  progressStatement,
+  readProgress,
+  requireProgress,
+  startStatements,
+} from './progress.ts';
 import { readTargetObjects } from './target-objects.ts';
 import {
   dropDatabase,
@@ -69,47 +71,34 @@ export async function createTargetDatabase(target: PlannedTarget): Promise<void>
   });
 }
 
-/** The definitions are read again for each attempt. The fingerprint shows that they are those of the check. */
-function readAgain({ source, signal, plan }: DefineRequest): Promise<SourceDefinitions> {
-  return withSource(source, signal, async (session) => {
-    await requireSameDefinitions(session, plan.fingerprint);
-    const [ended] = await Promise.allSettled([inSnapshot(session, () => readSourceDefinitions(session))]);
-    await requireSameDefinitions(session, plan.fingerprint);
-    if (ended.status === 'rejected') throw ended.reason;
-    return ended.value;
-  });
+function revisionOf({ revision }: ImportPlan): Revision {
+  if (revision === undefined) throw new TypeError('the plan of an earlier version was not completed');
+  return revision;
 }
 
-/** A table that is left out may have got other indexes since the check. */
-function wanted(definitions: readonly Definition[], { leftOut }: ImportPlan): readonly Definition[] {
-  const names = new Set(leftOut);
-  const missing = new MissingDefinitions();
-  return definitions.filter((one) => {
-    if (one.refusal === undefined && !names.has(one.name)) return !missing.follows(one);
-    missing.add(one);
-    return false;
-  });
-}
-
-type Step = Pick<Definition, 'name' | 'statements' | 'rights'>;
-
-async function runSteps(
+/**
+ * Runs those that the cluster has not counted yet.
+ * @throws KlusterError import_definition_refused
+ */
+export async function runSteps(
   session: TargetSession,
-  request: PlannedTarget & Pick<DefineRequest, 'onProgress'>,
+  request: Target & Pick<DefineRequest, 'onProgress'> & { readonly plan: Pick<ImportPlan, 'searchPath'> },
   part: 'early' | 'late' | 'last',
-  steps: readonly Step[],
+  { first, list }: Steps,
 ): Promise<void> {
-  const progress = await readProgress(session, request);
-  if (progress === null)
-    throw new KlusterError(
-      'import_definition_refused',
-      `database ${targetDatabase(request)} does not belong to this import any more`,
-    );
-  for (const [place, { name, statements, rights }] of steps.entries()) {
-    if (place < progress[part]) continue;
-    const mark = progressStatement(request, { ...progress, [part]: place + 1 });
-    await mustRun(session, name, [...statements, ...rights, mark], request.plan.searchPath);
-    request.onProgress?.(place + 1, steps.length);
+  const progress = await requireProgress(session, request);
+  for (const [place, { name, statements, isOptional }] of list.entries()) {
+    const count = first + place + 1;
+    if (count <= progress[part]) continue;
+    const mark = progressStatement(request, { ...progress, [part]: count });
+    try {
+      await mustRun(session, name, [...statements, mark], request.plan.searchPath);
+    } catch (error) {
+      if (!(error instanceof KlusterError && error.kind === 'import_definition_refused')) throw error;
+      // The commit of a process that was killed may have ended meanwhile.
+      if (isOptional !== true && (await requireProgress(session, request))[part] < count) throw error;
+    }
+    request.onProgress?.(place + 1, list.length);
   }
 }
 
@@ -120,7 +109,10 @@ async function runSteps(
 export async function defineTarget(request: DefineRequest): Promise<void> {
   const { plan, source, administrator = null } = request;
   const database = targetDatabase(request);
-  const read = await readAgain(request);
+  // Roles and settings are not in the plan, because they can have secrets.
+  const { result: read } = await withSource(source, request.signal, (session) =>
+    readSteadily(session, plan.fingerprint.ignored ?? [], () => readSourceDefinitions(session)),
+  );
   await withPrepared(request, async (session) => {
     const targetVersion = await serverVersion(session);
     await defineRoles(session, {
@@ -129,19 +121,14 @@ export async function defineTarget(request: DefineRequest): Promise<void> {
       password: source.password,
       administrator,
     });
-    const definitions = wanted(definitionsOf(read.catalogs, { tables: plan.tables, targetVersion }), plan);
-    await runSteps(
-      session,
-      request,
-      'early',
-      definitions.filter(({ isLate }) => isLate !== true),
-    );
+    await runSteps(session, request, 'early', revisionOf(plan).early);
     await mustRun(session, `database ${database}`, databaseStatements(read, database, targetVersion));
     const settings = settingDefinitions(read, plan.newRoles, {
       target: database,
       trial: trialDatabase(request),
     });
-    for (const { name, statements } of wanted(settings, plan)) await mustRun(session, name, statements);
+    for (const { name, statements } of keptDefinitions(settings, plan.leftOut))
+      await mustRun(session, name, statements);
   });
 }
 
@@ -167,15 +154,13 @@ async function fillViews(
 
 /**
  * Creates what comes after the rows, and fills the materialized views. Changes may arrive meanwhile. Returns warnings.
- * @throws KlusterError import_source_changed, import_definition_refused
+ * @throws KlusterError import_definition_refused
  */
-export async function completeTarget(request: DefineRequest): Promise<readonly string[]> {
+export function completeTarget(request: PlannedTarget): Promise<readonly string[]> {
   const { plan } = request;
-  const { catalogs } = await readAgain(request);
+  const { number, late } = revisionOf(plan);
   return withPrepared(request, async (session) => {
-    const context = { tables: plan.tables, targetVersion: await serverVersion(session) };
-    const late = wanted(definitionsOf(catalogs, context), plan).filter(({ isLate }) => isLate === true);
-    await runSteps(session, request, 'late', late);
+    if (number === 0) await runSteps(session, request, 'late', late);
     return fillViews(session, plan);
   });
 }
@@ -184,8 +169,8 @@ export async function completeTarget(request: DefineRequest): Promise<readonly s
 export function activateTarget(target: PlannedTarget): Promise<readonly string[]> {
   return withPrepared(target, async (session) => {
     if ((await readProgress(session, target)) === null) return [];
-    const steps = target.plan.lastStatements.map((text) => ({ name: text, statements: [text], rights: [] }));
-    await runSteps(session, target, 'last', steps);
+    const list = target.plan.lastStatements.map((text) => ({ name: text, statements: [text] }));
+    await runSteps(session, target, 'last', { first: 0, list });
     const warnings = [...(await fillViews(session, target.plan))];
     for (const statement of target.plan.validations ?? []) {
       const refusal = await session.attempt([statement], target.plan.searchPath);

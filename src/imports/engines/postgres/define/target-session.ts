@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import { DatabaseError } from 'pg';
 import Type from 'typebox';
+import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { bounded } from '../../../../engines/bounded.ts';
 import {
   closePostgres,
@@ -65,6 +66,8 @@ export class TargetSession extends PostgresSession {
   readonly #signal: AbortSignal;
   readonly #server: string;
   #notices: Remark[] = [];
+  /** Runs before each commit, and throws if the session may no longer write. */
+  fence: (() => Promise<void>) | null = null;
 
   constructor(address: SqlAddress, signal: AbortSignal, link: PostgresLink) {
     super({ ...address, statementTimeoutMs }, signal, link);
@@ -95,11 +98,13 @@ export class TargetSession extends PostgresSession {
     await this.query('BEGIN');
     if (searchPath !== '') await this.rows("SELECT set_config('search_path', $1, true)", [searchPath]);
     try {
-      for (const text of [...statements, 'COMMIT']) await this.#send(text);
+      for (const text of statements) await this.#send(text);
+      await this.fence?.();
+      await this.#send('COMMIT');
       return null;
     } catch (error) {
       this.#signal.throwIfAborted();
-      if (error instanceof EngineSqlError) throw error;
+      if (error instanceof EngineSqlError || error instanceof KlusterError) throw error;
       if (!(error instanceof DatabaseError) || passing.test(error.code ?? ''))
         throw sqlError(this.#server, 'statement', error);
       await this.query('ROLLBACK');

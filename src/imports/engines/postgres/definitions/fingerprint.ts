@@ -185,6 +185,6 @@ export async function requireSameDefinitions(source: SqlSession, fingerprint: Fi
   if (changes.length === 0) return;
   throw new KlusterError(
     'import_source_changed',
-    `DDL on the source has changed definitions since the import began: ${someNames(changes)}`,
+    `DDL on the source has changed definitions: ${someNames(changes)}`,
   );
 }

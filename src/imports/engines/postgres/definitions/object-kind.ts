@@ -13,6 +13,7 @@ export const ObjectRow = Type.Object({
   needs: Type.Optional(Texts),
   /** Within its kind, a lower number comes first. */
   position: Type.Optional(Type.Integer()),
+  drop: Type.Optional(Texts),
   trial: Type.Optional(Texts),
   probe: Type.Optional(Type.String()),
   last: Type.Optional(Texts),

@@ -22,6 +22,8 @@ import { uncopiedKinds } from './uncopied-kinds.ts';
 
 const Dependency = Type.Object({ id: Type.String(), on: Type.String(), isPart: Type.Boolean() });
 const Described = Type.Object({ id: Type.String(), text: Type.String() });
+/** `target`: the words after COMMENT ON. */
+const Comment = Type.Object({ ...Described.properties, target: Type.String() });
 
 interface KindRows {
   readonly kind: ObjectKind;
@@ -35,7 +37,7 @@ export interface SourceCatalogs {
   readonly afterTables: readonly KindRows[];
   readonly rights: readonly Rights[];
   readonly defaultRights: readonly DefaultRights[];
-  readonly comments: readonly Static<typeof Described>[];
+  readonly comments: readonly Static<typeof Comment>[];
   readonly dependencies: readonly Static<typeof Dependency>[];
   /** For messages, by id. */
   readonly names: ReadonlyMap<string, string>;
@@ -53,17 +55,17 @@ const dependencies = `
 
 /** An extension and the schema `public` come with a comment. */
 const comments = `
-  SELECT c.relname || '/' || d.objoid AS id,
-         format('COMMENT ON %s %s IS %L',
+  SELECT c.relname || '/' || d.objoid AS id, target, format('COMMENT ON %s IS %L', target, d.description) AS text
+    FROM (SELECT * FROM pg_description
+           WHERE (objoid >= ${String(firstUserOid)} OR classoid = 'pg_namespace'::regclass) AND classoid <> 'pg_extension'::regclass
+             AND description <> 'standard public schema' OFFSET 0) AS d
+    JOIN pg_class c ON c.oid = d.classoid, pg_identify_object(d.classoid, d.objoid, d.objsubid) AS o,
+         format('%s %s',
                 CASE WHEN d.objsubid > 0 THEN 'COLUMN' WHEN c.relname = 'pg_proc' THEN 'ROUTINE' WHEN c.relname = 'pg_constraint' THEN 'CONSTRAINT'
                      WHEN c.relname = 'pg_statistic_ext' THEN 'STATISTICS' ELSE upper(o.type) END,
                 CASE WHEN o.type = 'domain constraint'
                      THEN (SELECT format('%I ON DOMAIN %s', conname, contypid::regtype) FROM pg_constraint WHERE oid = d.objoid)
-                     ELSE o.identity END, d.description) AS text
-    FROM (SELECT * FROM pg_description
-           WHERE (objoid >= ${String(firstUserOid)} OR classoid = 'pg_namespace'::regclass) AND classoid <> 'pg_extension'::regclass
-             AND description <> 'standard public schema' OFFSET 0) AS d
-    JOIN pg_class c ON c.oid = d.classoid, pg_identify_object(d.classoid, d.objoid, d.objsubid) AS o
+                     ELSE o.identity END) AS target
    ORDER BY 1, d.objsubid`;
 
 const names = `
@@ -88,7 +90,7 @@ export async function readCatalogs(source: SqlSession): Promise<SourceCatalogs> 
     afterTables: await readKinds(source, [...relationKinds, ...uncopiedKinds]),
     rights: await typedRows(source, Rights, rightsQuery),
     defaultRights: await typedRows(source, DefaultRights, defaultRightsQuery),
-    comments: await typedRows(source, Described, comments),
+    comments: await typedRows(source, Comment, comments),
     dependencies: await typedRows(source, Dependency, dependencies),
   };
   await source.query('SET LOCAL quote_all_identifiers = off');
@@ -154,7 +156,15 @@ function ofTables(read: SourceCatalogs, planned: readonly PlannedTable[]): reado
         kind: mirrored.has(table.root) ? 'mirrored' : 'automatic',
       };
       const statements = tableStatements(table, parents, placement);
-      return { name: read.names.get(id) ?? id, ids: [id, ...table.also], needs: [], statements };
+      const above = table.partitionOf === null ? table.parents : [table.partitionOf];
+      return {
+        name: read.names.get(id) ?? id,
+        ids: [id, ...table.also],
+        needs: [],
+        statements,
+        parents: above.map((oid) => idOf('pg_class', oid)),
+        isPartition: table.partitionOf !== null,
+      };
     }),
   );
 }

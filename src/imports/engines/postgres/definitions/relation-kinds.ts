@@ -26,7 +26,8 @@ const sequenceColumns: ObjectKind = {
   catalog: 'pg_class',
   aspect: 'column of',
   query: `SELECT c.oid::int8, ARRAY['pg_class/' || d.refobjid] AS needs,
-                 ARRAY[format('ALTER SEQUENCE %s OWNED BY %s.%I', c.oid::regclass, d.refobjid::regclass, a.attname)] AS statements
+                 ARRAY[format('ALTER SEQUENCE %s OWNED BY %s.%I', c.oid::regclass, d.refobjid::regclass, a.attname)] AS statements,
+                 ARRAY[format('ALTER SEQUENCE %s OWNED BY NONE', c.oid::regclass)] AS drop
             FROM pg_class c
             JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.refclassid = d.classid AND d.deptype = 'a'
             JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid
@@ -43,12 +44,14 @@ const partitions: ObjectKind = {
             FROM pg_class c JOIN pg_inherits h ON h.inhrelid = c.oid WHERE c.relispartition AND ${ownTable}`,
 };
 
-const hasHeirs = `(c.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid))`;
+export const hasHeirs = `(c.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid))`;
 
 const defaults: ObjectKind = {
   catalog: 'pg_attrdef',
   query: `SELECT d.oid::int8, ARRAY[format('ALTER TABLE %s%s ALTER COLUMN %I SET DEFAULT %s', CASE WHEN ${hasHeirs} THEN 'ONLY ' END,
-                                           c.oid::regclass, a.attname, pg_get_expr(d.adbin, d.adrelid))] AS statements
+                                           c.oid::regclass, a.attname, pg_get_expr(d.adbin, d.adrelid))] AS statements,
+                 ARRAY[format('ALTER TABLE IF EXISTS %s%s ALTER COLUMN %I DROP DEFAULT', CASE WHEN ${hasHeirs} THEN 'ONLY ' END,
+                              c.oid::regclass, a.attname)] AS drop
             FROM pg_attrdef d JOIN pg_class c ON c.oid = d.adrelid JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = d.adnum
            WHERE a.attgenerated = '' AND ${own} AND (c.relkind = 'v' OR c.relkind IN ('r', 'p') AND ${isSeparateDefault})`,
 };
@@ -83,7 +86,8 @@ const partitionIndexes: ObjectKind = {
   catalog: 'pg_class',
   aspect: 'parent of',
   query: `SELECT i.indexrelid::int8 AS oid, ARRAY['pg_class/' || h.inhparent] AS needs, -${depthOf('c.oid')} AS position,
-                 ARRAY[format('ALTER INDEX %s ATTACH PARTITION %s', h.inhparent::regclass, i.indexrelid::regclass)] AS statements
+                 ARRAY[format('ALTER INDEX %s ATTACH PARTITION %s', h.inhparent::regclass, i.indexrelid::regclass)] AS statements,
+                 '{}'::text[] AS drop
             FROM pg_index i JOIN pg_inherits h ON h.inhrelid = i.indexrelid JOIN pg_class c ON c.oid = i.indrelid
            WHERE NOT i.indisprimary AND (i.indisvalid OR c.relkind = 'p') AND ${ownTable}`,
 };
@@ -172,7 +176,8 @@ const rowSecurity: ObjectKind = {
   aspect: 'row level security of',
   query: `SELECT c.oid::int8, ARRAY(SELECT format('ALTER TABLE %s %s ROW LEVEL SECURITY', c.oid::regclass, word)
                                       FROM (VALUES ('ENABLE', c.relrowsecurity), ('FORCE', c.relforcerowsecurity)) AS state (word, holds)
-                                     WHERE holds) AS statements
+                                     WHERE holds) AS statements,
+                 ARRAY[format('ALTER TABLE %s DISABLE ROW LEVEL SECURITY, NO FORCE ROW LEVEL SECURITY', c.oid::regclass)] AS drop
             FROM pg_class c WHERE (c.relrowsecurity OR c.relforcerowsecurity) AND ${ownTable}`,
 };
 

@@ -121,6 +121,19 @@ export function rightsStatements(rights: Rights, targetVersion: number): readonl
   return [...statements, ...grantStatements(grants, on, targetVersion)];
 }
 
+/** Takes the privileges back, so that `rightsStatements` can give others. */
+export function revokeStatements({ grantAs, identity, owner, grants }: Rights): readonly string[] {
+  if (grantAs === null) return [];
+  const roles = new Set(
+    grants.map(({ grantee }) => (grantee === null ? 'PUBLIC' : quoteIdentifier(grantee))),
+  );
+  const on = `${grantAs} ${identity}`;
+  return [
+    ...Array.from(roles, (role) => `REVOKE ALL ON ${on} FROM ${role}`),
+    `GRANT ALL ON ${on} TO ${quoteIdentifier(owner)}`,
+  ];
+}
+
 /** Those for all schemas replace the usual privileges. Those for one schema add to them. */
 export function defaultRightsStatements(rights: DefaultRights, targetVersion: number): readonly string[] {
   const role = quoteIdentifier(rights.role);

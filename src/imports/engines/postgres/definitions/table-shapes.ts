@@ -26,11 +26,14 @@ export const TableShape = Type.Object({
   oid: Type.Integer(),
   name: Type.String(),
   columns: Type.Array(Column),
-  constraints: Type.Array(Type.Object({ text: Type.String(), isLocal: Type.Boolean() })),
+  constraints: Type.Array(
+    Type.Object({ name: Type.String(), text: Type.String(), isKey: Type.Boolean(), isLocal: Type.Boolean() }),
+  ),
   partitionKey: TextOrNull,
   ofType: TextOrNull,
   /** By inheritance. */
   parents: Type.Array(Type.Integer()),
+  partitionOf: Type.Union([Type.Integer(), Type.Null()]),
   root: Type.Integer(),
   /** The ids of what CREATE TABLE makes besides the table. */
   also: Type.Array(Type.String()),
@@ -60,10 +63,12 @@ const columns = `
 
 export const tableShapes = `
   SELECT c.oid::int8, c.oid::regclass::text AS name, (SELECT coalesce(json_agg(one), '[]') FROM (${columns}) AS one) AS columns,
-         ARRAY(SELECT json_build_object('text', format('CONSTRAINT %I %s', k.conname, pg_get_constraintdef(k.oid)), 'isLocal', k.conislocal)
+         ARRAY(SELECT json_build_object('text', format('CONSTRAINT %I %s', k.conname, pg_get_constraintdef(k.oid)), 'isLocal', k.conislocal,
+                                        'name', quote_ident(k.conname), 'isKey', k.contype = 'p')
                  FROM pg_constraint k WHERE ${isInlineConstraint} ORDER BY k.conname) AS constraints,
          CASE WHEN c.relkind = 'p' THEN pg_get_partkeydef(c.oid) END AS "partitionKey", nullif(c.reloftype, 0)::regtype::text AS "ofType",
          ARRAY(SELECT inhparent::int8 FROM pg_inherits WHERE inhrelid = c.oid AND NOT c.relispartition ORDER BY inhseqno) AS parents,
+         (SELECT inhparent::int8 FROM pg_inherits WHERE inhrelid = c.oid AND c.relispartition) AS "partitionOf",
          coalesce(pg_partition_root(c.oid)::oid, c.oid)::int8 AS root,
          ARRAY(SELECT 'pg_constraint/' || k.oid FROM pg_constraint k WHERE ${isInlineConstraint}
                UNION ALL SELECT 'pg_class/' || k.conindid FROM pg_constraint k WHERE k.conrelid = c.oid AND k.contype = 'p'

@@ -1,6 +1,6 @@
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { numberOf, textOf, type SqlSession } from '../../../../engines/sql.ts';
-import type { SourceTable } from '../../../core/rows/source-table.ts';
+import type { SourceTable } from '../../../core/source-table.ts';
 import { columnList } from './source-tables.ts';
 
 /** A table on one side, in a transaction with a snapshot. */

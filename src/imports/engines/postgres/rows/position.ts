@@ -5,8 +5,9 @@ import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import { SourceShards } from '../../../../moves/engines/postgres/source-shards.ts';
+import type { Revision } from '../../../core/revision.ts';
 import { lsnText, parseLsn, Snapshot, type Lsn } from '../../../core/rows/snapshot.ts';
-import { SourceTable } from '../../../core/rows/source-table.ts';
+import { SourceTable } from '../../../core/source-table.ts';
 
 /** How far the changes of the source are applied. */
 export interface Position {
@@ -139,6 +140,26 @@ export class Progress {
     }));
   }
 
+  /** Brings the records into line with the tables that the early steps will leave. Can be repeated until these have ended. */
+  async revise(session: SqlSession, { discarded, widened }: Revision): Promise<void> {
+    await this.begin(session, 0, 0);
+    await session.execute(`DELETE FROM ${this.#tables} WHERE source_oid = ANY ($1::bigint[])`, [
+      textArray(discarded.map(String)),
+    ]);
+    const added = new Map(widened.map(({ oid, columns }) => [oid, columns]));
+    for (const { table } of await this.copiedTables(session)) {
+      const more = added
+        .get(table.oid)
+        ?.filter(({ name }) => !table.columns.some((one) => one.name === name));
+      if (more === undefined) continue;
+      await session.execute(
+        `UPDATE ${this.#tables} SET definition = $2, comparison = 0 WHERE source_oid = $1`,
+        [table.oid, JSON.stringify({ ...table, columns: [...table.columns, ...more] })],
+      );
+    }
+    await session.query('COMMIT');
+  }
+
   /** The numbers of rows of the tables that this comparison has found equal, by the oids of the source. */
   async comparedTables(session: SqlSession, comparison: number): Promise<Map<number, number>> {
     const rows = await session.rows(
@@ -153,6 +174,8 @@ export class Progress {
     comparison: number,
     equal: ReadonlyMap<number, number>,
   ): Promise<void> {
+    // A later operation may have copied the tables again.
+    await this.requireOwn(session);
     await session.execute(
       `UPDATE ${this.#tables} SET comparison = $1, compared_rows = equal.count
          FROM unnest($2::bigint[], $3::bigint[]) AS equal (oid, count) WHERE source_oid = equal.oid`,

@@ -8,7 +8,7 @@ import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { EngineSqlError } from '../../../../engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import { shownName, type Relation } from '../../../core/plan.ts';
-import type { SourceTable, TableName } from '../../../core/rows/source-table.ts';
+import type { SourceTable, TableName } from '../../../core/source-table.ts';
 import { endFormerSessions } from './former-sessions.ts';
 import { dropSlot } from './slot.ts';
 import { qualified, sourceFault } from './source-tables.ts';
@@ -51,9 +51,9 @@ async function recordedIdentities(session: SqlSession): Promise<ReadonlyMap<stri
 }
 
 /** The first lock makes autovacuum give way, and stops no statement of the application. */
-async function setIdentity(
+async function changeTable(
   session: SqlSession,
-  { table, identity }: { readonly table: TableName; readonly identity: string },
+  { table, statements }: { readonly table: TableName; readonly statements: string },
   signal: AbortSignal,
 ): Promise<void> {
   await until(
@@ -64,7 +64,7 @@ async function setIdentity(
       try {
         await session.query(`
         BEGIN; SET LOCAL lock_timeout = '5s'; LOCK TABLE ONLY ${qualified(table)} IN SHARE UPDATE EXCLUSIVE MODE;
-        SET LOCAL lock_timeout = ${String(lockMs)}; ALTER TABLE ONLY ${qualified(table)} REPLICA IDENTITY ${identity}; COMMIT`);
+        SET LOCAL lock_timeout = ${String(lockMs)}; ${statements}; COMMIT`);
         return true;
       } catch (error) {
         if (!(error instanceof EngineSqlError) || !/^(?:55P03|40P01)$/u.test(error.sqlState ?? ''))
@@ -77,8 +77,19 @@ async function setIdentity(
   );
 }
 
+const withIdentity = (table: TableName, identity: string) => ({
+  table,
+  statements: `ALTER TABLE ONLY ${qualified(table)} REPLICA IDENTITY ${identity}`,
+});
+
 /** Gives each table a replica identity. Without one, the application could not update or delete its published rows. */
-async function identifyRows(session: SqlSession, { name, tables }: Publication, signal: AbortSignal) {
+export async function identifyRows(
+  session: SqlSession,
+  publication: Publication,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, tables } = publication;
+  await refuseVirtualColumns(session, publication);
   const rows = await session.rows(
     `SELECT oid, relreplident::text AS kind,
             (SELECT indexrelid::text FROM pg_index WHERE indrelid = pg_class.oid AND indisreplident) AS index
@@ -88,19 +99,21 @@ async function identifyRows(session: SqlSession, { name, tables }: Publication, 
   const present = new Map(rows.map((row) => [numberOf(row, 'oid'), row]));
   // Another import may have changed a table. The last one that ends sets it back.
   const formerIdentities: Identities = {};
-  for (const recorded of (await recordedIdentities(session)).values())
-    Object.assign(formerIdentities, recorded);
+  const all = await recordedIdentities(session);
+  for (const recorded of all.values()) Object.assign(formerIdentities, recorded);
   const changed: SourceTable[] = [];
   for (const table of tables) {
-    const row = present.get(table.oid) ?? {};
+    const row = present.get(table.oid);
+    if (row === undefined) continue;
     const kind = textOf(row, 'kind');
     if (kind === 'f' || (table.key !== null && kind !== 'n')) continue;
     formerIdentities[String(table.oid)] = { kind, index: textOrNull(row, 'index') };
     changed.push(table);
   }
   const comment = JSON.stringify({ formerIdentities });
-  await session.query(`COMMENT ON PUBLICATION ${quoteIdentifier(name)} IS ${quoteText(comment)}`);
-  for (const table of changed) await setIdentity(session, { table, identity: 'FULL' }, signal);
+  if (!Value.Equal(formerIdentities, all.get(name)))
+    await session.query(`COMMENT ON PUBLICATION ${quoteIdentifier(name)} IS ${quoteText(comment)}`);
+  for (const table of changed) await changeTable(session, withIdentity(table, 'FULL'), signal);
 }
 
 interface Publication {
@@ -134,14 +147,13 @@ async function refuseVirtualColumns(session: SqlSession, { tables }: Publication
   );
 }
 
-/** Can be repeated. */
+/** Before the slot is made. Can be repeated. */
 export async function publish(
   session: SqlSession,
   publication: Publication,
   signal: AbortSignal,
 ): Promise<void> {
   const { name, tables } = publication;
-  await refuseVirtualColumns(session, publication);
   if (!(await recordedIdentities(session)).has(name)) {
     const [server = {}] = await session.rows("SELECT current_setting('server_version_num') AS version");
     const options = numberOf(server, 'version') >= 180_000 ? 'WITH (publish_generated_columns = stored)' : '';
@@ -153,6 +165,24 @@ export async function publish(
   for (const some of chunks(missing, tablesAtOnce)) {
     const names = some.map((table) => `ONLY ${qualified(table)}`).join(', ');
     await session.query(`ALTER PUBLICATION ${quoteIdentifier(name)} ADD TABLE ${names}`);
+  }
+}
+
+/**
+ * Adds tables while the slot exists. It does not deliver what an open transaction has written before, so the lock waits for
+ * these: each later snapshot then sees all that is not delivered.
+ */
+export async function publishMore(
+  session: SqlSession,
+  { name, tables }: Publication,
+  signal: AbortSignal,
+): Promise<void> {
+  const published = await publishedOids(session, name);
+  await identifyRows(session, { name, tables }, signal);
+  for (const table of tables.filter(({ oid }) => !published.has(oid))) {
+    const statements = `LOCK TABLE ONLY ${qualified(table)} IN SHARE MODE;
+      ALTER PUBLICATION ${quoteIdentifier(name)} ADD TABLE ONLY ${qualified(table)}`;
+    await changeTable(session, { table, statements }, signal);
   }
 }
 
@@ -187,7 +217,7 @@ async function restoreIdentity(
   // An identity whose index was dropped works like NOTHING.
   const other = indexName === null ? 'NOTHING' : `USING INDEX ${quoteIdentifier(indexName)}`;
   const table = { schema: textOf(row, 'nspname'), name: textOf(row, 'relname') };
-  await setIdentity(session, { table, identity: kind === 'd' ? 'DEFAULT' : other }, signal);
+  await changeTable(session, withIdentity(table, kind === 'd' ? 'DEFAULT' : other), signal);
 }
 
 /** Drops the slot, and lets the publication publish nothing. It waits for no reader of a table. Can be repeated. */

@@ -7,7 +7,7 @@ import { EngineSqlError } from '../../../../engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { parseLsn, Snapshot } from '../../../core/rows/snapshot.ts';
 import { shownName } from '../../../core/plan.ts';
-import { SourceTable, type TableName } from '../../../core/rows/source-table.ts';
+import { SourceTable, type TableName } from '../../../core/source-table.ts';
 
 /** The text of `money` depends on the locale; in this one it has the digits that are stored. */
 export const rowSettings = { lc_monetary: 'C' } as const;
@@ -18,16 +18,6 @@ export const qualified = ({ schema, name }: TableName): string =>
 export const columnList = (columns: readonly { readonly name: string }[], prefix = ''): string =>
   columns.map(({ name }) => `${prefix}${quoteIdentifier(name)}`).join(', ');
 
-/** `wanted` has a row for each name in `namesOf`; `class` is its table, or NULL. */
-export const namedTables = `unnest($1::text[], $2::text[]) WITH ORDINALITY AS wanted (schema, name, place)
-  LEFT JOIN pg_namespace AS space ON space.nspname = wanted.schema::name
-  LEFT JOIN pg_class AS class ON class.relnamespace = space.oid AND class.relname = wanted.name::name`;
-
-export const namesOf = (tables: readonly TableName[]): readonly string[] => [
-  textArray(tables.map(({ schema }) => schema)),
-  textArray(tables.map(({ name }) => name)),
-];
-
 /** A deferrable key can have duplicates for a while, and generated values are not replicated. */
 const usableKey = `
   SELECT json_agg(attname ORDER BY attnum)
@@ -36,28 +26,21 @@ const usableKey = `
      AND CASE class.relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
   HAVING bool_and(attgenerated = '')`;
 
-/** @throws KlusterError import_source_changed */
+/** Those that the source still has, as they are now. */
 export async function readSourceTables(
   session: SqlSession,
-  tables: readonly TableName[],
+  tables: readonly { readonly oid: number }[],
 ): Promise<readonly SourceTable[]> {
   const rows = await session.rows(
-    `SELECT class.relkind = 'r' AS is_there, wanted.schema, wanted.name, json_build_object(
-              'oid', class.oid::bigint, 'schema', wanted.schema, 'name', wanted.name, 'key', (${usableKey}),
+    `SELECT json_build_object(
+              'oid', class.oid::bigint, 'schema', nspname, 'name', relname, 'key', (${usableKey}),
               'columns', (SELECT coalesce(json_agg(json_build_object('name', attname, 'typeOid', atttypid::bigint,
                                    'typeModifier', atttypmod, 'isGenerated', attgenerated <> '') ORDER BY attnum), '[]')
                             FROM pg_attribute WHERE attrelid = class.oid AND attnum > 0 AND NOT attisdropped)) AS facts
-       FROM ${namedTables} ORDER BY wanted.place`,
-    namesOf(tables),
+       FROM unnest($1::oid[]) WITH ORDINALITY AS wanted (oid, place) JOIN pg_class AS class USING (oid)
+       JOIN pg_namespace ON pg_namespace.oid = relnamespace ORDER BY wanted.place`,
+    [textArray(tables.map(({ oid }) => String(oid)))],
   );
-  const gone = rows.find((row) => row['is_there'] !== true);
-  if (gone !== undefined) {
-    const table = shownName({ schema: textOf(gone, 'schema'), name: textOf(gone, 'name') });
-    throw new KlusterError(
-      'import_source_changed',
-      `the table ${table} was dropped or renamed on the source`,
-    );
-  }
   return Value.Parse(
     Type.Array(SourceTable),
     rows.map((row): unknown => JSON.parse(textOf(row, 'facts'))),

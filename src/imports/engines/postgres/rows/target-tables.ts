@@ -1,11 +1,22 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
+import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { EngineSqlError } from '../../../../engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { shownName } from '../../../core/plan.ts';
-import { copiedColumns, type SourceTable } from '../../../core/rows/source-table.ts';
-import { namedTables, namesOf, qualified } from './source-tables.ts';
+import { copiedColumns, type SourceTable, type TableName } from '../../../core/source-table.ts';
+import { qualified } from './source-tables.ts';
+
+/** `wanted` has a row for each name in `namesOf`; `class` is its table, or NULL. */
+const namedTables = `unnest($1::text[], $2::text[]) WITH ORDINALITY AS wanted (schema, name, place)
+  LEFT JOIN pg_namespace AS space ON space.nspname = wanted.schema::name
+  LEFT JOIN pg_class AS class ON class.relnamespace = space.oid AND class.relname = wanted.name::name`;
+
+const namesOf = (tables: readonly TableName[]): readonly string[] => [
+  textArray(tables.map(({ schema }) => schema)),
+  textArray(tables.map(({ name }) => name)),
+];
 
 const Column = Type.Object({
   name: Type.String(),

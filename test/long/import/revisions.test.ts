@@ -1,0 +1,303 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { until } from '../../../src/core/timing.ts';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { importRows } from '../../../src/imports/agent/rows/import-rows.ts';
+import type { Facts } from '../../../src/imports/agent/rows/rows-run.ts';
+import type { ImportPlan } from '../../../src/imports/core/plan.ts';
+import { revisePlan } from '../../../src/imports/engines/postgres/check/revise-plan.ts';
+import {
+  activateTarget,
+  completeTarget,
+  createTargetDatabase,
+  defineTarget,
+  type DefineRequest,
+} from '../../../src/imports/engines/postgres/define/define-target.ts';
+import { requireSameDefinitions } from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
+import { closeCluster, openCluster } from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
+import { createProgress, removeFromTarget } from '../../../src/imports/engines/postgres/rows/position.ts';
+import { removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
+import { qualified } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
+import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { DefinitionImport, dumpedDefinitions, run } from '../../support/import/definition-ground.ts';
+import { migratedSchema, migrateSource } from '../../support/import/source-migration.ts';
+import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
+import { variedRoles, variedSchema } from '../../support/import/varied-schema.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+
+/** DDL on the source, without a manager. No operation runs meanwhile, so the cluster gets it with a lag. */
+
+const timeout = 480_000;
+let node: ComputeNode;
+let source: SourceServer;
+
+beforeAll(async () => {
+  [node, source] = await Promise.all([
+    startComputeNode(22_947),
+    scratchDirectory().then((at) => startSourceServer(at)),
+  ]);
+  await run(source.superuser, variedRoles);
+}, 180_000);
+afterAll(() => source.stop());
+
+class RevisedImport {
+  request: DefineRequest;
+  readonly cluster: SqlAddress;
+  #turn = 0;
+
+  private constructor(request: DefineRequest, cluster: SqlAddress) {
+    this.request = request;
+    this.cluster = cluster;
+  }
+
+  static async define(database: string, ...schema: readonly string[]): Promise<RevisedImport> {
+    const one = new DefinitionImport(node, await source.addDatabase(database));
+    for (const part of schema) await source.query(part, database);
+    const request = { ...one.request(await one.check()), name: `kluster_import_${database}` };
+    await createTargetDatabase(request);
+    await defineTarget(request);
+    await withPostgres(one.address, request.signal, (session) => createProgress(session, request.name));
+    await completeTarget(request);
+    await withPostgres(one.address, request.signal, (session) => closeCluster(session, request.name));
+    return new RevisedImport(request, one.address);
+  }
+
+  /** Runs an operation until it has compared all rows, or as `isOver` says. */
+  async work(
+    isOver = (facts: Partial<Facts>): boolean => facts.comparison?.isDone === true,
+    bytesPerSecond: number | null = null,
+  ): Promise<Partial<Facts>> {
+    const stop = new AbortController();
+    const facts: Partial<Facts> = {};
+    this.#turn += 1;
+    const ended = importRows({
+      ...this.request,
+      turn: this.#turn,
+      comparison: this.#turn,
+      bytesPerSecond,
+      signal: stop.signal,
+      report: (changed) => Object.assign(facts, changed),
+      requireSameDefinitions: (session) => requireSameDefinitions(session, this.request.plan.fingerprint),
+    }).catch((error: unknown) => stop.abort(error));
+    try {
+      await until(stop.signal, 120_000, 'the operation', () =>
+        Promise.resolve(isOver(facts) || JSON.stringify(facts)),
+      );
+      return facts;
+    } finally {
+      stop.abort();
+      await ended;
+    }
+  }
+
+  async onSource(...statements: readonly string[]): Promise<void> {
+    for (const statement of statements) await run(this.request.source, statement);
+  }
+
+  /** @returns the tables that lose their copy */
+  async revise(...statements: readonly string[]): Promise<readonly string[]> {
+    await this.onSource(...statements);
+    const former: ImportPlan = this.request.plan;
+    const plan = await revisePlan(this.request);
+    if (plan instanceof KlusterError) throw plan;
+    this.request = { ...this.request, plan };
+    return former.tables
+      .filter(({ oid }) => plan.revision?.discarded.includes(oid) === true)
+      .map(({ name }) => name);
+  }
+
+  async follows(...statements: readonly string[]): Promise<readonly string[]> {
+    const discarded = await this.revise(...statements);
+    await this.work();
+    return discarded;
+  }
+
+  /** Ends the import, and compares without the product's checksums. */
+  async expectEqual(): Promise<void> {
+    const { name, signal, plan } = this.request;
+    await withSource(this.request.source, signal, (session) => removeFromSource(session, name, signal));
+    await withPostgres(this.cluster, signal, (session) => openCluster(session, name));
+    await withPostgres(this.cluster, signal, (session) => removeFromTarget(session, name));
+    expect(await activateTarget(this.request)).toEqual([]);
+    const rows = plan.tables.map(
+      (table) => `SELECT '${table.name}' || one::text COLLATE "C" FROM ONLY ${qualified(table)} AS one`,
+    );
+    const read = async (address: SqlAddress) => [
+      await dumpedDefinitions(address, source.installation),
+      await withPostgres(address, signal, async (session) => {
+        await session.query('SET search_path = public');
+        return session.query(`${rows.join(' UNION ALL ')} ORDER BY 1`);
+      }),
+    ];
+    expect(await read(this.cluster)).toEqual(
+      await read({ ...source.superuser, database: this.request.source.database }),
+    );
+  }
+}
+
+const isOutdated = ({ definitions }: Partial<Facts>): boolean => definitions === 'outdated';
+
+describe('a revision of an import', { timeout }, () => {
+  it('copies only rewritten tables again, although it is interrupted again and again', async () => {
+    const one = await RevisedImport.define('usual', migratedSchema);
+    await one.work();
+    await migrateSource(one.request.source);
+    expect(await one.revise()).toEqual(['badge']);
+    for (let ms = 100, isDone = false; !isDone; ms *= 1.15) {
+      const end = performance.now() + ms;
+      isDone = (await one.work(() => performance.now() > end)).comparison?.isDone === true;
+    }
+    expect(await one.follows('ALTER TABLE member ALTER name TYPE text USING upper(name)')).toEqual([
+      'member',
+    ]);
+    await one.expectEqual();
+  });
+
+  it('gives added columns the values that old rows have, whatever the default is now', async () => {
+    const one = await RevisedImport.define(
+      'columns',
+      migratedSchema,
+      `CREATE TABLE note AS SELECT n % 1500 AS n FROM generate_series(1, 3000) n; CREATE TABLE draft (own int) INHERITS (note);
+       INSERT INTO draft VALUES (1, 1); CREATE DOMAIN seven AS int DEFAULT 7`,
+    );
+    await one.work();
+    expect(
+      await one.follows(
+        'DELETE FROM note WHERE n = 5; UPDATE note SET n = -6 WHERE n = 6; UPDATE visit SET member = 1 WHERE id < 5',
+        String.raw`ALTER TABLE note ADD a text NOT NULL DEFAULT 'it''s \', ADD b jsonb DEFAULT '{}', ADD c seven, ADD d money DEFAULT 1.5`,
+        'ALTER TABLE note ALTER a DROP DEFAULT; DELETE FROM note WHERE n = 7; UPDATE note SET b = NULL WHERE n = 8',
+        'ALTER TABLE note ADD e int; ALTER TABLE note ALTER e SET DEFAULT 4',
+        'ALTER TABLE visit ADD at timestamptz DEFAULT now(), ADD seen bool; UPDATE visit SET member = 2 WHERE id = 9',
+        'UPDATE visit SET seen = true',
+        'ALTER TABLE visit ALTER seen SET NOT NULL, ADD CHECK (seen)',
+      ),
+    ).toEqual([]);
+    expect(
+      await one.follows(
+        'ALTER TABLE badge ADD x int; UPDATE badge SET x = 1',
+        'ALTER TABLE badge DROP x; ALTER TABLE badge ADD x int',
+        'ALTER TABLE member ADD y int DEFAULT 2; ALTER TABLE member ALTER y DROP DEFAULT',
+        'VACUUM FULL member',
+        'ALTER TABLE visit ADD z serial',
+        'DROP TABLE draft',
+      ),
+    ).toEqual(['badge', 'draft', 'member', 'visit_1']);
+    await one.expectEqual();
+  });
+
+  it('follows partitions, and tables that are built in several steps', async () => {
+    const one = await RevisedImport.define('parts', migratedSchema);
+    await one.work();
+    expect(
+      await one.follows(
+        'CREATE TABLE rest PARTITION OF visit DEFAULT; INSERT INTO visit (month) VALUES (3), (4)',
+        'CREATE TABLE loaded (LIKE visit); INSERT INTO loaded VALUES (900, 5, 1); CREATE TABLE bare AS SELECT 1 AS id, 1 AS member',
+        'CREATE TABLE stay (visit int, month int, FOREIGN KEY (visit, month) REFERENCES visit); INSERT INTO stay VALUES (1, 1)',
+        'CREATE UNIQUE INDEX once ON visit (member, id, month)',
+      ),
+    ).toEqual([]);
+    expect(
+      await one.follows(
+        'DELETE FROM rest WHERE month = 3',
+        'CREATE TABLE visit_3 PARTITION OF visit FOR VALUES IN (3); INSERT INTO visit (month) VALUES (3)',
+        'ALTER INDEX visit_3_member_idx RENAME TO own_name; ALTER TABLE visit ATTACH PARTITION loaded FOR VALUES IN (5)',
+        'ALTER TABLE bare ADD PRIMARY KEY (id), ADD FOREIGN KEY (member) REFERENCES member',
+        "GRANT SELECT ON stay TO writers; COMMENT ON TABLE stay IS 'new'",
+      ),
+    ).toEqual(['bare', 'loaded']);
+    expect(
+      await one.follows(
+        'DELETE FROM stay',
+        'ALTER TABLE visit DETACH PARTITION visit_1; DROP TABLE visit_1; DROP INDEX once',
+        'ALTER TABLE visit DETACH PARTITION loaded; ALTER TABLE bare RENAME TO clad',
+      ),
+    ).toEqual(['bare', 'loaded', 'visit_1']);
+    await one.expectEqual();
+  });
+
+  it('follows changes of every kind of object', async () => {
+    const one = await RevisedImport.define(
+      'varied',
+      ...variedSchema,
+      `INSERT INTO customer (mail) VALUES ('a'); INSERT INTO "Sales ö"."Order" (customer, day) VALUES (10, '2019-01-01'), (10, '2022-01-01')`,
+    );
+    await one.work();
+    await one.revise('REINDEX TABLE CONCURRENTLY old_orders', 'TRUNCATE log');
+    const { early, late } = one.request.plan.revision ?? expect.fail();
+    expect([...early.list, ...late.list].flatMap(({ statements }) => statements)).toEqual([]);
+    await one.work();
+    expect(
+      await one.follows(
+        `CREATE TABLE next_orders PARTITION OF "Sales ö"."Order" FOR VALUES FROM ('2020-01-01') TO ('2021-01-01')`,
+        'ALTER TABLE "Sales ö"."Order" ADD rush bool DEFAULT false; ALTER TABLE customer ADD mood state, DISABLE ROW LEVEL SECURITY',
+        'REVOKE UPDATE (name) ON customer FROM writers; REVOKE SELECT ON customer FROM PUBLIC; GRANT UPDATE ON mails TO owner',
+        'ALTER TABLE staff ENABLE TRIGGER off; ALTER TABLE customer DROP CONSTRAINT mailed',
+        'ALTER FUNCTION note COST 7; ALTER FUNCTION glue(text, text) COST 7; ALTER FUNCTION glue(int) COST 7; DROP STATISTICS order_pairs',
+        'ALTER TABLE line VALIDATE CONSTRAINT named; DROP RULE noted ON booking; COMMENT ON TABLE customer IS NULL',
+      ),
+    ).toEqual([]);
+    expect(
+      await one.follows("ALTER TYPE state ADD VALUE 'last'", 'ALTER TABLE event RENAME what TO which'),
+    ).not.toContain('line');
+    await one.expectEqual();
+  });
+
+  it('loses no row of a transaction that was open when its table was published', async () => {
+    const one = await RevisedImport.define('open', migratedSchema);
+    await one.work();
+    await one.revise('CREATE TABLE fresh (id int PRIMARY KEY)');
+    await withSource(one.request.source, one.request.signal, async (writer) => {
+      await writer.query('BEGIN; INSERT INTO public.fresh VALUES (1)');
+      await Promise.all([one.work(), sleep(5000).then(() => writer.query('COMMIT'))]);
+    });
+    await one.expectEqual();
+  });
+
+  it('is overtaken by further DDL', async () => {
+    const one = await RevisedImport.define('overtaken', migratedSchema);
+    await one.work();
+    await one.revise(
+      'CREATE UNIQUE INDEX brief ON member (name); CREATE INDEX lasting ON visit (month); ALTER TABLE visit ALTER member SET NOT NULL',
+    );
+    await one.onSource(
+      "DROP INDEX brief; UPDATE member SET name = 'same'",
+      'ALTER TABLE badge ADD more int; UPDATE badge SET more = 1',
+    );
+    await one.work(isOutdated);
+    expect(await one.follows()).toEqual([]);
+    await one.expectEqual();
+  });
+
+  it('waits for the table that is being copied, and keeps a table writable that has lost its key', async () => {
+    const one = await RevisedImport.define(
+      'waiting',
+      migratedSchema,
+      'CREATE TABLE a_first AS SELECT n, repeat(md5(n::text), 30) AS body FROM generate_series(1, 1200) n',
+    );
+    let changing: Promise<void> | undefined;
+    const { rows } = await one.work((facts) => {
+      if ((facts.rows ?? 0) > 0)
+        changing ??= one.onSource(
+          'ALTER TABLE badge DROP CONSTRAINT badge_pkey; DROP TABLE visit; ALTER TABLE member ADD n int; UPDATE member SET n = id',
+        );
+      return isOutdated(facts);
+    }, 100_000);
+    await changing;
+    expect(rows).toBeGreaterThanOrEqual(1200);
+    expect(await one.follows('UPDATE badge SET id = 1')).toEqual(['badge', 'visit_1']);
+    await one.expectEqual();
+  });
+
+  it('is refused for what cannot be followed', async () => {
+    const one = await RevisedImport.define('refused', 'CREATE TABLE item (id int)');
+    await run({ ...source.superuser, database: 'refused' }, 'CREATE TABLE public.alien (id int)');
+    await expect(
+      one.revise("CREATE UNLOGGED TABLE cache (id int); ALTER DATABASE refused SET work_mem = '9MB'"),
+    ).rejects.toThrow(
+      /public\.cache \(The table is unlogged.*not the owner of public\.alien.*settings of the database/u,
+    );
+  });
+});
