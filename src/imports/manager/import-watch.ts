@@ -1,8 +1,9 @@
-import { errorText } from '../../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import { spread, WatchLoop, type WatchContext } from '../../ha/watch/watch-loop.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
+import { keepPartitions } from '../missions/keep/partitions.ts';
 import { followsDefinitions, foreseeObstacles, keepPlan } from '../missions/keep/plan.ts';
 import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
 import { keepSlot } from '../missions/keep/slot.ts';
@@ -42,6 +43,12 @@ const duties: readonly Duty[] = [
     intervalMs: 2000,
     isNeeded: isUnsettled,
     check: (scope, { id }) => advance(scope, id),
+  },
+  {
+    subject: 'new partitions of imports',
+    intervalMs: 10_000,
+    isNeeded: ({ phase }) => phase === 'cut_over',
+    check: keepPartitions,
   },
   {
     subject: 'late definitions of imports',
@@ -95,7 +102,9 @@ export function watchImports(
           { import: id, reason: errorText(error) },
           `the ${duty.subject} are checked again`,
         );
-        return spread(afterFailureMs);
+        // Finding it has read all catalogs of the source.
+        const isLasting = error instanceof KlusterError && error.kind === 'import_source_changed';
+        return spread(Math.max(afterFailureMs, isLasting ? duty.intervalMs : 0));
       },
     });
     return [`watch of ${duty.subject}`, loop];

@@ -122,7 +122,7 @@ describe('an import', { timeout: 400_000 }, () => {
     await run('finish');
   });
 
-  it('goes on through DDL during the copy, and the way back has the new tables', async () => {
+  it('goes on through DDL during the copy, and the way back has the new tables and later partitions', async () => {
     const { old, fresh, start, run } = await shop('copying');
     await rowsAt(
       old,
@@ -131,10 +131,19 @@ describe('an import', { timeout: 400_000 }, () => {
     await start('--pv-limit', '1M', '--distribute', 'badge=id', '--no-watch');
     await ground.when((one) => one.database === 'copying' && one.copied_rows > 100);
     await migrateSource(old);
-    await ground.when(({ phase }) => phase !== 'copying' && phase !== 'comparing');
+    await ground.when(({ phase }) => phase !== 'copying');
+    await ground.when(({ phase }) => phase !== 'comparing');
     await run('cut-over');
     await rowsAt(fresh, 'INSERT INTO review (member) VALUES (1); INSERT INTO visit (month) VALUES (2)');
     await expect(rowsAt(old, 'DELETE FROM review')).rejects.toMatchObject({ sqlState: '25006' });
+    await rowsAt(
+      old,
+      'CREATE TABLE visit_3 PARTITION OF visit FOR VALUES IN (3); INSERT INTO visit_3 (month) VALUES (3)',
+    );
+    await ground.when(({ problem }) => problem?.includes('visit_3 of the old database has rows') === true);
+    await rowsAt(old, 'DROP TABLE visit_3; CREATE TABLE visit_3 PARTITION OF visit FOR VALUES IN (3)');
+    await expect.poll(() => rowsAt(fresh, 'INSERT INTO visit (month) VALUES (3)'), patience).toEqual([]);
+    await expect(rowsAt(old, 'DELETE FROM visit_3')).rejects.toMatchObject({ sqlState: '25006' });
     await run('return');
     await expectArrival(fresh, old);
     await run('finish');
@@ -169,13 +178,15 @@ describe('an import', { timeout: 400_000 }, () => {
 
   it('continues with the plan of an earlier version, and then follows DDL too', async () => {
     const { old, fresh, start, run } = await shop('earlier');
-    await start();
+    await start('--distribute', 'badge=id', '--mirror', 'member');
     const metadata = (query: string) => onMetadata(ground.installation, (session) => session.query(query));
     await metadata("UPDATE kluster_import_plans SET plan = JSON_REMOVE(plan, '$.revision', '$.inventory')");
     await expect
       .poll(() => metadata("SELECT 1 FROM kluster_import_plans WHERE plan -> '$.revision' IS NULL"), patience)
       .toEqual([]);
     await migrateSource(old);
+    await expectArrival(old, fresh);
+    await rowsAt(old, "ALTER TABLE badge ADD color text NOT NULL DEFAULT 'red'");
     await expectArrival(old, fresh);
     await run('cancel');
   });

@@ -268,6 +268,10 @@ describe('a revision of an import', { timeout }, () => {
     );
     await one.work(isOutdated);
     expect(await one.follows()).toEqual([]);
+    await one.follows(
+      'ALTER TABLE member ADD typo int; UPDATE member SET typo = id',
+      'ALTER TABLE member RENAME typo TO rank',
+    );
     await one.expectEqual();
   });
 

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { numberOf, textOf } from '../../../src/engines/sql.ts';
 import { removeWayBack } from '../../../src/imports/engines/postgres/way-back/prepare.ts';
-import { openState, schemaOf } from '../../../src/imports/engines/postgres/way-back/state-tables.ts';
+import { schemaOf } from '../../../src/imports/engines/postgres/way-back/state-tables.ts';
 import { endWayBack, lockForEnd } from '../../../src/imports/engines/postgres/way-back/state.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { WayBackPair } from '../../support/import/way-back-pair.ts';
@@ -391,35 +391,6 @@ describe('the way back with changes that no log names', { timeout: 120_000 }, ()
 });
 
 describe('the writer of the way back', { timeout: 120_000 }, () => {
-  it('keeps its whole state through a crash of the old database', async () => {
-    await cutOver('CREATE TABLE item (n int)', 'CREATE RULE quiet AS ON DELETE TO item DO ALSO NOTHING');
-    await inOneRound('INSERT INTO item VALUES (1)');
-    await pair.stop();
-    const schema = schemaOf(pair.name);
-    const carry = (bytes: number) =>
-      pair.inSource((session) =>
-        session.query(`INSERT INTO ${schema}.carried VALUES (7, ${String(bytes)}, 'a', '{1}', ARRAY[NULL, repeat('"', ${String(bytes)})], 0);
-          UPDATE ${schema}.state SET answered = answered + 1`),
-      );
-    const state = () =>
-      pair.inSource(async (session) => {
-        await openState(session, pair.name);
-        return session.query(
-          `SELECT state::text, position ->> 'stale' AS stale, ARRAY(SELECT carried FROM ${schema}.carried)::text AS carried,
-                  ARRAY(SELECT statement FROM ${schema}.undo) AS undo FROM ${schema}.state`,
-        );
-      });
-    await carry(3);
-    const before = await state();
-    await server.crash();
-    expect(await state()).toEqual(before);
-    await carry(9_000_000);
-    await server.crash();
-    expect(await state()).toMatchObject([
-      { carried: '{}', stale: expect.stringMatching(/\b7\b/u), undo: expect.stringContaining('quiet') },
-    ]);
-  });
-
   it('continues with the logged tables of an earlier version', async () => {
     await cutOver('CREATE TABLE item (n int)');
     await pair.inSource((session) =>

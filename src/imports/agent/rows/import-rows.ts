@@ -33,7 +33,7 @@ import { Following } from './following.ts';
 import { InitialCopy } from './initial-copy.ts';
 import { applyRevision, unfinishedRevision } from './revision-steps.ts';
 import { endTargetSessions, mayPass, patiently, withTarget, type RowsRun } from './rows-run.ts';
-import { SourceChanges } from './source-changes.ts';
+import { SourceChanges, UnfitChange } from './source-changes.ts';
 
 export interface RowsOrder extends Omit<RowsRun, 'progress'>, Static<typeof RowsOptions> {
   /** Throws if a definition of the source has changed. */
@@ -220,9 +220,16 @@ async function attempt(order: RowsOrder, ages: WalAges): Promise<boolean> {
       await Promise.race([copyAndFollow(run, start), watchSource(run)]);
       return true;
     } catch (error) {
+      if (mayPass(error)) throw error;
       // DDL has many symptoms, such as a row that violates a key which only the cluster still has.
-      if (mayPass(error) || !(await withControl(run, (source) => isOutdated(run, source)))) throw error;
-      return false;
+      if (await withControl(run, (source) => isOutdated(run, source))) return false;
+      if (!(error instanceof UnfitChange) || run.plan.revision === undefined) throw error;
+      // No plan has seen this definition, as when a new column was renamed. A new copy contains the change.
+      await withTarget(run, ({ session }) =>
+        run.progress.revise(session, { discarded: [error.oid], widened: [] }),
+      );
+      run.report({ definitions: 'applying' });
+      return true;
     }
   } finally {
     linked.abort(new Error('the attempt has ended'));

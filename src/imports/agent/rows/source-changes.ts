@@ -32,6 +32,16 @@ export interface Halt {
   readonly late: Set<TargetTable>;
 }
 
+/** The table had another definition at a change than its copy has. */
+export class UnfitChange extends KlusterError {
+  readonly oid: number;
+
+  constructor(table: SourceTable, difference: string) {
+    super('import_source_changed', `the table ${shownName(table)} of the source ${difference}`);
+    this.oid = table.oid;
+  }
+}
+
 /** A round ends with the next transaction beyond this size, and in the middle of one at twice this size. */
 const roundBytes = 2 * 1024 * 1024;
 
@@ -186,17 +196,13 @@ export class SourceChanges implements ChangeSource<RowChange, never> {
 
   /**
    * The values of the last columns, which the table has got after a change. Its relation describes the table as it was then.
-   * @throws KlusterError import_source_changed
+   * @throws UnfitChange
    */
   #fillsFor(table: SourceTable, relation: Pgoutput.MessageRelation): Row {
     const known = this.#fills.get(relation);
     if (known !== undefined) return known;
     const difference = differenceOf(table, relation);
-    if (difference !== undefined)
-      throw new KlusterError(
-        'import_source_changed',
-        `the table ${shownName(table)} of the source ${difference}`,
-      );
+    if (difference !== undefined) throw new UnfitChange(table, difference);
     const fills = copiedColumns(table)
       .filter(({ name }) => !relation.columns.some((sent) => sent.name === name))
       .map(({ fill }) => fill ?? null);

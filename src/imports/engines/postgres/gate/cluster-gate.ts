@@ -15,7 +15,7 @@ const gates: Readonly<Record<Stage, readonly [refuses: string, reason: string, h
   'cut over': [
     'ddl',
     'the database from which it was imported follows its rows, and would not get this change',
-    'End the way back first (kluster import finish).',
+    'End the way back first (kluster import finish). A new partition can be created in the old database instead; the cluster then gets it too.',
   ],
   returned: [
     'writes',

@@ -140,8 +140,11 @@ export class Progress {
     }));
   }
 
-  /** Brings the records into line with the tables that the early steps will leave. Can be repeated until these have ended. */
-  async revise(session: SqlSession, { discarded, widened }: Revision): Promise<void> {
+  /** Forgets copies, and adds columns to others. Can be repeated until rows are written again. */
+  async revise(
+    session: SqlSession,
+    { discarded, widened }: Pick<Revision, 'discarded' | 'widened'>,
+  ): Promise<void> {
     await this.begin(session, 0, 0);
     await session.execute(`DELETE FROM ${this.#tables} WHERE source_oid = ANY ($1::bigint[])`, [
       textArray(discarded.map(String)),

@@ -1,0 +1,18 @@
+import type { ImportRecord } from '../../catalog/imports.ts';
+import { addPartition, missingPartitions } from '../../engines/postgres/way-back/new-partitions.ts';
+import { alone } from './advance.ts';
+import { onCluster, onSource, planOf, type Scope } from './sides.ts';
+
+/** Gives the cluster the partitions that the old database has got since the cut-over. */
+export async function keepPartitions(scope: Scope, one: ImportRecord): Promise<void> {
+  const plan = await planOf(scope, one.id);
+  if (plan.partitionedTables.length === 0) return;
+  await onSource(scope, one.id, (source) =>
+    onCluster(scope, one, async (cluster) => {
+      for (const partition of await missingPartitions({ source, cluster }, plan))
+        await alone(scope, one.id, async ({ phase }) => {
+          if (phase === 'cut_over') await addPartition({ source, cluster }, one.name, partition);
+        });
+    }),
+  );
+}
