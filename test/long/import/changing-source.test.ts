@@ -180,7 +180,9 @@ describe('an import', { timeout: 400_000 }, () => {
     const { old, fresh, start, run } = await shop('earlier');
     await start('--distribute', 'badge=id', '--mirror', 'member');
     const metadata = (query: string) => onMetadata(ground.installation, (session) => session.query(query));
-    await metadata("UPDATE kluster_import_plans SET plan = JSON_REMOVE(plan, '$.revision', '$.inventory')");
+    await metadata(
+      "UPDATE kluster_import_plans SET plan = JSON_REMOVE(plan, '$.revision', '$.inventory') ORDER BY id DESC LIMIT 1",
+    );
     await expect
       .poll(() => metadata("SELECT 1 FROM kluster_import_plans WHERE plan -> '$.revision' IS NULL"), patience)
       .toEqual([]);
