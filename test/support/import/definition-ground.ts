@@ -41,6 +41,12 @@ export const run = (address: SqlAddress, text: string): Promise<readonly SqlRow[
     session.query(text),
   );
 
+/** pg_dump lists the roles of a policy as they happen to be stored in pg_authid. */
+const withSortedRoles = (statement: string): string =>
+  statement.replace(/(?<=^CREATE POLICY .* TO ).*?(?= USING )/u, (roles) =>
+    roles.split(', ').toSorted().join(', '),
+  );
+
 /** The statements of `pg_dump --schema-only`, sorted. */
 export async function dumpedDefinitions(
   address: SqlAddress,
@@ -59,7 +65,7 @@ export async function dumpedDefinitions(
   return stdout
     .replaceAll(/^(?:--|\\|SET ).*\n/gmu, '')
     .split(/;\n/u)
-    .map((statement) => statement.trim())
+    .map((statement) => withSortedRoles(statement.trim()))
     .filter((statement) => !/\bkluster\b/u.test(statement))
     .toSorted();
 }
