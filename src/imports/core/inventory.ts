@@ -39,6 +39,8 @@ export interface Detail {
   readonly kind: 'default' | 'constraint' | 'rights' | 'comment';
   readonly statements: string[];
   readonly undo: string[];
+  /** The names of other details whose `undo` removes this one too. */
+  readonly lostWith?: readonly string[];
 }
 
 export interface ItemColumn {
@@ -66,7 +68,7 @@ export interface Item extends Omit<Entry, 'details' | 'table'> {
   readonly statements: string[];
   readonly details: readonly Detail[];
   readonly table: ItemTable | null;
-  readonly kind: 'bounds' | 'check' | 'other';
+  readonly kind: 'bounds' | 'check' | 'owned by' | 'other';
   /** The table or domain of an index or a constraint. */
   readonly on: string | null;
   readonly isLate: boolean;

@@ -1,7 +1,7 @@
 import { nearNames } from '../../core/near-names.ts';
 import { idOf, MissingDefinitions, someNames, type Definition } from './definitions.ts';
 import type { Finding } from './findings.ts';
-import { shownName, type PlannedTable } from './plan.ts';
+import { shownName, type Omissions, type PlannedTable } from './plan.ts';
 import { shellWord } from '../../core/shell-words.ts';
 
 /** The end of the advice for an obstacle that the user can accept. */
@@ -101,6 +101,25 @@ export function leaveOut(definitions: readonly Definition[], wanted: readonly st
     ids: new Set(gone.flatMap(({ ids }) => ids)),
     findings: Array.from(missing.causes, ([cause, followers]) => consequence(cause, followers)),
   };
+}
+
+/** The names that the omitted objects have now, for `leaveOut`. */
+export function omittedNames(definitions: readonly Definition[], omissions: Omissions): readonly string[] {
+  const names = new Map(definitions.map(({ ids, name }) => [ids[0], name]));
+  const namesOf = (ids: readonly string[]): readonly string[] => ids.flatMap((id) => names.get(id) ?? []);
+  return [...omissions.names, ...namesOf(omissions.objects), ...namesOf(omissions.emptied).map(rowsOf)];
+}
+
+/** The tables of a left-out schema are not recorded: one that moves to another schema is imported. */
+export function omissionsOf(
+  definitions: readonly Definition[],
+  { names, objects = [], emptied = [] }: Pick<Omissions, 'names'> & Partial<Omissions>,
+): Omissions {
+  const present = omittedNames(definitions, { names, objects, emptied });
+  const named = withContents(present, definitions.filter(isTable));
+  const idsOf = (nameOf: (name: string) => string): string[] =>
+    definitions.filter(({ name }) => named.has(nameOf(name))).flatMap(({ ids }) => ids.slice(0, 1));
+  return { names, objects: idsOf((name) => name), emptied: idsOf(rowsOf) };
 }
 
 /** Those that the cluster gets. */

@@ -24,6 +24,8 @@ class Difference {
   readonly #pending: ReadonlySet<string>;
   readonly #widenings: ReadonlyMap<string, Widening>;
   readonly #dropped = new Set<string>();
+  /** The details of kept definitions that are gone or have changed, by name. */
+  readonly #undone: ReadonlyMap<string, Entry['details'][number]>;
 
   constructor(inventory: readonly Entry[], items: readonly Item[], pending: ReadonlySet<string>) {
     this.#old = byName(inventory);
@@ -35,7 +37,12 @@ class Difference {
       const isSame = this.#now.get(name)?.digest === digest && (table === null || this.#widenings.has(name));
       if (!isSame || pending.has(name)) this.#dropped.add(name);
     }
-    for (let size = -1; size < this.#dropped.size; this.#spread()) size = this.#dropped.size;
+    for (let size = -1; size < this.#dropped.size;) {
+      size = this.#dropped.size;
+      this.#spread();
+      if (size === this.#dropped.size) this.#spreadToParents();
+    }
+    this.#undone = byName(this.#kept.flatMap((item) => this.#outdatedDetails(item)));
   }
 
   /** The last one that was created comes first. */
@@ -62,14 +69,16 @@ class Difference {
       ...this.#newDetails(item, 'default'),
     ];
     const details = (kind: Detail['kind']) => this.#kept.flatMap((item) => this.#newDetails(item, kind));
+    const early = ordered.filter(({ name }) => !late.has(name));
+    const make = (item: Item) => (this.#stays(item.name) ? alter(item) : create(item));
     return {
       early: [
         ...this.#removals(),
-        ...ordered
-          .filter(({ name }) => !late.has(name))
-          .flatMap((item) => (this.#stays(item.name) ? alter(item) : create(item))),
+        ...early.filter(({ kind }) => kind !== 'owned by').flatMap(make),
         // A sequence gets a new owner only through its table.
         ...details('rights').toReversed(),
+        // OWNED BY needs a sequence and a table with the same owner.
+        ...early.filter(({ kind }) => kind === 'owned by').flatMap(make),
       ],
       late: [
         ...details('constraint'),
@@ -109,18 +118,26 @@ class Difference {
       if (kind === 'check' && on !== null && growing.has(on)) dropped.add(name);
   }
 
+  /** The index or key of a partition that stays can be dropped only through that of the partitioned table. */
+  #spreadToParents(): void {
+    const goneTables = new Set(this.dropped.filter(({ table }) => table !== null).map(({ name }) => name));
+    for (const { partOf, needs } of this.dropped)
+      if (partOf !== null && !needs.some((one) => goneTables.has(one))) this.#dropped.add(partOf);
+  }
+
+  #outdatedDetails(item: Item): Entry['details'] {
+    const now = new Map(item.details.map(({ name, statements }) => [name, digestOf(statements)]));
+    return (this.#old.get(item.name)?.details ?? [])
+      .filter(({ name, digest }) => now.get(name) !== digest)
+      .toReversed();
+  }
+
   #removals(): readonly Step[] {
-    const details = this.#kept.flatMap((item) => {
-      const now = new Map(item.details.map(({ name, statements }) => [name, digestOf(statements)]));
-      return (this.#old.get(item.name)?.details ?? [])
-        .filter(({ name, digest }) => now.get(name) !== digest)
-        .map(({ name, undo }) => ({
-          name: `to remove ${name}`,
-          statements: undo,
-          isOptional: this.#pending.has(name),
-        }))
-        .toReversed();
-    });
+    const details = Array.from(this.#undone.values(), ({ name, undo }) => ({
+      name: `to remove ${name}`,
+      statements: undo,
+      isOptional: this.#pending.has(name),
+    }));
     // An attached index cannot be dropped. It goes with its parent or its table, unless it was not attached yet.
     const objects = this.dropped
       .toSorted((one, other) => Number(one.partOf !== null) - Number(other.partOf !== null))
@@ -133,7 +150,10 @@ class Difference {
     return item.details
       .filter((one) => one.kind === kind)
       .filter(
-        ({ name, statements }) => this.#pending.has(name) || old.get(name)?.digest !== digestOf(statements),
+        ({ name, statements, lostWith = [] }) =>
+          this.#pending.has(name) ||
+          lostWith.some((one) => this.#undone.has(one)) ||
+          old.get(name)?.digest !== digestOf(statements),
       )
       .map(stepOf);
   }

@@ -118,6 +118,17 @@ const Fingerprint = Type.Object({
   ignored: Type.Optional(Names),
 });
 
+/** Why objects are left out. Each revision finds out again what else must stay behind with them. */
+const Omissions = Type.Object({
+  /** What the user has named, or the cluster has refused. */
+  names: Names,
+  /** The ids of these objects, with their partitions and children. They outlast a new name and DETACH PARTITION. */
+  objects: Names,
+  /** The same for tables of which only the rows are left out. */
+  emptied: Names,
+});
+export type Omissions = Static<typeof Omissions>;
+
 export const ImportPlan = Type.Object({
   /** server_version_num of the source. */
   sourceVersion: Type.Integer(),
@@ -141,7 +152,8 @@ export const ImportPlan = Type.Object({
   /** The materialized views that have rows, quoted, in the order in which they can be filled. */
   filledViews: Type.Optional(Names),
   fingerprint: Fingerprint,
-  /** The plans of earlier versions lack these two, until the manager has added them. */
+  /** The plans of earlier versions lack these three, until the manager has added them. */
+  omissions: Type.Optional(Omissions),
   revision: Type.Optional(Revision),
   inventory: Type.Optional(Type.Array(Entry)),
 });

@@ -1,28 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { until } from '../../../src/core/timing.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { importRows } from '../../../src/imports/agent/rows/import-rows.ts';
-import type { Facts } from '../../../src/imports/agent/rows/rows-run.ts';
-import type { ImportPlan } from '../../../src/imports/core/plan.ts';
-import { revisePlan } from '../../../src/imports/engines/postgres/check/revise-plan.ts';
-import {
-  activateTarget,
-  completeTarget,
-  createTargetDatabase,
-  defineTarget,
-  type DefineRequest,
-} from '../../../src/imports/engines/postgres/define/define-target.ts';
-import { requireSameDefinitions } from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
-import { closeCluster, openCluster } from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
-import { createProgress, removeFromTarget } from '../../../src/imports/engines/postgres/rows/position.ts';
-import { removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
-import { qualified } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
 import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { DefinitionImport, dumpedDefinitions, run } from '../../support/import/definition-ground.ts';
+import { run } from '../../support/import/definition-ground.ts';
+import { isOutdated, RevisedImport } from '../../support/import/revised-import.ts';
 import { migratedSchema, migrateSource } from '../../support/import/source-migration.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { variedRoles, variedSchema } from '../../support/import/varied-schema.ts';
@@ -43,106 +24,12 @@ beforeAll(async () => {
 }, 180_000);
 afterAll(() => source.stop());
 
-class RevisedImport {
-  request: DefineRequest;
-  readonly cluster: SqlAddress;
-  #turn = 0;
-
-  private constructor(request: DefineRequest, cluster: SqlAddress) {
-    this.request = request;
-    this.cluster = cluster;
-  }
-
-  static async define(database: string, ...schema: readonly string[]): Promise<RevisedImport> {
-    const one = new DefinitionImport(node, await source.addDatabase(database));
-    for (const part of schema) await source.query(part, database);
-    const request = { ...one.request(await one.check()), name: `kluster_import_${database}` };
-    await createTargetDatabase(request);
-    await defineTarget(request);
-    await withPostgres(one.address, request.signal, (session) => createProgress(session, request.name));
-    await completeTarget(request);
-    await withPostgres(one.address, request.signal, (session) => closeCluster(session, request.name));
-    return new RevisedImport(request, one.address);
-  }
-
-  /** Runs an operation until it has compared all rows, or as `isOver` says. */
-  async work(
-    isOver = (facts: Partial<Facts>): boolean => facts.comparison?.isDone === true,
-    bytesPerSecond: number | null = null,
-  ): Promise<Partial<Facts>> {
-    const stop = new AbortController();
-    const facts: Partial<Facts> = {};
-    this.#turn += 1;
-    const ended = importRows({
-      ...this.request,
-      turn: this.#turn,
-      comparison: this.#turn,
-      bytesPerSecond,
-      signal: stop.signal,
-      report: (changed) => Object.assign(facts, changed),
-      requireSameDefinitions: (session) => requireSameDefinitions(session, this.request.plan.fingerprint),
-    }).catch((error: unknown) => stop.abort(error));
-    try {
-      await until(stop.signal, 120_000, 'the operation', () =>
-        Promise.resolve(isOver(facts) || JSON.stringify(facts)),
-      );
-      return facts;
-    } finally {
-      stop.abort();
-      await ended;
-    }
-  }
-
-  async onSource(...statements: readonly string[]): Promise<void> {
-    for (const statement of statements) await run(this.request.source, statement);
-  }
-
-  /** @returns the tables that lose their copy */
-  async revise(...statements: readonly string[]): Promise<readonly string[]> {
-    await this.onSource(...statements);
-    const former: ImportPlan = this.request.plan;
-    const plan = await revisePlan(this.request);
-    if (plan instanceof KlusterError) throw plan;
-    this.request = { ...this.request, plan };
-    return former.tables
-      .filter(({ oid }) => plan.revision?.discarded.includes(oid) === true)
-      .map(({ name }) => name);
-  }
-
-  async follows(...statements: readonly string[]): Promise<readonly string[]> {
-    const discarded = await this.revise(...statements);
-    await this.work();
-    return discarded;
-  }
-
-  /** Ends the import, and compares without the product's checksums. */
-  async expectEqual(): Promise<void> {
-    const { name, signal, plan } = this.request;
-    await withSource(this.request.source, signal, (session) => removeFromSource(session, name, signal));
-    await withPostgres(this.cluster, signal, (session) => openCluster(session, name));
-    await withPostgres(this.cluster, signal, (session) => removeFromTarget(session, name));
-    expect(await activateTarget(this.request)).toEqual([]);
-    const rows = plan.tables.map(
-      (table) => `SELECT '${table.name}' || one::text COLLATE "C" FROM ONLY ${qualified(table)} AS one`,
-    );
-    const read = async (address: SqlAddress) => [
-      await dumpedDefinitions(address, source.installation),
-      await withPostgres(address, signal, async (session) => {
-        await session.query('SET search_path = public');
-        return session.query(`${rows.join(' UNION ALL ')} ORDER BY 1`);
-      }),
-    ];
-    expect(await read(this.cluster)).toEqual(
-      await read({ ...source.superuser, database: this.request.source.database }),
-    );
-  }
-}
-
-const isOutdated = ({ definitions }: Partial<Facts>): boolean => definitions === 'outdated';
+const define = (database: string, ...schema: readonly string[]) =>
+  RevisedImport.define({ node, source }, database, ...schema);
 
 describe('a revision of an import', { timeout }, () => {
   it('copies only rewritten tables again, although it is interrupted again and again', async () => {
-    const one = await RevisedImport.define('usual', migratedSchema);
+    const one = await define('usual', migratedSchema);
     await one.work();
     await migrateSource(one.request.source);
     expect(await one.revise()).toEqual(['badge']);
@@ -157,7 +44,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('gives added columns the values that old rows have, whatever the default is now', async () => {
-    const one = await RevisedImport.define(
+    const one = await define(
       'columns',
       migratedSchema,
       `CREATE TABLE note AS SELECT n % 1500 AS n FROM generate_series(1, 3000) n; CREATE TABLE draft (own int) INHERITS (note);
@@ -189,7 +76,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('follows partitions, and tables that are built in several steps', async () => {
-    const one = await RevisedImport.define('parts', migratedSchema);
+    const one = await define('parts', migratedSchema);
     await one.work();
     expect(
       await one.follows(
@@ -219,7 +106,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('follows changes of every kind of object', async () => {
-    const one = await RevisedImport.define(
+    const one = await define(
       'varied',
       ...variedSchema,
       `INSERT INTO customer (mail) VALUES ('a'); INSERT INTO "Sales ö"."Order" (customer, day) VALUES (10, '2019-01-01'), (10, '2022-01-01')`,
@@ -246,7 +133,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('loses no row of a transaction that was open when its table was published', async () => {
-    const one = await RevisedImport.define('open', migratedSchema);
+    const one = await define('open', migratedSchema);
     await one.work();
     await one.revise('CREATE TABLE fresh (id int PRIMARY KEY)');
     await withSource(one.request.source, one.request.signal, async (writer) => {
@@ -257,7 +144,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('is overtaken by further DDL', async () => {
-    const one = await RevisedImport.define('overtaken', migratedSchema);
+    const one = await define('overtaken', migratedSchema);
     await one.work();
     await one.revise(
       'CREATE UNIQUE INDEX brief ON member (name); CREATE INDEX lasting ON visit (month); ALTER TABLE visit ALTER member SET NOT NULL',
@@ -276,7 +163,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('waits for the table that is being copied, and keeps a table writable that has lost its key', async () => {
-    const one = await RevisedImport.define(
+    const one = await define(
       'waiting',
       migratedSchema,
       'CREATE TABLE a_first AS SELECT n, repeat(md5(n::text), 30) AS body FROM generate_series(1, 1200) n',
@@ -296,7 +183,7 @@ describe('a revision of an import', { timeout }, () => {
   });
 
   it('is refused for what cannot be followed', async () => {
-    const one = await RevisedImport.define('refused', 'CREATE TABLE item (id int)');
+    const one = await define('refused', 'CREATE TABLE item (id int)');
     await run({ ...source.superuser, database: 'refused' }, 'CREATE TABLE public.alien (id int)');
     await expect(
       one.revise("CREATE UNLOGGED TABLE cache (id int); ALTER DATABASE refused SET work_mem = '9MB'"),

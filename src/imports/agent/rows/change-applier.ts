@@ -1,3 +1,5 @@
+import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { ChangeTarget } from '../../../moves/core/pipeline/follow.ts';
 import { isWhole, KeyedChanges, KeylessChanges } from '../../core/rows/net-changes.ts';
 import type { FollowedSequences } from '../../engines/postgres/gate/sequences.ts';
@@ -12,6 +14,16 @@ import type { RowChange, SourceChanges } from './source-changes.ts';
  * with the stored position.
  */
 const idleStoreMs = 2000;
+
+/** A value or a row does not fit the table. It may have fitted a definition that the source had only for a while. */
+export class RefusedChange extends KlusterError {
+  readonly oid: number;
+
+  constructor(table: TargetTable, error: EngineSqlError) {
+    super('import_value_refused', errorText(targetFault(error, table)));
+    this.oid = table.source.oid;
+  }
+}
 
 /** Writes the changes of a round with a few statements for each table, and commits them together with the position. */
 export class ChangeApplier implements ChangeTarget<RowChange, never> {
@@ -103,6 +115,8 @@ export class ChangeApplier implements ChangeTarget<RowChange, never> {
         this.#isDeferring = true;
       }
       await writeChanges(new RowWriter(this.#to, table), changes).catch((error: unknown) => {
+        if (error instanceof EngineSqlError && /^2[23]/u.test(error.sqlState ?? ''))
+          throw new RefusedChange(table, error);
         throw targetFault(error, table);
       });
     }

@@ -20,6 +20,7 @@ import {
   identifyRows,
   publish,
   publishMore,
+  releaseTables,
   requirePublished,
 } from '../../engines/postgres/rows/publication.ts';
 import { MissingRows } from '../../engines/postgres/rows/row-writer.ts';
@@ -28,6 +29,7 @@ import { readSourceTables, sourceFault } from '../../engines/postgres/rows/sourc
 import { readTargetTables } from '../../engines/postgres/rows/target-tables.ts';
 import { WalStream } from '../../engines/postgres/rows/wal-stream.ts';
 import { withSource } from '../../engines/postgres/source-connection.ts';
+import { RefusedChange } from './change-applier.ts';
 import { compareTables } from './comparison.ts';
 import { Following } from './following.ts';
 import { InitialCopy } from './initial-copy.ts';
@@ -104,6 +106,7 @@ function begin(run: Attempt, stored: Start | null): Promise<Start> {
     );
     if (stored !== null) {
       await takeOwnSlot(run, source, stored);
+      await releaseTables(source, name, run.plan.tables);
       await publishMore(source, { name, tables }, signal).catch(ofSource);
       return stored;
     }
@@ -141,6 +144,7 @@ function watchSource(run: Attempt): Promise<never> {
         });
       await confirmedLsn(source, name);
       checkAt = now + Math.max(definitionsMs, 50 * (performance.now() - now));
+      await releaseTables(source, name, plan.tables);
     }
   });
 }
@@ -207,8 +211,11 @@ async function copyAndFollow(run: Attempt, start: Start): Promise<void> {
   if (revision !== null) await applyRevision(run, revision, 'late');
 }
 
-/** @returns false if it cannot go on with this plan */
-async function attempt(order: RowsOrder, ages: WalAges): Promise<boolean> {
+/**
+ * @param refused the oids of the tables that were copied again for a refused change. A second one stops the import.
+ * @returns false if it cannot go on with this plan
+ */
+async function attempt(order: RowsOrder, ages: WalAges, refused: Set<number>): Promise<boolean> {
   const linked = linkedSignal(order.signal);
   const run = { ...order, ages, signal: linked.signal, progress: new Progress(order.name), isSettled: false };
   try {
@@ -223,11 +230,13 @@ async function attempt(order: RowsOrder, ages: WalAges): Promise<boolean> {
       if (mayPass(error)) throw error;
       // DDL has many symptoms, such as a row that violates a key which only the cluster still has.
       if (await withControl(run, (source) => isOutdated(run, source))) return false;
-      if (!(error instanceof UnfitChange) || run.plan.revision === undefined) throw error;
+      const isFirstRefusal = error instanceof RefusedChange && !refused.has(error.oid);
+      if (!(error instanceof UnfitChange || isFirstRefusal) || run.plan.revision === undefined) throw error;
       // No plan has seen this definition, as when a new column was renamed. A new copy contains the change.
       await withTarget(run, ({ session }) =>
         run.progress.revise(session, { discarded: [error.oid], widened: [] }),
       );
+      if (isFirstRefusal) refused.add(error.oid);
       run.report({ definitions: 'applying' });
       return true;
     }
@@ -240,10 +249,11 @@ async function attempt(order: RowsOrder, ages: WalAges): Promise<boolean> {
 /** Copies the rows, follows their changes and compares them, from where earlier attempts have ended. Ends only with an error. */
 export async function importRows(order: RowsOrder): Promise<void> {
   const ages = new WalAges();
+  const refused = new Set<number>();
   const work = (): Promise<boolean> =>
-    attempt(order, ages).catch((error: unknown) => {
+    attempt(order, ages, refused).catch((error: unknown) => {
       // The next attempt waits for unfinished commits.
-      if (error instanceof MissingRows) return attempt(order, ages);
+      if (error instanceof MissingRows) return attempt(order, ages, refused);
       throw error;
     });
   while (await patiently(order, work));

@@ -2,7 +2,14 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import { reportOf } from '../../../core/check-report.ts';
 import type { Definition } from '../../../core/definitions.ts';
 import type { CheckReport, Finding, ImportChoices } from '../../../core/findings.ts';
-import { copiedTables, largeObjects, leaveOut, unknownNames, type LeftOut } from '../../../core/left-out.ts';
+import {
+  copiedTables,
+  largeObjects,
+  leaveOut,
+  omissionsOf,
+  unknownNames,
+  type LeftOut,
+} from '../../../core/left-out.ts';
 import { firstRevision } from '../../../core/next-revision.ts';
 import { placeTables } from '../../../core/placement.ts';
 import type { ImportPlan, PlannedTable } from '../../../core/plan.ts';
@@ -101,6 +108,7 @@ function arrange(request: CheckRequest, whole: Read, target: TargetState) {
   return {
     newRoles,
     left,
+    unplaced,
     definitions: all(placed.tables).filter(({ name }) => !left.names.has(name)),
     relations: plannedRelations(whole, placed.tables, left),
     findings: [
@@ -161,6 +169,7 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
     ...relations,
     ...defined,
     leftOut,
+    omissions: omissionsOf(arranged.unplaced, { names: [...request.choices.leaveOut, ...trial.leftOut] }),
     newRoles,
     isNewDatabase: target.isNewDatabase,
     revision: firstRevision(items),

@@ -3,7 +3,7 @@ import type { SqlSession } from '../../../../engines/sql.ts';
 import { idOf } from '../../../core/definitions.ts';
 import { entryOf } from '../../../core/inventory.ts';
 import { keptDefinitions, type LeftOut } from '../../../core/left-out.ts';
-import type { PlannedTable } from '../../../core/plan.ts';
+import type { ImportPlan, PlannedTable } from '../../../core/plan.ts';
 import { typedRows } from '../definitions/catalog-query.ts';
 import { itemsOf } from '../definitions/items.ts';
 import { definitionsOf, type DefinitionContext } from '../definitions/read-definitions.ts';
@@ -20,9 +20,27 @@ export const catalogOptions = { statementTimeoutMs: 600_000 };
 
 const Named = Type.Object({ oid: Type.Integer(), name: Type.String() });
 
+const View = Type.Object({ ...Named.properties, object: Type.String(), isFilled: Type.Boolean() });
+
+const materializedViews = `
+  SELECT oid::int8, format('%s."%s"', relnamespace::regnamespace, replace(relname, '"', '""')) AS name,
+         format('materialized view %s.%I', relnamespace::regnamespace, relname) AS object, relispopulated AS "isFilled"
+    FROM pg_class WHERE relkind = 'm'`;
+
+/** The first REFRESH of a view changes no fingerprint, so it causes no revision. Null if the plan lacks no such view. */
+export async function withFilledViews(source: SqlSession, plan: ImportPlan): Promise<ImportPlan | null> {
+  const known = new Set(plan.filledViews);
+  const views = await typedRows(source, View, materializedViews);
+  const filled = new Map(
+    views
+      .filter(({ name, isFilled }) => isFilled || known.has(name))
+      .map(({ object, name }) => [object, name]),
+  );
+  const filledViews = (plan.inventory ?? []).flatMap(({ name }) => filled.get(name) ?? []);
+  return filledViews.every((name) => known.has(name)) ? null : { ...plan, filledViews };
+}
+
 export async function readAll(source: SqlSession) {
-  const filled = `SELECT oid::int8, format('%s."%s"', relnamespace::regnamespace, replace(relname, '"', '""')) AS name
-                    FROM pg_class WHERE relkind = 'm' AND relispopulated`;
   const definitions = await readSourceDefinitions(source);
   return {
     relations: await readTables(source),
@@ -34,7 +52,7 @@ export async function readAll(source: SqlSession) {
       Extension,
       'SELECT extname AS name, extversion AS version FROM pg_extension',
     ),
-    filledViews: await typedRows(source, Named, filled),
+    filledViews: (await typedRows(source, View, materializedViews)).filter(({ isFilled }) => isFilled),
     virtualTables: await typedRows(
       source,
       Named,

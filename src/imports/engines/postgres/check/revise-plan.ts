@@ -1,9 +1,9 @@
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import type { SqlSession } from '../../../../engines/sql.ts';
-import { someNames } from '../../../core/definitions.ts';
-import { copiedTables, leaveOut } from '../../../core/left-out.ts';
+import { someNames, type Definition } from '../../../core/definitions.ts';
+import { copiedTables, leaveOut, omissionsOf, omittedNames } from '../../../core/left-out.ts';
 import { firstRevision, nextRevision } from '../../../core/next-revision.ts';
-import { shownName, type ImportPlan, type PlannedTable } from '../../../core/plan.ts';
+import { shownName, type ImportPlan, type Omissions, type PlannedTable } from '../../../core/plan.ts';
 import type { DefineRequest } from '../define/define-target.ts';
 import { requireProgress } from '../define/progress.ts';
 import { targetDatabase, withMaintenance, withTarget } from '../define/target-session.ts';
@@ -42,11 +42,20 @@ function asPlanned(tables: readonly PlannedTable[], { tables: former }: ImportPl
   });
 }
 
+/** An earlier version has stored the causes and their consequences in one list. */
+function presentOmissions(all: readonly Definition[], plan: ImportPlan): Omissions {
+  if (plan.omissions !== undefined) return omissionsOf(all, plan.omissions);
+  const chosen = plan.fingerprint.ignored ?? [];
+  const explained = leaveOut(all, chosen).names;
+  return omissionsOf(all, { names: [...chosen, ...plan.leftOut.filter((name) => !explained.has(name))] });
+}
+
 async function arrange(source: SqlSession, read: Read, plan: ImportPlan, targetVersion: number) {
   const { catalogs } = read.definitions;
   const tables = asPlanned(read.relations.tables, plan);
   const all = definitionsOf(catalogs, { tables, targetVersion });
-  const left = leaveOut(all, plan.leftOut);
+  const omissions = presentOmissions(all, plan);
+  const left = leaveOut(all, omittedNames(all, omissions));
   const copied = copiedTables(tables, (id) => catalogs.names.get(id) ?? id, left);
   const relations = plannedRelations(read, copied.tables, left);
   const rights = await rightFindings(source, relations, (await readServer(source)).role);
@@ -70,6 +79,8 @@ async function arrange(source: SqlSession, read: Read, plan: ImportPlan, targetV
   return {
     ...relations,
     ...plannedDefinitions(read, { tables: relations.tables, targetVersion }, left.names),
+    omissions,
+    leftOut: [...left.names],
     obstacles,
   };
 }
@@ -114,12 +125,10 @@ export async function completePlan(request: DefineRequest): Promise<ImportPlan> 
   const work = async (source: SqlSession): Promise<ImportPlan> => {
     const { result: read } = await readAgain(source, plan);
     await requireSameDefinitions(source, plan.fingerprint);
-    const { items, inventory } = plannedDefinitions(
-      read,
-      { tables: plan.tables, targetVersion },
-      plan.leftOut,
-    );
-    return { ...plan, inventory, revision: firstRevision(items) };
+    const context = { tables: plan.tables, targetVersion };
+    const { items, inventory } = plannedDefinitions(read, context, plan.leftOut);
+    const omissions = presentOmissions(definitionsOf(read.definitions.catalogs, context), plan);
+    return { ...plan, omissions, inventory, revision: firstRevision(items) };
   };
   return withSource(request.source, signal, work, catalogOptions);
 }

@@ -5,12 +5,47 @@ import { digestOf, type Detail, type Item, type ItemColumn } from '../../../core
 import type { PlannedTable } from '../../../core/plan.ts';
 import type { SourceCatalogs } from './read-definitions.ts';
 import type { SourceLinks, Storage } from './read-links.ts';
-import { revokeStatements } from './rights.ts';
+import { revokeStatements, usualGrants } from './rights.ts';
 import type { TableShape } from './table-shapes.ts';
+
+/** ALTER TABLE also changes the partitions and children of its table. */
+interface Family {
+  readonly ancestors: readonly TableShape[];
+  /** The columns in which a child allows NULL. */
+  readonly nullableBelow: ReadonlySet<string>;
+}
+
+const notNullName = (table: string, column: string): string => `NOT NULL of ${table}.${column}`;
+const checkName = (table: string, check: string): string => `the check ${check} of ${table}`;
+
+/** A check is changed by dropping it, which drops its comment. */
+function tiedToCheck(detail: Detail, shape: TableShape, { ancestors }: Family): Detail {
+  const check = shape.constraints.find(({ name }) =>
+    detail.name.startsWith(`the comment on CONSTRAINT ${name} `),
+  );
+  if (check === undefined) return detail;
+  return { ...detail, lostWith: [shape, ...ancestors].map(({ name }) => checkName(name, check.name)) };
+}
+
+function nullableInChildren(tables: readonly TableShape[]): (table: TableShape) => readonly string[] {
+  const children = groupBy(
+    tables.flatMap((child) => child.parents.map((parent) => ({ parent, child }))),
+    ({ parent }) => parent,
+  );
+  const below = ({ oid }: TableShape): readonly string[] =>
+    (children.get(oid) ?? []).flatMap(({ child }) =>
+      child.columns
+        .filter(({ isNotNull }) => !isNotNull)
+        .map(({ name }) => name)
+        .concat(below(child)),
+    );
+  return below;
+}
 
 function tableDetails(
   { name: table, columns, constraints }: TableShape,
   { hasHeirs }: Storage,
+  { ancestors, nullableBelow }: Family,
 ): readonly Detail[] {
   const details: Detail[] = [];
   for (const { name, default: value, isNotNull } of columns) {
@@ -25,16 +60,18 @@ function tableDetails(
       });
     if (isNotNull)
       details.push({
-        name: `NOT NULL of ${table}.${name}`,
+        name: notNullName(table, name),
         kind: 'constraint',
-        statements: [`${alter} SET NOT NULL`],
+        statements: [`${nullableBelow.has(name) ? alone : alter} SET NOT NULL`],
+        // Before PostgreSQL 18, a partitioned table refuses ONLY here.
         undo: [`${alter} DROP NOT NULL`],
+        lostWith: ancestors.map((one) => notNullName(one.name, name)),
       });
   }
   for (const { name, text } of constraints.filter(({ isKey, isLocal }) => isLocal && !isKey)) {
     const drop = `ALTER TABLE ${table} DROP CONSTRAINT IF EXISTS ${name}`;
     details.push({
-      name: `the check ${name} of ${table}`,
+      name: checkName(table, name),
       kind: 'constraint',
       statements: [drop, `ALTER TABLE ${table} ADD ${text}`],
       undo: [drop],
@@ -43,12 +80,13 @@ function tableDetails(
   return details;
 }
 
-function columnsOf(shape: TableShape, storage: Storage): readonly ItemColumn[] {
+function columnsOf(shape: TableShape, storage: Storage, { nullableBelow }: Family): readonly ItemColumn[] {
   return shape.columns.map(({ name, type, generated, identity, isNotNull }, place) => {
     const stored = storage.columns[place];
     if (stored === undefined) throw new TypeError('one snapshot has two lists of columns');
-    // A later SET NOT NULL would rewrite a large table.
-    const filled = (fill: string): string => `${quoteText(fill)}${isNotNull ? ' NOT NULL' : ''}`;
+    // A later SET NOT NULL would rewrite a large table. In the rare case that an older change has NULL, the table is copied again.
+    const filled = (fill: string): string =>
+      `${quoteText(fill)}${isNotNull && !nullableBelow.has(name) ? ' NOT NULL' : ''}`;
     const add = (fill: string | null): readonly string[] => [
       "SET LOCAL lc_monetary = 'C'",
       `ALTER TABLE ${shape.name} ADD COLUMN ${name} ${type} DEFAULT ${fill === null ? 'NULL' : filled(fill)}`,
@@ -83,6 +121,7 @@ export function itemsOf(definitions: readonly Definition[], context: ItemContext
   const shapes = new Map(catalogs.tables.map((one) => [idOf('pg_class', one.oid), one]));
   const keys = new Map(context.tables.map(({ oid, rowKey }) => [oid, { rowKey }]));
   const detailsOf = commonDetails(catalogs);
+  const nullableBelow = nullableInChildren(catalogs.tables);
   return definitions.map((definition) => {
     const {
       ids: [id = ''],
@@ -99,6 +138,10 @@ export function itemsOf(definitions: readonly Definition[], context: ItemContext
     if (shape === undefined || storage === undefined) return item;
     const { oid, partitionKey, ofType, constraints, columns } = shape;
     const { file, width, isDefaultPartition } = storage;
+    const family = {
+      ancestors: withAncestors(parents).flatMap((one) => shapes.get(one) ?? []),
+      nullableBelow: new Set(nullableBelow(shape)),
+    };
     const primaryKey = constraints.find(({ isKey }) => isKey)?.text;
     return {
       ...item,
@@ -111,13 +154,16 @@ export function itemsOf(definitions: readonly Definition[], context: ItemContext
         keys.get(oid),
         width - columns.length,
       ]),
-      details: [...tableDetails(shape, storage), ...item.details],
+      details: [
+        ...tableDetails(shape, storage, family),
+        ...item.details.map((one) => tiedToCheck(one, shape, family)),
+      ],
       table: {
         oid,
         file,
         isDefaultPartition,
         isPartitioned: partitionKey !== null,
-        columns: columnsOf(shape, storage),
+        columns: columnsOf(shape, storage, family),
         parents: namesOf(parents),
         ancestors: namesOf(withAncestors(parents)),
       },
@@ -142,7 +188,7 @@ function commonDetails(catalogs: SourceCatalogs): (definition: Definition) => re
       details.push({
         name: `the privileges of ${name}`,
         kind: 'rights',
-        statements: [...rights],
+        statements: [...rights, ...own.flatMap((one) => usualGrants(one))],
         undo: own.flatMap((one) => revokeStatements(one)),
       });
     return details;
@@ -163,6 +209,12 @@ function dropOf({ drop, isOptional }: Definition, link: Known['link']): string[]
   return isOptional === true ? [] : null;
 }
 
+function kindOf(name: string, isCheck: boolean): Item['kind'] {
+  if (name.startsWith('bounds of ')) return 'bounds';
+  if (name.startsWith('column of ')) return 'owned by';
+  return isCheck ? 'check' : 'other';
+}
+
 const noLink = { on: null, above: [], referenced: [], isCheck: false };
 
 function plainItem(definition: Definition, { link, view, details, namesOf }: Known): Item {
@@ -171,13 +223,12 @@ function plainItem(definition: Definition, { link, view, details, namesOf }: Kno
   const firstOf = (some: readonly string[]): string | null => namesOf(some)[0] ?? null;
   const statements = [...definition.statements, ...rights];
   const altered = new Set(details.flatMap((one) => one.statements));
-  const kind = isCheck ? 'check' : 'other';
   return {
     name,
     statements,
     details,
     digest: digestOf([...statements, ...last].filter((text) => !altered.has(text))),
-    kind: name.startsWith('bounds of ') ? 'bounds' : kind,
+    kind: kindOf(name, isCheck),
     needs: namesOf([...needs, ...referenced]),
     drop: dropOf(definition, link),
     subject: ids.length === 0 ? firstOf(needs.slice(0, 1)) : null,

@@ -134,6 +134,12 @@ export function revokeStatements({ grantAs, identity, owner, grants }: Rights): 
   ];
 }
 
+/** What a new object has by itself, but one lacks after `revokeStatements`. */
+export const usualGrants = ({ isUsual, grantAs, identity }: Rights): readonly string[] =>
+  isUsual && (grantAs === 'ROUTINE' || grantAs === 'TYPE')
+    ? [`GRANT ALL ON ${grantAs} ${identity} TO PUBLIC`]
+    : [];
+
 /** Those for all schemas replace the usual privileges. Those for one schema add to them. */
 export function defaultRightsStatements(rights: DefaultRights, targetVersion: number): readonly string[] {
   const role = quoteIdentifier(rights.role);

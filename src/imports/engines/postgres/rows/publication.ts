@@ -11,7 +11,7 @@ import { shownName, type Relation } from '../../../core/plan.ts';
 import type { SourceTable, TableName } from '../../../core/source-table.ts';
 import { endFormerSessions } from './former-sessions.ts';
 import { dropSlot } from './slot.ts';
-import { qualified, sourceFault } from './source-tables.ts';
+import { qualified, readSourceTables, sourceFault } from './source-tables.ts';
 
 /**
  * The replica identities that tables had before the import, by their oids. They are the comment of the publication, so
@@ -27,7 +27,10 @@ type Identities = Static<typeof Comment>['formerIdentities'];
 
 /** In ms; the longest time for which the application's statements wait behind an attempt. */
 const lockMs = 100;
-const againMs = 400;
+/** The same for a new table. If its writers overlap, the lock comes only when an attempt outlasts one of their transactions. */
+const longestLockMs = 3200;
+/** The pause after an attempt is so many times as long as the attempt. */
+const pauseFactor = 4;
 const patienceMs = 120_000;
 /** Each takes a place in the source's table of locks. */
 const tablesAtOnce = 50;
@@ -50,32 +53,53 @@ async function recordedIdentities(session: SqlSession): Promise<ReadonlyMap<stri
   );
 }
 
-/** The first lock makes autovacuum give way, and stops no statement of the application. */
-async function changeTable(
+interface TableChange {
+  readonly table: TableName;
+  readonly statements: string;
+  /** Up to this time, each attempt waits twice as long as the one before. */
+  readonly longestMs?: number;
+}
+
+/**
+ * The first lock makes autovacuum give way, and stops no statement of the application.
+ * @returns false if the table is in use
+ */
+async function tryChange(
   session: SqlSession,
-  { table, statements }: { readonly table: TableName; readonly statements: string },
-  signal: AbortSignal,
-): Promise<void> {
+  { table, statements }: TableChange,
+  waitMs = lockMs,
+): Promise<boolean> {
+  try {
+    await session.query(`
+      BEGIN; SET LOCAL lock_timeout = '5s'; LOCK TABLE ONLY ${qualified(table)} IN SHARE UPDATE EXCLUSIVE MODE;
+      SET LOCAL lock_timeout = ${String(waitMs)}; ${statements}; COMMIT`);
+    return true;
+  } catch (error) {
+    if (!(error instanceof EngineSqlError) || !/^(?:55P03|40P01)$/u.test(error.sqlState ?? ''))
+      throw sourceFault(error, table);
+    await session.query('ROLLBACK');
+    return false;
+  }
+}
+
+async function changeTable(session: SqlSession, change: TableChange, signal: AbortSignal): Promise<void> {
+  const { table, longestMs = lockMs } = change;
+  let waitMs = lockMs;
   await until(
     signal,
     patienceMs,
     `a moment in which nobody uses ${shownName(table)} on the source`,
     async () => {
-      try {
-        await session.query(`
-        BEGIN; SET LOCAL lock_timeout = '5s'; LOCK TABLE ONLY ${qualified(table)} IN SHARE UPDATE EXCLUSIVE MODE;
-        SET LOCAL lock_timeout = ${String(lockMs)}; ${statements}; COMMIT`);
-        return true;
-      } catch (error) {
-        if (!(error instanceof EngineSqlError) || !/^(?:55P03|40P01)$/u.test(error.sqlState ?? ''))
-          throw sourceFault(error, table);
-        await session.query('ROLLBACK');
-        await sleep(againMs, signal);
-        return 'a transaction keeps it locked';
-      }
+      if (await tryChange(session, change, waitMs)) return true;
+      await sleep(pauseFactor * waitMs, signal);
+      waitMs = Math.min(2 * waitMs, longestMs);
+      return 'a transaction keeps it locked';
     },
   );
 }
+
+const recordStatement = (name: string, formerIdentities: Identities): string =>
+  `COMMENT ON PUBLICATION ${quoteIdentifier(name)} IS ${quoteText(JSON.stringify({ formerIdentities }))}`;
 
 const withIdentity = (table: TableName, identity: string) => ({
   table,
@@ -110,9 +134,8 @@ export async function identifyRows(
     formerIdentities[String(table.oid)] = { kind, index: textOrNull(row, 'index') };
     changed.push(table);
   }
-  const comment = JSON.stringify({ formerIdentities });
   if (!Value.Equal(formerIdentities, all.get(name)))
-    await session.query(`COMMENT ON PUBLICATION ${quoteIdentifier(name)} IS ${quoteText(comment)}`);
+    await session.query(recordStatement(name, formerIdentities));
   for (const table of changed) await changeTable(session, withIdentity(table, 'FULL'), signal);
 }
 
@@ -182,7 +205,7 @@ export async function publishMore(
   for (const table of tables.filter(({ oid }) => !published.has(oid))) {
     const statements = `LOCK TABLE ONLY ${qualified(table)} IN SHARE MODE;
       ALTER PUBLICATION ${quoteIdentifier(name)} ADD TABLE ONLY ${qualified(table)}`;
-    await changeTable(session, { table, statements }, signal);
+    await changeTable(session, { table, statements, longestMs: longestLockMs }, signal);
   }
 }
 
@@ -201,23 +224,70 @@ export async function requirePublished(
   );
 }
 
-async function restoreIdentity(
+/** Null if the table is gone, or its identity is no longer FULL. */
+async function restoration(
   session: SqlSession,
   [oid, { kind, index }]: readonly [string, Identities[string]],
-  signal: AbortSignal,
-): Promise<void> {
+): Promise<TableChange | null> {
   const [row] = await session.rows(
     `SELECT nspname, relname, (SELECT relname FROM pg_class WHERE oid = $2::oid) AS index
        FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
       WHERE pg_class.oid = $1::oid AND relreplident = 'f'`,
     [oid, index],
   );
-  if (row === undefined) return;
+  if (row === undefined) return null;
   const indexName = textOrNull(row, 'index');
   // An identity whose index was dropped works like NOTHING.
   const other = indexName === null ? 'NOTHING' : `USING INDEX ${quoteIdentifier(indexName)}`;
   const table = { schema: textOf(row, 'nspname'), name: textOf(row, 'relname') };
-  await changeTable(session, withIdentity(table, kind === 'd' ? 'DEFAULT' : other), signal);
+  return withIdentity(table, kind === 'd' ? 'DEFAULT' : other);
+}
+
+/** A table that has left the plan may have gone to an owner or a schema for which the import has no rights. */
+async function alterableTables(
+  session: SqlSession,
+  oids: readonly number[],
+): Promise<readonly SourceTable[]> {
+  if (oids.length === 0) return [];
+  const rows = await session.rows(
+    `SELECT oid FROM pg_class
+      WHERE oid = ANY ($1::oid[]) AND pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'USAGE')`,
+    [textArray(oids.map(String))],
+  );
+  return readSourceTables(
+    session,
+    rows.map((row) => ({ oid: numberOf(row, 'oid') })),
+  );
+}
+
+/**
+ * Takes back what the import no longer needs, because it can make updates fail: a published table needs a replica identity, and
+ * FULL does not fit a publication with a column list. A table that is in use is left for the next call.
+ */
+export async function releaseTables(
+  session: SqlSession,
+  name: string,
+  planned: readonly Relation[],
+): Promise<void> {
+  const needed = new Set(planned.map(({ oid }) => oid));
+  const published = new Set(await publishedOids(session, name));
+  const unplanned = [...published].filter((oid) => !needed.has(oid));
+  for (const table of await alterableTables(session, unplanned)) {
+    const statements = `ALTER PUBLICATION ${quoteIdentifier(name)} DROP TABLE ONLY ${qualified(table)}`;
+    if (await tryChange(session, { table, statements })) published.delete(table.oid);
+  }
+  const recorded = await recordedIdentities(session);
+  let own = recorded.get(name) ?? {};
+  for (const table of await alterableTables(session, Object.keys(own).map(Number))) {
+    const oid = String(table.oid);
+    const { [oid]: former, ...rest } = own;
+    const isShared = [...recorded].some(([other, identities]) => other !== name && oid in identities);
+    const isFollowed = isShared || needed.has(table.oid) || published.has(table.oid);
+    if (former === undefined || (isFollowed && (former.kind !== 'd' || table.key === null))) continue;
+    const change = await restoration(session, [oid, former]);
+    const statements = `${change?.statements ?? ''}; ${recordStatement(name, rest)}`;
+    if (await tryChange(session, { table, statements })) own = rest;
+  }
 }
 
 /** Drops the slot, and lets the publication publish nothing. It waits for no reader of a table. Can be repeated. */
@@ -239,8 +309,10 @@ export async function removeFromSource(
   const own = recorded.get(name);
   if (own === undefined) return;
   const others = [...recorded].filter(([other]) => other !== name);
-  for (const entry of Object.entries(own))
-    if (!others.some(([, identities]) => entry[0] in identities))
-      await restoreIdentity(session, entry, signal);
+  for (const entry of Object.entries(own)) {
+    if (others.some(([, identities]) => entry[0] in identities)) continue;
+    const change = await restoration(session, entry);
+    if (change !== null) await changeTable(session, change, signal);
+  }
   await session.query(`DROP PUBLICATION IF EXISTS ${quoteIdentifier(name)}`);
 }
