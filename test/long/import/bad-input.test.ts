@@ -19,7 +19,7 @@ beforeAll(async () => {
   files = await scratchDirectory();
   source = await startSourceServer(await scratchDirectory(), { hasTls: true });
   await source.query(tables);
-  ground = await ImportGround.start('127.0.211', 1);
+  ground = await ImportGround.start('127.0.116', 1);
   await ground.createCluster('main');
 });
 afterAll(async () => {

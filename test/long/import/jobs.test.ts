@@ -22,7 +22,7 @@ let databases = 0;
 
 beforeAll(async () => {
   source = await startSourceServer(await scratchDirectory());
-  ground = await ImportGround.start('127.0.212', 2);
+  ground = await ImportGround.start('127.0.117', 2);
   await ground.createCluster('main', { comps: '2' });
 });
 afterAll(async () => {
