@@ -149,6 +149,34 @@ describe('an import', { timeout: 400_000 }, () => {
     await run('finish');
   });
 
+  it('fills a view that was refreshed late, and adds a partition beside one that has rows', async () => {
+    const { old, fresh, start, run } = await shop('late');
+    await rowsAt(
+      old,
+      `CREATE MATERIALIZED VIEW "Total" AS SELECT count(*) FROM member WITH NO DATA;
+       CREATE TABLE event (id int, month int, n int, PRIMARY KEY (id, month)) PARTITION BY LIST (month);
+       CREATE TABLE event_1 PARTITION OF event FOR VALUES IN (1);
+       CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := NEW.n + 1; RETURN NEW; END';
+       CREATE TRIGGER bump BEFORE INSERT ON event FOR EACH ROW EXECUTE FUNCTION bump()`,
+    );
+    await start();
+    await rowsAt(old, 'REFRESH MATERIALIZED VIEW "Total"');
+    await run('cut-over');
+    await expectArrival(old, fresh, ['"Total"']);
+    await rowsAt(
+      old,
+      `CREATE TABLE event_2 PARTITION OF event FOR VALUES IN (2); INSERT INTO event_2 VALUES (1, 2, 1);
+       CREATE TABLE event_3 (n int, month int NOT NULL, id int NOT NULL);
+       ALTER TABLE event ATTACH PARTITION event_3 FOR VALUES IN (3)`,
+    );
+    await expect.poll(() => rowsAt(fresh, 'INSERT INTO event VALUES (7, 3, 100)'), patience).toEqual([]);
+    await rowsAt(old, 'DROP TABLE event_2');
+    await expectArrival(fresh, old, ['event']);
+    await run('return');
+    expect(await rowsAt(old, 'INSERT INTO event VALUES (8, 3, 1) RETURNING n::text')).toEqual([{ n: '2' }]);
+    await run('finish');
+  });
+
   it('goes on through DDL beside a writer, while manager and agent are killed', async () => {
     const { installation } = ground;
     const { old, fresh, start, run } = await shop('killed');

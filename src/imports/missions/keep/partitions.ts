@@ -1,3 +1,4 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ImportRecord } from '../../catalog/imports.ts';
 import { addPartition, missingPartitions } from '../../engines/postgres/way-back/new-partitions.ts';
 import { alone } from './advance.ts';
@@ -7,12 +8,20 @@ import { onCluster, onSource, planOf, type Scope } from './sides.ts';
 export async function keepPartitions(scope: Scope, one: ImportRecord): Promise<void> {
   const plan = await planOf(scope, one.id);
   if (plan.partitionedTables.length === 0) return;
+  // A partition with rows waits for the user. The others must not wait with it.
+  const refusals: KlusterError[] = [];
+  const postpone = (error: unknown): void => {
+    if (!(error instanceof KlusterError && error.kind === 'import_source_changed')) throw error;
+    refusals.push(error);
+  };
   await onSource(scope, one.id, (source) =>
     onCluster(scope, one, async (cluster) => {
       for (const partition of await missingPartitions({ source, cluster }, plan))
         await alone(scope, one.id, async ({ phase }) => {
-          if (phase === 'cut_over') await addPartition({ source, cluster }, one.name, partition);
+          if (phase === 'cut_over')
+            await addPartition({ source, cluster }, one.name, partition).catch(postpone);
         });
     }),
   );
+  if (refusals[0] !== undefined) throw refusals[0];
 }

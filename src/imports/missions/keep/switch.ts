@@ -3,6 +3,7 @@ import type { SqlSession } from '../../../engines/sql.ts';
 import type { ImportChange, ImportRecord } from '../../catalog/imports.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import { endOf } from '../../core/revision.ts';
+import { withFilledViews } from '../../engines/postgres/check/reading.ts';
 import { readProgress } from '../../engines/postgres/define/progress.ts';
 import { requireSameDefinitions } from '../../engines/postgres/definitions/fingerprint.ts';
 import { beginClusterChange, type Stage } from '../../engines/postgres/gate/cluster-gate.ts';
@@ -104,6 +105,9 @@ export async function switchToCluster(
   const unchanged = (source: SqlSession): Promise<void> => requireSameDefinitions(source, plan.fingerprint);
   await sides.withSource(signal, async (source) => {
     await unchanged(source);
+    const { database, imports } = scope.services.catalog;
+    const filled = await withFilledViews(source, plan);
+    if (filled !== null) await database.write((sql) => imports.setPlan(sql, one.id, filled), signal);
     await sides.withCluster(signal, (cluster) => prepareWayBack({ source, cluster }, name, plan));
   });
   const switched = await cutOver(
