@@ -117,12 +117,12 @@ describe('unusual DDL during an import', { timeout }, () => {
       });
     });
     await sleep(700);
-    await one
-      .work(({ stage }) => stage === 'following')
-      .finally(() => {
-        stop.abort();
-        return Promise.all(writers);
-      });
+    try {
+      await one.work(({ stage }) => stage === 'following');
+    } finally {
+      stop.abort();
+      await Promise.all(writers);
+    }
     await one.work();
     await one.expectEqual();
   });
