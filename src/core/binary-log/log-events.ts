@@ -22,6 +22,7 @@ export const logEvents = {
   rotate: 4,
   format: 15,
   tableMap: 19,
+  incident: 26,
   heartbeat: 27,
   rowsWritten: 30,
   rowsUpdated: 31,

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { changedKeys, type FollowedTable } from '../../../src/moves/core/binary-log/changed-keys.ts';
 import { GtidSet } from '../../../src/core/gtid-set.ts';
@@ -143,4 +144,44 @@ it('needs only the logs with unknown transactions', async () => {
   await run(insert(31));
   await expect(reading(early, round)).rejects.toMatchObject({ kind: 'binary_log_unreadable' });
   expect(await reading(late, round)).toEqual(['31']);
+});
+
+it.for([
+  { size: 'small', first: 40, body: 'NULL' },
+  { size: 'large', first: 50, body: "REPEAT('x', 17000000)" },
+])('leaves out the rows that a $size transaction has rolled back to a savepoint', async ({ first, body }) => {
+  const start = await run();
+  await run(
+    'BEGIN',
+    insert(first, body),
+    'SAVEPOINT `Öl`',
+    insert(first + 1),
+    'SAVEPOINT second',
+    // MySQL cannot roll this back, so it keeps the rows in the log.
+    'CREATE TEMPORARY TABLE origin.scratch (id int)',
+    insert(first + 2),
+    'ROLLBACK TO second',
+    "SET sql_mode = 'ANSI_QUOTES'",
+    'ROLLBACK TO ol',
+    insert(first + 3),
+    'COMMIT',
+  );
+  expect((await reading(start, round)).map(Number)).toEqual([first, first + 3]);
+});
+
+it('ends a stream that is still sending without harm to the next connection', async () => {
+  const start = await run('FLUSH BINARY LOGS');
+  await run(insert(70, "REPEAT('x', 9000000)"));
+  for (let turn = 0; turn < 100; turn += 1) await reading(start, () => sleep(turn % 20));
+  await eventually(async () => expect(await streams()).toEqual([]));
+});
+
+it('stops where the server could not log a change', async () => {
+  const start = await run(
+    'CREATE TABLE origin.unlogged (body longblob) ENGINE = MyISAM',
+    'SET GLOBAL binlog_stmt_cache_size = 4096, GLOBAL max_binlog_stmt_cache_size = 4096',
+  );
+  await expect(run("INSERT INTO origin.unlogged VALUES (REPEAT('x', 100000))")).rejects.toThrow('cache_size');
+  await run(insert(60));
+  await expect(reading(start, round)).rejects.toThrow('could not write a change');
 });

@@ -4,6 +4,7 @@ import { loggedStatement, type LoggedStatement } from '../../../core/binary-log/
 import { readGtidEvent, readTaggedGtidEvent, type GtidEvent } from '../../../core/binary-log/gtid-events.ts';
 import { GtidRuns } from '../../../core/binary-log/gtid-runs.ts';
 import { bodyOf, logEvents, type LogEvent, type LogPlace } from '../../../core/binary-log/log-events.ts';
+import { isUndone, Savepoints } from '../../../core/binary-log/savepoints.ts';
 import { readTableName, tableNumber, type RemoteTable } from './row-events.ts';
 
 /** Which changes of a shard are needed. */
@@ -39,6 +40,8 @@ export interface Logged<Table> {
   readonly statements: LoggedStatement[];
   /** Null: too many to keep, so they must be read again. */
   rows: ChangedRows<Table>[] | null;
+  /** Counts the events that `RowFilter` finds. */
+  readonly savepoints: Savepoints;
   /** Other clients than compute nodes can create branches too, so the name is that of the log. */
   branch: { readonly step: string; readonly name: string } | null;
 }
@@ -53,7 +56,7 @@ export interface Decided<Table> {
 /** The rows of larger transactions are not kept in memory. */
 const keptBytes = 16 * 1024 * 1024;
 const branchStep = /^XA (START|COMMIT|ROLLBACK) (.+)$/;
-const withoutEffect = /^(?:BEGIN$|COMMIT$|ROLLBACK|SAVEPOINT |XA )/;
+const withoutEffect = /^(?:BEGIN$|COMMIT$|XA )/;
 export const rowEvents: ReadonlySet<number> = new Set([
   logEvents.rowsWritten,
   logEvents.rowsUpdated,
@@ -116,6 +119,7 @@ export class ChangeQueue<Table extends RemoteTable> {
   readonly #prepared = new Map<string, Logged<Table>>();
   #open: Logged<Table> | null = null;
   #bytesLeft = 0;
+  #changes = 0;
   #position: GtidSet;
   #seen: GtidSet;
 
@@ -147,17 +151,21 @@ export class ChangeQueue<Table extends RemoteTable> {
     if (event.type === logEvents.anonymous) throw unreadable(event, 'a transaction without a GTID');
     if (event.type === logEvents.compressed)
       throw unreadable(event, 'a compressed transaction: binlog_transaction_compression must be OFF');
+    if (event.type === logEvents.incident)
+      throw unreadable(event, 'a gap: its server could not write a change to it');
     this.#begin(event);
     const open = this.#open;
     if (open === null) return;
     const rows = this.#filter.read(event);
+    if (rows !== null) this.#changes += 1;
     if (rows !== null && open.gtid.length > keptBytes) open.rows = null;
     else if (rows !== null) open.rows?.push(rows);
-    else if (event.type === logEvents.statement) readStatement(open, loggedStatement(bodyOf(event)));
+    else if (event.type === logEvents.statement)
+      readStatement(open, loggedStatement(bodyOf(event)), this.#changes);
     // Its first byte marks a commit in one phase.
     else if (event.type === logEvents.xaPrepare && bodyOf(event).readUInt8(0) !== 0) open.branch = null;
     this.#bytesLeft -= event.length;
-    if (this.#bytesLeft <= 0) this.#open = null;
+    if (this.#bytesLeft <= 0) this.#end(open);
   }
 
   /**
@@ -187,9 +195,23 @@ export class ChangeQueue<Table extends RemoteTable> {
     const gtid = gtidOf(event);
     if (gtid === null) return;
     if (this.#open !== null) throw unreadable(event, 'a transaction without an end');
-    this.#open = { gtid, place: event.place, statements: [], rows: [], branch: null };
+    this.#open = {
+      gtid,
+      place: event.place,
+      statements: [],
+      rows: [],
+      savepoints: new Savepoints(),
+      branch: null,
+    };
+    this.#changes = 0;
     this.#bytesLeft = gtid.length;
     this.#held.add(this.#open);
+  }
+
+  #end(open: Logged<Table>): void {
+    const { undone } = open.savepoints;
+    if (undone.length > 0) open.rows &&= open.rows.filter((_, change) => !isUndone(undone, change));
+    this.#open = null;
   }
 
   /** Null for a branch that waits for its decision. */
@@ -215,7 +237,8 @@ export class ChangeQueue<Table extends RemoteTable> {
   }
 }
 
-function readStatement(logged: Logged<unknown>, statement: LoggedStatement): void {
+function readStatement(logged: Logged<unknown>, statement: LoggedStatement, changes: number): void {
+  if (logged.savepoints.read(statement.text, changes)) return;
   const [, step, name] = branchStep.exec(statement.text) ?? [];
   if (step !== undefined && name !== undefined) logged.branch = { step, name };
   if (!withoutEffect.test(statement.text)) logged.statements.push(statement);

@@ -112,8 +112,9 @@ export class LogStream {
     try {
       const result = await work();
       // Otherwise the server keeps the connection until a heartbeat fails, and short readers would use up all connections.
+      // A plain KILL closes the socket while the sender may still write, and its bytes then break the next connection.
       await this.#server.session
-        .query(`KILL ${String(this.#link.connection.threadId)}`)
+        .query(`KILL QUERY ${String(this.#link.connection.threadId)}`)
         .catch((error: unknown) => {
           if (!(error instanceof EngineSqlError) || error.errno !== noSuchThread) throw error;
         });

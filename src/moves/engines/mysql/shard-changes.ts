@@ -9,6 +9,7 @@ import {
 } from '../../core/binary-log/change-queue.ts';
 import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
 import type { LogPlace } from '../../../core/binary-log/log-events.ts';
+import { isUndone } from '../../../core/binary-log/savepoints.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { colonAddress, type HostPort } from '../../../core/model.ts';
@@ -137,7 +138,7 @@ export class ShardChanges<Table extends TableName> implements ChangeSource<
     const filter = new RowFilter(this.#wanted);
     const stream = await LogStream.open(this.#server, GtidSet.empty, logged.place);
     await stream.use(async () => {
-      for (let read = 0; read < length;) {
+      for (let read = 0, change = 0; read < length;) {
         await stream.arrival();
         for (const event of stream.take()) {
           if (read >= length) break;
@@ -146,7 +147,9 @@ export class ShardChanges<Table extends TableName> implements ChangeSource<
             throw unreadable(logged, 'another transaction than before');
           read += event.length;
           const rows = filter.read(event);
-          if (rows !== null) await writer.change([rows]);
+          if (rows === null) continue;
+          if (!isUndone(logged.savepoints.undone, change)) await writer.change([rows]);
+          change += 1;
         }
       }
     });

@@ -1,3 +1,4 @@
+import { isUndone } from '../../../core/binary-log/savepoints.ts';
 import { Compile } from 'typebox/compile';
 import Value from 'typebox/value';
 import { errorText } from '../../../core/errors/kluster-error.ts';
@@ -195,11 +196,10 @@ function changeOf(log: ShardLog, { committed, gtids }: Taken, shared: SharedStat
   const applyRows = async (): Promise<void> => {
     for (const item of committed) {
       let piece = -1;
-      const isUndone = ([first, end]: readonly [number, number]): boolean => first <= piece && piece < end;
       for await (const { kind, content } of spool.data(item)) {
         if (kind !== frameKinds.rows) continue;
         piece += 1;
-        if (!item.undone.some(isUndone)) await shard.change(content);
+        if (!isUndone(item.undone, piece)) await shard.change(content);
       }
     }
     await shard.send();

@@ -1,5 +1,6 @@
 import { branchStepOf, loggedStatement } from '../../../core/binary-log/branch-steps.ts';
 import { eventHeader, logEvents } from '../../../core/binary-log/log-events.ts';
+import { Savepoints } from '../../../core/binary-log/savepoints.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { rowEvents } from '../../../moves/core/binary-log/change-queue.ts';
 import { endOfStatement, rowFlagsAt } from '../../../moves/core/binary-log/row-changes.ts';
@@ -20,7 +21,6 @@ const largestPiece = 380 * 1000 ** 2;
 const serverAt = 5;
 /** No node has this id. A replica of the standby would skip events with its own one. */
 const noServer = 0xff_ff_ff_ff;
-const incident = 26;
 
 const branchSteps: Readonly<Record<string, Branch['step']>> = {
   START: 'prepare',
@@ -45,13 +45,12 @@ export class TransactionReader {
   #rows: Buffer[] = [];
   #bytes = 0;
   #pieces = 0;
-  /** The number of pieces before each savepoint. */
-  #savepoints: Map<string, number> | undefined;
+  readonly #savepoints = new Savepoints();
   #hasBegun = false;
   readonly found: Pick<ShardTransaction, 'branch' | 'defines' | 'undone'> = {
     branch: null,
     defines: false,
-    undone: [],
+    undone: this.#savepoints.undone,
   };
 
   /** @param ownDatabases each cluster has its own data in them */
@@ -73,7 +72,8 @@ export class TransactionReader {
     } else if (type === logEvents.statement) this.#readStatement(event, body);
     // Its first byte marks a commit in one phase.
     else if (type === logEvents.xaPrepare && body.readUInt8(0) !== 0) this.found.branch = null;
-    else if (type === incident) throw cannotFollow('its server could not write a change to the binary log');
+    else if (type === logEvents.incident)
+      throw cannotFollow('its server could not write a change to the binary log');
   }
 
   #readRows(event: Buffer, body: Buffer): void {
@@ -113,19 +113,7 @@ export class TransactionReader {
     const step = branchSteps[verb];
     if (step !== undefined) this.found.branch = { step, name: branchStepOf(body)?.name ?? xid };
     if (verb !== '' || text === 'BEGIN' || text === 'COMMIT') this.#hasBegun = true;
-    else if (!this.#readSavepoint(text)) this.#readDefinition(event, text);
-  }
-
-  /** The log keeps rows that were rolled back if their transaction has also done something that cannot be. */
-  #readSavepoint(text: string): boolean {
-    const [, verb, name] = /^(SAVEPOINT|ROLLBACK)(?: (?:TO )?(.+))?$/s.exec(text) ?? [];
-    if (verb === undefined) return false;
-    this.#savepoints ??= new Map();
-    const key = name?.toLowerCase() ?? '';
-    if (verb === 'SAVEPOINT') this.#savepoints.set(key, this.#pieces);
-    // A savepoint before the first change is not logged.
-    else this.found.undone.push([this.#savepoints.get(key) ?? 0, this.#pieces]);
-    return true;
+    else if (!this.#savepoints.read(text, this.#pieces)) this.#readDefinition(event, text);
   }
 
   #readDefinition(event: Buffer, text: string): void {
