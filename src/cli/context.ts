@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { urlHost } from '../core/url-host.ts';
@@ -11,6 +12,7 @@ import {
   readHomeConfig,
   type HomeConfig,
 } from '../manager/home-config.ts';
+import { isDefaultHome, requireInstallation, requireOwnManager } from './home-manager.ts';
 import type { JobCommand } from './job-flags.ts';
 import type { ManagerApi } from './manager-api.ts';
 import type { RunningServer } from './serve.ts';
@@ -70,6 +72,8 @@ export interface ManagerAddress {
   readonly token: string | undefined;
   /** Read for each request, because the authority of the managers can be replaced during a command. */
   readonly trust: () => Promise<ServerTrust>;
+  /** Throws if a request to this URL could reach another installation. Asked for each request, because managers restart. */
+  readonly verify: (request: string) => Promise<void>;
 }
 
 /**
@@ -100,7 +104,15 @@ export async function managerAddress(context: CliContext, options: GlobalOptions
   const trust = (): Promise<ServerTrust> => serverTrust({ environment, home, config }, options);
   // Finds wrong options at once.
   await trust();
-  return { url, token, trust };
+  const isOfHome = named === undefined && (config !== undefined || !isDefaultHome(home));
+  // A copy of the configuration alone describes a manager elsewhere.
+  const own = isOfHome && existsSync(home.runDirectory) ? urls[0] : undefined;
+  const verify = async (request: string): Promise<void> => {
+    if (isOfHome && config === undefined) requireInstallation(home);
+    if (own !== undefined && request.startsWith(`${own}/`))
+      await unlessForbidden(requireOwnManager(home, own));
+  };
+  return { url, token, trust, verify };
 }
 
 /**

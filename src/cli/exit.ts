@@ -37,6 +37,7 @@ const codesByKind: Partial<Record<ErrorName, number>> = {
   not_built: exitCodes.usage,
   configuration: exitCodes.usage,
   manager_unreachable: exitCodes.unreachable,
+  no_installation: exitCodes.unreachable,
   unauthorized: exitCodes.unauthorized,
   forbidden: exitCodes.unauthorized,
   token_not_found: exitCodes.notFound,

@@ -36,10 +36,13 @@ export async function run(words: readonly string[], terminal: Terminal): Promise
     interrupted: interrupt.signal,
     jobs: jobCommands,
     program: join(packageRoot(), 'bin', 'kluster'),
-    connect: ({ url, token, trust }) =>
+    connect: ({ url, token, trust, verify }) =>
       new ManagerClient({
         url,
-        fetch: async (...call) => trustingFetch(await trust())(...call),
+        fetch: async (target, request) => {
+          await verify(target);
+          return trustingFetch(await trust())(target, request);
+        },
         ...(token === undefined ? {} : { token }),
       }),
     startManager: startManagerServer,

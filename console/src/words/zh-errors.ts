@@ -106,6 +106,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   ],
   switchover_refused: ['不能按要求更换主节点；它保持不变。', '查看消息中的原因。'],
   manager_unreachable: ['该地址上没有管理器应答。', '用 kluster up 或 kluster manager 启动它。'],
+  no_installation: [
+    '--home 或 KLUSTER_HOME 指定的目录中没有此用户可用的安装。',
+    '更正目录，用 kluster up 创建安装，或用 --url 指定管理器。',
+  ],
   usage: ['命令行违反规则。', '加上 --help 运行命令。'],
   interrupted: ['用户中断了命令。', '重新运行命令以继续；已提交的任务会继续执行。'],
   server_start_failed: [

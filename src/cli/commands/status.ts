@@ -30,7 +30,8 @@ export function addStatusCommand(program: Command, context: CliContext): void {
         if (options.json === true) printJson(context.terminal, status);
         else printLine(context.terminal, describeStatus(status));
       } catch (error) {
-        const down = error instanceof KlusterError && error.kind === 'manager_unreachable';
+        const down =
+          error instanceof KlusterError && ['manager_unreachable', 'no_installation'].includes(error.kind);
         if (down && options.json === true)
           printJson(context.terminal, await knownWithoutManager(context, options));
         throw error;

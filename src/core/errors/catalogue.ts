@@ -339,6 +339,12 @@ export const errorCatalogue = {
     meaning: 'No manager answers at the address.',
     hint: 'Start it with `kluster up` or `kluster manager`, or give the address of another one with --url.',
   },
+  no_installation: {
+    code: 70001,
+    status: 404,
+    meaning: 'The directory of --home or KLUSTER_HOME holds no installation that this user can use.',
+    hint: 'Correct the directory, create the installation with `kluster up`, or name a manager with --url.',
+  },
   usage: {
     code: 70001,
     status: 400,
