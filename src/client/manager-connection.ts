@@ -2,7 +2,7 @@ import { isDeadlineError, linkedSignal, withDeadline } from '../core/abort.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import { hasCode } from '../core/errors/has-code.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
-import { doubledDelayMs, pause } from '../core/timing.ts';
+import { doubledDelayMs, pause, sleep } from '../core/timing.ts';
 import { streamEventsOf } from './event-source.ts';
 import { problemError } from './problem.ts';
 
@@ -46,6 +46,9 @@ export interface Call {
 }
 
 const defaultDeadlineMs = 30_000;
+const probeAfterMs = 500;
+/** Longer than the second for which a health check waits for the metadata. */
+const probeDeadlineMs = 1500;
 const reconnection = { firstDelayMs: 400, maximumDelayMs: 5000 };
 /** Maximum number of connections in a row without any event; about half a minute. */
 const reconnectAttempts = 10;
@@ -171,14 +174,20 @@ export class ManagerConnection {
    */
   private async fetch(call: Call, signal: AbortSignal): Promise<Response> {
     const failures: KlusterError[] = [];
+    const isRepeatable = call.method === 'GET' || call.headers?.['idempotency-key'] !== undefined;
+    // Once it is sent, such a request cannot leave a manager that hangs.
+    if (!isRepeatable) await this.leaveIfSilent(this.url, signal);
     for (let attempt = 0; attempt < this.urls.length; attempt += 1) {
+      const { url } = this;
       try {
-        return await this.fetchOne(call, signal);
+        return await (isRepeatable
+          ? this.fetchUnlessSilent(url, call, signal)
+          : this.fetchOne(url, call, signal));
       } catch (error) {
         if (call.signal?.aborted === true) throw call.signal.reason;
-        failures.push(error instanceof KlusterError ? error : this.unreachable(errorText(error)));
-        this.current = (this.current + 1) % this.urls.length;
-        const isRepeatable = call.method === 'GET' || call.headers?.['idempotency-key'] !== undefined;
+        failures.push(error instanceof KlusterError ? error : this.unreachable(errorText(error), url));
+        // Another call may have moved on already.
+        if (this.url === url) this.current = (this.current + 1) % this.urls.length;
         if (signal.aborted || !(isRepeatable || wasNeverSent(error))) break;
       }
     }
@@ -187,9 +196,59 @@ export class ManagerConnection {
     throw new KlusterError('manager_unreachable', failures.map(({ message }) => message).join('; '));
   }
 
-  private fetchOne(call: Call, signal: AbortSignal): Promise<Response> {
+  /**
+   * The kernel accepts connections for a frozen process, so only a health check tells it from a manager that is working on a
+   * slow request.
+   */
+  private async fetchUnlessSilent(url: string, call: Call, signal: AbortSignal): Promise<Response> {
+    if (this.urls.length === 1) return this.fetchOne(url, call, signal);
+    // Not released, because the body is read later. `signal` ends with the call.
+    const request = linkedSignal(signal);
+    const waiting = linkedSignal(signal);
+    const watch = async (): Promise<never> => {
+      do await sleep(probeAfterMs, waiting.signal);
+      while (!(await this.leaveIfSilent(url, waiting.signal)));
+      waiting.signal.throwIfAborted();
+      const silence = new Error('it is silent, while another manager answers');
+      request.abort(silence);
+      throw silence;
+    };
+    try {
+      return await Promise.race([this.fetchOne(url, call, request.signal), watch()]);
+    } finally {
+      waiting.abort(new Error('the request has ended'));
+      waiting.release();
+    }
+  }
+
+  /** Changes to another manager, if this one answers no health check and the other one does. */
+  private async leaveIfSilent(url: string, signal: AbortSignal): Promise<boolean> {
+    if (this.urls.length === 1 || (await this.isAlive(url, signal))) return false;
+    for (const [index, other] of this.urls.entries()) {
+      if (other === url || !(await this.isAlive(other, signal))) continue;
+      this.current = index;
+      return true;
+    }
+    return false;
+  }
+
+  /** Any status counts: during an election all managers answer 503. */
+  private isAlive(url: string, parent: AbortSignal): Promise<boolean> {
+    return withDeadline(probeDeadlineMs, parent, async (signal) => {
+      const response = await this.send(`${url}/healthz`, {
+        method: 'GET',
+        headers: {},
+        signal,
+        redirect: 'error',
+      });
+      await response.text();
+      return true;
+    }).catch(() => false);
+  }
+
+  private fetchOne(url: string, call: Call, signal: AbortSignal): Promise<Response> {
     const body = call.body === undefined ? {} : { body: JSON.stringify(call.body) };
-    return this.send(`${this.url}/api/v1${call.path}`, {
+    return this.send(`${url}/api/v1${call.path}`, {
       method: call.method,
       headers: {
         ...(call.body === undefined ? {} : { 'content-type': 'application/json' }),
@@ -202,14 +261,15 @@ export class ManagerConnection {
     });
   }
 
-  private unreachable(reason: string): KlusterError {
-    return new KlusterError('manager_unreachable', `The manager at ${this.url} does not answer: ${reason}`);
+  private unreachable(reason: string, url = this.url): KlusterError {
+    return new KlusterError('manager_unreachable', `The manager at ${url} does not answer: ${reason}`);
   }
 }
 
 /** Whether there was no connection at all, so the request was not executed. */
 function wasNeverSent(error: unknown): boolean {
-  if (error instanceof KlusterError) return error.kind === 'certificate_refused';
+  if (error instanceof KlusterError)
+    return error.kind === 'certificate_refused' || error.kind === 'manager_unreachable';
   const cause = error instanceof Error ? error.cause : undefined;
   const codes = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'UND_ERR_CONNECT_TIMEOUT'];
   return hasCode(cause, ...codes);

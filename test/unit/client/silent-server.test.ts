@@ -1,11 +1,13 @@
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { AgentClient } from '../../../src/client/agent.ts';
 import { ManagerClient } from '../../../src/client/manager.ts';
 
 /** A server that accepts requests and never answers, like a frozen process. */
-async function silentServer(): Promise<number> {
-  const server = createServer(() => undefined);
+const silentServer = (): Promise<number> => serve(() => undefined);
+
+async function serve(listener: RequestListener): Promise<number> {
+  const server = createServer(listener);
   await new Promise<void>((resolve) => server.listen(0, '127.0.21.2', resolve));
   onTestFinished(() => {
     server.closeAllConnections();
@@ -26,4 +28,34 @@ test('a manager without an answer in time is unreachable', async () => {
   const port = await silentServer();
   const manager = new ManagerClient({ url: `http://127.0.21.2:${String(port)}`, deadlineMs: 50 });
   await expect(manager.status()).rejects.toMatchObject({ kind: 'manager_unreachable' });
+});
+
+/** A manager that records the calls of its API. `delayMs` null: it is frozen. */
+async function recordingManager(delayMs: number | null) {
+  const calls: string[] = [];
+  const port = await serve(({ url = '' }, response) => {
+    const isProbe = url === '/healthz';
+    if (!isProbe) calls.push(url);
+    if (delayMs !== null) setTimeout(() => response.end('{"clusters":[]}'), isProbe ? 0 : delayMs);
+  });
+  return { calls, url: `http://127.0.21.2:${String(port)}` };
+}
+
+test('calls leave a frozen manager before their deadline', async () => {
+  const [frozen, other] = [await recordingManager(null), await recordingManager(0)];
+  const client = new ManagerClient({ url: `${frozen.url},${other.url}`, deadlineMs: 20_000 });
+  expect(await Promise.all([client.clusters(), client.clusters()])).toEqual([[], []]);
+  expect(client.url).toBe(other.url);
+});
+
+test('a call that must not be repeated is not sent to a frozen manager', async () => {
+  const [frozen, other] = [await recordingManager(null), await recordingManager(0)];
+  await new ManagerClient({ url: `${frozen.url},${other.url}`, deadlineMs: 20_000 }).retry(7);
+  expect([frozen.calls, other.calls]).toEqual([[], ['/api/v1/jobs/7/retry']]);
+});
+
+test('a slow call stays with a manager that answers health checks', async () => {
+  const [slow, other] = [await recordingManager(2500), await recordingManager(0)];
+  await new ManagerClient({ url: `${slow.url},${other.url}` }).clusters();
+  expect([slow.calls, other.calls]).toEqual([['/api/v1/clusters'], []]);
 });
