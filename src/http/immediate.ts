@@ -1,4 +1,4 @@
-import { linkedSignal } from '../core/abort.ts';
+import { anyAborted, linkedSignal } from '../core/abort.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
@@ -38,7 +38,12 @@ export async function answerImmediately<Services>(
     );
   }, answerDeadlineMs);
   try {
-    return await job.answer(request.services, parsed.value, deadline.signal);
+    const answer = job.answer(request.services, parsed.value, deadline.signal);
+    if (job.changes) return await answer;
+    // A read may need long to notice its signal. The client would then take the manager for dead.
+    await Promise.race([answer, anyAborted(deadline.signal)]);
+    deadline.signal.throwIfAborted();
+    return await answer;
   } finally {
     clearTimeout(timer);
     deadline.release();
