@@ -99,8 +99,8 @@ export async function installExtension(): Promise<string> {
 }
 
 /** Builds and installs the extension in any case. */
-export async function installExtensionInto(original: PostgresInstallation): Promise<string> {
-  return withSources(original, async (build) => {
+export async function installExtensionInto(postgres: PostgresInstallation): Promise<string> {
+  return withSources(postgres, async (build, original) => {
     await make(build, original);
     const installed = (await mayChange(original))
       ? await install(build, original)
@@ -201,16 +201,21 @@ function configProgram(postgres: PostgresInstallation): string {
 /** Runs `work` in a temporary copy of the sources, with the tools that a build for this PostgreSQL needs. */
 async function withSources<T>(
   postgres: PostgresInstallation,
-  work: (build: string) => Promise<T>,
+  work: (build: string, postgres: PostgresInstallation) => Promise<T>,
 ): Promise<T> {
   await requireBuildTools(postgres);
+  // apt upgrades the server to the version of its headers.
+  const present = await postgresIn(postgres.directory);
+  progress(
+    `compiling the extension ${extensionName} for PostgreSQL ${present.version}; this takes some minutes`,
+  );
   const build = await mkdtemp(join(tmpdir(), 'kluster-extension-'));
   try {
     for (const name of await sourceNames()) {
       await mkdir(dirname(join(build, name)), { recursive: true });
       await cp(join(sourceDirectory, name), join(build, name));
     }
-    return await work(build);
+    return await work(build, present);
   } finally {
     await rm(build, { recursive: true, force: true });
   }

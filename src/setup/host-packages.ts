@@ -46,11 +46,20 @@ export async function aptInstall(names: readonly string[]): Promise<void> {
     environment: { DEBIAN_FRONTEND: 'noninteractive', NEEDRESTART_SUSPEND: '1' },
   };
   const waiting = ['-o', 'DPkg::Lock::Timeout=300', '-o', 'Dpkg::Options::=--force-confold'];
+  await announceUpgrades(install);
   const first = await runProgram([...install, ...waiting], options);
   if (first.status === 0) return;
   // Outdated lists have versions that no longer exist on the mirror.
   await updateLists();
+  await announceUpgrades(install);
   await runOrFail([...install, ...waiting], aptAdvice, options);
+}
+
+/** Other programs may use these packages, and a package may restart its service. */
+async function announceUpgrades(install: readonly [string, ...string[]]): Promise<void> {
+  const { stdout } = await runProgram([...install, '--simulate'], { deadlineMs: aptDeadlineMs });
+  for (const [, name = '', from = '', to = ''] of stdout.matchAll(/^Inst (\S+) \[(\S+)\] \((\S+)/gm))
+    progress(`  this upgrades the system's ${name} from ${from} to ${to}`);
 }
 
 /** The newest major version among the package names that the extension supports. */

@@ -33,11 +33,12 @@ const elfMagic = Buffer.from('\u007fELF');
 /**
  * Unpacks Debian's newest PostgreSQL that the extension supports below `engines`, with libraries and headers.
  * For machines whose own PostgreSQL is missing, too old, too new, or unsuitable for building the extension.
+ * @param wanted another major version than the newest one
  */
-export async function unpackPostgres(engines: string): Promise<PostgresInstallation> {
+export async function unpackPostgres(engines: string, wanted?: number): Promise<PostgresInstallation> {
   return whileFilling({ engine: 'PostgreSQL', engines, neededBytes }, async (temporary) => {
     const apt = await PrivateApt.open(join(temporary, 'apt'), suites, notNeeded);
-    const major = newestOffered(await apt.packagesNamed('postgresql-'));
+    const major = wanted ?? newestOffered(await apt.packagesNamed('postgresql-'));
     if (major === undefined) {
       throw new SetupError(
         `Debian (${suites.join(', ')}) has no PostgreSQL that the extension is made for`,
