@@ -14,6 +14,8 @@ const connectTimeoutMs = 700;
 const statementTimeoutMs = 1000;
 /** In ms, for all statements together. */
 const checkTimeoutMs = 1500;
+/** Planned work waits so many times as long: nothing waits for it, and it would fail on a node that is only busy. */
+const plannedFactor = 4;
 /** ER_CON_COUNT_ERROR. ER_USER_LIMIT_REACHED cannot happen, because the account has no limit. */
 const tooManyConnections = 1040;
 
@@ -24,18 +26,24 @@ interface Asking {
   readonly haMode: HaMode;
   /** In ms; time for its machine to accept the connection. */
   readonly reachTimeoutMs?: number | undefined;
+  readonly isPlanned?: boolean;
 }
 
 /** Reads the state of one node. A node that does not answer in time is a result, not an error. */
 export async function observeNode(
   access: NodeAccess,
   node: StorageNode,
-  { haMode, reachTimeoutMs }: Asking,
+  { haMode, reachTimeoutMs, isPlanned = false }: Asking,
   signal: AbortSignal,
 ): Promise<NodeCheck> {
-  const limits = { connectTimeoutMs, reachTimeoutMs, statementTimeoutMs };
+  const factor = isPlanned ? plannedFactor : 1;
+  const limits = {
+    connectTimeoutMs: factor * connectTimeoutMs,
+    reachTimeoutMs,
+    statementTimeoutMs: factor * statementTimeoutMs,
+  };
   try {
-    const answer = await withDeadline(checkTimeoutMs, signal, (bounded) =>
+    const answer = await withDeadline(factor * checkTimeoutMs, signal, (bounded) =>
       access.mysql(node, bounded, (session) => ask(session, haMode), limits),
     );
     return { node, answer, failure: null, busy: false };

@@ -114,7 +114,8 @@ export async function chooseTarget(
 ): Promise<ManualSwitchPrepared> {
   const context = await readShardContext(services.catalog, shard.id, signal);
   const serving = context.nodes.filter(isInUse);
-  const observe = (node: StorageNode) => observeNode(context.access, node, cluster, signal);
+  const observe = (node: StorageNode) =>
+    observeNode(context.access, node, { ...cluster, isPlanned: true }, signal);
   const [primary, ...others] = await Promise.all([
     observe(master),
     ...serving.filter(({ id }) => id !== master.id).map(observe),

@@ -95,7 +95,9 @@ export async function faultAmong(
   const { shard, access, cluster } = now;
   const absent = nodes.find((node) => !isInUse(node));
   if (absent !== undefined) return `${colonAddress(absent)} of ${shard.name} is ${absent.status}`;
-  for (const check of await Promise.all(nodes.map((node) => observeNode(access, node, cluster, signal)))) {
+  for (const check of await Promise.all(
+    nodes.map((node) => observeNode(access, node, { ...cluster, isPlanned: true }, signal)),
+  )) {
     const fault = faultOf(now, check);
     if (fault !== null) return `${colonAddress(check.node)} of ${shard.name} ${fault}`;
   }
