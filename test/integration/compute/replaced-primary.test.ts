@@ -193,6 +193,17 @@ it('a statement can be cancelled while the shard accepts no further encrypted co
   await expect(waiting.query('DELETE FROM two WHERE id = 500')).rejects.toMatchObject({ code: '57014' });
 });
 
+it('a timer of the session does not break the TLS handshake with a distant shard', async () => {
+  ownAddress = '127.0.0.2';
+  const { proxy } = await shardThatFreezes();
+  proxy.delay(30);
+  const session = await node.session();
+  // The statistics worker has such a timer.
+  const timer = setInterval(() => process.kill(Number(processOf(session)), 'SIGALRM'), 5);
+  onTestFinished(() => clearInterval(timer));
+  expect((await session.query('SELECT id FROM parts WHERE id = 2000')).rows).toEqual([{ id: 2000 }]);
+});
+
 it('a session obeys statement_timeout after a commit that had to wait for a new primary', async () => {
   const { proxy } = await shardThatFreezes();
   const session = await node.session();

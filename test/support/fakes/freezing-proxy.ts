@@ -13,6 +13,7 @@ export class FreezingProxy {
   #losing = false;
   #greetsOnly = false;
   #awaited = '';
+  #delayMs = 0;
 
   private constructor(target: HostPort) {
     this.#server = createServer((client) => {
@@ -57,6 +58,11 @@ export class FreezingProxy {
     this.#greetsOnly = true;
   }
 
+  /** As in a slow network. */
+  delay(milliseconds: number): void {
+    this.#delayMs = milliseconds;
+  }
+
   freeze(): void {
     this.#frozen = true;
   }
@@ -76,7 +82,9 @@ export class FreezingProxy {
   #link(from: Socket, to: Socket, isLost: (data: Buffer) => boolean = () => false): void {
     this.#sockets.add(from);
     from.on('data', (data) => {
-      if (!this.#frozen && !isLost(data)) to.write(data);
+      if (this.#frozen || isLost(data)) return;
+      if (this.#delayMs === 0) to.write(data);
+      else setTimeout(() => to.write(data), this.#delayMs);
     });
     from.on('error', () => undefined);
     from.on('close', () => {

@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/socket.h>
 
 #include "utils/memutils.h"
@@ -199,6 +200,22 @@ never_block(KlusterConnection *connection)
 						errmsg("%s: the socket cannot be made non-blocking: %m", connection->label)));
 }
 
+/*
+ * The client library waits for the TLS handshake in the kernel, and gives up when a signal interrupts it. So timers and messages of other
+ * processes wait meanwhile, at most for the timeout of the connection. A cancel still ends the handshake.
+ */
+static void
+hold_routine_signals(sigset_t *before)
+{
+	sigset_t held;
+
+	sigemptyset(&held);
+	sigaddset(&held, SIGALRM);
+	sigaddset(&held, SIGHUP);
+	sigaddset(&held, SIGUSR1);
+	sigprocmask(SIG_BLOCK, &held, before);
+}
+
 bool
 kluster_connect(KlusterConnection *connection, TimestampTz until)
 {
@@ -206,6 +223,7 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 	unsigned int seconds = (unsigned int) ((left + 999) / 1000);
 	MYSQL *connected = NULL;
 	int wishes;
+	sigset_t signals;
 
 	KLUSTER_ASSERT(connection->mysql == NULL);
 	connection->mysql = mysql_init(NULL);
@@ -215,14 +233,18 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 	mysql_options(connection->mysql, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
 	mysql_options(connection->mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
 	kluster_protect(connection->mysql, connection->host);
+	hold_routine_signals(&signals);
 	wishes = mysql_real_connect_start(&connected, connection->mysql, connection->host, connection->user,
 									  connection->password, NULL, connection->port, NULL,
 									  CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
+	sigprocmask(SIG_SETMASK, &signals, NULL);
 	while (wishes != 0)
 	{
 		int happened = kluster_wait(connection, wishes, until);
 
+		hold_routine_signals(&signals);
 		wishes = mysql_real_connect_cont(&connected, connection->mysql, happened);
+		sigprocmask(SIG_SETMASK, &signals, NULL);
 		/* The client library ignores the timeout of an encrypted connection. */
 		if (happened == MYSQL_WAIT_TIMEOUT && wishes != 0)
 		{
