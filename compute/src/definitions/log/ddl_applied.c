@@ -188,6 +188,24 @@ role_of(const char *name)
 }
 
 /*
+ * What setval() logs. It creates nothing and runs nobody's function, so it needs no role. Its caller need not own the sequence, and may
+ * exist on one compute node only, as the role that loads restored rows does.
+ */
+static bool
+only_restarts_sequence(const char *source)
+{
+	static const char beginning[] = "ALTER SEQUENCE ";
+	List *parsed = strncmp(source, beginning, strlen(beginning)) == 0 ? pg_parse_query(source) : NIL;
+	AlterSeqStmt *statement;
+
+	if (list_length(parsed) != 1 || !IsA(linitial_node(RawStmt, parsed)->stmt, AlterSeqStmt))
+		return false;
+	statement = castNode(AlterSeqStmt, linitial_node(RawStmt, parsed)->stmt);
+	return statement->sequence->schemaname != NULL && list_length(statement->options) == 1 &&
+		   strcmp(linitial_node(DefElem, statement->options)->defname, "restart") == 0;
+}
+
+/*
  * Executes the entry as the user who defined it. It may call functions of this user in a process that was
  * started as superuser. The restricted operation prevents them from becoming superuser again.
  */
@@ -196,11 +214,12 @@ apply_now(const KlusterLoggedEntry *entry)
 {
 	Oid user;
 	int context;
-	Oid session = role_of(entry->user);
-	Oid role = role_of(entry->role);
 	const char *source = kluster_apply_settings(entry->source);
+	bool needs_role = !only_restarts_sequence(source);
+	Oid session = needs_role ? role_of(entry->user) : BOOTSTRAP_SUPERUSERID;
+	Oid role = needs_role ? role_of(entry->role) : BOOTSTRAP_SUPERUSERID;
 
-	set_for_entry("search_path", entry->search_path);
+	set_for_entry("search_path", needs_role ? entry->search_path : "pg_catalog");
 	/* The first compute node has made these checks, unless its session had turned them off, as every dump does. */
 	set_for_entry("check_function_bodies", "off");
 	set_for_entry("row_security", "on");
