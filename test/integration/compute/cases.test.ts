@@ -1,0 +1,78 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { postgresWithExtension } from '../../support/compute-engines.ts';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';
+import { startSecondComputeNode } from '../../support/second-compute-node.ts';
+import { parseCases, readCases } from '../../support/sql-cases/case-file.ts';
+import { compareCase, type CaseServers } from '../../support/sql-cases/compare-case.ts';
+import { usualPatience } from '../../support/sql-cases/play-case.ts';
+
+const directory = join(import.meta.dirname, '../../cases');
+const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
+  name.endsWith('.sql'),
+);
+const port = 29_730;
+const role = { user: 'application', password: 'Application-1' };
+
+let first: ComputeNode;
+let plain: PostgresServer;
+let servers: CaseServers;
+
+beforeAll(async () => {
+  first = await startComputeNode(port);
+  const second = await startSecondComputeNode(first, 2, port + 1);
+  plain = await startPostgresServer('127.0.0.1', port + 2, { installation: await postgresWithExtension() });
+  for (const { address } of [first, second])
+    await withPostgres(address, AbortSignal.timeout(60_000), (session) =>
+      defineApplicationRole(session, role),
+    );
+  const login = { host: '127.0.0.1', ...role };
+  servers = {
+    nodes: [
+      { ...login, port },
+      { ...login, port: port + 1 },
+    ],
+    plain: plain.address,
+  };
+});
+afterAll(() => plain?.stop());
+
+describe.for(files)('%s', (file) => {
+  for (const sqlCase of readCases(join(directory, file)))
+    it(sqlCase.name, async () => {
+      expect((await compareCase(sqlCase, servers)).join('\n')).toBe('');
+    });
+});
+
+it('finds each kind of difference, and leaves nothing', async () => {
+  const [wrong = expect.fail()] = parseCases(
+    'wrong',
+    `-- case: only the cluster gets a row and a lock
+     create role passing; create table t (id int primary key); insert into t values (1)
+     K: insert into t values (2)
+     select max(id) from t; select 1 / 0
+     update t set id = id
+     insert into t values (2)
+     K: insert into t values (2)
+     select id from t order by id
+     K: begin; select from t where id = 1 for update
+     B: delete from t where id = 1 -- at once
+     K: commit`,
+  );
+  const differences = await compareCase(wrong, servers, { ...usualPatience, waitingMs: 500 });
+  expect(differences).toEqual(
+    [
+      /:4:.*\["2"\].*\["1"\]/s,
+      /:5:.*UPDATE 2.*UPDATE 1/s,
+      /:6:.*23505/s,
+      /:7:.*must succeed/s,
+      /:10:.*waits/s,
+    ].map((pattern): unknown => expect.stringMatching(pattern)),
+  );
+  const left = `SELECT datname FROM pg_database WHERE datname ~ '^sql_case' UNION SELECT rolname FROM pg_roles WHERE rolname = 'passing'`;
+  expect((await (await first.session()).query(left)).rows).toEqual([]);
+});

@@ -1,0 +1,90 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from 'pg';
+import type { CaseRequest } from './case-file.ts';
+import type { CaseSession, Exchange } from './case-session.ts';
+
+/**
+ * Sends the requests of a case to two sessions. PostgreSQL goes first, and tells exactly when a session waits for the other one.
+ * The cluster then follows this schedule, so a slow machine does not change the order of events.
+ */
+
+export type Sessions = readonly [CaseSession, CaseSession];
+
+/** In ms. */
+export interface Patience {
+  /** For a request that waits in PostgreSQL too, to get to its lock. */
+  readonly blockedMs: number;
+  /** After this time, a request counts as waiting for the transaction of the other session. */
+  readonly waitingMs: number;
+  readonly deadlineMs: number;
+}
+
+export const usualPatience: Patience = { blockedMs: 1000, waitingMs: 10_000, deadlineMs: 120_000 };
+
+export interface Play {
+  readonly exchanges: readonly Exchange[];
+  /** For each request: those without an answer when the next one was sent. */
+  readonly waiting: ReadonlyMap<CaseRequest, readonly CaseRequest[]>;
+}
+
+async function waitFor(holds: (waitedMs: number) => boolean | Promise<boolean>): Promise<void> {
+  for (const began = performance.now(); !(await holds(performance.now() - began));) await sleep(5);
+}
+
+const unanswered = (exchanges: readonly Exchange[]): readonly CaseRequest[] =>
+  exchanges.filter(({ isAnswered }) => !isAnswered).map(({ request }) => request);
+
+async function play(
+  requests: readonly CaseRequest[],
+  sessions: Sessions,
+  deadlineMs: number,
+  mayGoOn: (sent: CaseRequest, open: readonly CaseRequest[], waitedMs: number) => boolean | Promise<boolean>,
+): Promise<Play> {
+  const exchanges: Exchange[] = [];
+  const waiting = new Map<CaseRequest, readonly CaseRequest[]>();
+  for (const request of requests) {
+    exchanges.push(sessions[request.session].send(request));
+    await waitFor((waitedMs) => {
+      const open = unanswered(exchanges);
+      if (open[0] === undefined) return true;
+      if (waitedMs > deadlineMs) throw new Error(`line ${open[0].line} has no answer after ${deadlineMs} ms`);
+      return request !== requests.at(-1) && mayGoOn(request, open, waitedMs);
+    });
+    waiting.set(request, unanswered(exchanges));
+  }
+  return { exchanges, waiting };
+}
+
+/** If both sessions wait, it is a deadlock, which the server ends by itself. */
+const areOfOneSession = (open: readonly CaseRequest[]): boolean =>
+  new Set(open.map(({ session }) => session)).size === 1;
+
+export function playOnPostgres(
+  requests: readonly CaseRequest[],
+  sessions: Sessions,
+  { monitor, deadlineMs }: { readonly monitor: Client; readonly deadlineMs: number },
+): Promise<Play> {
+  const common = requests.filter(({ isOnlyForCluster }) => !isOnlyForCluster);
+  return play(common, sessions, deadlineMs, async (_sent, open) => {
+    if (!areOfOneSession(open)) return false;
+    const { rowCount } = await monitor.query(
+      'SELECT FROM unnest($1::int[]) pid WHERE (pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid)) && $1',
+      [sessions.map(({ pid }) => pid)],
+    );
+    return rowCount === 1;
+  });
+}
+
+export function playOnCluster(
+  requests: readonly CaseRequest[],
+  sessions: Sessions,
+  { model, blockedMs, waitingMs, deadlineMs }: Patience & { readonly model: Play },
+): Promise<Play> {
+  return play(requests, sessions, deadlineMs, (sent, open, waitedMs) => {
+    const last = requests.findLast(({ line, isOnlyForCluster }) => line <= sent.line && !isOnlyForCluster);
+    const expected = model.waiting.get(last ?? sent) ?? [];
+    if (open.every((request) => expected.includes(request)))
+      return !open.includes(sent) || waitedMs > blockedMs;
+    return areOfOneSession(open) && sessions.every(({ isActive }) => isActive) && waitedMs > waitingMs;
+  });
+}
