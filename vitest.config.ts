@@ -3,6 +3,7 @@ import { compiledSources } from './test/support/run/compiled-sources.ts';
 import { LongestFirst } from './test/support/longest-first.ts';
 import { testFolder, withEngines } from './test/support/run/test-folder.ts';
 import { announceTestRun } from './test/support/run/test-run.ts';
+import { workers } from './test/support/run/workers.ts';
 
 announceTestRun();
 
@@ -13,7 +14,7 @@ const plugins = isCompiled ? [compiledSources(import.meta.dirname)] : [];
 export default defineConfig({
   test: {
     projects: [
-      testFolder('unit', { order: 0, seconds: 30, filesAtOnce: 2, isolate: false }),
+      { plugins, ...testFolder('unit', { order: 0, seconds: 30, filesAtOnce: workers, isolate: false }) },
       { plugins, ...testFolder('integration', withEngines) },
       { plugins, ...testFolder('e2e', withEngines) },
       // `vi.mock` needs the sources.

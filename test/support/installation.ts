@@ -16,6 +16,7 @@ import { endEngines } from './end-engines.ts';
 import { requireNoFailedAssertion } from './failed-assertions.ts';
 import { expectHealthy } from './healthy.ts';
 import { configureLoopback } from './loopback.ts';
+import { worker } from './run/workers.ts';
 import { templateCache } from './template-cache.ts';
 
 /** Addresses and ports of one test file. Files that run in parallel need different ones. */
@@ -53,9 +54,6 @@ export interface TestMachine {
 }
 
 const agentPort = 35_002;
-
-/** Two files run in parallel, in workers 1 and 2. */
-const worker = Number(process.env['VITEST_POOL_ID'] ?? '0');
 
 /**
  * Each machine has its own range. Group replication uses its port on all addresses of the host (XCom ignores

@@ -7,6 +7,7 @@ import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { numberOf, textOf, type SqlAddress, type SqlRow } from '../../../src/engines/sql.ts';
 import { readTextFile } from '../../../src/system/json-file.ts';
+import { worker } from '../../support/run/workers.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { endProcess, leftProcesses } from '../../support/leftovers.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
@@ -18,7 +19,7 @@ import type { Timeline } from './timeline.ts';
 
 const machines = 3;
 /** Each test worker needs its own network. */
-const network = `10.77.${process.env['VITEST_POOL_ID'] ?? '0'}`;
+const network = `10.77.${String(worker)}`;
 const deadline = (): AbortSignal => AbortSignal.timeout(10_000);
 
 /**

@@ -10,6 +10,8 @@ export function compiledSources(root: string): Plugin {
   return {
     name: 'compiled-sources',
     enforce: 'pre',
+    // Vitest decides by this list, and would transform the modules in spite of `external` below.
+    config: () => ({ test: { server: { deps: { external: [/\/dist\/src\//] } } } }),
     resolveId(imported, importer) {
       if (importer === undefined || !imported.startsWith('.')) return null;
       const file = resolve(dirname(importer), imported);

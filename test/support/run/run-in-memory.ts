@@ -3,10 +3,11 @@ import { mkdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { errorText } from '../../../src/core/errors/kluster-error.ts';
 import type { TestRun } from './test-run.ts';
+import { bytesOfWorker, workers } from './workers.ts';
 
 /** In bytes; the files of a run need less than a third of it, and its servers as much again. */
-const neededMemory = 12 * 1024 ** 3;
-const size = '8g';
+const neededMemory = workers * bytesOfWorker;
+const size = `${String(4 * workers)}g`;
 
 /**
  * Mounts a file system in memory on the directory of a run, unless memory is short or TMPDIR names a place. On a disk, servers

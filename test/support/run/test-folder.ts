@@ -1,3 +1,5 @@
+import { workers } from './workers.ts';
+
 export interface Limits {
   /** Folders with the same number run in parallel, after those with a lower one. */
   readonly order: number;
@@ -26,8 +28,5 @@ export function testFolder(name: string, { order, seconds, filesAtOnce, isolate 
   };
 }
 
-/**
- * These files start servers and may replace modules. Three at once would be faster on a quiet machine, but two cores
- * are then so busy that servers miss the deadlines of health checks and jobs.
- */
-export const withEngines: Limits = { order: 1, seconds: 360, filesAtOnce: 2, isolate: true };
+/** These files start servers and may replace modules. */
+export const withEngines: Limits = { order: 1, seconds: 360, filesAtOnce: workers, isolate: true };
