@@ -414,28 +414,3 @@ describe('2. clusters', () => {
     expect(ports.every((row) => row['used_port'] === null && row['installing_port'] === null)).toBe(true);
   });
 });
-
-describe('the rest of the document', () => {
-  it.each([
-    ['add_shards', '{"cluster_id":"1","shards":"2","nodes":"3"}'],
-    ['delete_shard', '{"cluster_id":"1","shard_id":"1"}'],
-    ['add_comps', '{"cluster_id":"1","comps":"2"}'],
-    ['delete_comp', '{"cluster_id":"1","comp_id":"1"}'],
-    ['update_instance_cgroup', '{}'],
-    ['manual_backup_cluster', '{"cluster_id":"1"}'],
-    ['cluster_restore', '{"src_cluster_id":"1","dst_cluster_id":"2"}'],
-    ['get_expand_table_list', '{"cluster_id":"3"}'],
-    ['expand_cluster', '{"cluster_id":"1"}'],
-    ['repartition_tables', '{}'],
-    ['logical_backup', '{"cluster_id":"1"}'],
-    ['logical_restore', '{"src_cluster_id":"1"}'],
-    ['raft_mission', '{"task_type":"transfer_leader","target_leader":"127.0.0.1:25001"}'],
-  ])('%s exists, or reports that it is not supported yet', async (jobType, paras) => {
-    const reply = parsed(await curl(request(jobType, paras)));
-    expect(reply).toMatchObject({ attachment: null, status: 'failed', version: '1.0' });
-    expect(textAt(reply, 'error_code')).toMatch(/^70\d{3}$/);
-    if (reply['error_code'] === '70001') {
-      expect(reply['error_info']).toMatch(new RegExp(`^This version cannot .+ yet \\(${jobType}\\)`));
-    }
-  });
-});

@@ -67,7 +67,7 @@ export class ManagerOfSeveral {
   }
 
   /** Returns when the other managers have added it. */
-  async join(inviting: ManagerOfSeveral): Promise<void> {
+  async join(inviting: { readonly url: string }): Promise<void> {
     await ensureHome(this.home);
     const invitation = await new ManagerClient({ url: inviting.url }).invite();
     const bundle = await acceptInvitation(invitation, new AbortController().signal);

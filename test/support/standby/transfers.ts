@@ -4,7 +4,6 @@ import { expect } from 'vitest';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 
 const accounts = 20;
-const pauseMs = 25;
 
 /** Money moves between two shards. Each transfer has a row with a number from a sequence. */
 export const bankTables = (shards: readonly [number, number]): readonly string[] => [
@@ -15,13 +14,19 @@ export const bankTables = (shards: readonly [number, number]): readonly string[]
   `INSERT INTO payees SELECT n, 0 FROM generate_series(1, ${String(accounts)}) n`,
 ];
 
-async function connect({ hostaddr: host, port, user, password }: SqlAddress): Promise<Client> {
+async function connect({
+  hostaddr: host,
+  port,
+  user,
+  password,
+  database = 'postgres',
+}: SqlAddress): Promise<Client> {
   const client = new Client({
     host,
     port,
     user,
     password,
-    database: 'postgres',
+    database,
     connectionTimeoutMillis: 3000,
     query_timeout: 30_000,
   });
@@ -43,10 +48,14 @@ export interface Acknowledged {
 /** Applications that try to write to all given clusters all the time. */
 export class Transfers {
   readonly acknowledged: Acknowledged[] = [];
+  readonly #lastErrors = new Map<number, string>();
   readonly #stop = new AbortController();
   readonly #writers: readonly Promise<void>[];
 
-  constructor(clusters: readonly SqlAddress[]) {
+  readonly #pauseMs: number;
+
+  constructor(clusters: readonly SqlAddress[], pauseMs = 25) {
+    this.#pauseMs = pauseMs;
     this.#writers = clusters.flatMap((address, cluster) => [1, 2].map(() => this.#write(address, cluster)));
   }
 
@@ -62,11 +71,12 @@ export class Transfers {
           begunAt,
           at: performance.now(),
         });
-      } catch {
+      } catch (error) {
+        this.#lastErrors.set(cluster, String(error));
         if (!(await isRolledBack(client))) client = null;
-        await sleep(pauseMs);
+        await sleep(this.#pauseMs);
       }
-      await sleep(pauseMs);
+      await sleep(this.#pauseMs);
     }
     await client?.end();
   }
@@ -76,7 +86,8 @@ export class Transfers {
     const before = this.acknowledged.length;
     const count = (): number =>
       this.acknowledged.slice(before).filter((one) => one.cluster === cluster).length;
-    await expect.poll(count, { timeout: 120_000, interval: 100 }).toBeGreaterThan(5);
+    const state = () => count() > 5 || (this.#lastErrors.get(cluster) ?? 'the writers wait');
+    await expect.poll(state, { timeout: 120_000, interval: 100 }).toBe(true);
   }
 
   /** For each change of the cluster that acknowledges: the time between the two acknowledgements, in ms. */

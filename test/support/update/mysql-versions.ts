@@ -1,7 +1,9 @@
-import { rm, symlink } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mysqlOfTests, olderVersions } from '../../../scripts/setup/older-mysql.ts';
 import type { MysqlInstallation } from '../../../src/engines/installation/installation.ts';
+import { mysqlIn } from '../../../src/engines/installation/mysql-installation.ts';
+import { engineMarkFile } from '../../../src/engines/installation/private-prefix.ts';
 import { ownDirectory } from '../scratch.ts';
 
 /** Two patch releases of MySQL 8.4, only for long tests. `findMysql()` gives the newest version. */
@@ -27,4 +29,30 @@ export async function mysqlChoice(installations: readonly MysqlInstallation[]): 
   };
   for (const installation of installations) await choice.add(installation);
   return choice;
+}
+
+/** Of the same length, so that it fits into the program. */
+export const otherPatchNumber = (version: string): string =>
+  version.replace(/\d$/, (digit) => (digit === '9' ? '8' : String(Number(digit) + 1)));
+
+/**
+ * The same MySQL with another patch number, because Debian offers only one release at a time. Its servers report this number.
+ * `long/update` updates between real releases.
+ */
+export async function renumberedMysql(original: MysqlInstallation): Promise<MysqlInstallation> {
+  const version = otherPatchNumber(original.version);
+  const mirror = async (from: string, to: string): Promise<void> => {
+    await mkdir(to, { recursive: true });
+    for (const name of await readdir(from)) {
+      const [source, target] = [join(from, name), join(to, name)];
+      if (['usr', 'bin', 'sbin'].includes(name)) await mirror(source, target);
+      else if (['mysqld', engineMarkFile].includes(name)) {
+        const content = (await readFile(source, 'latin1')).replaceAll(original.version, version);
+        await writeFile(target, content, { encoding: 'latin1', mode: 0o755 });
+      } else await symlink(source, target);
+    }
+  };
+  const directory = await ownDirectory();
+  await mirror(original.directory, directory);
+  return mysqlIn(directory);
 }

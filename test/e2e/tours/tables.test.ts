@@ -1,0 +1,4 @@
+import { tours } from '../../support/tours/all-tours.ts';
+import { testTour, Tour } from '../../support/tours/tour.ts';
+
+testTour(() => Tour.start({ network: '127.0.102', machines: 1 }), { comps: '2' }, tours.tables);
