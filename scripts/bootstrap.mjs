@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Entry point of `npm run up|down|setup|test|test:long|check|chaos|sanitize|deb|systems|bench|compat`. It installs
+ * Entry point of the scripts in package.json. It installs
  * dependencies and compiles the sources if something has changed, then runs the task. It
  * needs only Node.js, because it runs before anything is installed.
  */
@@ -67,8 +67,12 @@ const tasks = {
   test: (args) => [setUpForTests, buildConsole, ['node_modules/vitest/vitest.mjs', 'run', ...args]],
   'test:long': (args) => [
     [...setUpForTests, '--long'],
+    buildConsole,
     ['node_modules/vitest/vitest.mjs', 'run', '--config', 'test/long/vitest.config.ts', ...args],
   ],
+  'test:postgres': (args) => [setUpForTests, ['dist/scripts/test-postgres/main.js', ...args]],
+  'test:all': (args) => [['dist/scripts/test-all/main.js', ...args]],
+  cases: (args) => [['dist/test/cases/main.js', ...args]],
   docs: () => [['dist/scripts/docs/main.js']],
   check: (args) => [['dist/scripts/check/main.js', ...args]],
   chaos: (args) => [setUpForTests, ['dist/test/chaos/main.js', ...args]],

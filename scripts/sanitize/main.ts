@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp, readdir, readFile, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,13 +8,8 @@ import { preloadVariable, reportsVariable } from '../../test/support/sanitizer.t
 import { buildForTests } from '../../src/setup/compute-extension.ts';
 import { SetupError } from '../../src/setup/report.ts';
 import { runOrFail } from '../../src/setup/run-program.ts';
+import { runExtensionTests } from '../test-postgres/extension-tests.ts';
 import { findingsIn } from './findings.ts';
-
-/**
- * The tests of the extension. The excluded test creates its cluster with an agent, which cannot preload the
- * sanitizer.
- */
-const regressionTests = ['integration/compute', '--exclude=**/atomic-commit.test.ts'];
 
 /**
  * `npm run sanitize [-- [--postgres <directory>] [filter…]]`: runs the tests of the extension with
@@ -47,7 +40,7 @@ async function main(args: readonly string[]): Promise<number> {
       [preloadVariable]: `${await sanitizerLibrary()}:${first}`,
       [reportsVariable]: reports,
     };
-    const passed = await runTests(positionals.length === 0 ? regressionTests : positionals, environment);
+    const passed = await runExtensionTests(positionals, environment);
     const findings = await findingsOf(reports);
     for (const finding of findings) process.stdout.write(`${finding}\n\n`);
     process.stdout.write(`sanitize: ${String(findings.length)} findings\n`);
@@ -60,18 +53,6 @@ async function main(args: readonly string[]): Promise<number> {
 async function sanitizerLibrary(): Promise<string> {
   const advice = 'Install gcc with libasan.';
   return realpath((await runOrFail(['gcc', '-print-file-name=libasan.so'], advice)).trim());
-}
-
-async function runTests(
-  filters: readonly string[],
-  environment: Readonly<Record<string, string>>,
-): Promise<boolean> {
-  const child = spawn(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...filters], {
-    stdio: 'inherit',
-    env: { ...process.env, ...environment },
-  });
-  await once(child, 'exit');
-  return child.exitCode === 0;
 }
 
 async function findingsOf(reports: string): Promise<readonly string[]> {

@@ -16,8 +16,10 @@ import { unpackPostgres } from '../../src/setup/unpacked-postgres.ts';
 const directory = (): string => join(enginesDirectory(), 'test-tools');
 
 /** Without the extension, it serves as a plain PostgreSQL. */
-export async function unpackedNewerPostgres(): Promise<PostgresInstallation | undefined> {
-  const place = join(directory(), unpackedPostgres(newestPostgres), packagedPostgres(newestPostgres));
+export async function unpackedNewerPostgres(
+  major = newestPostgres,
+): Promise<PostgresInstallation | undefined> {
+  const place = join(directory(), unpackedPostgres(major), packagedPostgres(major));
   return postgresIn(place).catch(() => undefined);
 }
 
@@ -48,6 +50,16 @@ export async function newerPostgres(): Promise<PostgresInstallation> {
         '`npm test` once with a network; it fetches what is missing, or says why it cannot',
     );
   }
-  if (!(await presentIn({ original: newer, used: newer })).isCurrent) await installExtensionInto(newer);
-  return newer;
+  return withExtension(newer);
+}
+
+/** Any major version that Debian has, with the extension from the current sources. Fetched on demand. */
+export async function postgresOfTests(major: number): Promise<PostgresInstallation> {
+  return withExtension((await unpackedNewerPostgres(major)) ?? (await unpackPostgres(directory(), major)));
+}
+
+async function withExtension(postgres: PostgresInstallation): Promise<PostgresInstallation> {
+  if (!(await presentIn({ original: postgres, used: postgres })).isCurrent)
+    await installExtensionInto(postgres);
+  return postgres;
 }

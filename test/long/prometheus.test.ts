@@ -11,7 +11,7 @@ import { TestInstallation } from '../support/installation.ts';
 import { monitoringQueries } from '../support/api/metric-names.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
-const network = '127.0.41';
+const network = '127.0.113';
 const prometheus = `http://${network}.1:9090`;
 const patient = { timeout: 30_000, interval: 250 };
 /** In ms; the alert for a shard with too few replicas waits for 30 s. */

@@ -43,7 +43,7 @@ async function session(comp: Comp, application: string): Promise<Client> {
 
 beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), {
-    network: '127.0.143',
+    network: '127.0.111',
     machines: 2,
   });
   const { attachment } = await installation.done('create_cluster', {

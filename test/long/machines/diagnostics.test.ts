@@ -13,7 +13,7 @@ import { startS3 } from '../../support/vaults/servers.ts';
 
 /** `kluster diagnostics` on an installation that breaks more and more. */
 
-const network = '127.0.141';
+const network = '127.0.114';
 const [first, second] = [`${network}.11`, `${network}.12`];
 const password = 'Application-1-test';
 const hook = 'T0123/B0456/hook-key-789';

@@ -8,7 +8,7 @@ const timeout = 400_000;
 let ground: PairGround;
 
 beforeAll(async () => {
-  ground = await PairGround.start('127.0.232', 3);
+  ground = await PairGround.start('127.0.112', 3);
 }, timeout);
 afterAll(() => ground?.close(), timeout);
 

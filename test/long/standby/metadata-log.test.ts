@@ -29,7 +29,7 @@ const sessions: Client[] = [];
 
 beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), {
-    network: '127.0.231',
+    network: '127.0.115',
     machines: 1,
   });
   probe = await CatalogProbe.open(installation.home);

@@ -12,13 +12,6 @@ import type { PostgresInstallation } from '../../../src/engines/installation/pos
 import { packageRoot } from '../../../src/system/package-root.ts';
 import { runIn } from '../clone.ts';
 
-/** An export or a shallow clone lacks the history. */
-export const hasCommit = (commit: string): Promise<boolean> =>
-  runIn(packageRoot(), 'git', 'cat-file', '-e', `${commit}^{commit}`).then(
-    () => true,
-    () => false,
-  );
-
 /**
  * Compiles a commit with today's dependencies, and keeps the result between runs.
  * @returns its directory. `engines/postgres` in it is a copy of PostgreSQL with the extension of that commit.

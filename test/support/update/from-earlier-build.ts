@@ -1,20 +1,25 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ComputeNodeJson } from '../../src/core/api/rest-types.ts';
-import { enginesDirectory, findPostgres } from '../../src/engines/installation/installation.ts';
-import type { PostgresInstallation } from '../../src/engines/installation/postgres-installation.ts';
-import { installMs, runIn } from '../support/clone.ts';
-import { kluster, status, succeeds } from '../support/command-line.ts';
-import { copyEngines, earlierBuild, hasCommit, replaceExtension } from '../support/update/earlier-build.ts';
-import { ownDirectory } from '../support/scratch.ts';
-import { timeAfterCommits } from '../support/time-after-commits.ts';
-import { EarlierApplication } from '../support/update/earlier-application.ts';
-import { earlierTables } from '../support/update/earlier-tables.ts';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { ComputeNodeJson } from '../../../src/core/api/rest-types.ts';
+import { enginesDirectory, findPostgres } from '../../../src/engines/installation/installation.ts';
+import type { PostgresInstallation } from '../../../src/engines/installation/postgres-installation.ts';
+import { readLiveProcess } from '../../../src/manager/process-file.ts';
+import { installMs, runIn } from '../clone.ts';
+import { kluster, status, succeeds } from '../command-line.ts';
+import { copyEngines, earlierBuild, replaceExtension } from './earlier-build.ts';
+import { ownDirectory } from '../scratch.ts';
+import { timeAfterCommits } from '../time-after-commits.ts';
+import { EarlierApplication } from './earlier-application.ts';
+import { earlierTables } from './earlier-tables.ts';
 
-/** It has extension 1.2. */
-const commit = '35fa3358';
-const hostaddr = '127.0.6.43';
+interface EarlierVersion {
+  readonly commit: string;
+  readonly extension: string;
+  /** For its installation. */
+  readonly hostaddr: string;
+}
+
 const size = ['--ha-mode', 'no_rep', '--shards', '2', '--nodes', '1', '--dbcfg', '1'];
 const patiently = { timeout: 240_000, interval: 1000 };
 const renewing = /index_earlier|rebuild_indexes/;
@@ -54,8 +59,7 @@ async function comps(cluster: number): Promise<readonly ComputeNodeJson[]> {
 }
 
 async function restartProgram(name: 'manager' | 'agent'): Promise<void> {
-  // The earlier version writes JSON into this file.
-  const { pid } = JSON.parse(await readFile(join(home, 'run', `${name}.pid`), 'utf8')) as { pid: number };
+  const { pid } = (await readLiveProcess(join(home, 'run', `${name}.pid`))) ?? expect.fail(`no ${name} runs`);
   process.kill(pid);
   // A process that has ended has no command line, also before its parent has noticed.
   await expect
@@ -67,13 +71,14 @@ async function restartProgram(name: 'manager' | 'agent'): Promise<void> {
 /** @returns a session that writes through the restarted node */
 async function restartNode(comp: number, writer: EarlierApplication): Promise<EarlierApplication> {
   await writer.end();
-  const port = String((await comps(1)).find(({ comp_id: id }) => id === comp)?.port);
+  const { hostaddr, port } =
+    (await comps(1)).find(({ comp_id: id }) => id === comp) ?? expect.fail('no such node');
   await current(
     'control-instance',
     '--hostaddr',
     hostaddr,
     '--port',
-    port,
+    String(port),
     '--control',
     'restart',
     '--watch',
@@ -105,7 +110,9 @@ async function doctorsReport(): Promise<string> {
   return stdout;
 }
 
-describe.skipIf(!(await hasCommit(commit)))('an update from extension 1.2', { timeout: 900_000 }, () => {
+/** Builds a commit from the history of git, and updates its installation while applications write. */
+export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion): void {
+  vi.setConfig({ testTimeout: 900_000 });
   let first: EarlierApplication;
   let second: EarlierApplication;
   let restoreTime: string;
@@ -127,7 +134,7 @@ describe.skipIf(!(await hasCommit(commit)))('an update from extension 1.2', { ti
 
   test('the earlier version stores tables and a backup', async () => {
     await first.expectRows(`SELECT extversion FROM pg_extension WHERE extname = 'kluster'`, [
-      { extversion: '1.2' },
+      { extversion: extension },
     ]);
     await first.load();
     const storage = ['--name', 'local', '--stype', 'LOCAL', '--path', join(home, '..', 'backups')];
@@ -179,4 +186,4 @@ describe.skipIf(!(await hasCommit(commit)))('an update from extension 1.2', { ti
     await expectUsable(restored, restored.kept);
     expect(await doctorsReport()).not.toContain('index');
   });
-});
+}

@@ -1,0 +1,49 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../src/system/package-root.ts';
+
+/** The unit that passes or fails, and is repeated after an interruption. */
+export interface Part {
+  readonly name: string;
+  /** A script for Node.js, and its arguments. */
+  readonly command: readonly string[];
+  /** Whether it needs the whole machine. */
+  readonly isExclusive: boolean;
+}
+
+const suffix = '.test.ts';
+
+function longTests(): readonly Part[] {
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--config', 'test/long/vitest.config.ts'];
+  return readdirSync(join(packageRoot(), 'test', 'long'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith(suffix))
+    .toSorted()
+    .map((file) => ({
+      name: `long/${file.slice(0, -suffix.length)}`,
+      command: [...vitest, `test/long/${file}`],
+      isExclusive: false,
+    }));
+}
+
+const exclusive = (name: string, ...command: readonly string[]): Part => ({
+  name,
+  command,
+  isExclusive: true,
+});
+
+/** Everything that `npm test` does not run. */
+export const allParts = (): readonly Part[] => [
+  ...longTests(),
+  // Also in `npm test`. Here it completes the updates from all formats.
+  exclusive('update/from-format-1', 'node_modules/vitest/vitest.mjs', 'run', 'e2e/upgrade'),
+  exclusive('chaos', 'dist/test/chaos/main.js'),
+  exclusive('compat/regression', 'dist/test/compat/main.js'),
+  ...['isolation', 'mappers', 'applications', 'sqlalchemy', 'django'].map((suite) =>
+    exclusive(`compat/${suite}`, 'dist/test/compat/main.js', '--suite', suite),
+  ),
+  ...['17', '18'].map((major) => exclusive(`postgres/${major}`, 'dist/scripts/test-postgres/main.js', major)),
+  exclusive('sanitize', 'dist/scripts/sanitize/main.js'),
+  ...['bookworm', 'trixie'].map((suite) =>
+    exclusive(`systems/${suite}`, 'dist/scripts/systems/main.js', suite),
+  ),
+];
