@@ -175,14 +175,16 @@ export class ManagerConnection {
   private async fetch(call: Call, signal: AbortSignal): Promise<Response> {
     const failures: KlusterError[] = [];
     const isRepeatable = call.method === 'GET' || call.headers?.['idempotency-key'] !== undefined;
-    // Once it is sent, such a request cannot leave a manager that hangs.
-    if (!isRepeatable) await this.leaveIfSilent(this.url, signal);
-    for (let attempt = 0; attempt < this.urls.length; attempt += 1) {
+    // Job types without steps ignore the key, so only a read can leave a manager that may still execute it.
+    const isRead = call.method === 'GET';
+    if (!isRead) await this.leaveIfSilent(this.url, signal);
+    while (failures.length < this.urls.length) {
       const { url } = this;
       try {
-        return await (isRepeatable
+        const response = await (isRead
           ? this.fetchUnlessSilent(url, call, signal)
           : this.fetchOne(url, call, signal));
+        if (response !== null) return response;
       } catch (error) {
         if (call.signal?.aborted === true) throw call.signal.reason;
         failures.push(error instanceof KlusterError ? error : this.unreachable(errorText(error), url));
@@ -199,22 +201,22 @@ export class ManagerConnection {
   /**
    * The kernel accepts connections for a frozen process, so only a health check tells it from a manager that is working on a
    * slow request.
+   * @returns null if it has changed to another manager
    */
-  private async fetchUnlessSilent(url: string, call: Call, signal: AbortSignal): Promise<Response> {
+  private async fetchUnlessSilent(url: string, call: Call, signal: AbortSignal): Promise<Response | null> {
     if (this.urls.length === 1) return this.fetchOne(url, call, signal);
     // Not released, because the body is read later. `signal` ends with the call.
     const request = linkedSignal(signal);
     const waiting = linkedSignal(signal);
-    const watch = async (): Promise<never> => {
+    const watch = async (): Promise<null> => {
       do await sleep(probeAfterMs, waiting.signal);
       while (!(await this.leaveIfSilent(url, waiting.signal)));
-      waiting.signal.throwIfAborted();
-      const silence = new Error('it is silent, while another manager answers');
-      request.abort(silence);
-      throw silence;
+      return null;
     };
     try {
-      return await Promise.race([this.fetchOne(url, call, request.signal), watch()]);
+      const response = await Promise.race([this.fetchOne(url, call, request.signal), watch()]);
+      if (response === null) request.abort(new Error('the manager is silent'));
+      return response;
     } finally {
       waiting.abort(new Error('the request has ended'));
       waiting.release();
@@ -223,17 +225,17 @@ export class ManagerConnection {
 
   /** Changes to another manager, if this one answers no health check and the other one does. */
   private async leaveIfSilent(url: string, signal: AbortSignal): Promise<boolean> {
-    if (this.urls.length === 1 || (await this.isAlive(url, signal))) return false;
-    for (const [index, other] of this.urls.entries()) {
-      if (other === url || !(await this.isAlive(other, signal))) continue;
-      this.current = index;
-      return true;
-    }
-    return false;
+    if (this.urls.length === 1 || (await this.healthOf(url, signal)) !== 'silent') return false;
+    const healths = await Promise.all(
+      this.urls.map(async (other) => (other === url ? 'silent' : this.healthOf(other, signal))),
+    );
+    // During an election no manager is ready, and requests wait there for its end.
+    const next = healths.indexOf(healths.includes('ready') ? 'ready' : 'unready');
+    if (next >= 0) this.current = next;
+    return next >= 0;
   }
 
-  /** Any status counts: during an election all managers answer 503. */
-  private isAlive(url: string, parent: AbortSignal): Promise<boolean> {
+  private healthOf(url: string, parent: AbortSignal): Promise<'ready' | 'unready' | 'silent'> {
     return withDeadline(probeDeadlineMs, parent, async (signal) => {
       const response = await this.send(`${url}/healthz`, {
         method: 'GET',
@@ -241,9 +243,11 @@ export class ManagerConnection {
         signal,
         redirect: 'error',
       });
-      await response.text();
-      return true;
-    }).catch(() => false);
+      const text = await response.text();
+      if (response.ok) return 'ready';
+      // Other errors come from a proxy in front of it.
+      return text.includes('"leader"') ? 'unready' : 'silent';
+    }).catch(() => 'silent' as const);
   }
 
   private fetchOne(url: string, call: Call, signal: AbortSignal): Promise<Response> {

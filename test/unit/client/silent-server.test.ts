@@ -59,3 +59,31 @@ test('a slow call stays with a manager that answers health checks', async () => 
   await new ManagerClient({ url: `${slow.url},${other.url}` }).clusters();
   expect([slow.calls, other.calls]).toEqual([['/api/v1/clusters'], []]);
 });
+
+test('a call passes over a proxy without a manager, and a manager without a leader', async () => {
+  const failing = async (status: number, body: string) =>
+    `http://127.0.21.2:${await serve((_request, response) => response.writeHead(status).end(body))}`;
+  const [frozen, other] = [await recordingManager(null), await recordingManager(0)];
+  const urls = [
+    frozen.url,
+    await failing(502, 'Bad Gateway'),
+    await failing(503, '{"leader":false}'),
+    other.url,
+  ];
+  await new ManagerClient({ url: urls.join() }).submit(
+    { job_type: 'take_backup_key', paras: {} },
+    { idempotencyKey: 'k' },
+  );
+  expect([frozen.calls, other.calls]).toEqual([[], ['/api/v1/jobs']]);
+});
+
+test('a call returns from a frozen manager to one that has restarted', async () => {
+  let requests = 0;
+  const port = await serve((request, response) => {
+    requests += 1;
+    if (requests === 1) request.socket.destroy();
+    else response.end('{"clusters":[]}');
+  });
+  const url = `http://127.0.21.2:${port},${(await recordingManager(null)).url}`;
+  expect(await new ManagerClient({ url }).clusters()).toEqual([]);
+});
