@@ -12,7 +12,7 @@ import {
   readHomeConfig,
   type HomeConfig,
 } from '../manager/home-config.ts';
-import { isDefaultHome, requireInstallation, requireOwnManager } from './home-manager.ts';
+import { requireInstallation, requireOwnManager } from './home-manager.ts';
 import type { JobCommand } from './job-flags.ts';
 import type { ManagerApi } from './manager-api.ts';
 import type { RunningServer } from './serve.ts';
@@ -62,7 +62,7 @@ export interface AgentOptions {
   readonly onManager: () => void;
 }
 
-export function homeOf(context: CliContext, options: GlobalOptions): Home {
+export function homeOf(context: Pick<CliContext, 'environment'>, options: GlobalOptions): Home {
   return homeAt(options.home ?? defaultHomeDirectory(context.environment));
 }
 
@@ -91,7 +91,10 @@ export function typedUrls(text: string, scheme: string): readonly string[] {
 }
 
 /** The address of the manager: --url, or KLUSTER_URL, or the configuration of the home. */
-export async function managerAddress(context: CliContext, options: GlobalOptions): Promise<ManagerAddress> {
+export async function managerAddress(
+  context: Pick<CliContext, 'environment'>,
+  options: GlobalOptions,
+): Promise<ManagerAddress> {
   const { environment } = context;
   const named = options.url ?? environment['KLUSTER_URL'];
   // Without read permission on the home of another user, the URL is needed.
@@ -104,11 +107,12 @@ export async function managerAddress(context: CliContext, options: GlobalOptions
   const trust = (): Promise<ServerTrust> => serverTrust({ environment, home, config }, options);
   // Finds wrong options at once.
   await trust();
-  const isOfHome = named === undefined && (config !== undefined || !isDefaultHome(home));
-  // A copy of the configuration alone describes a manager elsewhere.
+  // Users without a home of their own call the manager at the default port.
+  const isHomeNamed = options.home !== undefined || (environment['KLUSTER_HOME'] ?? '') !== '';
+  const isOfHome = named === undefined && (config !== undefined || isHomeNamed);
   const own = isOfHome && existsSync(home.runDirectory) ? urls[0] : undefined;
   const verify = async (request: string): Promise<void> => {
-    if (isOfHome && config === undefined) requireInstallation(home);
+    if (isOfHome) requireInstallation(home);
     if (own !== undefined && request.startsWith(`${own}/`))
       await unlessForbidden(requireOwnManager(home, own));
   };

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { chmod, rm } from 'node:fs/promises';
 import Type from 'typebox';
 import { packageVersion } from '../system/package-version.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
@@ -74,6 +74,8 @@ export async function recordThisProcess(file: string, role: string): Promise<() 
     version: packageVersion(),
   });
   await replaceFile(file, `${String(process.pid)}\n`);
+  // Commands of other users find out by them whether the server at a port belongs to this home.
+  for (const path of [file, recordFileOf(file)]) await chmod(path, 0o644);
   return async () => {
     const current = await readRecord(file);
     if (current?.pid === process.pid) await forgetProcess(file);

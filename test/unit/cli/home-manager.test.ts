@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { managerAddress } from '../../../src/cli/context.ts';
 import { run } from '../../../src/cli/main.ts';
 import { writeHomeConfig } from '../../../src/manager/home-config.ts';
 import { ensureHome, homeAt, type Home } from '../../../src/manager/home.ts';
@@ -49,3 +50,30 @@ test('no request goes to another installation that has taken the port of a stopp
   expect(await statusOf(home)).toMatchObject({ code: 0 });
   expect(requests).toBe(2);
 });
+
+const verify = async ({ directory }: Home, url: string): Promise<void> =>
+  (await managerAddress({ environment: {} }, { home: directory })).verify(`${url}/api/v1/status`);
+
+test('the configuration of a manager on another machine needs no process here', async () => {
+  const home = homeAt(await ownDirectory());
+  await ensureHome(home);
+  await writeHomeConfig(home, { ...at, bind: '192.0.2.77', agentPort: 35_002, tokens: [] });
+  await expect(verify(home, 'http://192.0.2.77:35001')).resolves.toBeUndefined();
+});
+
+test.runIf(process.getuid?.() === 0)(
+  'another user may call the default port if the manager of the home has it',
+  async () => {
+    const home = homeAt(await ownDirectory());
+    await ensureHome(home);
+    await writeHomeConfig(home, { ...at, bind: at.hostaddr, agentPort: 35_002, tokens: [] });
+    await recordThisProcess(home.managerPidFile, 'manager');
+    const asNobody = async (port: number): Promise<void> => {
+      await recordListening(home.managerPidFile, port);
+      process.seteuid?.(65_534);
+      await verify(home, 'http://127.0.0.1:35001').finally(() => process.seteuid?.(0));
+    };
+    await expect(asNobody(35_001)).resolves.toBeUndefined();
+    await expect(asNobody(35_011)).rejects.toThrow('does not listen there');
+  },
+);
