@@ -3,14 +3,15 @@ export type UndoneRange = [from: number, to: number];
 
 const savepointStatement = /^(SAVEPOINT|ROLLBACK)(?: (?:TO )?(.+))?$/s;
 
-/** MySQL ignores case and accents in these names. The quotes in the log depend on settings of the session. */
+/** MySQL ignores case and accents in these names (utf8mb3_general_ci). The quotes in the log depend on settings of the session. */
 function keyOf(name: string): string {
   const [, quote, quoted = ''] = /^(["`])(.*)\1$/s.exec(name) ?? [];
   const plain = quote === undefined ? name : quoted.replaceAll(quote + quote, quote);
   return plain
-    .normalize('NFD')
-    .replaceAll(/\p{Mark}/gu, '')
-    .toLowerCase();
+    .replaceAll(/[^йЙ]/gu, (letter) => letter.normalize('NFD'))
+    .replaceAll(/[\u0300-\u036F]/gu, '')
+    .toLowerCase()
+    .replaceAll('ß', 's');
 }
 
 /**

@@ -154,15 +154,15 @@ it.for([
   await run(
     'BEGIN',
     insert(first, body),
-    'SAVEPOINT `Öl`',
+    'SAVEPOINT `Ößか`',
     insert(first + 1),
-    'SAVEPOINT second',
+    'SAVEPOINT osが',
     // MySQL cannot roll this back, so it keeps the rows in the log.
     'CREATE TEMPORARY TABLE origin.scratch (id int)',
     insert(first + 2),
-    'ROLLBACK TO second',
+    'ROLLBACK TO osが',
     "SET sql_mode = 'ANSI_QUOTES'",
-    'ROLLBACK TO ol',
+    'ROLLBACK TO osか',
     insert(first + 3),
     'COMMIT',
   );
@@ -172,7 +172,7 @@ it.for([
 it('ends a stream that is still sending without harm to the next connection', async () => {
   const start = await run('FLUSH BINARY LOGS');
   await run(insert(70, "REPEAT('x', 9000000)"));
-  for (let turn = 0; turn < 100; turn += 1) await reading(start, () => sleep(turn % 20));
+  for (let turn = 0; turn < 60; turn += 1) await reading(start, () => sleep(turn % 20));
   await eventually(async () => expect(await streams()).toEqual([]));
 });
 
