@@ -177,6 +177,7 @@ test('an event trigger fires once in the cluster, and its DDL reaches all comput
     'CREATE UNIQUE INDEX CONCURRENTLY ON kept (a)',
     'REFRESH MATERIALIZED VIEW CONCURRENTLY kept',
     'GRANT TEMPORARY ON DATABASE audited TO shop',
+    "SELECT setval('audit.event_id_seq', 1000000)",
     'CREATE SEQUENCE counter; ALTER SEQUENCE counter RENAME TO numbers; DROP SEQUENCE numbers',
   ])
     await session.query(statement);

@@ -36,6 +36,7 @@
 #define LOCK_KEY 0x6b6c7573
 
 static const KlusterLoggedEntry *applying = NULL;
+static bool is_only_restart = false;
 
 uint64
 kluster_replay_token(void)
@@ -205,6 +206,12 @@ only_restarts_sequence(const char *source)
 		   strcmp(linitial_node(DefElem, statement->options)->defname, "restart") == 0;
 }
 
+bool
+kluster_replays_restart(void)
+{
+	return applying != NULL && is_only_restart;
+}
+
 /*
  * Executes the entry as the user who defined it. It may call functions of this user in a process that was
  * started as superuser. The restricted operation prevents them from becoming superuser again.
@@ -219,6 +226,7 @@ apply_now(const KlusterLoggedEntry *entry)
 	Oid session = needs_role ? role_of(entry->user) : BOOTSTRAP_SUPERUSERID;
 	Oid role = needs_role ? role_of(entry->role) : BOOTSTRAP_SUPERUSERID;
 
+	is_only_restart = !needs_role;
 	set_for_entry("search_path", needs_role ? entry->search_path : "pg_catalog");
 	/* The first compute node has made these checks, unless its session had turned them off, as every dump does. */
 	set_for_entry("check_function_bodies", "off");

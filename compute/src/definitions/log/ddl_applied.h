@@ -35,6 +35,9 @@ extern uint32 kluster_replay_shard(void);
 /* Is an entry being applied? */
 extern bool kluster_replaying(void);
 
+/* The entry only restarts a sequence, as setval() does. It runs without the role of its author, so it must fire no event trigger. */
+extern bool kluster_replays_restart(void);
+
 /* Applies an entry in its own transaction. `is_continued`: the next entry was made by the same one. */
 extern void kluster_apply(const KlusterLoggedEntry *entry, bool is_continued);
 

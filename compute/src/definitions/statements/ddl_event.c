@@ -94,7 +94,8 @@ kluster_note_events(KlusterLogEntry *entry)
 bool
 kluster_are_events_off(void)
 {
-	return is_own_ddl || (kluster_replaying() && kluster_entry_note(NOTE) != NULL);
+	return is_own_ddl || kluster_replays_restart() ||
+		   (kluster_replaying() && kluster_entry_note(NOTE) != NULL);
 }
 
 void
