@@ -61,7 +61,10 @@ it('finds each kind of difference, and leaves nothing', async () => {
      select id from t order by id
      K: begin; select from t where id = 1 for update
      B: delete from t where id = 1 -- at once
-     K: commit`,
+     K: commit
+     creat table mistyped ()
+     create database sql_case_extra
+     alter role current_user set work_mem = '7MB'`,
   );
   const differences = await compareCase(wrong, servers, { ...usualPatience, waitingMs: 500 });
   expect(differences).toEqual(
@@ -71,8 +74,9 @@ it('finds each kind of difference, and leaves nothing', async () => {
       /:6:.*23505/s,
       /:7:.*must succeed/s,
       /:10:.*waits/s,
+      /:12:.*case is wrong/s,
     ].map((pattern): unknown => expect.stringMatching(pattern)),
   );
-  const left = `SELECT datname FROM pg_database WHERE datname ~ '^sql_case' UNION SELECT rolname FROM pg_roles WHERE rolname = 'passing'`;
+  const left = `SELECT datname FROM pg_database WHERE datname ~ '^sql_case' UNION SELECT rolname FROM pg_roles WHERE rolname = 'passing' OR rolconfig::text ~ 'work_mem'`;
   expect((await (await first.session()).query(left)).rows).toEqual([]);
 });

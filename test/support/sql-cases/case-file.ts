@@ -62,6 +62,11 @@ const quotedOrComment = /\be'(?:[^'\\]|\\.|'')*'|'[^']*'|"[^"]*"|(\$\w*\$).*?\1|
 export function orderedStatements(request: string): readonly boolean[] {
   let text = request.replaceAll(quotedOrComment, ' ');
   for (let before = ''; before !== text; text = text.replaceAll(/\([^()]*\)/g, ' _ ')) before = text;
-  const statements = text.split(';').filter((statement) => statement.trim() !== '');
-  return statements.map((statement) => /\border\s+by\b|^\s*fetch\b/i.test(statement));
+  const statements = text
+    .replaceAll(/\bbegin\s+atomic\b.*?;\s*end\b/gi, ' ')
+    .split(';')
+    .filter((statement) => statement.trim() !== '');
+  return statements.map(
+    (statement) => /--\s*ordered\b/i.test(request) || /\border\s+by\b|^\s*fetch\b/i.test(statement),
+  );
 }

@@ -4,6 +4,7 @@ import { errorText } from '../../../src/core/errors/kluster-error.ts';
 import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { eventually } from '../catalog/catalog-probe.ts';
 import type { SqlCase } from './case-file.ts';
+import { rememberGlobals } from './globals.ts';
 import { CaseSession, openClient, type Exchange } from './case-session.ts';
 import {
   playOnCluster,
@@ -27,21 +28,8 @@ const shownLines = 8;
 
 type Defer = (cleanup: () => Promise<unknown>) => void;
 
-async function rolesOf(client: Client): Promise<readonly string[]> {
-  return (await client.query<{ rolname: string }>('SELECT rolname FROM pg_roles')).rows.map(
-    ({ rolname }) => rolname,
-  );
-}
-
-/** Gives the plain PostgreSQL the application's role. All roles that it gets from now on belong to the case. */
-async function prepareRoles(cluster: Client, monitor: Client, password: string, defer: Defer): Promise<void> {
-  const [ofCluster, ofPlain] = [await rolesOf(cluster), await rolesOf(monitor)];
-  defer(async () => {
-    const made = (await rolesOf(monitor)).filter((role) => !ofPlain.includes(role)).toReversed();
-    for (const role of made) await monitor.query(`DROP ROLE ${escapeIdentifier(role)}`);
-    for (const role of made.filter((name) => !ofCluster.includes(name)))
-      await cluster.query(`DROP ROLE IF EXISTS ${escapeIdentifier(role)}`);
-  });
+/** Gives the plain PostgreSQL the application's role. */
+async function prepareRoles(cluster: Client, monitor: Client, password: string): Promise<void> {
   const role = escapeIdentifier(cluster.user ?? '');
   await monitor.query(`CREATE ROLE ${role} LOGIN CREATEDB CREATEROLE PASSWORD ${escapeLiteral(password)}`);
   const { rows } = await cluster.query<{ name: string; setting: string }>(
@@ -72,7 +60,11 @@ async function playBoth(
     await administer(nodes[0]),
     await administer({ ...reference, user: plain.user }),
   ];
-  await prepareRoles(cluster, monitor, plain.password, defer);
+  const text = requests.map((request) => request.text.toLowerCase()).join('\n');
+  // Others may use the cluster meanwhile.
+  defer(await rememberGlobals(cluster, (name) => text.includes(name.toLowerCase())));
+  defer(await rememberGlobals(monitor, () => true));
+  await prepareRoles(cluster, monitor, plain.password);
   const { user = '' } = cluster;
   const database = `sql_case_${randomBytes(4).toString('hex')}`;
   for (const client of [cluster, monitor]) {
@@ -101,6 +93,7 @@ function faultOf(exchange: Exchange, found: Play, model: Play): string | undefin
   if (!request.mayWait && hasWaited(found)) return 'the cluster waits for the other session';
   const expected = model.exchanges.find((other) => other.request === request);
   if (expected === undefined) return failure && `must succeed: ${answer.at(-1)} (${failure})`;
+  if (expected.failure?.startsWith('syntax error') === true) return `the case is wrong: ${expected.failure}`;
   if (answer.join('\n') === expected.answer.join('\n')) return undefined;
   const first = Math.max(
     0,

@@ -12,14 +12,15 @@ export type Sessions = readonly [CaseSession, CaseSession];
 
 /** In ms. */
 export interface Patience {
-  /** For a request that waits in PostgreSQL too, to get to its lock. */
+  /** For a request that waits in PostgreSQL too, to get to its lock. Longer than `deadlock_timeout`, so that of two
+   * requests that wait for each other, PostgreSQL ends the later one. */
   readonly blockedMs: number;
   /** After this time, a request counts as waiting for the transaction of the other session. */
   readonly waitingMs: number;
   readonly deadlineMs: number;
 }
 
-export const usualPatience: Patience = { blockedMs: 1000, waitingMs: 10_000, deadlineMs: 120_000 };
+export const usualPatience: Patience = { blockedMs: 1500, waitingMs: 10_000, deadlineMs: 120_000 };
 
 export interface Play {
   readonly exchanges: readonly Exchange[];
@@ -62,11 +63,11 @@ const areOfOneSession = (open: readonly CaseRequest[]): boolean =>
 export function playOnPostgres(
   requests: readonly CaseRequest[],
   sessions: Sessions,
-  { monitor, deadlineMs }: { readonly monitor: Client; readonly deadlineMs: number },
+  { monitor, blockedMs, deadlineMs }: Patience & { readonly monitor: Client },
 ): Promise<Play> {
   const common = requests.filter(({ isOnlyForCluster }) => !isOnlyForCluster);
-  return play(common, sessions, deadlineMs, async (_sent, open) => {
-    if (!areOfOneSession(open)) return false;
+  return play(common, sessions, deadlineMs, async (sent, open, waitedMs) => {
+    if (!areOfOneSession(open) || (open.includes(sent) && waitedMs < blockedMs)) return false;
     const { rowCount } = await monitor.query(
       'SELECT FROM unnest($1::int[]) pid WHERE (pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid)) && $1',
       [sessions.map(({ pid }) => pid)],

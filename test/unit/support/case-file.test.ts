@@ -28,3 +28,11 @@ test('only the outer ORDER BY of a statement orders its rows', () => {
     "select rank() over (order by (a)), ';order by'; do $x$ begin null; end $x$; table t ORDER BY 1; -- order by";
   expect(orderedStatements(request)).toEqual([false, false, true]);
 });
+
+test('a function body is one statement, and a mark orders all rows', () => {
+  expect(orderedStatements('create procedure p() begin atomic select 1; end; table t order by 1')).toEqual([
+    false,
+    true,
+  ]);
+  expect(orderedStatements('execute sorted -- ordered')).toEqual([true]);
+});
