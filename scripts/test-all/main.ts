@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorText } from '../../src/core/errors/kluster-error.ts';
@@ -42,7 +42,11 @@ async function runParts(parts: readonly Part[], sources: string, history: Histor
   const results = [...history.results];
   let saved = Promise.resolve();
   await schedule(parts, { workers, signal }, async (part, worker) => {
-    const log = join(directory, sources, `${part.name}.log`);
+    const log = join(
+      directory,
+      sources,
+      `${part.name}.${results.filter((one) => one.part === part.name).length + 1}.log`,
+    );
     console.log(`${part.name}: started`);
     const result = await runPart(part, { worker, log, signal });
     if (presentSources() !== sources) stop.abort(new Error('a change of the sources'));
@@ -62,9 +66,11 @@ async function main(): Promise<number> {
     allowPositionals: true,
   });
   const parts = chosenParts(positionals);
+  // Results are no change of the sources, wherever they are.
+  if ((await mkdir(directory, { recursive: true })) !== undefined)
+    await writeFile(join(directory, '.gitignore'), '*\n');
   const sources = presentSources();
   const accepted = new Set([sources, ...(values.since === undefined ? [] : commitsSince(values.since))]);
-  await mkdir(directory, { recursive: true });
   const isComplete =
     values.status === true ||
     (await whileLocked(join(directory, 'lock'), async () => {

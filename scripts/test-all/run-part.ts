@@ -32,7 +32,8 @@ export async function runPart(part: Part, { worker, log, signal }: Run): Promise
   const file = await open(log, 'w');
   const began = performance.now();
   const shared = { npm_lifecycle_event: 'test:long', [workerVariable]: String(worker) };
-  const child = spawn(process.execPath, part.command, {
+  // If this process is killed, the part must not go on beside the next run.
+  const child = spawn('setpriv', ['--pdeathsig', 'INT', process.execPath, ...part.command], {
     stdio: ['ignore', file.fd, file.fd],
     detached: true,
     env: { ...process.env, NO_COLOR: '1', ...(!part.isExclusive && shared) },

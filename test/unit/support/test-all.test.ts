@@ -62,3 +62,13 @@ test('a part passes only if it ends well by itself', async () => {
     passed: false,
   });
 });
+
+test('neither a skipped part nor an earlier failure is hidden', () => {
+  const results = [
+    result('flaky', 'now', false),
+    result('flaky', 'now', true),
+    { ...result('idle', 'now', true), summary: '0 passed, 0 failed, 7 skipped' },
+  ];
+  const text = report([partOf('flaky'), partOf('idle')], { results, accepted: new Set(['now']) });
+  expect(text).toMatch(/flaky +passed +now +1 .*idle +skipped +never.*\n1 passed, 0 failed, 1 skipped$/s);
+});
