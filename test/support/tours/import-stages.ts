@@ -47,7 +47,7 @@ export const importStages: readonly Stage[] = [
       tour.followers = (await tour.cluster()).comps.map((comp) => loginAt(comp, 'shop'));
       await tour.ask('update_import', { cluster_id: tour.id, slot_limit: '20480' });
       await tour.change('compare_import');
-      expect(await answerText(tour, 'list_imports')).toContain('following');
+      expect(await answerText(tour, 'list_imports')).toContain(`"slot_limit_bytes":${20_480 * 1024 ** 2}`);
     },
   },
   {

@@ -55,6 +55,7 @@ export const nodeStages: readonly Stage[] = [
         allow_replica_delay: '60',
       });
       const { pid } = one((await tour.shard()).replicas[0]);
+      expect(pid).not.toBe(replica.pid);
       await tour.done('control_instance', { ...at(replica), control: 'restart' });
       await tour.change('manual_switch', {
         shard_id: id,

@@ -84,6 +84,9 @@ export const recordStages: readonly Stage[] = [
         conf_degrade_state: 'OFF',
         conf_degrade_time: '77',
       });
+      expect(await recorded(tour, 'SELECT degrade_conf_time FROM shards WHERE id = ?', id)).toEqual([
+        { degrade_conf_time: 77 },
+      ]);
       await tour.ask('set_ro_weight', { ...at(one(replicas[0])), ro_weight: '7' });
       expect(
         await recorded(tour, 'SELECT ro_weight FROM shard_nodes WHERE id = ?', one(replicas[0]).node_id),

@@ -42,6 +42,7 @@ export const tableStages: readonly Stage[] = [
       await expect.poll(async () => (await tour.client.job(id)).notes.join(), patiently).toContain('cutover');
       await tour.ask('pause_move', { ...cluster, move_id: id });
       await tour.ask('set_cutover', { ...cluster, move_id: id, cutover: 'automatic' });
+      await expect.poll(async () => (await tour.client.job(id)).notes.at(-1), patiently).toContain('paused');
       await expectPayersOn(tour, from);
       await tour.ask('resume_move', { ...cluster, move_id: id });
       await tour.succeeded(id);

@@ -216,7 +216,7 @@ export function testTour(start: () => Promise<Tour>, shape: JsonObject, stages: 
   let hasFailed = false;
   for (const stage of stages)
     test(stage.name, { timeout: 4 * patienceMs }, async ({ skip }) => {
-      skip(hasFailed && !process.env['GO_ON'], 'it builds on a stage that has failed');
+      skip(hasFailed, 'it builds on a stage that has failed');
       const lack = stage.whyNot?.();
       skip(lack !== undefined, lack);
       hasFailed = true;
