@@ -49,6 +49,7 @@ export async function computeNodeSettings(
   const libraries = Object.entries(librarySettings(await hasStatementsLibrary(installation)));
   return {
     installation,
+    isCopy: true,
     parameters: [
       ...libraries.map(([name, value]) => `${name}=${value}`),
       // Plans are compared with those of a PostgreSQL without pg_stat_statements, which shows no identifiers.
@@ -152,7 +153,7 @@ async function start(
     cleanups.push(() => started.stop());
     return started;
   };
-  const metadata = await owned(startMetadataServer());
+  const metadata = await owned(startMetadataServer({ isMigrated: true }));
   const shards = [
     await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
     await owned(startMetadataServer()),

@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { chmod, chown, cp, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import {
 } from '../../src/engines/installation/installation.ts';
 import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { mysqlTemplate } from '../../src/engines/mysql/template.ts';
+import { packageRoot } from '../../src/system/package-root.ts';
 import { asUser, cleanEnvironment } from '../../src/system/run-program.ts';
 import { TemplateStore } from '../../src/engines/template.ts';
 import { reservePort, type ReservedPort } from './run/reserved-port.ts';
@@ -70,6 +72,26 @@ async function initialised(mysql: MysqlInstallation, owner: EngineUser): Promise
   return new TemplateStore(await templateCache(), owner).directory(mysqlTemplate(mysql, owner));
 }
 
+/** The same with the whole schema in the first database, because the migrations take seconds too. */
+async function migrated(mysql: MysqlInstallation, owner: EngineUser): Promise<string> {
+  const migrations = join(packageRoot(), 'src', 'catalog', 'migrations');
+  const digest = createHash('sha256');
+  for (const name of (await readdir(migrations)).toSorted())
+    digest.update(await readFile(join(migrations, name)));
+  return new TemplateStore(await templateCache(), owner).directory({
+    name: `test-${mysqlTemplate(mysql, owner).name}-${digest.digest('hex').slice(0, 12)}`,
+    async build(directory) {
+      const server = await startServer();
+      try {
+        await server.database({ leads: false });
+        await server.shutDownInto(directory);
+      } finally {
+        await server.stop();
+      }
+    },
+  });
+}
+
 async function chownTree(directory: string, owner: EngineUser): Promise<void> {
   if (process.getuid?.() !== 0) return;
   const names = await readdir(directory, { recursive: true });
@@ -78,6 +100,12 @@ async function chownTree(directory: string, owner: EngineUser): Promise<void> {
       chown(path, owner.uid, owner.gid),
     ),
   );
+}
+
+interface Settings {
+  readonly hasLogs?: boolean;
+  /** Makes the first call of `database` fast. */
+  readonly isMigrated?: boolean;
 }
 
 class Server implements MetadataServer {
@@ -95,13 +123,17 @@ class Server implements MetadataServer {
     this.port = reserved.port;
   }
 
-  async start(mysql: MysqlInstallation, owner: EngineUser, hasLogs: boolean): Promise<void> {
+  async start(
+    mysql: MysqlInstallation,
+    owner: EngineUser,
+    { hasLogs = false, isMigrated = false }: Settings,
+  ): Promise<void> {
     const datadir = join(this.directory, 'data');
     const accounts = join(this.directory, 'accounts.sql');
-    await cp(await initialised(mysql, owner), datadir, { recursive: true });
+    await cp(await (isMigrated ? migrated : initialised)(mysql, owner), datadir, { recursive: true });
     await writeFile(
       accounts,
-      `CREATE USER '${user}'@'%' IDENTIFIED BY '${password}' REQUIRE SSL;\nGRANT ALL ON *.* TO '${user}'@'%' WITH GRANT OPTION;\n`,
+      `CREATE USER IF NOT EXISTS '${user}'@'%' IDENTIFIED BY '${password}' REQUIRE SSL;\nGRANT ALL ON *.* TO '${user}'@'%' WITH GRANT OPTION;\n`,
     );
     await chownTree(this.directory, owner);
     const command = mysql.command('mysqld', [
@@ -150,16 +182,25 @@ class Server implements MetadataServer {
     return database;
   }
 
-  async stop(): Promise<void> {
+  async shutDownInto(target: string): Promise<void> {
+    await this.end('SIGTERM');
+    await cp(join(this.directory, 'data'), target, { recursive: true });
+  }
+
+  private async end(signal: NodeJS.Signals): Promise<void> {
     await Promise.all(this.opened.splice(0).map((database) => database.close()));
     const child = this.process;
     if (child !== undefined && child.exitCode === null && child.signalCode === null) {
       const ended = new Promise((resolve) => {
         child.once('exit', resolve);
       });
-      child.kill('SIGKILL');
+      child.kill(signal);
       await ended;
     }
+  }
+
+  async stop(): Promise<void> {
+    await this.end('SIGKILL');
     this.reserved.release();
     await rm(this.directory, { recursive: true, force: true });
   }
@@ -192,13 +233,15 @@ class Server implements MetadataServer {
 }
 
 /** Starts a server within two seconds (ten for the first time on a machine). The caller must stop it. */
-export async function startMetadataServer({ hasLogs = false } = {}): Promise<MetadataServer> {
+export const startMetadataServer: (settings?: Settings) => Promise<MetadataServer> = startServer;
+
+async function startServer(settings: Settings = {}): Promise<Server> {
   const [mysql, owner] = await Promise.all([findMysql(), engineUser()]);
   const directory = await mkdtemp(join(tmpdir(), 'm-'));
   await chmod(directory, 0o755);
   const server = new Server(directory, await reservePort('127.0.0.1'));
   try {
-    await server.start(mysql, owner, hasLogs);
+    await server.start(mysql, owner, settings);
     return server;
   } catch (error) {
     await server.stop();

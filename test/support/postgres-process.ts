@@ -1,18 +1,22 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { chown, open, readFile, writeFile, type FileHandle } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostPort } from '../../src/core/model.ts';
 import {
   engineUser,
   findPostgres,
+  type EngineUser,
   type PostgresInstallation,
 } from '../../src/engines/installation/installation.ts';
 import { withPostgres } from '../../src/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
+import { TemplateStore, type Template } from '../../src/engines/template.ts';
+import { copyTree } from '../../src/system/file-tree.ts';
 import { asUser, cleanEnvironment, runProgram } from '../../src/system/run-program.ts';
 import { requireNoFailedAssertion } from './failed-assertions.ts';
+import { templateCache } from './template-cache.ts';
 
 /** A real PostgreSQL. */
 export interface PostgresServer {
@@ -26,12 +30,15 @@ export interface PostgresServer {
 }
 
 const readyDeadlineMs = 60_000;
+const password = 'Kluster-test-1';
 
 export interface PostgresServerSettings {
   /** Default: the installation that agents use. */
   readonly installation?: PostgresInstallation;
   /** Additional parameters, as `name=value`. */
   readonly parameters?: readonly string[];
+  /** Copies a data directory that all tests share, instead of running initdb. Such servers have the same system identifier. */
+  readonly isCopy?: boolean;
   /** Additional environment variables. */
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -51,6 +58,30 @@ async function ready(address: SqlAddress, child: ChildProcess, log: string): Pro
   }
 }
 
+const templateOf = (postgres: PostgresInstallation, owner: EngineUser): Template => ({
+  name: `test-postgres-${postgres.version}-1`,
+  async build(datadir, signal) {
+    const passwordFile = join(dirname(datadir), 'password');
+    await writeFile(passwordFile, `${password}\n`);
+    await chown(passwordFile, owner.uid, owner.gid);
+    await runProgram('initdb', {
+      ...postgres.command('initdb', [
+        `--pgdata=${datadir}`,
+        '--username=postgres',
+        `--pwfile=${passwordFile}`,
+        '--auth=scram-sha-256',
+        '--encoding=UTF8',
+        '--locale=C.UTF-8',
+        '--no-sync',
+      ]),
+      user: owner,
+      cwd: dirname(datadir),
+      signal,
+      deadlineMs: readyDeadlineMs,
+    });
+  },
+});
+
 /** Needs an empty directory that engines can use. The caller must stop the server. */
 export async function startPostgresIn(
   directory: string,
@@ -59,27 +90,13 @@ export async function startPostgresIn(
 ): Promise<PostgresServer> {
   const postgres = settings.installation ?? (await findPostgres());
   const owner = await engineUser();
-  const password = 'Kluster-test-1';
-  const passwordFile = join(directory, 'password');
-  await writeFile(passwordFile, `${password}\n`);
-  await chown(passwordFile, owner.uid, owner.gid);
   const datadir = join(directory, 'data');
-  await runProgram('initdb', {
-    ...postgres.command('initdb', [
-      `--pgdata=${datadir}`,
-      '--username=postgres',
-      `--pwfile=${passwordFile}`,
-      '--auth=scram-sha-256',
-      '--encoding=UTF8',
-      '--locale=C.UTF-8',
-      '--no-sync',
-    ]),
-    user: owner,
-    env: settings.environment ?? {},
-    cwd: directory,
-    signal: AbortSignal.timeout(readyDeadlineMs),
-    deadlineMs: readyDeadlineMs,
-  });
+  const signal = AbortSignal.timeout(readyDeadlineMs);
+  const template = templateOf(postgres, owner);
+  if (settings.isCopy === true) {
+    const from = await new TemplateStore(await templateCache(), owner).directory(template);
+    await copyTree({ from, to: datadir, user: owner, signal });
+  } else await template.build(datadir, signal);
   const log = join(directory, 'log');
   const file = await open(log, 'w');
   const command = postgres.command('postgres', [

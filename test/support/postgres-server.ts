@@ -9,5 +9,5 @@ export async function startPostgresServer(
   port: number,
   settings: PostgresServerSettings = {},
 ): Promise<PostgresServer> {
-  return startPostgresIn(await scratchDirectory(), { hostaddr, port }, settings);
+  return startPostgresIn(await scratchDirectory(), { hostaddr, port }, { isCopy: true, ...settings });
 }
