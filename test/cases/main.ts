@@ -86,7 +86,11 @@ async function main(): Promise<number> {
     await chown(directory, uid, gid);
     const { port } = await reservePort('127.0.0.1');
     const plain = await startPostgresIn(directory, { hostaddr: '127.0.0.1', port });
-    return await runCases(cases, { nodes, plain: plain.address }, stop.signal).finally(() => plain.stop());
+    try {
+      return await runCases(cases, { nodes, plain: plain.address }, stop.signal);
+    } finally {
+      await plain.stop();
+    }
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

@@ -12,7 +12,11 @@ export const answerText = async (tour: Tour, jobType: string, paras?: JsonObject
 
 async function recorded({ installation }: Tour, query: string, value: string | number) {
   const probe = await CatalogProbe.open(installation.home);
-  return probe.rows(query, [value]).finally(() => probe.close());
+  try {
+    return await probe.rows(query, [value]);
+  } finally {
+    await probe.close();
+  }
 }
 
 /** Jobs that mainly read and change the catalog. One machine must have no compute node. */
@@ -22,8 +26,8 @@ export const recordStages: readonly Stage[] = [
     jobTypes: ['delete_machine', 'create_machine', 'update_machine', 'set_machine', 'get_machine_summary'],
     async run(tour) {
       const { machines } = tour.installation;
-      const used = (await tour.cluster()).comps.map(({ hostaddr }) => hostaddr);
-      const spare = one(machines.find(({ hostaddr }) => !used.includes(hostaddr)));
+      const used = new Set((await tour.cluster()).comps.map(({ hostaddr }) => hostaddr));
+      const spare = one(machines.find(({ hostaddr }) => !used.has(hostaddr)));
       const which = { hostaddr: spare.hostaddr, machine_type: 'computer' };
       const paras = machineParas(spare, 'computer', portRange('computer', machines.indexOf(spare)));
       const records = () =>
