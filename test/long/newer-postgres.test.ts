@@ -57,6 +57,27 @@ class Application {
   }
 }
 
+const searchedTexts = `CREATE TABLE texts (id int PRIMARY KEY, body text);
+  CREATE FUNCTION stems(text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN to_tsvector('english', $1); END$$;
+  CREATE INDEX ON texts USING gin (to_tsvector('english', body));
+  CREATE INDEX ON texts (stems(body));
+  CREATE INDEX ON texts (lower(body));
+  INSERT INTO texts SELECT id, CASE id WHEN 1 THEN 'added' ELSE 'word' || id END FROM generate_series(1, 2000) AS id`;
+const searches = [
+  "to_tsvector('english', body) @@ to_tsquery('english', 'added')",
+  "stems(body) = stems('added')",
+];
+const outdated = "SELECT count(*)::int FROM kluster.index_states WHERE state = 'outdated'";
+
+async function expectAllFound(application: Application): Promise<void> {
+  for (const search of searches)
+    expect(await application.query(`SELECT id FROM texts WHERE ${search} ORDER BY id`), search).toEqual([
+      { id: -2 },
+      { id: -1 },
+      { id: 1 },
+    ]);
+}
+
 /** The agent always finds the system's own versions, so the newer version must be in another directory. */
 describe.skipIf(await isNewestPostgresUsed())('a cluster moves to a newer PostgreSQL', () => {
   let versions: Readonly<Record<'older' | 'newer', PostgresInstallation>>;
@@ -106,7 +127,7 @@ describe.skipIf(await isNewestPostgresUsed())('a cluster moves to a newer Postgr
     return { id: String(cluster?.cluster_id), comp };
   }
 
-  test('one compute node after the other, and no statement fails', async () => {
+  test('one compute node after the other, and no statement fails', { timeout: 400_000 }, async () => {
     await install('older');
     const { id, comp } = await makeCluster();
     const first = comp.comp_id;
@@ -121,6 +142,7 @@ describe.skipIf(await isNewestPostgresUsed())('a cluster moves to a newer Postgr
     expect(await versionAt(first)).toBe(versions.older.version);
 
     const before = await applicationAt(first);
+    await before.query(searchedTexts);
     await succeeds(home, 'add-comps', '--cluster-id', id, '--comps', '1', '--watch');
     const comps = (await status(home)).clusters[0]?.comps ?? [];
     const second = comps.find((one) => one.comp_id !== first)?.comp_id ?? 0;
@@ -133,10 +155,21 @@ describe.skipIf(await isNewestPostgresUsed())('a cluster moves to a newer Postgr
     await before.query('ALTER TABLE made_by_newer ADD COLUMN c numeric(10, 2)');
     expect(await after.query('SELECT * FROM made_by_newer')).toEqual([{ a: 1, b: 'x', c: null }]);
 
+    // The two versions have different stems for this word.
+    await after.query("INSERT INTO texts VALUES (-1, 'added')");
+    await before.query("INSERT INTO texts VALUES (-2, 'added')");
+    for (const application of [before, after]) await expectAllFound(application);
+    expect(await before.query(outdated)).toEqual([{ count: 0 }]);
+    expect(await after.query(outdated)).toEqual([{ count: searches.length }]);
+
     await before.end();
     await succeeds(home, 'delete-comp', '--cluster-id', id, '--comp-id', String(first), '--watch');
     const { written } = after;
     await expect.poll(() => after.written, { timeout: 30_000 }).toBeGreaterThan(written + 10);
+    await expect
+      .poll(() => after.query(outdated), { timeout: 120_000, interval: 500 })
+      .toEqual([{ count: 0 }]);
+    await expectAllFound(after);
     await after.end();
     expect([...before.failures, ...after.failures]).toEqual([]);
     expect(before.written).toBeGreaterThan(0);

@@ -660,6 +660,9 @@ kluster_parameter_with_flag(const char *name)
 	return (struct config_bool *) kluster_any_parameter(name);
 }
 
+/* PostgreSQL 15 to 17 have the same stemmers for text search. */
+#define KLUSTER_HAS_FIRST_STEMMERS (PG_VERSION_NUM < 180000)
+
 /* Members of PgStat_StatTabEntry. */
 #if PG_VERSION_NUM >= 160000
 #define KLUSTER_LIVE_ROWS live_tuples

@@ -24,6 +24,7 @@
 
 #include "base/assertion.h"
 #include "index/index_column.h"
+#include "index/index_release.h"
 
 #define OPTION "columns"
 
@@ -95,7 +96,7 @@ read_columns(Relation index, const char *option)
 		column->version = pnstrdup(colon + 1, end - colon - 1);
 		column->kind = kind_of(column->name);
 		column->definition = definition;
-		column->is_current = strcmp(column->version, kluster_codec_version(definition, column->kind)) == 0;
+		column->is_current = kluster_is_current_version(column->version, definition, column->kind);
 		columns = lappend(columns, column);
 		option = end + 1;
 	}
@@ -184,7 +185,7 @@ kluster_make_index_column(Oid index, KlusterIndexDefinition *definition, Kluster
 	*column = (KlusterIndexColumn){.index = index,
 								   .kind = kind,
 								   .name = psprintf("%s%08x", beginnings[kind], number),
-								   .version = kluster_codec_version(definition, kind),
+								   .version = kluster_column_version(definition, kind),
 								   .is_current = true,
 								   .definition = definition};
 	return column;

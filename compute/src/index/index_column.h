@@ -21,7 +21,7 @@ typedef struct KlusterIndexColumn
 	Oid index;
 	KlusterIndexKind kind;
 	char *name;	   /* of the column, and of its index on the shard */
-	char *version; /* kluster_codec_version() of the stored contents */
+	char *version; /* kluster_column_version() of the stored contents */
 
 	/* This server computes the same contents. Otherwise it does not search them, and its rows are not computed. */
 	bool is_current;

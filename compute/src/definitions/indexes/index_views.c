@@ -20,6 +20,7 @@
 #include "definitions/indexes/reindex.h"
 #include "definitions/keys/ddl_overflow.h"
 #include "index/index_column.h"
+#include "index/index_release.h"
 #include "table/table_shape.h"
 
 typedef void (*Describe)(ReturnSetInfo *result, Relation table, Relation index);
@@ -100,7 +101,7 @@ describe_state(ReturnSetInfo *result, Relation table, Relation index)
 	{
 		texts[0] = "outdated";
 		texts[1] = psprintf("it was built for \"%s\", and this compute node has \"%s\"", outdated->version,
-							kluster_codec_version(outdated->definition, outdated->kind));
+							kluster_column_version(outdated->definition, outdated->kind));
 	}
 	else if (kluster_needs_renewal(table, index))
 	{

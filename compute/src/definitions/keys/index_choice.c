@@ -25,6 +25,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/table_size.h"
 #include "index/index_column.h"
+#include "index/index_release.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/options.h"
@@ -93,7 +94,8 @@ abandoned_column(Relation table, const KlusterIndexColumn *wanted)
 	{
 		const KlusterIndexColumn *column = lfirst(cell);
 
-		if (column->kind == wanted->kind && strcmp(column->version, wanted->version) == 0 &&
+		if (column->kind == wanted->kind &&
+			kluster_is_current_version(column->version, wanted->definition, wanted->kind) &&
 			!SearchSysCacheExists1(RELOID, ObjectIdGetDatum(column->index)) &&
 			have_same_entries(column->definition, wanted->definition) &&
 			keeps_values(before->relid, wanted->definition->sources) &&
