@@ -37,6 +37,7 @@
 #include "definitions/statements/ddl_event.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_publication.h"
+#include "definitions/statements/ddl_subscription.h"
 #include "definitions/statements/remote_rights.h"
 #include "definitions/statements/row_statement.h"
 #include "definitions/tables/ddl_move.h"
@@ -140,6 +141,7 @@ define_and_log(const KlusterCall *call)
 	{
 		kluster_check_temporary_sources(call->planned->utilityStmt);
 		kluster_check_new_parameters(call->planned->utilityStmt);
+		kluster_refuse_subscribed_partition(call->planned->utilityStmt);
 		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
@@ -288,6 +290,8 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_refuse_local_distribution(planned->utilityStmt);
 		if (kluster_is_publication(planned->utilityStmt) && kluster_is_in_cluster())
 			kluster_define_publication(planned->utilityStmt, pass_on_call, &call);
+		else if (kluster_is_subscription(planned->utilityStmt) && kluster_is_in_cluster())
+			kluster_define_subscription(&call);
 		else if (IsA(planned->utilityStmt, AlterEnumStmt))
 			kluster_alter_enum(&call, castNode(AlterEnumStmt, planned->utilityStmt));
 		else
