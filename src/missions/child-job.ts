@@ -18,6 +18,8 @@ export interface ChildJob {
   readonly paras: (context: Context) => JsonObject;
   /** Computes the output of the step from the finished job; default null. */
   readonly result?: (job: JobView) => Json;
+  /** What the user must learn of the finished job, which consoles hide. */
+  readonly notes?: (job: JobView) => readonly string[];
   /** Undoes the changes of the job; `job` is null if it was never submitted. */
   readonly undo?: (context: Context, job: JobView | null) => Promise<void>;
 }
@@ -26,7 +28,7 @@ export interface ChildJob {
 const userName = 'internal_user';
 
 /** Runs another job and waits for its end. A repeated step finds the job that it submitted before. */
-export function childJob({ jobType, paras, result, undo, ...step }: ChildJob): Step<Services> {
+export function childJob({ jobType, paras, result, notes, undo, ...step }: ChildJob): Step<Services> {
   return {
     kind: 'step',
     ...step,
@@ -34,6 +36,7 @@ export function childJob({ jobType, paras, result, undo, ...step }: ChildJob): S
     retry: { attempts: 1, firstDelayMs: 0, maximumDelayMs: 0 },
     async run(context) {
       const job = await runJob(context, jobType, paras(context));
+      for (const note of notes?.(job) ?? []) await context.note(note);
       return result?.(job) ?? null;
     },
     async undo(context) {

@@ -15,6 +15,7 @@ import {
   readPastDrops,
   readPastMoves,
   readPastShards,
+  readWasStandby,
 } from '../../missions/restore/past-shards.ts';
 
 /**
@@ -72,6 +73,7 @@ export const readPast = defineOperation({
       const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
       const moves = await readPastMoves(session, cluster.id, definitions.log);
       const drops = await readPastDrops(session, cluster.id);
+      const wasStandby = await readWasStandby(session, cluster.id);
       const used =
         shards.length === 0 ? [] : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
       const planned = await planCut({ cluster: cluster.name, shards: used, until, withPlace }, signal);
@@ -86,6 +88,7 @@ export const readPast = defineOperation({
         used: used.map(({ shard }) => shard),
         moves,
         drops,
+        wasStandby,
       };
     });
   },

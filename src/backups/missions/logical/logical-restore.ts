@@ -30,6 +30,7 @@ import {
   type Moment,
   type RestoredItem,
 } from './prepared.ts';
+import { primaryTimeNote, primaryTimeOf } from '../restore/primary-time.ts';
 
 /** Output of the step that restores the temporary cluster; null in jobs of earlier versions. */
 const restoredShards = Type.Union([UsedShards, Type.Null()]);
@@ -175,6 +176,10 @@ function momentSteps(
         dst_cluster_id: String(past(context)),
         restore_time: time,
       }),
+      notes: (job) => {
+        const primaryTime = primaryTimeOf(job);
+        return primaryTime === undefined ? [] : [primaryTimeNote(time, primaryTime)];
+      },
       result: (job) => {
         const used = outputOf(job, restoring.cut, UsedShards)?.used;
         return used === undefined ? null : { used };

@@ -18,6 +18,7 @@ import { requireVersions } from './fitting-versions.ts';
 import { Cut, pastOfCluster } from './past-of-cluster.ts';
 import { candidatesOf, place, placementOf } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
+import { primaryTimeNote, readPrimaryTime } from './primary-time.ts';
 
 const deadlineMs = 24 * 3_600_000;
 const adoptDeadlineMs = 600_000;
@@ -85,6 +86,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
         used,
         moves = [],
         drops = [],
+        wasStandby = false,
       } = await pastOf(context, prepared);
       const placement = place(prepared, used);
       await requireVersions(context, placement, { images: versions, logs: logVersions });
@@ -94,7 +96,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
           `${name} is restored until ${restoreTimeText(at)} only: a transaction of that time was not stored by all of its shards`,
         );
       }
-      return { ...cut, ...(used !== undefined && { used }), moves, drops };
+      return { ...cut, ...(used !== undefined && { used }), moves, drops, wasStandby };
     },
     async undo(context) {
       const { operations } = context.services.metadata;
@@ -135,7 +137,13 @@ export function endInDoubtStep(prepared: RestorePrepared): Step<Services> {
             await endBranch(session, name, committed.has(name) ? 'commit' : 'abort');
         });
       }
-      return { committed: [...all].filter((name) => committed.has(name)).length };
+      const primaryTime = await readPrimaryTime(context, prepared);
+      if (primaryTime !== undefined)
+        await context.note(primaryTimeNote(restoreTimeText(prepared.until), primaryTime));
+      return {
+        committed: [...all].filter((name) => committed.has(name)).length,
+        ...(primaryTime !== undefined && { primaryTime }),
+      };
     },
   };
 }

@@ -28,6 +28,7 @@ import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
 import { requireShardCount } from './placement.ts';
 import { restorePrepared, type RestorePrepared } from './prepared.ts';
 import { settleMoves } from './settle-moves.ts';
+import { primaryTimeOf } from './primary-time.ts';
 
 const codes = { missing: 70_516, invalid: 70_516 };
 
@@ -92,7 +93,9 @@ export const clusterRestore = defineMission<Services>()({
       ...mirrorToSpare(prepared),
       updateComputeNodes(prepared.comps),
     ]),
-  attachment({ paras, prepared, steps, error }) {
+  attachment(job) {
+    const { paras, prepared, steps, error } = job;
+    const primaryTime = primaryTimeOf(job);
     const decided = Check(restorePrepared, prepared) ? prepared : null;
     const earliest = decided?.earliest;
     const latest = latestRestorable(steps);
@@ -101,6 +104,7 @@ export const clusterRestore = defineMission<Services>()({
       memo_info: {
         error_info: error?.message ?? '',
         restore_time: decided === null ? (paras['restore_time'] ?? '') : restoreTimeText(decided.until),
+        ...(primaryTime !== undefined && { primary_time: primaryTime }),
         ...(earliest !== undefined && { earliest_restore_time: restoreTimeText(earliest) }),
         ...(latest !== undefined && { latest_restore_time: restoreTimeText(latest) }),
       },

@@ -39,4 +39,6 @@ export const pastOfCluster = Type.Object({
   moves: Type.Optional(Type.Array(PastMove)),
   /** See `readPastDrops`. Absent in results of earlier versions. */
   drops: Type.Optional(Type.Array(Type.Integer())),
+  /** Absent in results of earlier versions. */
+  wasStandby: Type.Optional(Type.Boolean()),
 });

@@ -50,16 +50,30 @@ export async function readPastMoves(
   });
 }
 
+/** The metadata may be those of an earlier version. */
+async function hasTable(session: Pick<SqlSession, 'rows'>, name: string): Promise<boolean> {
+  const tables = await session.rows(
+    'SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ?',
+    [name],
+  );
+  return tables.length > 0;
+}
+
+/** @param session on the metadata of the restored time */
+export async function readWasStandby(session: SqlSession, cluster: number): Promise<boolean> {
+  if (!(await hasTable(session, 'kluster_sides'))) return false;
+  const sides = await session.rows("SELECT 1 FROM kluster_sides WHERE cluster_id = ? AND role = 'standby'", [
+    cluster,
+  ]);
+  return sides.length > 0;
+}
+
 /** Those of the primary, if the cluster was a standby. Their shards get the ids of the standby; 0: one without a copy. */
 async function readFollowedMoves(
   session: Pick<SqlSession, 'rows'>,
   cluster: number,
 ): Promise<readonly SqlRow[]> {
-  const tables = await session.rows(
-    `SELECT 1 FROM information_schema.TABLES
-      WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'kluster_all_followed_moves'`,
-  );
-  if (tables.length === 0) return [];
+  if (!(await hasTable(session, 'kluster_all_followed_moves'))) return [];
   return session.rows(
     `WITH pairs AS (
        SELECT own, pair.peer FROM kluster_sides,

@@ -44,5 +44,6 @@ export const stepPaths = {
   archive: 'cluster_restore/archive',
   data: (shard: number) => `cluster_restore/data/shard_${String(shard)}`,
   cut: 'cluster_restore/cut',
+  settle: 'cluster_restore/settle',
   define: 'cluster_restore/define',
 } as const;

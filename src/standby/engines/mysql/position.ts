@@ -1,15 +1,10 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { GtidSet } from '../../../core/gtid-set.ts';
-import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../engines/sql.ts';
 import { MetadataPosition } from '../../core/metadata-log.ts';
 import { endFollowerSessions } from './follower-locks.ts';
-
-/** One row on each shard of a standby. It changes in the same transaction as the rows that it describes. */
-const table = 'kunlun_sysdb.kluster_standby_position';
-/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE */
-const missing: ReadonlySet<number | undefined> = new Set([1049, 1146]);
+import { positionTable as table, readPositionRow } from '../../../backups/engines/mysql/standby-moment.ts';
 
 /** What concerns all shards. Each transaction of the follower stores it on the shards that it changes. */
 export const SharedState = Type.Object({
@@ -91,10 +86,7 @@ export async function shutOutFollowers(session: SqlSession): Promise<void> {
 
 /** Null if the shard does not follow. */
 export async function readPosition(session: SqlSession): Promise<Position | null> {
-  const [row] = await session.query(`SELECT * FROM ${table}`).catch((error: unknown) => {
-    if (error instanceof EngineSqlError && missing.has(error.errno)) return [];
-    throw error;
-  });
+  const row = await readPositionRow(session);
   if (row === undefined) return null;
   const shared = textOrNull(row, 'shared');
   return {
