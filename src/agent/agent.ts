@@ -14,7 +14,7 @@ import { addCertificateRoutes } from '../trust/agent/certificate-routes.ts';
 import { certificateWatch } from '../trust/agent/certificate-watch.ts';
 import type { CgroupDriver } from './cgroup/driver.ts';
 import { copyExpiry } from '../backups/agent/copy-expiry.ts';
-import { ServerRoutine } from './server-routine.ts';
+import { ServerRoutine, type RoutineWork } from './server-routine.ts';
 import { EpochGuard } from './epoch-guard.ts';
 import { EventStreams } from './event-stream.ts';
 import { Instances } from './instances/instances.ts';
@@ -73,6 +73,13 @@ export interface Agent {
 const bodyLimitBytes = 256 * 1024;
 /** In ms; idle connections are closed after this time. */
 const keepAliveMs = 72_000;
+
+const optionsUpdate: RoutineWork = {
+  intervalMs: 10_000,
+  serverMs: 5_000,
+  failure: 'the server does not have the options of this version yet',
+  run: async (engine, signal) => engine.updateOptions?.(signal),
+};
 
 /**
  * Also serves clients without TLS: readers of the metrics, managers on the same machine, and those of earlier versions.
@@ -147,6 +154,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const streams = new EventStreams(instances);
   const watch = new ServerRoutine(certificateWatch, instances, logger);
+  const update = new ServerRoutine(optionsUpdate, instances, logger);
   const expiry = new ServerRoutine(copyExpiry, instances, logger);
   const access = await MetricAccess.open({
     file: join(stateDirectory, 'figure-readers'),
@@ -164,6 +172,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     await recorder.close();
     await operations.close();
     await watch.stop();
+    await update.stop();
     await expiry.stop();
     await instances.close();
   };

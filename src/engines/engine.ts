@@ -247,6 +247,8 @@ export interface EngineCapabilities {
    * this certificate already.
    */
   readonly useCertificate?: (signal: AbortSignal) => Promise<void>;
+  /** Gives a running server that an earlier version has started the new options that need no restart. Can be repeated. */
+  readonly updateOptions?: (signal: AbortSignal) => Promise<void>;
   /**
    * For a server that passes clients on. True: their next transactions wait, and they stay connected. This ends by itself
    * after some time, and when another agent takes over.

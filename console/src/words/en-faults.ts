@@ -51,6 +51,10 @@ export const enFaults = {
         'The metadata servers have a fault',
         'See which server is missing under Managers. Start its agent, or replace the server.',
       ],
+      ddl_blocked: [
+        'A shard accepts no DDL',
+        'An earlier statement could not be completed there. Run any DDL: its warning names the cause. Remove this cause.',
+      ],
       import_exception: [
         'An import has stopped, or its changes do not flow',
         'The page Import of the cluster has the reason.',

@@ -7,6 +7,7 @@ export type AlarmType =
   | 'comp_node_exception'
   | 'proxy_exception'
   | 'shard_exception'
+  | 'ddl_blocked'
   | 'manager_offline'
   | 'metadata_exception'
   | 'import_exception'

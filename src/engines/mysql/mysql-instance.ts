@@ -51,6 +51,7 @@ import { hideCopies } from '../../moves/engines/mysql/hide-copies.ts';
 import { tableFiles } from '../../moves/engines/mysql/table-files.ts';
 import { saveTransactions } from './replication/save-transactions.ts';
 import { mysqlTemplate, redoDirectory } from './template.ts';
+import { applyLiveOptions } from './variables/live-options.ts';
 
 export interface MysqlInstanceInput extends InstanceInput<MysqlInstanceSpec> {
   /**
@@ -96,6 +97,7 @@ export class MysqlInstance implements EngineInstance {
   /** Fingerprint of the certificate that the server has read; null if it is unknown. */
   #certificate: string | null = null;
   #started: string | null = null;
+  #hasLiveOptions = false;
 
   constructor(input: MysqlInstanceInput) {
     const { spec } = input;
@@ -199,6 +201,12 @@ export class MysqlInstance implements EngineInstance {
       await session.query('ALTER INSTANCE RELOAD TLS');
     });
     this.#certificate = certificate.fingerprint;
+  };
+
+  readonly updateOptions = async (signal: AbortSignal): Promise<void> => {
+    if (this.#hasLiveOptions) return;
+    await withLocalSession(this.#login, signal, applyLiveOptions);
+    this.#hasLiveOptions = true;
   };
 
   readonly openHeartbeat = async (signal: AbortSignal): Promise<HeartbeatSession | null> => {

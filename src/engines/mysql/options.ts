@@ -4,6 +4,7 @@ import type { CertificateFiles } from '../../trust/engines/machine-certificate.t
 import { mysqlDialect } from './dialect.ts';
 import type { MysqlLayout } from './layout.ts';
 import { profileOptions } from './profile.ts';
+import { liveOptions } from './variables/live-options.ts';
 
 export type MysqlOptions = Readonly<Record<string, string>>;
 
@@ -159,6 +160,7 @@ export function mysqlOptions(input: MysqlOptionsInput): MysqlOptions {
     ...replication,
     ...language,
     ...protection,
+    ...liveOptions,
     ...strictness(input),
     ...profileOptions(input.spec),
     ...(input.nativeAio === false && { innodb_use_native_aio: 'OFF' }),

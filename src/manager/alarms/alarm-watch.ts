@@ -15,7 +15,9 @@ import {
   problemsOf,
   problemsOfManagement,
   problemsOfPairs,
+  problemOfBlockedShard,
 } from './problems.ts';
+import { blockedShards } from '../../catalog/logs/blocked-shards.ts';
 
 const intervalMs = 10_000;
 const deadlineMs = 10_000;
@@ -47,12 +49,13 @@ export function startAlarms(
   const lasting = new LastingProblems();
   let stored: string | undefined;
   const check = async (bounded: AbortSignal): Promise<void> => {
-    const { failed, ways, imports, pairs } = await catalog.database.read(
+    const { failed, ways, imports, pairs, blocked } = await catalog.database.read(
       async (sql) => ({
         failed: await failedJobs(sql),
         ways: await catalog.waysBack.list(sql),
         imports: troubledImports(await catalog.imports.watched(sql)),
         pairs: await readPairs(catalog, sql),
+        blocked: await blockedShards(sql),
       }),
       bounded,
     );
@@ -62,6 +65,7 @@ export function startAlarms(
         ...problemsOf(topology),
         ...problemsOfManagement(managers),
         ...problemsOfPairs(pairs),
+        ...blocked.map((shard) => problemOfBlockedShard(shard)),
         ...imports.filter((one) => !one.is_stopped).map((one) => problemOfImport(one)),
       ]),
       ...imports.filter((one) => one.is_stopped).map((one) => problemOfImport(one)),

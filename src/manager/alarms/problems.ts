@@ -9,6 +9,7 @@ import { colonAddress, type HostPort } from '../../core/model.ts';
 import type { ImportStatus } from '../../imports/core/import-status.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
 import type { PairStatus } from '../../standby/core/pair-status.ts';
+import { blockedShardRemedy, type BlockedShard } from '../../catalog/logs/blocked-shards.ts';
 
 interface Lasting extends Problem {
   readonly type: AlarmType;
@@ -22,13 +23,15 @@ const serverInfo = ({ hostaddr, port }: HostPort, message: string) => ({
   message,
 });
 
+/** A copy that runs is no problem. After a failed one, the state is `replica_unfinished`. */
+const isFine = (state: string | null): boolean => state === 'healthy' || state === 'replica_empty';
+
 /** Faults of shards whose nodes all run, such as a full disk or broken replication. */
 function problemsOfShards(cluster: KnownClusterJson): readonly Lasting[] {
   const { cluster_id: clusterId } = cluster;
   return judgeCluster(cluster).shards.flatMap(({ shard_id: shardId, health, state, reason, nodes }) => {
     const isAmiss = (health === 'down' || health === 'degraded') && state !== 'primary_stopped';
-    if (!isAmiss || reason === null || state === 'healthy' || nodes.some(({ status }) => isDown(status)))
-      return [];
+    if (!isAmiss || reason === null || isFine(state) || nodes.some(({ status }) => isDown(status))) return [];
     const info = { cluster_id: String(clusterId), shard_id: String(shardId), message: reason };
     const level = health === 'down' ? 'FATAL' : 'ERROR';
     return {
@@ -92,7 +95,7 @@ export function problemsOfManagement({ managers, metadata }: ManagersJson): read
       type: 'manager_offline',
       info: serverInfo(manager, 'the manager does not answer'),
     }));
-  if (state === null || state === 'healthy') return silent;
+  if (state === null || isFine(state)) return silent;
   const ofMetadata: Lasting = {
     ...problem,
     key: 'metadata',
@@ -132,6 +135,23 @@ export function problemOfWayBack({ job, clusterId }: Pick<Later<unknown>, 'job' 
       message: `move_back of job ${String(job)} is not possible any more; cluster_scheduler_jobs has the reason`,
     },
   };
+}
+
+export function problemOfBlockedShard({ clusterId, shardId, reason }: BlockedShard): Problem {
+  const problem: Lasting = {
+    ...nowhere,
+    key: `ddl:${String(shardId)}`,
+    type: 'ddl_blocked',
+    level: 'ERROR',
+    clusterId,
+    shardId,
+    info: {
+      cluster_id: String(clusterId),
+      shard_id: String(shardId),
+      message: `${reason}. ${blockedShardRemedy}`,
+    },
+  };
+  return problem;
 }
 
 /** An import that has stopped, or whose changes do not flow. */

@@ -225,6 +225,9 @@ export function compareCatalog(facts: Facts, underWay: UnderWay): readonly Findi
         message,
       ),
     ),
+    ...catalog.blockedShards.map(({ clusterId, name, reason }) =>
+      finding('ddl_blocked', `${clusterName(clusterId)} ${name}`, reason),
+    ),
     ...reservations(facts, underWay),
     ...publicPorts(catalog),
     ...pendingRemovals(catalog),

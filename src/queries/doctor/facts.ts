@@ -18,6 +18,7 @@ import type { TroubleJson } from '../../core/api/topology-json.ts';
 import type { FailingDefinition } from '../../engines/postgres/definitions.ts';
 import type { CertificateProblem } from '../../jobs/services.ts';
 import type { NodeCheck } from '../../ha/observe/observe-node.ts';
+import type { BlockedShard } from '../../catalog/logs/blocked-shards.ts';
 
 /**
  * The state of an installation at one moment, as far as it could be read. This is the only input of
@@ -64,6 +65,7 @@ export interface CatalogFacts {
   readonly lostWaysBack: readonly JobId[];
   /** Jobs whose old tables `move_back` may still need. */
   readonly waysBack: readonly JobId[];
+  readonly blockedShards: readonly BlockedShard[];
   readonly troubledImports: ReturnType<typeof troubledImports>;
 }
 

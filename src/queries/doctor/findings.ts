@@ -1,3 +1,5 @@
+import { blockedShardRemedy } from '../../catalog/logs/blocked-shards.ts';
+
 /** All kinds of differences, with the recommended action for the operator. */
 const remedies = {
   agent_obeys_another: 'Stop the old manager. Agents obey only the newest leader.',
@@ -66,6 +68,7 @@ const remedies = {
   route: 'The manager corrects this within seconds. If it does not, read manager.log.',
   route_unknown: 'The cluster has no such shard. Drop the foreign server on the compute node.',
   route_dead: 'Read the error. If the shard itself works, restart the compute node.',
+  ddl_blocked: blockedShardRemedy,
   definition_failing:
     'The compute node applies no later DDL. Remove the cause of the error, or skip the statement there with kluster.skip_ddl().',
   role_missing:

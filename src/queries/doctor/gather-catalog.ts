@@ -16,6 +16,7 @@ import {
 import { groupBy } from '../../core/group-by.ts';
 import type { Shard, StorageNode } from '../../core/model.ts';
 import type { CatalogFacts } from './facts.ts';
+import { blockedShards } from '../../catalog/logs/blocked-shards.ts';
 
 export interface RecordedShard {
   readonly shard: Shard;
@@ -64,6 +65,7 @@ export function gatherCatalog(
       deadLocks: await deadLocks(sql),
       lostWaysBack: ways.flatMap(({ job, status }) => (status === 'failed' ? [job] : [])),
       waysBack: ways.map(({ job }) => job),
+      blockedShards: await blockedShards(sql),
       troubledImports: troubledImports(await catalog.imports.watched(sql)),
     };
     return { facts, shards };

@@ -232,3 +232,14 @@ test('a table keeps the triggers that it has in MySQL', async () => {
     await rowsAt(node, 1, "SELECT 1 FROM information_schema.TRIGGERS WHERE TRIGGER_NAME = 'own'"),
   ).toHaveLength(1);
 });
+
+test('dropped columns leave room for new ones', async () => {
+  const each = (text: (name: string) => string): string =>
+    Array.from({ length: 600 }, (_, at) => text(`c${String(at)}`)).join(', ');
+  await one.query(`CREATE TABLE wide (id int PRIMARY KEY, ${each((c) => `${c} boolean`)}) WITH (shard = 2)`);
+  await one.query('INSERT INTO wide VALUES (1)');
+  await one.query(`ALTER TABLE wide ${each((c) => `DROP ${c}`)}`);
+  await one.query(`ALTER TABLE wide ${each((c) => `ADD ${c} boolean`)}`);
+  expect(await column(one, 'SELECT id FROM wide WHERE c1 IS NULL')).toEqual([1]);
+  await one.query('DROP TABLE wide');
+});

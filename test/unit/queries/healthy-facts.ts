@@ -205,6 +205,7 @@ export const healthyFacts: Facts = {
     jobDifferences: [],
     deadLocks: [],
     lostWaysBack: [],
+    blockedShards: [],
     troubledImports: [],
     waysBack: [jobId(11)],
   },

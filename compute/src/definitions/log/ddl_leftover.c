@@ -3,11 +3,20 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
+#include "utils/timestamp.h"
+
 #include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_right.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/ddl_undo.h"
 #include "remote/statements/contention.h"
+
+/* Between two looks for intents that are left behind. */
+#define LOOK_MILLISECONDS 10000
+
+/* An attempt may rebuild a table and keeps other DDL waiting, so its pause is doubled up to so many times. */
+#define DOUBLINGS 8
 
 /* Returns the shards where an undo has failed. Earlier steps there have to wait, because they depend on it. */
 static List *
@@ -86,13 +95,46 @@ kluster_end_any_left_behind(void)
 	PG_TRY();
 	{
 		kluster_store_lock_older();
-		(void) kluster_end_left_behind();
+		/* The intents of a standby are those of DDL that runs in its primary cluster. */
+		if (kluster_store_closure() == NULL)
+			(void) kluster_end_left_behind();
 	}
 	PG_FINALLY();
 	{
 		kluster_right_give_back();
 	}
 	PG_END_TRY();
+}
+
+void
+kluster_retry_left_behind(void)
+{
+	static TimestampTz looked = 0;
+	static uint64 oldest = 0;
+	static int attempts = 0;
+	static int looks_to_skip = 0;
+	uint64 former = oldest;
+	List *intents;
+
+	if (!TimestampDifferenceExceeds(looked, GetCurrentTimestamp(), LOOK_MILLISECONDS))
+		return;
+	looked = GetCurrentTimestamp();
+	StartTransactionCommand();
+	intents = kluster_store_intents(0);
+	oldest = intents == NIL ? 0 : ((KlusterIntent *) linitial(intents))->id;
+	/* A new one may belong to a session that drops a table after it has released its locks. */
+	if (oldest != former)
+		attempts = looks_to_skip = 0;
+	else if (looks_to_skip > 0)
+		looks_to_skip--;
+	else if (oldest != 0)
+	{
+		looks_to_skip = (1 << attempts) - 1;
+		attempts = Min(attempts + 1, DOUBLINGS);
+		kluster_end_any_left_behind();
+		looked = GetCurrentTimestamp();
+	}
+	CommitTransactionCommand();
 }
 
 bool

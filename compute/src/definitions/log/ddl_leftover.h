@@ -17,6 +17,12 @@ extern List *kluster_end_left_behind(void);
 /* The same with the lock, if there are such intents. */
 extern void kluster_end_any_left_behind(void);
 
+/*
+ * Calls it for intents that stay, with growing pauses. For a background process outside of a transaction, which may call this
+ * as often as it likes.
+ */
+extern void kluster_retry_left_behind(void);
+
 /* For a transaction that was abandoned. False if something is still to be undone, or another process is doing it. */
 extern bool kluster_end_work_of(uint64 token);
 

@@ -303,7 +303,11 @@ look_at_log(void)
 	}
 	stored = applied;
 	if (good && applied >= newest)
+	{
 		admit_clients();
+		if (!kluster_is_closed())
+			kluster_retry_left_behind();
+	}
 	return good;
 }
 

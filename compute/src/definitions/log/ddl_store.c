@@ -28,6 +28,7 @@
 /* In seconds; compute nodes without a report for this time are not waited for. */
 #define SILENT_SECONDS 5
 
+#define CLOSURE "kluster_closure"
 #define INTENTS "kluster_ddl_intents"
 #define PROGRESS "kluster_ddl_progress"
 #define SEQUENCES "kluster_shared_sequences"
@@ -222,6 +223,19 @@ bool
 kluster_store_has_nodes_before_1_7(void)
 {
 	return has_nodes_of("'1.0', '1.1', '1.2', '1.3', '1.4', '1.5', '1.6'");
+}
+
+char **
+kluster_store_closure(void)
+{
+	static bool has_view = false;
+	List *rows;
+
+	has_view = has_view || kluster_metadata_has(CLOSURE);
+	if (!has_view)
+		return NULL;
+	rows = kluster_metadata_rows(psprintf("SELECT reason, hint FROM %s", kluster_metadata_table(CLOSURE)));
+	return rows == NIL ? NULL : linitial(rows);
 }
 
 bool

@@ -35,6 +35,9 @@ extern bool kluster_store_has_nodes_before_1_5(void);
 extern bool kluster_store_has_nodes_before_1_6(void);
 extern bool kluster_store_has_nodes_before_1_7(void);
 
+/* The reason and the hint if the cluster is recorded as closed; otherwise NULL. Certain only with the definitions lock. */
+extern char **kluster_store_closure(void);
+
 extern bool kluster_store_lock_is_free(void);
 
 /* Lets only one process end the work of a dead transaction; false if another one does. */

@@ -37,8 +37,6 @@
 #include "topology/closure.h"
 #include "topology/topology.h"
 
-#define CLOSURE "kluster_closure"
-
 /* An entry for the log. */
 typedef struct Entry
 {
@@ -98,24 +96,18 @@ refuse_blocked(uint32 shard)
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("shard %u accepts no DDL: an earlier, interrupted statement could not be completed there",
 					shard),
-			 errhint("Try again when the shard is available.")));
+			 errhint("The warning before this error has the cause. Remove it, and try again.")));
 }
 
 /* This compute node may have missed the topology. The manager closes a cluster while it has the definitions lock. */
 static void
 refuse_if_recorded_as_closed(void)
 {
-	static bool has_view = false;
-	List *rows;
+	char **closure = kluster_store_closure();
 
-	has_view = has_view || kluster_metadata_has(CLOSURE);
-	if (!has_view)
-		return;
-	rows = kluster_metadata_rows(psprintf("SELECT reason, hint FROM %s", kluster_metadata_table(CLOSURE)));
-	if (rows != NIL)
+	if (closure != NULL)
 		ereport(ERROR, (errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-						errmsg("cannot execute DDL: %s", ((char **) linitial(rows))[0]),
-						errhint("%s", ((char **) linitial(rows))[1])));
+						errmsg("cannot execute DDL: %s", closure[0]), errhint("%s", closure[1])));
 }
 
 static void

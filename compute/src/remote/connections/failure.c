@@ -37,6 +37,9 @@
 /* A group has refused a commit: the server is not its primary, or the transaction is too large. */
 #define GROUP_REFUSES_COMMIT 3100
 
+/* Others have written more during an online ALTER TABLE than innodb_online_alter_log_max_size. */
+#define ONLINE_LOG_IS_FULL 1799
+
 /* A value cannot be cast for a multi-valued index. */
 #define INDEXED_JSON_IS_INVALID 3903
 
@@ -104,6 +107,8 @@ sqlstate_of(unsigned int code)
 		case ER_NET_PACKET_TOO_LARGE:
 		case CASCADE_IS_TOO_DEEP:
 			return ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+		case ONLINE_LOG_IS_FULL:
+			return ERRCODE_CONFIGURATION_LIMIT_EXCEEDED;
 		case ER_NO_REFERENCED_ROW:
 		case ER_NO_REFERENCED_ROW_2:
 		case ER_ROW_IS_REFERENCED:
@@ -237,6 +242,8 @@ hint_of(unsigned int code)
 			return "Use text instead of varchar(n) for columns that are in no key, or divide the table.";
 		case ER_TABLE_DEF_CHANGED:
 			return "The table was altered after this transaction took its snapshot. Run the transaction again.";
+		case ONLINE_LOG_IS_FULL:
+			return "Raise innodb_online_alter_log_max_size with set_cluster_variable, or repeat the statement when less is written. The disk of the shard needs room for these writes.";
 		case GROUP_REFUSES_COMMIT:
 			return "Repeat the transaction. If it fails again, it is larger than group_replication_transaction_size_limit: set this variable to 0 with set_variable.";
 		default:

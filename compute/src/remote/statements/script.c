@@ -46,6 +46,11 @@
 #define NOT_SUPPORTED 1845
 #define NOT_SUPPORTED_BECAUSE 1846
 
+/* InnoDB refuses INSTANT until the table is rebuilt: its dropped columns still count for these limits. */
+#define NO_MORE_ROW_VERSIONS 4092
+#define INSTANT_ROW_IS_TOO_LARGE 4157
+#define TOO_MANY_INSTANT_COLUMNS 4158
+
 static const struct
 {
 	const char *clauses;
@@ -249,7 +254,8 @@ refuses_method(KlusterConnection *connection)
 {
 	unsigned int code = kluster_error_code(connection);
 
-	return code == NOT_SUPPORTED || code == NOT_SUPPORTED_BECAUSE ||
+	return code == NOT_SUPPORTED || code == NOT_SUPPORTED_BECAUSE || code == NO_MORE_ROW_VERSIONS ||
+		   code == INSTANT_ROW_IS_TOO_LARGE || code == TOO_MANY_INSTANT_COLUMNS ||
 		   (connection->mysql != NULL && code != ER_DUP_ENTRY &&
 			strstr(mysql_error(connection->mysql), "ALGORITHM=COPY/INPLACE") != NULL);
 }

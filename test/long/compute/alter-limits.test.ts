@@ -1,0 +1,69 @@
+import { beforeAll, expect, test } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { openIntents, rowsAt } from '../../support/second-compute-node.ts';
+
+let node: ComputeNode;
+
+beforeAll(async () => {
+  node = await startComputeNode(15_977);
+});
+
+/** Directly on the shard, which is faster. */
+async function useUpRowVersions(): Promise<void> {
+  const alter = (change: string) =>
+    rowsAt(node, 1, `ALTER TABLE \`postgres_$$_public\`.worn ${change}, ALGORITHM = INSTANT`);
+  const wear = async (): Promise<void> => {
+    for (let version = 0; version < 300; version += 1) await alter('DROP spare, ADD spare int');
+  };
+  await expect(wear()).rejects.toMatchObject({ errno: 4092 });
+}
+
+test(
+  'a table without a free row version is rebuilt, also after the commit',
+  { timeout: 300_000 },
+  async () => {
+    const one = await node.session();
+    await one.query('CREATE TABLE worn (id int PRIMARY KEY, old int, spare int) WITH (shard = 1)');
+    await one.query('INSERT INTO worn VALUES (1, 2)');
+    await useUpRowVersions();
+    await one.query('ALTER TABLE worn DROP old');
+    expect(await openIntents(node)).toBe(0);
+    await useUpRowVersions();
+    await one.query('BEGIN; ALTER TABLE worn ADD added int DEFAULT 7; COMMIT');
+    expect((await one.query('TABLE worn')).rows).toEqual([{ id: 1, spare: null, added: 7 }]);
+    await one.query('DROP TABLE worn');
+  },
+);
+
+test(
+  'an index that fills the log for online changes names the limit, and leaves nothing',
+  { timeout: 300_000 },
+  async () => {
+    const [one, writer] = [await node.session(), await node.session()];
+    await one.query('CREATE TABLE busy (id int PRIMARY KEY, word varchar(600)) WITH (shard = 2)');
+    await one.query(
+      'INSERT INTO busy SELECT id, repeat(md5(id::text), 16) FROM generate_series(1, 50000) AS id',
+    );
+    await rowsAt(node, 2, 'SET GLOBAL innodb_online_alter_log_max_size = 65536');
+    const ended = new AbortController();
+    const write = async (): Promise<void> => {
+      for (let turn = 0; !ended.signal.aborted; turn += 1)
+        await writer.query('UPDATE busy SET word = $1 WHERE id <= 100', [String(turn).padEnd(512, 'x')]);
+    };
+    const build = async (): Promise<void> => {
+      await one.query('CREATE INDEX CONCURRENTLY by_word ON busy (word)');
+      await one.query('DROP INDEX by_word');
+    };
+    const writing = write();
+    try {
+      await expect
+        .poll(() => build().catch((error: unknown) => error), { timeout: 120_000 })
+        .toMatchObject({ code: '53400', hint: expect.stringContaining('set_cluster_variable') as unknown });
+    } finally {
+      ended.abort();
+      await writing;
+    }
+    await build();
+    expect(await openIntents(node)).toBe(0);
+  },
+);
