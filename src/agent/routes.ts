@@ -1,3 +1,4 @@
+import { machine } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import type { AgentDescription, InstanceSpec, MachineStats } from '../core/agent-protocol.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
@@ -151,6 +152,7 @@ function machineRoutes(server: FastifyInstance, options: RouteOptions): void {
     version,
     startedAt: startedAt.toISOString(),
     engines: await instances.engines.versions(),
+    architecture: machine(),
     cgroup: instances.cgroup?.version ?? 'none',
   }));
   server.get('/v1/stats', async (): Promise<MachineStats> => {

@@ -178,6 +178,8 @@ export interface InstanceView {
   readonly labels: Readonly<Record<string, string>>;
   /** The requested limit. If the kernel does not apply it, there is a warning. Null: no limit. */
   readonly cpuLimit: CpuLimit | null;
+  /** Of the machine's processor, as `uname -m` prints it. Agents of earlier versions do not say. */
+  readonly architecture?: string;
   /** The size with which it starts. Agents of earlier versions do not say. */
   readonly size?: InstanceSize;
   /** Problems that do not prevent the instance from running, e.g. a missing cgroup controller. */
@@ -367,6 +369,8 @@ export interface AgentDescription {
   readonly startedAt: string;
   /** The installed engines by name. */
   readonly engines: Readonly<Record<string, InstalledEngine>>;
+  /** Of the machine's processor, as `uname -m` prints it. Agents of earlier versions do not say. */
+  readonly architecture?: string;
   /** The cgroup version in use, if any. */
   readonly cgroup: 'v1' | 'v2' | 'none';
 }

@@ -82,7 +82,8 @@ export function storageHealth({ condition, ...node }: StorageNodeMapJson): Healt
   }
 }
 
-const addressOf = ({ hostaddr, port }: KnownNodeJson): string => `${hostaddr}:${String(port)}`;
+const addressOf = ({ hostaddr, port }: Pick<KnownNodeJson, 'hostaddr' | 'port'>): string =>
+  `${hostaddr}:${String(port)}`;
 
 /** Whether it is known not to work. A server whose agent is silent may well work. */
 const hasFailed = ({ status }: KnownNodeJson): boolean => isDown(status) && status !== 'unreachable';
@@ -118,6 +119,15 @@ type Finding = Pick<KnownShardJson, 'state' | 'reason'>;
 
 const unknown: Finding = { state: null, reason: null };
 
+/** Health checks leave a node to the job that copies it, but the shard lacks this node meanwhile. */
+export function emptyReplica(
+  nodes: readonly Pick<KnownNodeJson, 'hostaddr' | 'port' | 'status'>[],
+): Finding | null {
+  const empty = nodes.find(({ status }) => status === 'creating');
+  if (empty === undefined) return null;
+  return { state: 'replica_empty', reason: `${addressOf(empty)} has no complete copy of the data yet` };
+}
+
 /** What the status of the nodes shows, before the next health check does. */
 function shownByNodes(nodes: readonly KnownStorageNodeJson[]): Finding | null {
   const primary = nodes.find(({ role }) => role === 'source');
@@ -131,7 +141,7 @@ function shownByNodes(nodes: readonly KnownStorageNodeJson[]): Finding | null {
   if (silent !== undefined) return { state: 'machine_silent', reason: agentText(silent) };
   const dead = nodes.find(hasFailed);
   if (dead !== undefined) return { state: 'node_unreachable', reason: faultText(dead) };
-  if (primary === undefined || reported(primary) !== 'stalled') return null;
+  if (primary === undefined || reported(primary) !== 'stalled') return emptyReplica(nodes);
   return { state: 'primary_unheard', reason: `commits on ${addressOf(primary)} wait for acknowledgements` };
 }
 

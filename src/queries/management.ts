@@ -8,6 +8,7 @@ import { agentReports } from './agent-reports.ts';
 import { managersNow, mayFail } from './managers-now.ts';
 import { metadataNow } from './metadata-now.ts';
 import { answeredLast, shownStatus } from './node-status.ts';
+import { emptyReplica } from '../core/health.ts';
 
 /** The process of a metadata server that this manager supervises without an agent. */
 type OwnPid = (at: HostPort) => number | null;
@@ -46,7 +47,8 @@ export async function managementNow(
     metadataServers(services, ownPid, signal),
     managersNow(services),
   ]);
-  const diagnosis = services.shards.lastDiagnosis(metadataShardId);
+  const last = services.shards.lastDiagnosis(metadataShardId);
+  const diagnosis = last?.state === 'healthy' ? (emptyReplica(nodes) ?? last) : last;
   return {
     managers,
     may_fail: mayFail(managers, nodes),

@@ -355,6 +355,7 @@ export const en = {
     node_full: 'the disk of a node is full',
     node_frozen: 'the disk of a node does not answer',
     node_unreachable: 'a node does not answer',
+    replica_empty: 'a replica has no data yet',
     machine_silent: 'an agent is silent',
     too_few_replicas: 'commits wait for replicas',
   } satisfies Record<string, string>,

@@ -69,6 +69,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '存储节点不符合任务要求：不在该分片中，或是主节点。',
     '查看节点的角色后重新发送请求。',
   ],
+  clone_refused: [
+    '存储节点无法获得其分片的副本，因此任务没有开始替换它的数据。',
+    '消除消息中所指的原因，然后重试任务。',
+  ],
   no_clone_source: [
     '分片中没有可供克隆的节点。',
     '提高 allow_replica_delay，或将 allow_pull_from_master 设为 1。',

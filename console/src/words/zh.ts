@@ -348,6 +348,7 @@ export const zh: Words = {
     node_full: '一个节点磁盘已满',
     node_frozen: '一个节点磁盘无响应',
     node_unreachable: '一个节点无应答',
+    replica_empty: '一个副本还没有数据',
     machine_silent: '一台机器的代理无应答',
     too_few_replicas: '提交在等待副本',
   },

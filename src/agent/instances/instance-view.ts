@@ -1,3 +1,4 @@
+import { machine } from 'node:os';
 import type { InstanceView } from '../../core/agent-protocol.ts';
 import type { EngineInstance } from '../../engines/engine.ts';
 import type { InstanceRecord } from '../instance-record.ts';
@@ -23,6 +24,7 @@ export function recordedView(
     remadeBy: remadeBy ?? null,
     labels: spec.labels,
     cpuLimit,
+    architecture: machine(),
     size: sizeOf(spec),
   };
 }

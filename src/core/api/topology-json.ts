@@ -37,7 +37,7 @@ export interface TroubleJson {
   /** A shard, a compute node, the address of a node, or `pair`. */
   readonly where: string;
   /**
-   * A state of a shard, or machine_silent, too_few_replicas, disk_low, failover_suspended, compute_down, proxy_down,
+   * A state of a shard, or machine_silent, replica_empty, too_few_replicas, disk_low, failover_suspended, compute_down, proxy_down,
    * or `pair_` and the state of the pair.
    */
   readonly state: string;

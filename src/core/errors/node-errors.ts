@@ -6,6 +6,13 @@ export const nodeErrors = {
     meaning: 'The nodes cannot run with this size. Nothing was changed.',
     hint: 'Choose smaller values, or give the machines what the message names.',
   },
+  clone_refused: {
+    code: 70042,
+    status: 409,
+    meaning:
+      'A storage node could not get a copy of its shard, so the job has not begun to replace its data.',
+    hint: 'Remove the cause that the message names, and repeat the job.',
+  },
   restart_refused: {
     code: 70001,
     status: 409,

@@ -83,6 +83,7 @@ interface Watched {
   readonly relayLosses: RelayLosses;
   /** The active nodes at the last check. */
   nodes: readonly StorageNode[];
+  hasEmptyNode?: boolean;
   /** The recorded primary at the last check; null if no node was active. */
   primary: StorageNodeId | null;
   /** Which nodes have answered the last check. */
@@ -217,6 +218,8 @@ export class ShardWatch implements ShardGate {
     if (diagnosis === null) return { inMs: creatingIntervalMs };
     this.#report(watched, diagnosis);
     if (diagnosis.state !== 'healthy') return nextCheck(diagnosis);
+    // No agent reports it when the job fails that copies this node.
+    if (watched.hasEmptyNode === true) return { inMs: watchfulIntervalMs };
     return routineCheck(healthyPace, areWatched(watched.nodes, this.#options.report));
   }
 
@@ -315,6 +318,7 @@ export class ShardWatch implements ShardGate {
     const primary = nodes.find(({ memberState }) => memberState === 'source');
     watched.primary = serving.length === 0 ? null : (primary?.id ?? null);
     const isMade = nodes.some(({ status }) => status === 'creating');
+    watched.hasEmptyNode = isMade;
     if (serving.length === 0) return isMade ? 'creating' : 'not_serving';
     const unfinished = isMade ? await unfinishedNodes(database, this.#kind, record, signal) : [];
     return { ...record, serving, stopped, unfinished };

@@ -12,6 +12,7 @@ import { metadataSizing } from './metadata-sizing.ts';
 import type { AddNodesParas } from './parameters.ts';
 import type { AddNodesPrepared } from './prepared.ts';
 import { parasViolation } from '../../core/parameters/violation.ts';
+import { textOf } from '../../catalog/database/sql.ts';
 
 const mostNodes = 9;
 
@@ -87,9 +88,18 @@ export async function prepareMetadataNodes(
   const found = await find(services, signal);
   throwIfAny(violationsOf(found, paras));
   const name = 'metadata';
+  const [architecture] = await services.catalog.database.read(
+    (sql) => sql.rows('SELECT @@version_compile_machine AS machine', [], (row) => textOf(row, 'machine')),
+    signal,
+  );
   const [nodes = []] = await placeMoreNodes(context, {
     shards: [
-      { name, hosts: found.hosts, version: await services.catalog.database.read(metadataVersion, signal) },
+      {
+        name,
+        hosts: found.hosts,
+        architecture,
+        version: await services.catalog.database.read(metadataVersion, signal),
+      },
     ],
     nodes: paras.nodes,
     addresses: paras.storage_iplists,

@@ -7,7 +7,7 @@ import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { placeMoreNodes } from '../placing/place-more-nodes.ts';
-import { shardVersion } from '../nodes/node-versions.ts';
+import { shardVersion, shardArchitecture } from '../nodes/node-versions.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
@@ -99,6 +99,7 @@ export async function prepareAddNodes(context: Context, paras: AddNodesParas): P
         name,
         hosts: existing.filter(({ shardId }) => shardId === id).map(({ hostaddr }) => hostaddr),
         version: await shardVersion(context, id),
+        architecture: await shardArchitecture(context, id),
       })),
     ),
     nodes: paras.nodes,

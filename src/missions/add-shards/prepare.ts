@@ -5,7 +5,7 @@ import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.t
 import { isPaired } from '../clusters/await-standby.ts';
 import { comfortableNodes, nodesForMode } from '../placing/nodes-for-mode.ts';
 import type { Context } from '../clusters/orders.ts';
-import { versionOfShards } from '../nodes/node-versions.ts';
+import { versionOfShards, shardArchitecture } from '../nodes/node-versions.ts';
 import { placeNodes, type NodesToPlace } from '../placing/place-nodes.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { compsToUpdate } from '../clusters/update-compute-nodes.ts';
@@ -39,7 +39,12 @@ export function addShardsRules(paras: NewShards): ShapeRules {
 /** Minimum for any shard. A higher `fullsync_level` needs more nodes, as for delete_node. */
 const fewestNodes = 2;
 
-function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards, version?: string): NodesToPlace {
+function nodesToPlace(
+  { settings, comps }: WholeCluster,
+  paras: NewShards,
+  version?: string,
+  architecture?: string,
+): NodesToPlace {
   const { memoryMb, diskMb } = nodeSizing({ ...settings, comps: comps.length }).storage;
   return {
     storage: {
@@ -48,6 +53,7 @@ function nodesToPlace({ settings, comps }: WholeCluster, paras: NewShards, versi
       nodesPerShard: paras.nodes,
       demand: { memoryMb, diskMb: diskMb + (paras.dataMb ?? 0) },
       mysql: { like: version },
+      architecture,
     },
     lackingCode: 70_128,
   };
@@ -77,7 +83,9 @@ export async function prepareAddShards(context: Context, paras: NewShards): Prom
     context,
     paras.copyOf === undefined ? shards.map(({ id }) => id) : [paras.copyOf],
   );
-  const placed = await placeNodes(context, nodesToPlace(whole, paras, version));
+  const architecture =
+    paras.copyOf === undefined ? undefined : await shardArchitecture(context, paras.copyOf);
+  const placed = await placeNodes(context, nodesToPlace(whole, paras, version, architecture));
   if (cluster.haMode !== 'no_rep' && paras.nodes < comfortableNodes) {
     await context.note(
       `each new shard has ${String(paras.nodes)} nodes: while one of them is down, writes wait. To avoid this, add a node with add_nodes`,

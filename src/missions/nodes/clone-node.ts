@@ -18,6 +18,7 @@ import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { endHungCommits } from './waiting-commits.ts';
 import { type NodePlace, type ShardNow } from './shard-now.ts';
+import { readComparedValues, setComparedValues } from '../../engines/mysql/replication/clone-conditions.ts';
 
 type Context = StepContext<Services>;
 
@@ -70,6 +71,8 @@ async function attemptClone(context: Context, now: ShardNow, into: CloneInto): P
   const { target } = into;
   const ended = await now.access.mysql(into.source, context.signal, async (donor) => {
     await endTracking(donor);
+    const values = await readComparedValues(donor);
+    await now.access.mysql(target, context.signal, (session) => setComparedValues(session, values));
     return runClone(context, now, into);
   });
   const status = await outcome(context, now, target);

@@ -24,7 +24,8 @@ export async function copyVariables(
   const refused: string[] = [];
   const restart = await now.access.mysql(target, signal, async (session) => {
     let needed = false;
-    for (const [name, value] of Object.entries(variables)) {
+    // A character set resets its collation, which follows it in the alphabet.
+    for (const [name, value] of Object.entries(variables).toSorted(([a], [b]) => a.localeCompare(b))) {
       try {
         const when = await persistWhenever(session, name, { value, valueType: undefined });
         needed ||= when === 'at_next_start';

@@ -75,3 +75,12 @@ export async function versionForCopy(
     `${node.hostaddr} has ${has}, which cannot get a copy of a server with ${donor}: run \`${installCommand(donor)}\` there`,
   );
 }
+
+/** The processor of a shard, as agents have last reported it: that of the primary, or else of a replica. */
+export async function shardArchitecture(
+  { services, signal }: Context,
+  id: ShardId,
+): Promise<string | undefined> {
+  const { primary, nodes } = await readShard(services, id, signal);
+  return [primary, ...nodes].flatMap((node) => services.liveness.instance(node)?.architecture ?? [])[0];
+}

@@ -10,9 +10,10 @@ import { lowestFreePort, portStride, type PortReservation } from '../../catalog/
 import type { Services } from '../../jobs/services.ts';
 import { machinesToDelete } from '../machine/catalog.ts';
 import { promisedNodes, type PromisedNode } from './promised-nodes.ts';
+import type { MachineArchitecture } from '../../core/placement/architecture.ts';
 
 /** A machine for new nodes, with the data that the plan needs. */
-export interface Candidate extends CandidateMachine, VersionedMachine {
+export interface Candidate extends CandidateMachine, VersionedMachine, MachineArchitecture {
   readonly machineId: MachineId;
   readonly agentPort: number;
   /** The directory of each kind with the most free space. */
@@ -65,7 +66,7 @@ export async function candidatesUnasked(
 }
 
 /** What only the agent of a machine knows. */
-interface AgentReport extends Pick<VersionedMachine, 'mysql'> {
+interface AgentReport extends Pick<Candidate, 'mysql' | 'architecture'> {
   readonly spaces: readonly PathSpace[];
 }
 
@@ -122,7 +123,8 @@ async function reportOf(
     const options = { signal, deadlineMs: spaceDeadlineMs };
     const spaces = await agent.pathSpaces([...new Set(paths)], options);
     if (machine.machineType !== 'storage') return { spaces, mysql: null };
-    return { spaces, mysql: installedVersions((await agent.about(options)).engines, 'mysql') };
+    const { engines, architecture } = await agent.about(options);
+    return { spaces, mysql: installedVersions(engines, 'mysql'), architecture };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;
@@ -132,7 +134,7 @@ async function reportOf(
 
 function candidate(
   machine: Machine,
-  { spaces, mysql }: AgentReport,
+  { spaces, mysql, architecture }: AgentReport,
   reservations: readonly PortReservation[],
   { use, promised }: { readonly use: HostUse | undefined; readonly promised: readonly PromisedNode[] },
 ): Candidate {
@@ -149,6 +151,7 @@ function candidate(
     hostaddr: machine.hostaddr,
     agentPort: machine.agentPort,
     mysql,
+    architecture,
     rackId: machine.rackId,
     state: machine.state,
     totalMemoryMb: machine.totalMemoryMb,

@@ -5,6 +5,7 @@ import { candidateMachines, type Candidate } from './candidates.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { storagePlaceOn, type StoragePlace } from './places.ts';
+import { withOneArchitecture } from '../../core/placement/architecture.ts';
 
 /** A shard that gets more nodes. */
 export interface GrowingShard {
@@ -13,6 +14,8 @@ export interface GrowingShard {
   readonly hosts: readonly string[];
   /** Of MySQL on its primary. */
   readonly version: string;
+  /** Of its processors, if it is known. */
+  readonly architecture: string | undefined;
 }
 
 export interface MoreNodes {
@@ -26,7 +29,7 @@ export interface MoreNodes {
 /**
  * Chooses the machines of the new nodes for each shard. It prefers machines without a node of the shard, and
  * takes the nodes of earlier shards into account.
- * @throws KlusterError not_enough_storage_machines, version_mismatch
+ * @throws KlusterError not_enough_storage_machines, version_mismatch, clone_refused
  */
 export async function placeMoreNodes(
   context: StepContext<Services>,
@@ -38,15 +41,18 @@ export async function placeMoreNodes(
   const placed: StoragePlace[][] = [];
   const attempt = (candidates: readonly Candidate[]) =>
     place<Candidate>({ storage: { machines: candidates, groups: 1, nodesPerGroup: nodes, demand } });
-  for (const { name, hosts, version } of shards) {
+  for (const { name, hosts, version, architecture } of shards) {
     const others = (all: readonly Candidate[]) => all.filter(({ hostaddr }) => !hosts.includes(hostaddr));
-    const fitting = fittingMachines(machines, { like: version }, (some) => {
+    const spread = (some: readonly Candidate[]): number => {
       const best = [attempt(others(some)), attempt(some)].find((one) => one.placed);
       return best === undefined
         ? 0
         : new Set([...hosts, ...best.groups.flat().map(({ hostaddr }) => hostaddr)]).size;
-    });
-    for (const reason of fitting.leftOut) await context.note(`a machine is not used for ${name}: ${reason}`);
+    };
+    const alike = withOneArchitecture(machines, architecture, spread);
+    const fitting = fittingMachines(alike.machines, { like: version }, spread);
+    for (const reason of [...alike.leftOut, ...fitting.leftOut])
+      await context.note(`a machine is not used for ${name}: ${reason}`);
     const apart = attempt(others(fitting.machines));
     const chosen = apart.placed ? apart : attempt(fitting.machines);
     if (!chosen.placed) {

@@ -6,6 +6,7 @@ import { candidateMachines, candidatesUnasked, type Candidate, type Candidates }
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { computePlaceOn, storagePlaceOn, type ComputePlace, type StoragePlace } from './places.ts';
+import { withOneArchitecture } from '../../core/placement/architecture.ts';
 
 export interface NodesToPlace {
   readonly storage?: {
@@ -14,6 +15,8 @@ export interface NodesToPlace {
     readonly nodesPerShard: number;
     readonly demand: NodeDemand;
     readonly mysql?: VersionNeed;
+    /** Of the processors of a shard that the nodes copy. */
+    readonly architecture?: string | undefined;
   };
   readonly compute?: {
     readonly addresses: readonly string[] | undefined;
@@ -39,14 +42,14 @@ interface Found {
 
 /**
  * Chooses the machine of each node. Warnings for the operator become notes of the job.
- * @throws KlusterError not_enough_storage_machines, not_enough_computer_machines, version_mismatch
+ * @throws KlusterError not_enough_storage_machines, not_enough_computer_machines, version_mismatch, clone_refused
  */
 export async function placeNodes(context: StepContext<Services>, order: NodesToPlace): Promise<PlacedNodes> {
   const { services, signal } = context;
   const { storage, compute } = order;
   const found = {
     storage: storage
-      ? withOneSeries(await candidateMachines(services, 'storage', storage.addresses, signal), storage)
+      ? ofOneKind(await candidateMachines(services, 'storage', storage.addresses, signal), storage)
       : nobody,
     computer: compute ? await candidateMachines(services, 'computer', compute.addresses, signal) : nobody,
   };
@@ -61,17 +64,29 @@ export async function placeNodes(context: StepContext<Services>, order: NodesToP
   };
 }
 
-function withOneSeries(
+/** The nodes of a shard must be able to copy each other. */
+function ofOneKind(
   { candidates, leftOut }: Candidates,
-  { shards: groups, nodesPerShard: nodesPerGroup, demand, mysql = {} }: NonNullable<NodesToPlace['storage']>,
+  {
+    shards: groups,
+    nodesPerShard: nodesPerGroup,
+    demand,
+    mysql = {},
+    architecture,
+  }: NonNullable<NodesToPlace['storage']>,
 ): Candidates {
-  const fitting = fittingMachines(candidates, mysql, (machines) => {
+  const spread = (machines: readonly Candidate[]): number => {
     const placement = place<Candidate>({ storage: { machines, groups, nodesPerGroup, demand } });
     const hostsIn = (group: readonly Candidate[]): number =>
       new Set(group.map(({ hostaddr }) => hostaddr)).size;
     return placement.placed ? Math.min(...placement.groups.map(hostsIn)) : 0;
-  });
-  return { candidates: fitting.machines, leftOut: [...leftOut, ...fitting.leftOut] };
+  };
+  const isCopied = nodesPerGroup > 1 || architecture !== undefined;
+  const alike = isCopied
+    ? withOneArchitecture(candidates, architecture, spread)
+    : { machines: candidates, leftOut: [] };
+  const fitting = fittingMachines(alike.machines, mysql, spread);
+  return { candidates: fitting.machines, leftOut: [...leftOut, ...alike.leftOut, ...fitting.leftOut] };
 }
 
 /**

@@ -12,6 +12,7 @@ import { readShard, replicaOf, type NodePlace, type ShardNow } from '../nodes/sh
 import { backupOldData } from './backup-step.ts';
 import { defaultReplicaDelay, type RebuildNodeParas } from './parameters.ts';
 import type { RebuildingNode, RebuildNodePrepared, RebuildStep } from './prepared.ts';
+import { requireRebuild } from '../nodes/rebuild-check.ts';
 
 type Context = StepContext<Services>;
 
@@ -110,6 +111,15 @@ const versionFor = async (context: Context, { prepared }: Order, node: Rebuildin
 const pathOf = ({ path }: Context, step: RebuildStep): string =>
   `${path.slice(0, path.lastIndexOf('/'))}/${step}`;
 
+/** @throws KlusterError no_clone_source, version_mismatch, clone_refused */
+async function checkedSource(context: Context, order: Order, node: RebuildingNode): Promise<StorageNode> {
+  const now = await currentShard(context, order, node);
+  const source = await sourceOf(context, order, now);
+  await versionFor(context, order, node);
+  await requireRebuild(context, now, { source, target: placeOf(node) });
+  return source;
+}
+
 function check(order: Order, node: RebuildingNode): Step<Services> {
   return {
     kind: 'step',
@@ -118,13 +128,7 @@ function check(order: Order, node: RebuildingNode): Step<Services> {
     deadlineMs: 60_000,
     retry: restartRetry,
     async run(context) {
-      const now = await currentShard(context, order, node);
-      const source = await sourceOf(context, order, now);
-      await context.services.agents
-        .of(node)
-        .instance(instanceId(node.instanceId), { signal: context.signal });
-      await versionFor(context, order, node);
-      return { source: colonAddress(source) };
+      return { source: colonAddress(await checkedSource(context, order, node)) };
     },
   };
 }
@@ -190,6 +194,8 @@ function clear(order: Order, node: RebuildingNode): Step<Services> {
     deadlineMs: 400_000,
     retry: restartRetry,
     async run(context) {
+      // Again, because the steps since the first check may have taken hours.
+      if (!(await isRemade(context, node))) await checkedSource(context, order, node);
       await recreateInstance(
         context,
         placeOf(node),
@@ -204,7 +210,9 @@ function clear(order: Order, node: RebuildingNode): Step<Services> {
 const joining = (order: Order, node: RebuildingNode): JoiningNode => ({
   find: async (context) => ({ now: await currentShard(context, order, node), target: placeOf(node) }),
   async chooseFilling(context, now) {
-    const { variables } = context.outputOf(pathOf(context, 'save_errant'), securedTransactions);
+    const saved = context.outputOf(pathOf(context, 'save_errant'), securedTransactions);
+    // A node that an earlier job has left empty has lost its own.
+    const variables = node.formerStatus === 'creating' ? null : saved.variables;
     return { source: await sourceOf(context, order, now), limitMbPerSecond: node.limit, variables };
   },
 });

@@ -108,7 +108,9 @@ async function settable(
 }
 
 async function withoutRestart({ services, signal }: Context, shard: Shard): Promise<ShardRestart> {
-  const nodes = await services.catalog.readStorageNodes({ shardId: shard.id }, signal);
+  const all = await services.catalog.readStorageNodes({ shardId: shard.id }, signal);
+  // An empty replica gets the variables of its primary with its data, and this change may be what its rebuild needs.
+  const nodes = all.filter(({ status, memberState }) => status !== 'creating' || memberState === 'source');
   const absent = nodes.find(({ status }) => status !== 'active');
   if (absent !== undefined) {
     throw new KlusterError(

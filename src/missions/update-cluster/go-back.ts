@@ -7,7 +7,7 @@ import { secureErrant } from '../nodes/errant-transactions.ts';
 import { fill, serve } from '../nodes/life-cycle.ts';
 import { versionForCopy } from '../nodes/node-versions.ts';
 import { awaitHolders } from '../nodes/safe-removal.ts';
-import { readShard, replicaOf } from '../nodes/shard-now.ts';
+import { readShard, replicaOf, type ShardNow } from '../nodes/shard-now.ts';
 import { defaultReplicaDelay } from '../rebuild-node/parameters.ts';
 import { faultBeforeUpdate } from './prepare-storage.ts';
 import type { StorageUpdate } from './prepared.ts';
@@ -20,6 +20,7 @@ import {
   updateReplicas,
 } from './storage-node.ts';
 import { surveyShard } from './survey.ts';
+import { requireRebuild } from '../nodes/rebuild-check.ts';
 
 /** Undoes the update of a replica. Can be repeated. */
 export async function goBack(context: Context, shard: ShardId, update: StorageUpdate): Promise<void> {
@@ -85,8 +86,12 @@ async function copyAgain(
   const { services, signal, jobId } = context;
   const key = `job${String(jobId)}-back${String(node.id)}`;
   const read = () => readShard(services, shard, signal);
+  const sourceOf = (now: ShardNow, except: readonly StorageNode[]) =>
+    chooseSource(now, { except, allowPrimary: true, maximumDelay: defaultReplicaDelay }, signal);
   let variables: Readonly<Record<string, string>> | null = null;
   if (node.status !== 'creating') {
+    const before = await read();
+    await requireRebuild(context, before, { source: await sourceOf(before, [node]), target: node });
     await awaitHolders(await read(), node, signal);
     variables = await services.shards.alone(shard, async () => {
       const now = await read();
@@ -103,11 +108,7 @@ async function copyAgain(
   const except = nodes.flatMap((other) =>
     other.node.id === node.id || cloneRefusal(other.version, version) !== null ? [other.node] : [],
   );
-  const source = await chooseSource(
-    now,
-    { except, allowPrimary: true, maximumDelay: defaultReplicaDelay },
-    signal,
-  );
+  const source = await sourceOf(now, except);
   await fill(context, now, node, { source, variables });
   await serve(context, await read(), node);
 }

@@ -52,6 +52,8 @@ export const ShardView = Type.Object({
   nodes: Type.Array(Address),
   /** MySQL of the primary; null while its agent is silent. */
   version: orNull(Type.String()),
+  /** Of the primary's processor, if it is known. */
+  architecture: Type.Optional(Type.String()),
 });
 export type ShardView = Static<typeof ShardView>;
 

@@ -1,5 +1,6 @@
 import { cloneRefusal, replicationRefusal, seriesOf } from '../../core/versions/mysql-versions.ts';
 import type { ClusterView } from './side.ts';
+import { architectureRefusal } from '../../core/placement/architecture.ts';
 
 const majorOf = (version: string): number => Number.parseInt(version, 10);
 
@@ -14,11 +15,14 @@ export function mismatches(primary: ClusterView, standby: ClusterView): readonly
       `it needs ${String(primary.shards.length)} shards like the primary cluster, but has ${String(standby.shards.length)}`,
     );
   }
-  for (const [index, { name, version }] of standby.shards.entries()) {
+  for (const [index, { name, version, architecture }] of standby.shards.entries()) {
     const source = primary.shards[index]?.version ?? null;
     const refusal = source === null || version === null ? null : cloneRefusal(source, version);
     if (source !== null && refusal !== null)
       found.push(`${name}: ${refusal} (create the cluster with --mysql-version ${seriesOf(source)})`);
+    const processor = architectureRefusal(primary.shards[index]?.architecture, architecture);
+    if (processor !== null)
+      found.push(`${name}: ${processor} (create the cluster on machines with the same processor)`);
   }
   // Each side must be able to follow the other one, and a newer PostgreSQL has statements that an older one refuses.
   const [needed, own] = [primary, standby].map(({ postgres }) =>

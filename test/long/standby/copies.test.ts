@@ -7,6 +7,7 @@ import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
+import { parseTime } from '../../../src/core/parameters/time.ts';
 
 const timeout = 400_000;
 const sums = `SELECT (SELECT sum(v)::text FROM a) AS a, (SELECT sum(v)::text FROM b) AS b,
@@ -206,6 +207,32 @@ describe('without replicas', () => {
     await ground.done('delete_cluster', { cluster_id: target });
   });
 
+  test('the restore of a standby names the moment of the primary that it has', { timeout }, async () => {
+    const target = await ground.createCluster({ shards: (await shardsOf(standby)).length });
+    const earliest = await timeAfterCommits();
+    await expectFollowing(primary, standby);
+    const applied = await ground.sql(primary, sums);
+    await ground.done('modify_rcr', { cluster_id: standby, work_mode: 'stop_rcr' });
+    const latest = await timeAfterCommits();
+    await ground.sql(primary, change);
+    const paras = { src_cluster_id: standby, dst_cluster_id: target, restore_time: await timeAfterCommits() };
+    const whole = await ground.run('cluster_restore', paras);
+    expect(await ground.sql(target, sums)).toEqual(applied);
+    const [, moment = ''] = /primary cluster at ([\d :.-]+)\. /.exec(whole.notes.join()) ?? [];
+    expect(parseTime(moment)).toBeGreaterThan(parseTime(earliest) ?? Infinity);
+    expect(parseTime(moment)).toBeLessThan(parseTime(latest) ?? 0);
+    expect(whole.attachment).toMatchObject({ memo_info: { primary_time: moment } });
+    const table = await ground.run('logical_restore', {
+      ...paras,
+      db_table: 'postgres_$$_public.a',
+      new_db_table: 'postgres_$$_rescued.a',
+    });
+    expect([whole.error, table.error]).toEqual([null, null]);
+    expect(table.notes.join()).toContain(`primary cluster at ${moment}`);
+    await ground.done('modify_rcr', { cluster_id: standby, work_mode: 'start_rcr' });
+    await ground.done('delete_cluster', { cluster_id: target });
+  });
+
   test('a copy survives the death of the manager at every point', { timeout }, async () => {
     const faults = { mode: 'kill-everywhere', file: join(await scratchDirectory(), 'points') };
     const paras = { cluster_id: standby, shard_id: (await firstShard(standby)).id };
@@ -267,6 +294,17 @@ test.for([
   const create = (mode: string): Promise<number> =>
     ground.createCluster({ ha_mode: mode, shards: '1', nodes: '3' });
   const [primary, standby] = await Promise.all([create(from), create(to)]);
+  // MySQL clones only between servers that agree in it.
+  for (const [cluster, value] of [
+    [primary, 'utf8mb4_general_ci'],
+    [standby, 'latin1_bin'],
+  ] as const)
+    await ground.done('set_cluster_variable', {
+      cluster_id: cluster,
+      machine_type: 'storage',
+      variable: 'collation_server',
+      value,
+    });
   await fill(primary);
   await ground.pair(primary, standby);
   await expectFollowing(primary, standby);

@@ -115,6 +115,13 @@ describe('the health of a cluster', () => {
     expect(judged('healthy', [node(1), node(2, { status: 'unreachable' })])[2]).toBe('machine_silent');
   });
 
+  it('is degraded while a replica has no data', () => {
+    expect(judged('healthy', [node(1), replica, node(3, { status: 'creating' })]).slice(0, 2)).toEqual([
+      'degraded',
+      ['replica_empty'],
+    ]);
+  });
+
   it('is being checked while a healthy shard has a node that says the opposite', () => {
     const closed = node(1, { standing });
     expect(judged('healthy', [closed, replica])).toEqual(['checking', [], null, ['closed', 'in_step']]);

@@ -4,6 +4,7 @@ import {
   type VersionedMachine,
   type VersionNeed,
 } from '../../../src/core/placement/versions.ts';
+import { withOneArchitecture } from '../../../src/core/placement/architecture.ts';
 
 /** The version of each machine for a shard of three nodes; `-` if the machine is not used. */
 function chosen(installed: readonly string[], need: VersionNeed = {}): string {
@@ -38,4 +39,16 @@ test('nodes do not share machines only because of versions', () => {
     'm2 has only MySQL 8.4.2: run `kluster setup --mysql 9.7.4` there',
   );
   expect(chosen(['9.7.4', '9.7.4'])).toBe('9.7.4 9.7.4');
+});
+
+test('the nodes of a shard get machines with one kind of processor', () => {
+  const hosts = (kinds: readonly (string | undefined)[], wanted?: string): string => {
+    const all = kinds.map((architecture, index) => ({ hostaddr: `m${String(index)}`, architecture }));
+    const { machines } = withOneArchitecture(all, wanted, (some) => Math.min(2, some.length));
+    return machines.map(({ hostaddr }) => hostaddr).join(' ');
+  };
+  expect(hosts(['aarch64', 'x86_64', 'x86_64'])).toBe('m1 m2');
+  expect(hosts(['aarch64', 'x86_64', 'x86_64', undefined], 'aarch64')).toBe('m0 m3');
+  expect(() => hosts(['x86_64', 'aarch64'])).toThrow('m1 has another processor');
+  expect(() => hosts(['aarch64'], 'x86_64')).toThrow('from x86_64 to aarch64');
 });

@@ -57,6 +57,13 @@ describe('an invitation', () => {
 describe('the engines of a pair', () => {
   it('need the same series and major version at first', () => {
     expect(mismatches(view(['9.7.0', null], '15.8'), view(['9.7.2', '9.7.2'], '15.10'))).toEqual([]);
+    const usual = view(['9.7.0'], '15.8');
+    const on = (architecture: string) => ({
+      ...usual,
+      shards: usual.shards.map((shard) => ({ ...shard, architecture })),
+    });
+    expect(mismatches(on('x86_64'), usual)).toEqual([]);
+    expect(mismatches(on('x86_64'), on('aarch64')).join()).toContain('from x86_64 to aarch64');
     expect(mismatches(view(['8.4.2', '8.4.2'], '18.1'), view(['9.7.0'], '15.8'))).toEqual([
       expect.stringContaining('needs 2 shards'),
       expect.stringContaining('--mysql-version 8.4'),

@@ -8,9 +8,10 @@ import {
 } from '../../../core/versions/mysql-versions.ts';
 import { isAtLeast } from '../../../core/versions/version-order.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { runningVersion, versionForCopy } from '../../../missions/nodes/node-versions.ts';
+import { runningVersion } from '../../../missions/nodes/node-versions.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
 import type { Placement } from './placement.ts';
+import { requireReplicaMachines } from '../../../missions/nodes/rebuild-check.ts';
 
 /** The versions of MySQL that have written a backup. */
 export interface BackupVersions {
@@ -21,7 +22,7 @@ export interface BackupVersions {
 
 /**
  * Each primary must be able to open the images and to apply the logs, and its replicas to copy it.
- * @throws KlusterError backup_too_new, version_mismatch
+ * @throws KlusterError backup_too_new, version_mismatch, clone_refused
  */
 export async function requireVersions(
   context: Context,
@@ -34,7 +35,7 @@ export async function requireVersions(
     const here = await runningVersion(now, signal);
     for (const version of backup.images) refuse(restoreRefusal(version, here), { name, here, version });
     for (const version of backup.logs) refuse(replicationRefusal(version, here), { name, here, version });
-    for (const node of now.nodes) if (node.id !== now.primary.id) await versionForCopy(context, node, here);
+    await requireReplicaMachines(context, now);
   }
 }
 

@@ -13,7 +13,7 @@ import { serverVersion } from '../../../engines/mysql/server-version.ts';
 import { unseal } from '../../../trust/core/seal.ts';
 import { Donor, type Fetched } from '../../core/copies.ts';
 import { pairUser } from '../../core/pair-account.ts';
-import { cloneFromPeer } from '../../engines/mysql/clone-from-peer.ts';
+import { cloneFromPeer, requirePeerClone } from '../../engines/mysql/clone-from-peer.ts';
 import { endCopiedBranches } from '../../engines/mysql/copied-branches.ts';
 import { dropDonorsTables } from '../../engines/mysql/own-tables.ts';
 import { storeStart } from '../../engines/mysql/position.ts';
@@ -51,6 +51,8 @@ export const fetchShardOperation = defineOperation({
     await copies.ask(endLocalClone, signal);
     await copies.received.remove();
     await cleanedUp();
+    // Before the next answer, after which the job may delete the present data.
+    await requirePeerClone({ recipient: copies, donor }, signal);
     const fetched: Fetched = { gtids: null };
     if (!(await fitsBeside(copies, request.donor, signal))) return fetched;
     try {

@@ -10,6 +10,13 @@ import { withMysql } from '../../../engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress } from '../../../engines/sql.ts';
 import { removeTree } from '../../../system/file-tree.ts';
+import { architectureRefusal } from '../../../core/placement/architecture.ts';
+import {
+  donorRefusal,
+  readComparedValues,
+  serverArchitecture,
+  setComparedValues,
+} from '../../../engines/mysql/replication/clone-conditions.ts';
 
 export interface PeerClone {
   /** The server that receives the data. */
@@ -31,6 +38,27 @@ const stallMs = 360_000;
 const lookMs = 500;
 const busyDonorMs = 2000;
 const endMs = 60_000;
+
+/**
+ * Proves that this site reaches the donor, and that MySQL would begin the clone.
+ * @throws KlusterError clone_refused, standby_copy_failed
+ */
+export async function requirePeerClone(
+  { recipient, donor }: Pick<PeerClone, 'recipient' | 'donor'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const own = await recipient.ask(serverArchitecture, signal);
+  const what = `${colonAddress(donor)} cannot be copied`;
+  const why = await withMysql(
+    donor,
+    signal,
+    async (session) => architectureRefusal(await serverArchitecture(session), own) ?? donorRefusal(session),
+  ).catch((error: unknown) => {
+    if (!(error instanceof EngineSqlError)) throw error;
+    throw new KlusterError('standby_copy_failed', `${what}: ${errorText(error)}`, { cause: error });
+  });
+  if (why !== null) throw new KlusterError('clone_refused', `${what}: ${why}`);
+}
 
 /**
  * Lets a server write the data of a server at the other site into a new directory. It waits while the donor is copied for
@@ -62,6 +90,7 @@ export async function cloneFromPeer(clone: PeerClone, signal: AbortSignal): Prom
 
 async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
   const { recipient, donor } = clone;
+  const own = await recipient.ask(readComparedValues, signal);
   const running = linkedSignal(signal);
   const watching = watch(clone, running.signal).then((stall) => {
     if (stall !== null) running.abort(stall);
@@ -69,6 +98,8 @@ async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
   try {
     await withMysql(donor, running.signal, async (held) => {
       await endTracking(held);
+      const values = await readComparedValues(held);
+      await recipient.ask((session) => setComparedValues(session, values), running.signal);
       await recipient.ask(
         (session) => cloneBeside(session, { ...clone, account: donor }, cloneMs),
         running.signal,
@@ -78,6 +109,12 @@ async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
     running.abort(new Error('the clone has ended'));
     running.release();
     await watching;
+    // A server that has ended starts with its own values.
+    await recipient
+      .ask((session) => setComparedValues(session, own), AbortSignal.timeout(endMs))
+      .catch((error: unknown) => {
+        if (!(error instanceof EngineSqlError) || !error.connectionLost) throw error;
+      });
   }
 }
 

@@ -5,6 +5,7 @@ import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { derivedPassword } from '../../../trust/core/seal.ts';
 import type { Side } from '../../core/side.ts';
 import type { Scope } from '../pair/sides.ts';
+import { requireReplicaMachines } from '../../../missions/nodes/rebuild-check.ts';
 
 export interface CopiedShard {
   /** Of the standby's shard, which may have no id yet when the job is planned. */
@@ -42,13 +43,14 @@ export async function ownShard(
   throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has no ${name}`);
 }
 
-/** The data of all nodes are replaced, so a silent machine would stop the copy halfway. */
+/** The data of all nodes are replaced, so a silent or unsuitable machine would stop the copy halfway. */
 export async function requireMachines(
   { services, signal }: Scope,
   { shard, nodes }: Pick<ShardNow, 'shard' | 'nodes'>,
 ): Promise<void> {
   try {
     await Promise.all(nodes.map((node) => services.agents.of(node).about({ signal })));
+    await requireReplicaMachines({ services, signal }, { nodes });
   } catch (error) {
     if (!(error instanceof KlusterError && error.kind === 'agent_unreachable')) throw error;
     throw new KlusterError(

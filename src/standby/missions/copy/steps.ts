@@ -25,6 +25,7 @@ import { givePairAccount } from './pair-accounts.ts';
 const deadlineMs = 600_000;
 
 const lasting: ReadonlySet<string> = new Set([
+  'clone_refused',
   'no_room_for_standby',
   'pair_not_found',
   'pair_refused',

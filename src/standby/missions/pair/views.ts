@@ -28,12 +28,14 @@ export async function clusterView({ services, signal }: Scope, id: ClusterId): P
       shards: (await catalog.shards.list(sql, id)).map((shard) => {
         const own = nodes.filter(({ shardId }) => shardId === shard.id);
         const primary = own.find(({ memberState }) => memberState === 'source');
+        const instance = primary && liveness.instance(primary);
         return {
           id: shard.id,
           name: shard.name,
           primary: primary === undefined ? null : addressOf(primary),
           nodes: own.map(addressOf),
-          version: primary === undefined ? null : (liveness.instance(primary)?.engineVersion ?? null),
+          version: instance?.engineVersion ?? null,
+          ...(instance?.architecture !== undefined && { architecture: instance.architecture }),
         };
       }),
     };
