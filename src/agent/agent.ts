@@ -154,8 +154,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const streams = new EventStreams(instances);
   const watch = new ServerRoutine(certificateWatch, instances, logger);
-  const update = new ServerRoutine(optionsUpdate, instances, logger);
-  const expiry = new ServerRoutine(copyExpiry, instances, logger);
+  const routines = [optionsUpdate, copyExpiry].map((work) => new ServerRoutine(work, instances, logger));
   const access = await MetricAccess.open({
     file: join(stateDirectory, 'figure-readers'),
     secret: keys.storage,
@@ -172,8 +171,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     await recorder.close();
     await operations.close();
     await watch.stop();
-    await update.stop();
-    await expiry.stop();
+    for (const routine of routines) await routine.stop();
     await instances.close();
   };
   let address: HostPort = { hostaddr, port: options.port ?? defaultAgentPort };

@@ -1,6 +1,6 @@
 import { stat, statfs, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { StorageNode } from '../../../src/core/model.ts';
 import { textOf } from '../../../src/engines/sql.ts';
 import { askDoctor, expectHealthy, isIdle } from '../../support/healthy.ts';
@@ -76,7 +76,8 @@ test('a replica keeps its data if its disk has no room for the copy', async () =
   const [{ size }, { blocks, bsize }] = [await stat(file), await statfs(file)];
   // A hole in the file needs no space.
   await truncate(file, 2 * blocks * bsize);
-  await expectRefusal('free disk space there').finally(() => truncate(file, size));
+  onTestFinished(() => truncate(file, size));
+  await expectRefusal('free disk space there');
 });
 
 test('an empty replica is shown, blocks no change of a variable, and gets all variables back', async () => {

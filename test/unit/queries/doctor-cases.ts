@@ -1,4 +1,4 @@
-import { jobId, clusterId, shardId } from '../../../src/core/ids.ts';
+import { jobId } from '../../../src/core/ids.ts';
 import type { Facts } from '../../../src/queries/doctor/facts.ts';
 import {
   catalog,
@@ -16,7 +16,7 @@ import {
   withNode,
   withShard,
 } from './changed-facts.ts';
-import { view } from './healthy-facts.ts';
+import { view, blockedShard } from './healthy-facts.ts';
 
 /** The healthy cluster with one change, and the expected finding with its subject. */
 export type DoctorCase = readonly [string, Facts, string, string];
@@ -236,14 +236,7 @@ export const cases: readonly DoctorCase[] = [
     'cluster:7',
   ],
   ['old tables that nobody needs', withCatalog({ waysBack: [] }), 'old_tables_kept', 'cluster 7 shard_1'],
-  [
-    'a shard that accepts no DDL',
-    withCatalog({
-      blockedShards: [{ clusterId: clusterId(7), shardId: shardId(1), name: 'shard_1', reason: 'blocked' }],
-    }),
-    'ddl_blocked',
-    'cluster 7 shard_1',
-  ],
+  ['no DDL', withCatalog({ blockedShards: [blockedShard] }), 'ddl_blocked', 'cluster 7 shard_1'],
   ['a lost way back', withCatalog({ lostWaysBack: [jobId(12)] }), 'way_back_lost', 'job 12'],
   [
     'a node that was never finished',

@@ -227,3 +227,5 @@ export const healthyFacts: Facts = {
   certificateProblems: [],
   troubles: [],
 };
+
+export const blockedShard = { clusterId: clusterId(7), shardId: shardId(1), name: 'shard_1', reason: 'full' };
