@@ -16,8 +16,10 @@ const change =
   'BEGIN; UPDATE a SET v = v + 1; UPDATE b SET v = v + 2; UPDATE c SET v = v + 3; UPDATE everywhere SET v = v + 4; COMMIT';
 
 let ground: PairGround;
+let backups: string;
 
 beforeAll(async () => {
+  backups = join(await ownDirectory(), 'backups');
   ground = await PairGround.start('127.0.171');
 }, timeout);
 
@@ -165,7 +167,7 @@ describe('without replicas', () => {
     await ground.done('create_backup_storage', {
       name: 'copies',
       stype: 'LOCAL',
-      path: join(await ownDirectory(), 'backups'),
+      path: backups,
     });
     await ground.done('manual_backup_cluster', { cluster_id: standby });
     const shard = await firstShard(standby);
