@@ -14,13 +14,13 @@ import { Mark } from '../parts/mark.tsx';
 import { Loading, Notice, Problem } from '../parts/notices.tsx';
 import { Time } from '../parts/time.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
-import { ClusterHistory } from './cluster-history.tsx';
-import { ClusterJobs } from './cluster-jobs.tsx';
 import { Connect } from './connect.tsx';
-import { Failovers } from './failovers.tsx';
 import { NodePanel } from './node-panel.tsx';
 import { TimeBar } from './time-bar.tsx';
 
+const ClusterHistory = lazy(async () => ({ default: (await import('./cluster-history.tsx')).ClusterHistory }));
+const ClusterJobs = lazy(async () => ({ default: (await import('./cluster-jobs.tsx')).ClusterJobs }));
+const Failovers = lazy(async () => ({ default: (await import('./failovers.tsx')).Failovers }));
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
 const Imports = lazy(async () => ({ default: (await import('./import/imports.tsx')).Imports }));
 const Standby = lazy(async () => ({ default: (await import('./standby/standby.tsx')).Standby }));
@@ -130,7 +130,7 @@ export function ClusterScreen() {
           </Link>
         ))}
       </nav>
-      <Tab tab={tab} cluster={cluster} />
+      <Suspense fallback={<Loading />}><Tab tab={tab} cluster={cluster} /></Suspense>
     </section>
   );
 }
@@ -146,17 +146,9 @@ function Tab({
     case 'map':
       return <MapWithPanel cluster={cluster} />;
     case 'statements':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Statements key={cluster.cluster_id} cluster={cluster.cluster_id} />
-        </Suspense>
-      );
+      return <Statements key={cluster.cluster_id} cluster={cluster.cluster_id} />;
     case 'sessions':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Sessions key={cluster.cluster_id} cluster={cluster.cluster_id} />
-        </Suspense>
-      );
+      return <Sessions key={cluster.cluster_id} cluster={cluster.cluster_id} />;
     case 'failovers':
       return <Failovers cluster={cluster} />;
     case 'history':
@@ -164,35 +156,15 @@ function Tab({
     case 'connect':
       return <Connect cluster={cluster} />;
     case 'backups':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Backups cluster={cluster} />
-        </Suspense>
-      );
+      return <Backups cluster={cluster} />;
     case 'standby':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Standby key={cluster.cluster_id} cluster={cluster.cluster_id} />
-        </Suspense>
-      );
+      return <Standby key={cluster.cluster_id} cluster={cluster.cluster_id} />;
     case 'import':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Imports key={cluster.cluster_id} cluster={cluster.cluster_id} />
-        </Suspense>
-      );
+      return <Imports key={cluster.cluster_id} cluster={cluster.cluster_id} />;
     case 'tables':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Tables cluster={cluster.cluster_id} />
-        </Suspense>
-      );
+      return <Tables cluster={cluster.cluster_id} />;
     case 'sql':
-      return (
-        <Suspense fallback={<Loading />}>
-          <Sql cluster={cluster} />
-        </Suspense>
-      );
+      return <Sql cluster={cluster} />;
     case 'jobs':
       return <ClusterJobs cluster={cluster.cluster_id} />;
     case 'actions':
