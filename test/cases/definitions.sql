@@ -22,3 +22,14 @@ set role case_loader; select setval('ticket', 5000)
 ALTER SEQUENCE public.ticket RESTART WITH 7
 reset role; create view later as select 1
 B: select nextval('ticket') from later
+
+-- case: rewrite-of-a-table-to-which-a-partitioned-one-refers
+K: select set_config('kluster.default_shard', min(id)::text, false) from kluster.shards()
+create table member (id int primary key, name text, age text); insert into member values (1, 'ann', '30')
+create table visit (month int, member int references member) partition by list (month); create table visit_1 partition of visit for values in (1)
+insert into visit values (1, 1)
+alter table member alter name set not null
+begin; insert into visit values (1, 1); alter table member alter age type int using age::int + 1; commit
+B: insert into visit values (1, 2)
+B: delete from member
+B: select * from visit join member on id = member

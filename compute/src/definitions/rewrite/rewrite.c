@@ -48,8 +48,10 @@ free_table(const KlusterRewrite *rewrite)
 	ListCell *cell;
 	ListCell *shard;
 
+	/* A partitioned table has no place. Its partitions have foreign keys of their own, so they are in the list. */
 	foreach(cell, kluster_linked_tables(rewrite->after->relid))
-		tables = lappend(tables, kluster_read_place(lfirst_oid(cell)));
+		if (kluster_is_sharded(lfirst_oid(cell)))
+			tables = lappend(tables, kluster_read_place(lfirst_oid(cell)));
 	foreach(shard, kluster_shards_of(rewrite->before))
 		foreach(cell, tables)
 			kluster_free_for_ddl((uint32) lfirst_int(shard), lfirst(cell), lfirst(cell));
