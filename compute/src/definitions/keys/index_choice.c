@@ -83,6 +83,22 @@ keeps_values(Oid relid, const Bitmapset *columns)
 	return true;
 }
 
+/* A digest has no version of its own (index_release.c). It is as old as the other columns of its index. */
+static bool
+has_outdated_column(const List *columns, Oid index)
+{
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+
+		if (column->index == index && !column->is_current)
+			return true;
+	}
+	return false;
+}
+
 /* ALTER TABLE drops and creates an index for USING INDEX or a longer varchar. Its columns need not be filled again. */
 static const KlusterIndexColumn *
 abandoned_column(Relation table, const KlusterIndexColumn *wanted)
@@ -96,6 +112,7 @@ abandoned_column(Relation table, const KlusterIndexColumn *wanted)
 
 		if (column->kind == wanted->kind &&
 			kluster_is_current_version(column->version, wanted->definition, wanted->kind) &&
+			!has_outdated_column(before->index_columns, column->index) &&
 			!SearchSysCacheExists1(RELOID, ObjectIdGetDatum(column->index)) &&
 			have_same_entries(column->definition, wanted->definition) &&
 			keeps_values(before->relid, wanted->definition->sources) &&
