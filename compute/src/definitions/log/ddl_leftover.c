@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "definitions/log/ddl_leftover.h"
@@ -127,8 +128,11 @@ kluster_retry_left_behind(void)
 		attempts = looks_to_skip = 0;
 	else if (looks_to_skip > 0)
 		looks_to_skip--;
-	else if (oldest != 0)
+	else if (oldest != 0 && kluster_store_lock_is_free())
 	{
+		/* All other DDL of the cluster waits while this waits for a lock on a shard. */
+		(void) set_config_option("kluster.ddl_lock_timeout", "1s", PGC_USERSET, PGC_S_SESSION,
+								 GUC_ACTION_LOCAL, true, ERROR, false);
 		looks_to_skip = (1 << attempts) - 1;
 		attempts = Min(attempts + 1, DOUBLINGS);
 		kluster_end_any_left_behind();
