@@ -1,4 +1,4 @@
-import { withDeadline } from '../../core/abort.ts';
+import { isDeadlineError, withDeadline } from '../../core/abort.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ComputeNode } from '../../core/model.ts';
 import {
@@ -66,7 +66,7 @@ export async function examineIndexes(
       });
     } catch (error) {
       signal.throwIfAborted();
-      if (!(error instanceof KlusterError)) throw error;
+      if (!(error instanceof KlusterError) && !isDeadlineError(error)) throw error;
       examination.notices.push(finding('indexes_not_compared', examination.where, errorText(error)));
     }
     examination.end();
