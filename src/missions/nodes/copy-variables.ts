@@ -1,4 +1,5 @@
 import { errorText } from '../../core/errors/kluster-error.ts';
+import { readComparedValues } from '../../engines/mysql/replication/clone-conditions.ts';
 import { whyRefused } from '../../engines/mysql/variables/managed-variables.ts';
 import { persistedVariables, persistWhenever } from '../../engines/mysql/variables/variables.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
@@ -9,7 +10,10 @@ import { type NodePlace, type ShardNow } from './shard-now.ts';
 
 /** Variables that were set with set_variable; a clone does not copy them. Harmful values are left out. */
 export async function variablesOf(session: SqlSession): Promise<Record<string, string>> {
-  const persisted = await persistedVariables(session);
+  const persisted = new Map(await persistedVariables(session));
+  // A character set and a collation overwrite each other, so one of the stored values may be outdated.
+  for (const [name, value] of await readComparedValues(session))
+    if (persisted.has(name)) persisted.set(name, value);
   return Object.fromEntries([...persisted].filter(([name, value]) => whyRefused(name, value) === undefined));
 }
 

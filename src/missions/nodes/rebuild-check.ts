@@ -6,7 +6,7 @@ import { binaryLogs } from '../../engines/mysql/replication/binary-logs.ts';
 import { donorRefusal } from '../../engines/mysql/replication/clone-conditions.ts';
 import { withMysql } from '../../engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
-import { numberOf, type SqlSession } from '../../engines/sql.ts';
+import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -97,19 +97,31 @@ async function lackOfRoom(
     );
   const agent = services.agents.of(target);
   const { datadir } = await agent.instance(target.instanceId, { signal });
-  const [disk] = (await agent.stats({ signal })).paths
-    .filter(({ path }) => datadir.startsWith(`${path}/`))
-    .toSorted((one, other) => other.path.length - one.path.length);
+  const paths = (await agent.stats({ signal })).paths.toSorted(
+    (one, other) => other.path.length - one.path.length,
+  );
+  const diskOf = (file: string) => paths.find(({ path }) => file.startsWith(`${path}/`));
+  const disk = diskOf(datadir);
   const neededMb = await sizeMb(source, dataBytes);
   if (disk === undefined || neededMb === null || neededMb <= disk.availableMb) return null;
-  const roomMb = disk.availableMb + ((await sizeMb(target, freedBytes)) ?? disk.usedMb);
+  // Agents do not name file systems. Directories of one show the same size.
+  const isOnDisk = (file: string): boolean => {
+    const { usedMb, availableMb } = diskOf(file) ?? disk;
+    return Math.abs(usedMb + availableMb - disk.usedMb - disk.availableMb) <= 2;
+  };
+  const roomMb =
+    disk.availableMb + ((await sizeMb(target, (session) => freedBytes(session, isOnDisk))) ?? disk.usedMb);
   if (neededMb <= roomMb) return null;
   return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
 }
 
-async function freedBytes(session: SqlSession): Promise<number> {
+async function freedBytes(session: SqlSession, isOnDisk: (file: string) => boolean): Promise<number> {
+  const [own = {}] = await session.query(
+    'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
+  );
+  if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
   const sizes = [
-    await dataBytes(session),
+    numberOf(own, 'bytes'),
     ...(await binaryLogs(session)).map(({ bytes }) => bytes),
     ...(await session.query('SHOW REPLICA STATUS')).map((row) => numberOf(row, 'Relay_Log_Space')),
   ];

@@ -296,10 +296,10 @@ export class MysqlCopies implements DataCopies {
   }
 }
 
-/** Without the redo log, which is small in a copy. */
+/** Without the redo log, which is small in a copy, and without temporary tables, which are not copied. */
 export async function dataBytes(session: SqlSession): Promise<number> {
   const [row] = await session.rows(
-    'SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES',
+    "SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES WHERE NAME <> 'innodb_temporary'",
   );
   return row === undefined ? 0 : numberOf(row, 'bytes');
 }
