@@ -4,9 +4,10 @@ import { expect } from 'vitest';
 import { engineUser } from '../../../src/engines/installation/installation.ts';
 import { definitionsOf } from '../import/import-ground.ts';
 import { startSourceServer, type SourceServer } from '../import/source-server.ts';
+import { migratedSchema, migratedTables, migrateSource } from '../import/source-migration.ts';
 import { bankTables } from '../standby/transfers.ts';
 import { answerText } from './record-stages.ts';
-import { loginAt, type Stage } from './tour.ts';
+import { loginAt, one, patiently, sqlAt, type Stage } from './tour.ts';
 
 let source: SourceServer;
 
@@ -30,7 +31,10 @@ export const importStages: readonly Stage[] = [
       source = await startSourceServer(directory);
       tour.cleanups.push(() => source.stop());
       [tour.writable, tour.acknowledged] = [[source.address], []];
-      await tour.sql(...bankTables([1, 1]).map((statement) => statement.replace('WITH (shard = 1)', '')));
+      await tour.sql(
+        migratedSchema,
+        ...bankTables([1, 1]).map((statement) => statement.replace('WITH (shard = 1)', '')),
+      );
     },
     async run(tour) {
       await tour.change('check_import', from());
@@ -48,6 +52,19 @@ export const importStages: readonly Stage[] = [
       await tour.ask('update_import', { cluster_id: tour.id, slot_limit: '20480' });
       await tour.change('compare_import');
       expect(await answerText(tour, 'list_imports')).toContain(`"slot_limit_bytes":${20_480 * 1024 ** 2}`);
+    },
+  },
+  {
+    name: 'the import goes on through new columns, indexes, partitions and tables',
+    jobTypes: [],
+    async run(tour) {
+      await migrateSource(source.address);
+      for (const table of migratedTables) {
+        const query = `SELECT * FROM public.${table} ORDER BY id`;
+        await expect
+          .poll(() => sqlAt(one(tour.followers[0]), query), patiently)
+          .toEqual(await tour.sql(query));
+      }
     },
   },
   {
