@@ -18,7 +18,9 @@ import { Connect } from './connect.tsx';
 import { NodePanel } from './node-panel.tsx';
 import { TimeBar } from './time-bar.tsx';
 
-const ClusterHistory = lazy(async () => ({ default: (await import('./cluster-history.tsx')).ClusterHistory }));
+const ClusterHistory = lazy(async () => ({
+  default: (await import('./cluster-history.tsx')).ClusterHistory,
+}));
 const ClusterJobs = lazy(async () => ({ default: (await import('./cluster-jobs.tsx')).ClusterJobs }));
 const Failovers = lazy(async () => ({ default: (await import('./failovers.tsx')).Failovers }));
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
@@ -130,7 +132,9 @@ export function ClusterScreen() {
           </Link>
         ))}
       </nav>
-      <Suspense fallback={<Loading />}><Tab tab={tab} cluster={cluster} /></Suspense>
+      <Suspense fallback={<Loading />}>
+        <Tab tab={tab} cluster={cluster} />
+      </Suspense>
     </section>
   );
 }
