@@ -62,20 +62,20 @@ export class Engines {
 
   /** Searches again, because setup may have installed or removed something. */
   async versions(): Promise<Readonly<Record<string, InstalledEngine>>> {
-    const versions: Record<string, InstalledEngine> = {};
-    for (const { kind, local } of this.#engines.values()) {
+    // In parallel: on a busy machine, hundreds of file operations in a row take longer than jobs wait for the answer.
+    const searches = [...this.#engines.values()].map(async ({ kind, local }) => {
       await local.installed.tryFind();
       const { found } = local.installed;
-      if (found === null) continue;
+      if (found === null) return [];
       const describe = async (installation: EngineInstallation): Promise<EngineVersion> => {
         const { version, directory } = installation;
         const extension = await local.extension?.(installation);
         return { version, directory, ...(extension !== undefined && { extension }) };
       };
       const installed = await Promise.all((await local.installed.all()).map(describe));
-      versions[kind.name] = { ...(await describe(found)), installed };
-    }
-    return versions;
+      return [[kind.name, { ...(await describe(found)), installed }] as const];
+    });
+    return Object.fromEntries((await Promise.all(searches)).flat());
   }
 
   /** Reasons for missing engines, for the log. */

@@ -55,8 +55,8 @@ async function mysqlPlaces({ directory }: FindOptions): Promise<readonly string[
 /** Every version of MySQL 8.4 or newer, the newest first. Of equal ones, that of setup comes before the host's own. */
 export async function findEachMysql(options: FindOptions = {}): Promise<readonly MysqlInstallation[]> {
   const found = new Map<string, MysqlInstallation>();
-  for (const directory of await mysqlPlaces(options)) {
-    const installation = await ifInstalled(mysqlIn(directory));
+  const places = await mysqlPlaces(options);
+  for (const installation of await Promise.all(places.map((place) => ifInstalled(mysqlIn(place))))) {
     if (installation !== undefined && !found.has(installation.version))
       found.set(installation.version, installation);
   }
@@ -121,13 +121,9 @@ export async function findEachPostgres(
   const candidates =
     which === 'used' ? await postgresCandidates(engines) : await originalPostgresCandidates(engines);
   const found = new Map<number, PostgresInstallation>();
-  for (const directory of candidates) {
-    try {
-      const installation = await postgresIn(directory);
-      if (!found.has(majorOf(installation))) found.set(majorOf(installation), installation);
-    } catch (error) {
-      if (!(error instanceof KlusterError)) throw error;
-    }
+  for (const installation of await Promise.all(candidates.map((place) => ifInstalled(postgresIn(place))))) {
+    if (installation !== undefined && !found.has(majorOf(installation)))
+      found.set(majorOf(installation), installation);
   }
   return [...found.values()].toSorted((a, b) => majorOf(b) - majorOf(a));
 }
