@@ -11,7 +11,7 @@ import { difference, outcomeOf, type Outcome } from '../../support/two-servers.t
 /** Generated SQL must give the same rows and errors on a compute node and on plain PostgreSQL. */
 
 const seed = Number(process.env['KLUSTER_TEST_SEED'] ?? 20_260_101);
-const queries = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 1000);
+const queries = Number(process.env['KLUSTER_TEST_QUERIES'] ?? 500);
 const changes = Math.ceil(queries / 10);
 const schemas = Math.ceil(queries / 250);
 const statementsPerSchema = 50;

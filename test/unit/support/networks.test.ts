@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../../src/system/package-root.ts';
 
-/** Two files run in parallel, so their installations must not use the same addresses. */
-it('every file of integration tests has a network of its own', async () => {
-  const directory = join(packageRoot(), 'test', 'integration');
+/** Files run in parallel, so their installations must not use the same addresses. */
+it.for(['integration', 'long'])('every file in test/%s has a network of its own', async (folder) => {
+  const directory = join(packageRoot(), 'test', folder);
   const files = (await readdir(directory, { recursive: true })).filter((name) => name.endsWith('.test.ts'));
   const users = new Map<string, string[]>();
   for (const file of files) {
     const text = await readFile(join(directory, file), 'utf8');
-    for (const [, network = ''] of text.matchAll(/network(?::| =) '([0-9.]+)'/g)) {
+    for (const network of new Set(text.match(/(?<=')127\.\d+\.\d+(?=')/g))) {
       users.set(network, [...(users.get(network) ?? []), file]);
     }
   }
