@@ -1,7 +1,10 @@
 import { stat, statfs, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { StorageNode } from '../../../src/core/model.ts';
+import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
 import { textOf } from '../../../src/engines/sql.ts';
 import { askDoctor, expectHealthy, isIdle } from '../../support/healthy.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -70,14 +73,28 @@ test('a replica keeps its data if the source would refuse the clone', async () =
   await onPrimary(`GRANT BACKUP_ADMIN ON *.* TO ${user}`);
 });
 
-test('a replica keeps its data if its disk has no room for the copy', async () => {
-  const source = (await shard()).replicas[1] ?? expect.fail('there is no other replica');
-  const file = join(await valueAt(source, '@@datadir'), 'sys', 'sys_config.ibd');
+async function inflate(file: string): Promise<void> {
   const [{ size }, { blocks, bsize }] = [await stat(file), await statfs(file)];
   // A hole in the file needs no space.
   await truncate(file, 2 * blocks * bsize);
   onTestFinished(() => truncate(file, size));
+}
+
+test('a replica keeps its data if its disk has no room for the copy', async () => {
+  const source = (await shard()).replicas[1] ?? expect.fail('there is no other replica');
+  const file = join(await valueAt(source, '@@datadir'), 'sys', 'sys_config.ibd');
+  await inflate(file);
   await expectRefusal('free disk space there');
+});
+
+test('the temporary tables of the source need no room, and a collation that was replaced does not return', async () => {
+  const source = (await shard()).replicas[1] ?? expect.fail('there is no other replica');
+  await inflate(join(await valueAt(source, '@@datadir'), 'ibtmp1'));
+  await setVariable('collation_server', 'latin1_bin');
+  await setVariable('character_set_server', 'utf8mb4');
+  const node = await replica();
+  expect((await rebuild(node)).error).toBeNull();
+  expect(await valueAt(node, '@@GLOBAL.collation_server')).toMatch(/^utf8mb4/);
 });
 
 test('an empty replica is shown, blocks no change of a variable, and gets all variables back', async () => {
@@ -103,6 +120,30 @@ test('an empty replica is shown, blocks no change of a variable, and gets all va
   await installation.startManager();
   expect((await rebuild(node)).error).toBeNull();
   expect(await valueAt(node, '@@GLOBAL.collation_server')).toBe('latin1_general_ci');
+  await untilHealthy();
+});
+
+test('the retries of an unfinished statement let other DDL pass', async () => {
+  await ground.sql(
+    cluster,
+    'CREATE TABLE held (id int PRIMARY KEY, old int)',
+    'INSERT INTO held VALUES (1, 1)',
+  );
+  const { hostaddr, port } = (await shard()).primary;
+  const account = await ground.probe.account(cluster, 'management');
+  const [brief, signal] = ["SET kluster.ddl_lock_timeout = '5s'", AbortSignal.timeout(patience.timeout)];
+  await withMysql({ hostaddr, port, ...account }, signal, async (reader) => {
+    await withPostgres(await ground.address(cluster), signal, async (session) => {
+      for (const text of [brief, 'BEGIN', 'ALTER TABLE held DROP old']) await session.query(text);
+      for (const text of ['BEGIN', 'SELECT id FROM `postgres_$$_public`.held']) await reader.query(text);
+      await session.query('COMMIT');
+    });
+    // The first retry begins at the second look, and the looks are ten seconds apart.
+    await sleep(21_000);
+    expect(await ground.sql(cluster, brief, 'CREATE VIEW beside AS SELECT 1 AS a', 'TABLE beside')).toEqual([
+      { a: 1 },
+    ]);
+  });
   await untilHealthy();
 });
 
