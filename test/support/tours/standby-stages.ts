@@ -4,10 +4,10 @@ import { loginAt, one, patiently, sqlAt, type Stage, type Tour } from './tour.ts
 const otherCluster = async ({ client, id }: Tour) =>
   one((await client.clusters()).find((cluster) => String(cluster.cluster_id) !== id));
 
-const untilRunning = (tour: Tour): Promise<void> =>
+const untilFollowing = (tour: Tour): Promise<void> =>
   expect
     .poll(() => tour.ask('list_rcr', {}), patiently)
-    .toMatchObject({ pairs: [{ state: 'running' }, { state: 'running' }] });
+    .toMatchObject({ pairs: [{ state: 'following' }, { state: 'following' }] });
 
 const pause = { allow_sw_delay: '120' };
 
@@ -27,7 +27,7 @@ export const standbyStages: readonly Stage[] = [
       await expect(sizes()).rejects.toMatchObject({ sqlState: '42703' });
       await tour.done('modify_rcr', { cluster_id: id, work_mode: 'start_rcr' });
       await expect.poll(sizes, patiently).toEqual([{ size: 7 }]);
-      await untilRunning(tour);
+      await untilFollowing(tour);
     },
   },
   {
@@ -36,7 +36,7 @@ export const standbyStages: readonly Stage[] = [
     async run(tour) {
       const { cluster_id: id, shards } = await otherCluster(tour);
       await tour.done('copy_standby_shards', { cluster_id: id, shard_id: one(shards[1]).shard_id });
-      await untilRunning(tour);
+      await untilFollowing(tour);
       await tour.change('rcr_drill', { ...pause, confirm: (await tour.cluster()).nick_name });
     },
   },
@@ -44,7 +44,7 @@ export const standbyStages: readonly Stage[] = [
     name: 'the standby takes over in a switch',
     jobTypes: ['manualsw_rcr'],
     async run(tour) {
-      await untilRunning(tour);
+      await untilFollowing(tour);
       await tour.change('manualsw_rcr', pause);
       tour.expectSwitched();
     },
@@ -63,7 +63,7 @@ export const standbyStages: readonly Stage[] = [
     jobTypes: ['delete_rcr', 'invite_rcr', 'delete_cluster'],
     async run(tour) {
       const standby = { cluster_id: (await otherCluster(tour)).cluster_id };
-      await untilRunning(tour);
+      await untilFollowing(tour);
       await tour.done('delete_rcr', standby);
       const invitation = one((await tour.ask('invite_rcr'))['invitation']);
       await expect(tour.done('create_rcr', { ...standby, invitation })).rejects.toThrow(
