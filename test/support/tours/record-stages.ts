@@ -85,12 +85,13 @@ export const recordStages: readonly Stage[] = [
       expect(await answerText(tour, 'list_noswitch')).toBe(without);
       await tour.ask('update_shard_degrade_conf', {
         ...shard,
-        conf_degrade_state: 'OFF',
+        conf_degrade_state: 'ON',
         conf_degrade_time: '77',
       });
       expect(await recorded(tour, 'SELECT degrade_conf_time FROM shards WHERE id = ?', id)).toEqual([
         { degrade_conf_time: 77 },
       ]);
+      await tour.ask('update_shard_degrade_conf', { ...shard, conf_degrade_state: 'OFF' });
       await tour.ask('set_ro_weight', { ...at(one(replicas[0])), ro_weight: '7' });
       expect(
         await recorded(tour, 'SELECT ro_weight FROM shard_nodes WHERE id = ?', one(replicas[0]).node_id),
