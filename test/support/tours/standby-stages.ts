@@ -61,17 +61,21 @@ export const standbyStages: readonly Stage[] = [
   {
     name: 'the pair ends, and the standby is deleted',
     jobTypes: ['delete_rcr', 'invite_rcr', 'delete_cluster'],
-    async run(tour) {
-      const standby = { cluster_id: (await otherCluster(tour)).cluster_id };
+    async prepare(tour) {
       await untilFollowing(tour);
+      // It becomes an independent cluster, which would accept transfers too.
+      tour.followers = [];
+    },
+    async run(tour) {
+      const { cluster_id: id, comps } = await otherCluster(tour);
+      const standby = { cluster_id: id };
       await tour.done('delete_rcr', standby);
       const invitation = one((await tour.ask('invite_rcr'))['invitation']);
       await expect(tour.done('create_rcr', { ...standby, invitation })).rejects.toThrow(
         'is from this installation',
       );
       await tour.done('delete_cluster', standby);
-      await expect(sqlAt(one(tour.followers[0]), 'SELECT')).rejects.toThrow('ECONNREFUSED');
-      tour.followers = [];
+      await expect(sqlAt(loginAt(one(comps[0])), 'SELECT')).rejects.toThrow('ECONNREFUSED');
     },
   },
 ];
