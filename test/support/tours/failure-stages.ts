@@ -41,6 +41,7 @@ export const failureStages: readonly Stage[] = [
     async run(tour) {
       const { installation } = tour;
       const { id, primary, replicas } = await tour.shard();
+      expect(new Set([primary, ...replicas].map(({ hostaddr }) => hostaddr)).size).toBe(3);
       // Nothing can be acknowledged any more, so the replicas apply all that was, and the comparison finds no loss.
       await installation.killManager();
       for (const { hostaddr } of installation.machines) await installation.killAgent(hostaddr);

@@ -27,7 +27,8 @@ export const nodeStages: readonly Stage[] = [
     jobTypes: ['add_nodes', 'manual_switch', 'delete_node'],
     async run(tour) {
       const { id, primary, nodes } = await tour.shard();
-      await tour.change('add_nodes', { shard_id: id, nodes: '1' });
+      // The failures of later stages need one node on each machine.
+      await tour.change('add_nodes', { shard_id: id, nodes: '1', storage_iplists: [primary.hostaddr] });
       const added = one(
         (await tour.shard()).nodes.find(
           (node) => !nodes.map(underscoreAddress).includes(underscoreAddress(node)),
