@@ -67,7 +67,8 @@ export const definitionAreas: Readonly<Record<string, readonly string[]>> = {
     `ALTER TABLE ap ATTACH PARTITION ap1 FOR VALUES FROM (10) TO (20)`,
     `INSERT INTO ap VALUES (1, 'a'), (11, 'b')`,
     `UPDATE ap SET v = v || 'x'`,
-    `UPDATE ap SET id = id + 10, v = (SELECT max(v) FROM ap x WHERE x.id <= ap.id) WHERE id < 20 RETURNING *`,
+    // No new key equals an old one. Otherwise the result would depend on the order of the rows.
+    `UPDATE ap SET id = id + 12, v = (SELECT max(v) FROM ap x WHERE x.id <= ap.id) WHERE id < 20 RETURNING *`,
     `DELETE FROM ap WHERE v < 'bx' RETURNING *`,
     `SELECT tableoid::regclass::text, * FROM ap`,
     `DROP TABLE ap`,
