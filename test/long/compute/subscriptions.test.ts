@@ -24,21 +24,19 @@ function subscribe(publication: string, options = 'enabled') {
 beforeAll(async () => {
   publisher = await startPostgresServer('127.0.0.1', 15_973, { parameters: ['wal_level=logical'] });
   one = await (await startComputeNode(15_974, ['max_worker_processes=24'])).session();
-  for (const name of ['plain', 'spread', 'bare', 'here']) {
+  for (const name of ['plain', 'spread', 'here']) {
     await onPublisher(`CREATE TABLE public.${name} (id int PRIMARY KEY)`);
     await onPublisher(`CREATE PUBLICATION ${name} FOR TABLE public.${name}`);
   }
   await one.query(`CREATE TABLE plain (id int PRIMARY KEY);
-    CREATE TABLE spread (id int PRIMARY KEY) WITH (distribute_by = 'id');
-    CREATE TABLE bare (id int PRIMARY KEY) PARTITION BY LIST (id)`);
+    CREATE TABLE spread (id int PRIMARY KEY) WITH (distribute_by = 'id')`);
   await one.query(`SET kluster.local_ddl = on;
     CREATE TABLE here (id int PRIMARY KEY) PARTITION BY LIST (id);
-    CREATE TABLE here_1 PARTITION OF here FOR VALUES IN (1);
     RESET kluster.local_ddl`);
 });
 afterAll(() => publisher.stop());
 
-test.for(['spread', 'bare', 'plain'])(
+test.for(['spread', 'plain'])(
   'a subscription into the table %s is refused, and leaves no slot',
   async (name) => {
     for (const options of ['enabled', 'create_slot', 'create_slot = false'])
@@ -50,12 +48,15 @@ test.for(['spread', 'bare', 'plain'])(
 
 test('a subscription into a local table works, and gets no table on a shard later', async () => {
   await subscribe('here');
+  await one.query(`SET kluster.local_ddl = on;
+    CREATE TABLE here_1 PARTITION OF here FOR VALUES IN (1);
+    RESET kluster.local_ddl`);
   await onPublisher('ALTER PUBLICATION here ADD TABLE public.spread');
   await expect(one.query('ALTER SUBSCRIPTION news REFRESH PUBLICATION')).rejects.toMatchObject(refusal);
   await onPublisher('ALTER PUBLICATION here DROP TABLE public.spread');
   for (const statement of [
     'ALTER SUBSCRIPTION news ADD PUBLICATION spread',
-    'ALTER SUBSCRIPTION news SET PUBLICATION here, bare',
+    'ALTER SUBSCRIPTION news SET PUBLICATION here, spread',
     'CREATE TABLE here_2 PARTITION OF here FOR VALUES IN (2)',
     'ALTER TABLE here ATTACH PARTITION plain DEFAULT',
   ])

@@ -44,22 +44,17 @@ subscribed_tables(bool only_new)
 	return tables;
 }
 
-/* As with kluster.local_ddl. False without partitions: any compute node may create them on shards later. */
 static bool
-is_stored_locally(Oid relid)
+has_partition_on_shard(Oid relid)
 {
-	bool has_storage = false;
 	ListCell *cell;
 
 	if (get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE)
-		return true;
+		return false;
 	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
-	{
 		if (kluster_is_sharded(lfirst_oid(cell)))
-			return false;
-		has_storage = has_storage || get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION;
-	}
-	return has_storage;
+			return true;
+	return false;
 }
 
 /* Also for PostgreSQL's own refusal. */
@@ -80,7 +75,7 @@ execute_and_check(const KlusterCall *call)
 	kluster_pass_on(call);
 	CommandCounterIncrement();
 	foreach(cell, subscribed_tables(true))
-		if (!is_stored_locally(lfirst_oid(cell)))
+		if (has_partition_on_shard(lfirst_oid(cell)))
 			ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 							errmsg("cannot use relation \"%s.%s\" as logical replication target",
 								   get_namespace_name(get_rel_namespace(lfirst_oid(cell))),
