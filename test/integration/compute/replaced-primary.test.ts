@@ -204,6 +204,15 @@ it('a timer of the session does not break the TLS handshake with a distant shard
   expect((await session.query('SELECT id FROM parts WHERE id = 2000')).rows).toEqual([{ id: 2000 }]);
 });
 
+it('a statement is repeated if its connection breaks during the TLS handshake', async () => {
+  ownAddress = '127.0.0.2';
+  const { proxy } = await shardThatFreezes();
+  const session = await node.session();
+  const handshakeRecord = '\x16\x03\x03';
+  proxy.loseNextAnswer(handshakeRecord);
+  expect((await session.query('SELECT id FROM parts WHERE id = 2000')).rows).toEqual([{ id: 2000 }]);
+});
+
 it('a session obeys statement_timeout after a commit that had to wait for a new primary', async () => {
   const { proxy } = await shardThatFreezes();
   const session = await node.session();

@@ -54,6 +54,7 @@ sqlstate_of(unsigned int code)
 	{
 		case CR_SERVER_GONE_ERROR:
 		case CR_SERVER_LOST:
+		case CR_SSL_CONNECTION_ERROR:
 		case SERVER_SAYS_GOODBYE:
 		case SESSION_WAS_KILLED:
 		case ER_SERVER_SHUTDOWN:
