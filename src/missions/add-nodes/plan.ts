@@ -8,7 +8,7 @@ import type { Services } from '../../jobs/services.ts';
 import { placeOf, type ShardOrder } from '../clusters/orders.ts';
 import { startStorageNode } from '../clusters/start-storage-node.ts';
 import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
-import { chooseSource } from '../nodes/clone-source.ts';
+import { chooseDonor } from '../nodes/clone-source.ts';
 import { drain } from '../nodes/drain.ts';
 import { fillStep, followStep, serveStep, setNodeStatus, type JoiningNode } from '../nodes/life-cycle.ts';
 import { readShard } from '../nodes/shard-now.ts';
@@ -113,7 +113,7 @@ function joining(one: Growing, index: number): JoiningNode {
     },
     async chooseFilling({ signal }, now) {
       const wish = { except: [], allowPrimary: true, maximumDelay: replicaDelay };
-      return { source: await chooseSource(now, wish, signal) };
+      return { source: await chooseDonor(now, wish, signal) };
     },
   };
 }

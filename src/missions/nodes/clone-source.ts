@@ -3,11 +3,15 @@ import { GtidSet } from '../../core/gtid-set.ts';
 import { colonAddress, type HostPort, sameAddress, type StorageNode } from '../../core/model.ts';
 import { isSameSeries } from '../../core/versions/mysql-versions.ts';
 import { readChannel } from '../../engines/mysql/replication/channel.ts';
+import { donorRefusal } from '../../engines/mysql/replication/clone-conditions.ts';
 import { executedGtids } from '../../engines/mysql/replication/gtid.ts';
 import { ownGroupState } from '../../engines/mysql/replication/group.ts';
 import { serverVersion } from '../../engines/mysql/server-version.ts';
+import { withMysql } from '../../engines/mysql/session/connection.ts';
+import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
 import { numberOf } from '../../engines/sql.ts';
+import { isPassingFault } from '../../jobs/retry.ts';
 import { type ShardNow } from './shard-now.ts';
 
 export interface SourceWish {
@@ -47,6 +51,40 @@ export async function chooseSource(
     'no_clone_source',
     `no replica of ${shard.name} can be copied: ${reasons.join('; ') || 'there is no other replica'}`,
   );
+}
+
+/**
+ * The source for a clone by another server. If all suitable nodes would refuse it, one of them is returned, so that its reason is reported.
+ * @throws KlusterError no_clone_source
+ */
+export async function chooseDonor(
+  now: ShardNow,
+  wish: SourceWish,
+  signal: AbortSignal,
+): Promise<StorageNode> {
+  const best = await chooseSource(now, wish, signal);
+  const except = [...wish.except];
+  let donor = best;
+  while (donor.id !== now.primary.id) {
+    if ((await sourceRefusal(now, donor, signal)) === null) return donor;
+    except.push(donor);
+    donor = await chooseSource(now, { ...wish, except, allowPrimary: true }, signal);
+  }
+  return wish.allowPrimary ? donor : best;
+}
+
+/** Why the node would refuse a clone by another server; null if nothing is known. */
+export async function sourceRefusal(
+  { access }: ShardNow,
+  { hostaddr, port }: HostPort,
+  signal: AbortSignal,
+): Promise<string | null> {
+  try {
+    return await withMysql({ hostaddr, port, ...access.account('replication') }, signal, donorRefusal);
+  } catch (error) {
+    if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;
+    return `it refuses the account for replication: ${errorText(error)}`;
+  }
 }
 
 /** The last of several with the same lag: the first one stores the binary logs, which should stay fast. */

@@ -1,15 +1,13 @@
 import { dataBytes } from '../../backups/engines/mysql/data-copies.ts';
-import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../../core/model.ts';
 import { architectureRefusal } from '../../core/placement/architecture.ts';
 import { binaryLogs } from '../../engines/mysql/replication/binary-logs.ts';
-import { donorRefusal } from '../../engines/mysql/replication/clone-conditions.ts';
-import { withMysql } from '../../engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
-import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
+import { sourceRefusal } from './clone-source.ts';
 import { versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 
@@ -37,7 +35,8 @@ const refused = ({ source, target }: Copy, why: string): KlusterError =>
  */
 export async function requireRebuild(context: Context, now: ShardNow, copy: Copy): Promise<void> {
   await requireProcessor(context, copy);
-  const why = (await sourceRefusal(context, now, copy.source)) ?? (await lackOfRoom(context, now, copy));
+  const why =
+    (await sourceRefusal(now, copy.source, context.signal)) ?? (await lackOfRoom(context, now, copy));
   if (why !== null) throw refused(copy, why);
 }
 
@@ -65,19 +64,6 @@ async function requireProcessor({ services, signal }: Context, copy: Copy): Prom
   const why = architectureRefusal(services.liveness.instance(copy.source)?.architecture, architecture);
   if (why !== null)
     throw refused(copy, `${why}. Add a node on a machine with the same processor, and delete this one`);
-}
-
-async function sourceRefusal(
-  { signal }: Context,
-  { access }: ShardNow,
-  { hostaddr, port }: HostPort,
-): Promise<string | null> {
-  try {
-    return await withMysql({ hostaddr, port, ...access.account('replication') }, signal, donorRefusal);
-  } catch (error) {
-    if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;
-    return `it refuses the account for replication: ${errorText(error)}`;
-  }
 }
 
 /** Only a certain lack counts: a refusal may leave the shard without a replica. */

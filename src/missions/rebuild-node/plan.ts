@@ -2,7 +2,7 @@ import { instanceId, shardId, storageNodeId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { parallel, serial, type Group, type Step, type StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { chooseSource } from '../nodes/clone-source.ts';
+import { chooseDonor } from '../nodes/clone-source.ts';
 import { secureDeadlineMs, securedTransactions, secureErrant } from '../nodes/errant-transactions.ts';
 import { awaitHolders } from '../nodes/safe-removal.ts';
 import { restartRetry } from '../nodes/instances.ts';
@@ -97,7 +97,7 @@ function sourceOf({ signal }: Context, { paras, except }: Order, now: ShardNow):
     allowPrimary: paras.allow_pull_from_master ?? false,
     maximumDelay: paras.allow_replica_delay ?? defaultReplicaDelay,
   };
-  return chooseSource(now, wish, signal);
+  return chooseDonor(now, wish, signal);
 }
 
 /**

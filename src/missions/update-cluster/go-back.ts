@@ -2,7 +2,7 @@ import { instanceId, storageNodeId, type ShardId } from '../../core/ids.ts';
 import { colonAddress, type StorageNode } from '../../core/model.ts';
 import { changeRefusal, cloneRefusal } from '../../core/versions/mysql-versions.ts';
 import type { Context } from '../clusters/orders.ts';
-import { chooseSource } from '../nodes/clone-source.ts';
+import { chooseDonor } from '../nodes/clone-source.ts';
 import { secureErrant } from '../nodes/errant-transactions.ts';
 import { fill, serve } from '../nodes/life-cycle.ts';
 import { versionForCopy } from '../nodes/node-versions.ts';
@@ -87,7 +87,7 @@ async function copyAgain(
   const key = `job${String(jobId)}-back${String(node.id)}`;
   const read = () => readShard(services, shard, signal);
   const sourceOf = (now: ShardNow, except: readonly StorageNode[]) =>
-    chooseSource(now, { except, allowPrimary: true, maximumDelay: defaultReplicaDelay }, signal);
+    chooseDonor(now, { except, allowPrimary: true, maximumDelay: defaultReplicaDelay }, signal);
   let variables: Readonly<Record<string, string>> | null = null;
   if (node.status !== 'creating') {
     const before = await read();

@@ -73,6 +73,29 @@ test('a replica keeps its data if the source would refuse the clone', async () =
   await onPrimary(`GRANT BACKUP_ADMIN ON *.* TO ${user}`);
 });
 
+test('another node is copied if the best one would refuse the clone', async () => {
+  const { id, replicas } = await shard();
+  const [{ hostaddr, port }, best] = [
+    await replica(),
+    replicas[1] ?? expect.fail('there is no other replica'),
+  ];
+  const setPacket = async (bytes: string) => {
+    await ground.probe.onStorage(best, (session) =>
+      session.query(`SET GLOBAL max_allowed_packet = ${bytes}`),
+    );
+  };
+  const usual = await valueAt(best, '@@GLOBAL.max_allowed_packet');
+  await setPacket('1048576');
+  onTestFinished(() => setPacket(usual));
+  await expectRefusal('max_allowed_packet');
+  await ground.done('rebuild_node', {
+    cluster_id: cluster,
+    shard_id: id,
+    rb_nodes: [{ hostaddr, port }],
+    allow_pull_from_master: '1',
+  });
+});
+
 async function inflate(file: string): Promise<void> {
   const [{ size }, { blocks, bsize }] = [await stat(file), await statfs(file)];
   // A hole in the file needs no space.

@@ -4,7 +4,7 @@ import { shardId } from '../../../core/ids.ts';
 import { placeOf, type Context, type ShardOrder } from '../../../missions/clusters/orders.ts';
 import { mebibyte } from '../expand-cluster/choose-tables.ts';
 import { cloneDeadlineMs } from '../../../missions/nodes/clone-node.ts';
-import { chooseSource } from '../../../missions/nodes/clone-source.ts';
+import { chooseDonor } from '../../../missions/nodes/clone-source.ts';
 import { failoverRetry, restartRetry } from '../../../missions/nodes/instances.ts';
 import { fill, fillStep, followStep, type JoiningNode } from '../../../missions/nodes/life-cycle.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
@@ -37,7 +37,7 @@ function firstNode(prepared: SplitPrepared, order: ShardOrder): JoiningNode {
       return { now, target: placeOf(context, order, 1) };
     },
     async chooseFilling({ signal }, now) {
-      const source = await chooseSource(now, { except: [], allowPrimary: true, maximumDelay }, signal);
+      const source = await chooseDonor(now, { except: [], allowPrimary: true, maximumDelay }, signal);
       return { source, limitMbPerSecond: limitOf(prepared) };
     },
   };

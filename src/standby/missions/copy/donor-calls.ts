@@ -4,7 +4,7 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { shardId } from '../../../core/ids.ts';
 import { executedGtids, waitForGtids } from '../../../engines/mysql/replication/gtid.ts';
 import { serverVersion } from '../../../engines/mysql/server-version.ts';
-import { chooseSource } from '../../../missions/nodes/clone-source.ts';
+import { chooseDonor as chooseNode } from '../../../missions/nodes/clone-source.ts';
 import { readShard, type ShardNow } from '../../../missions/nodes/shard-now.ts';
 import { Donor } from '../../core/copies.ts';
 import { definePeerCall } from '../../core/peer.ts';
@@ -57,7 +57,7 @@ export const chooseDonorHandler = definePeerHandler(chooseDonor, async (scope, {
   const { access, primary } = now;
   await givePairAccount(scope, now);
   const withAccount = await access.mysql(primary, signal, executedGtids);
-  const chosen = await chooseSource(now, { except: [], allowPrimary: true, maximumDelay }, signal);
+  const chosen = await chooseNode(now, { except: [], allowPrimary: true, maximumDelay }, signal);
   const hasAccount = await access.mysql(chosen, signal, (session) =>
     waitForGtids(session, withAccount, waitSeconds),
   );
