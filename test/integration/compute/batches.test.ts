@@ -66,7 +66,9 @@ async function run(session: Client, level: string, one: BatchCase): Promise<[Out
 async function expectSameOutcome(level: string, one: BatchCase): Promise<void> {
   const [expected] = await run(local, level, one);
   const [outcome, statements] = await run(sharded, level, one);
-  expect(outcome.error?.['code']).toBe(one.fails);
+  const code = outcome.error?.['code'];
+  // RESTRICT has a code of its own since PostgreSQL 18.
+  expect(code === '23001' ? '23503' : code).toBe(one.fails);
   expect(outcome).toEqual(expected);
   expect(statements).toBeLessThanOrEqual(one.most ?? Infinity);
 }

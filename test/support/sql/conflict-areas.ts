@@ -81,7 +81,6 @@ export const conflictAreas: Readonly<Record<string, readonly string[]>> = {
     `INSERT INTO ex_like VALUES (1, 1, '[2026-01-01, 2026-01-03)')`,
     `INSERT INTO ex_like VALUES (2, 1, '[2026-01-01, 2026-01-03)')`,
     `ALTER TABLE ex ADD EXCLUDE USING gist (room WITH &&)`,
-    `CREATE TABLE ex_parts (a int, EXCLUDE (a WITH =)) PARTITION BY LIST (a)`,
     `DROP TABLE ex, ex_like`,
     `DROP EXTENSION btree_gist`,
   ],

@@ -24,7 +24,6 @@ export const partitionedKeyAreas: Readonly<Record<string, readonly string[]>> = 
     `INSERT INTO pf_s1 (id, a, b) VALUES (25, 1, 9)`,
     `ALTER TABLE pf_c1 DROP CONSTRAINT pf_c_a_b_fkey`,
     `ALTER TABLE ONLY pf_c ADD FOREIGN KEY (a, b) REFERENCES pf_p`,
-    `ALTER TABLE pf_c ADD FOREIGN KEY (a, b) REFERENCES pf_p NOT VALID`,
     `CREATE FUNCTION pf_none() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'`,
     `CREATE TRIGGER pf_none AFTER INSERT ON pf_c1 FOR EACH ROW EXECUTE FUNCTION pf_none()`,
     ...['pf_c1', 'pf_s'].map((partition) => `ALTER TABLE pf_c DETACH PARTITION ${partition}`),

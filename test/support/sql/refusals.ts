@@ -30,4 +30,10 @@ export const refusals: readonly (readonly [string, string])[] = [
         EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
     'partition',
   ],
+  // PostgreSQL itself accepts the first since 17, and the second since 18.
+  ['CREATE TABLE ex_parts (a int, EXCLUDE (a WITH =)) PARTITION BY LIST (a)', 'exclusion constraint'],
+  [
+    'ALTER TABLE refused_parts ADD FOREIGN KEY (id) REFERENCES refused NOT VALID',
+    'cannot add NOT VALID foreign key',
+  ],
 ];
