@@ -10,6 +10,7 @@ import {
 } from '../../src/engines/installation/postgres-installation.ts';
 import { installExtensionInto, presentIn } from '../../src/setup/compute-extension.ts';
 import { presentPostgres } from '../../src/setup/postgres.ts';
+import { whileLocked } from '../../src/setup/setup-lock.ts';
 import { unpackPostgres } from '../../src/setup/unpacked-postgres.ts';
 
 /** Agents do not search here, so only one test uses the newer version. */
@@ -59,7 +60,9 @@ export async function postgresOfTests(major: number): Promise<PostgresInstallati
 }
 
 async function withExtension(postgres: PostgresInstallation): Promise<PostgresInstallation> {
-  if (!(await presentIn({ original: postgres, used: postgres })).isCurrent)
-    await installExtensionInto(postgres);
+  await whileLocked(join(directory(), 'extension.lock'), async () => {
+    if (!(await presentIn({ original: postgres, used: postgres })).isCurrent)
+      await installExtensionInto(postgres);
+  });
   return postgres;
 }

@@ -16,6 +16,7 @@ const tools = [
   { program: 'restic', packageName: 'restic' },
   { program: 'mydumper', packageName: 'mydumper' },
   { program: 'systemd-analyze', packageName: 'systemd' },
+  { program: 'debootstrap', packageName: 'debootstrap' },
 ] as const;
 
 /** Programs that check the sources of the extension (`npm run check`). */

@@ -23,7 +23,7 @@ async function readHistory(accepted: ReadonlySet<string>): Promise<History> {
 
 /** In the order of the filters. */
 function chosenParts(filters: readonly string[]): readonly Part[] {
-  const parts = allParts();
+  const parts = allParts(join(directory, 'details'));
   const chosen = filters.flatMap((filter) => {
     const found = parts.filter(({ name }) => name.includes(filter));
     if (found.length === 0) throw new Error(`no part has "${filter}" in its name; --status lists the parts`);

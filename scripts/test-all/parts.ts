@@ -31,15 +31,25 @@ const exclusive = (name: string, ...command: readonly string[]): Part => ({
   isExclusive: true,
 });
 
-/** Everything that `npm test` does not run. */
-export const allParts = (): readonly Part[] => [
+/**
+ * Everything that `npm test` does not run.
+ * @param details the directory in which the suites of `compat` describe their differences
+ */
+export const allParts = (details: string): readonly Part[] => [
   ...longTests(),
   // Also in `npm test`. Here it completes the updates from all formats.
   exclusive('update/from-format-1', 'node_modules/vitest/vitest.mjs', 'run', 'e2e/upgrade'),
   exclusive('chaos', 'dist/test/chaos/main.js'),
-  exclusive('compat/regression', 'dist/test/compat/main.js'),
+  exclusive('compat/regression', 'dist/test/compat/main.js', '--details', join(details, 'regression')),
   ...['isolation', 'mappers', 'applications', 'sqlalchemy', 'django'].map((suite) =>
-    exclusive(`compat/${suite}`, 'dist/test/compat/main.js', '--suite', suite),
+    exclusive(
+      `compat/${suite}`,
+      'dist/test/compat/main.js',
+      '--suite',
+      suite,
+      '--details',
+      join(details, suite),
+    ),
   ),
   ...['17', '18'].map((major) => exclusive(`postgres/${major}`, 'dist/scripts/test-postgres/main.js', major)),
   exclusive('sanitize', 'dist/scripts/sanitize/main.js'),
