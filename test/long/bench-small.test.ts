@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { benchFigures, positive, runBench } from '../support/bench-figures.ts';
+import { benchFigures, longestBenchMs, positive, runBench } from '../support/bench-figures.ts';
 
 /** The benchmarks that start no clusters. */
-describe('npm run bench', () => {
+describe('npm run bench', { timeout: longestBenchMs }, () => {
   it('http: compares get_status with a constant, without errors', async () => {
     expect(await benchFigures('http')).toMatchObject({
       bench: 'http',

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { backupTargets } from '../../bench/backup/targets.ts';
-import { benchFigures, few, positive } from '../support/bench-figures.ts';
+import { benchFigures, few, longestBenchMs, positive } from '../support/bench-figures.ts';
 
-describe('npm run bench', () => {
+describe('npm run bench', { timeout: longestBenchMs }, () => {
   it('backup: compares backups and restores with other programs', async () => {
     expect(await benchFigures('backup')).toMatchObject({
       bench: 'backup',
@@ -21,7 +21,7 @@ describe('npm run bench', () => {
       bench: 'standby',
       figures: {
         'lag, p95, ms': positive,
-        'writes per second of processor time ÷ without a standby': positive,
+        'highest rate ÷ without a standby': positive,
         'longest pause of a switch, ms': positive,
         'from the promotion to the first write, ms': positive,
         'lost or repeated writes': 0,
@@ -72,43 +72,35 @@ describe('npm run bench', () => {
     });
   });
 
-  it(
-    'failover: measures the write outage during a switchover and a failover, without lost rows',
-    { timeout: 240_000 },
-    async () => {
-      const seen = { rounds: 1, p50: positive, max: positive, lost: 0 };
-      const session = { ...seen, hung: 0, broken: 0 };
-      expect(await benchFigures('failover')).toMatchObject({
-        bench: 'failover',
-        figures: {
-          'rbr, planned switchover, through a compute node': session,
-          'rbr, planned switchover, directly': seen,
-          'rbr, kill -9, through a compute node': session,
-          'rbr, kill -9, directly': seen,
-        },
-        lostInTheEnd: 0,
-        unfinished: [],
-      });
-    },
-  );
+  it('failover: measures the write outage during a switchover and a failover, without lost rows', async () => {
+    const seen = { rounds: 1, p50: positive, max: positive, lost: 0 };
+    const session = { ...seen, hung: 0, broken: 0 };
+    expect(await benchFigures('failover')).toMatchObject({
+      bench: 'failover',
+      figures: {
+        'rbr, planned switchover, through a compute node': session,
+        'rbr, planned switchover, directly': seen,
+        'rbr, kill -9, through a compute node': session,
+        'rbr, kill -9, directly': seen,
+      },
+      lostInTheEnd: 0,
+      unfinished: [],
+    });
+  });
 
-  it(
-    'compute: compares a compute node with MySQL, mysql_fdw and PostgreSQL',
-    { timeout: 240_000 },
-    async () => {
-      expect(await benchFigures('compute')).toMatchObject({
-        bench: 'compute',
-        ratios: {
-          singleReads: { mysql: positive, mysql_fdw: positive, postgres: positive },
-          bulkInserts: { mysql: positive, mysql_fdw: positive, postgres: positive },
-          'pgbench TPC-B-like': { postgres: positive },
-        },
-        targets: Array.from({ length: 4 }, () => ({ reached: positive })),
-      });
-    },
-  );
+  it('compute: compares a compute node with MySQL, mysql_fdw and PostgreSQL', async () => {
+    expect(await benchFigures('compute')).toMatchObject({
+      bench: 'compute',
+      ratios: {
+        singleReads: { mysql: positive, mysql_fdw: positive, postgres: positive },
+        bulkInserts: { mysql: positive, mysql_fdw: positive, postgres: positive },
+        'pgbench TPC-B-like': { postgres: positive },
+      },
+      targets: Array.from({ length: 4 }, () => ({ reached: positive })),
+    });
+  });
 
-  it('oltp: compares a compute node with its shard', { timeout: 240_000 }, async () => {
+  it('oltp: compares a compute node with its shard', async () => {
     expect(await benchFigures('oltp')).toMatchObject({
       bench: 'oltp',
       figures: {
@@ -118,48 +110,44 @@ describe('npm run bench', () => {
     });
   });
 
-  it(
-    'distributed: runs TPC-C, TPC-H, lookups and transfers beside PostgreSQL',
-    { timeout: 240_000 },
-    async () => {
-      expect(await benchFigures('distributed')).toMatchObject({
-        figures: {
-          'tpmC: PostgreSQL': positive,
-          'tpmC: Kluster': positive,
-          'statements on the shards for each transaction': positive,
-          'time ÷ PostgreSQL, geometric mean: Kluster': positive,
-          'refused: Kluster': 0,
-          'different: Kluster': 0,
-          'lookups per second: many partitions': positive,
-          'two shards ÷ one: Kluster': positive,
-        },
-      });
-    },
-  );
+  it('distributed: runs TPC-C, TPC-H, lookups and transfers beside PostgreSQL', async () => {
+    expect(await benchFigures('distributed')).toMatchObject({
+      figures: {
+        'tpmC: PostgreSQL': positive,
+        'tpmC: Kluster': positive,
+        'statements on the shards for each transaction': positive,
+        'time ÷ PostgreSQL, geometric mean: Kluster': positive,
+        'refused: Kluster': 0,
+        'different: Kluster': 0,
+        'lookups per second: many partitions': positive,
+        'two shards ÷ one: Kluster': positive,
+      },
+    });
+  });
 
-  it('shards: compares clusters whose shards have a CPU limit', { timeout: 240_000 }, async () => {
+  it('shards: compares clusters whose shards have a CPU limit', async () => {
     expect(await benchFigures('shards')).toMatchObject({
       figures: { 'lookups per second: 4 shards ÷ 1 shard': positive, 'tpmC: 4 shards': positive },
     });
   });
 
-  it('foreign-keys: compares keys between shards with those of a shard', { timeout: 240_000 }, async () => {
+  it('foreign-keys: compares keys between shards with those of a shard', async () => {
     expect(await benchFigures('foreign-keys')).toMatchObject({
       figures: { 'insert one row: ÷ within a shard': positive },
     });
   });
 
-  it('replicas: compares three nodes with the primary alone', { timeout: 240_000 }, async () => {
+  it('replicas: compares three nodes with the primary alone', async () => {
     expect(await benchFigures('replicas')).toMatchObject({ figures: { 'any: ÷ primary': positive } });
   });
 
-  it('statements: compares pgbench with and without statistics', { timeout: 240_000 }, async () => {
+  it('statements: compares pgbench with and without statistics', async () => {
     expect(await benchFigures('statements')).toMatchObject({
       figures: { 'TPC-B-like, both: ÷ off': positive },
     });
   });
 
-  it('migrations: changes a table beside writers, and loses no write', { timeout: 240_000 }, async () => {
+  it('migrations: changes a table beside writers, and loses no write', async () => {
     expect(await benchFigures('migrations')).toMatchObject({
       figures: {
         'Kluster, 3,000 rows: drop a column, wait': positive,
@@ -169,7 +157,7 @@ describe('npm run bench', () => {
     });
   });
 
-  it('everyday: compares statements on indexed tables with PostgreSQL', { timeout: 240_000 }, async () => {
+  it('everyday: compares statements on indexed tables with PostgreSQL', async () => {
     expect(await benchFigures('everyday')).toMatchObject({
       figures: {
         'time ÷ PostgreSQL, geometric mean': positive,
@@ -180,7 +168,7 @@ describe('npm run bench', () => {
     });
   });
 
-  it('consistent-reads: compares the ways to read two shards', { timeout: 240_000 }, async () => {
+  it('consistent-reads: compares the ways to read two shards', async () => {
     expect(await benchFigures('consistent-reads')).toMatchObject({
       figures: {
         'consistent_reads: reads per second': positive,
@@ -189,7 +177,7 @@ describe('npm run bench', () => {
     });
   });
 
-  it('sessions: opens many, and kills their compute node', { timeout: 240_000 }, async () => {
+  it('sessions: opens many, and kills their compute node', async () => {
     expect(await benchFigures('sessions')).toMatchObject({
       figures: { 'after a kill of the compute node: all clients have read, ms': positive },
     });

@@ -1,10 +1,9 @@
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { RewritingCluster, tableRows, type Held } from '../support/clusters/rewriting-cluster.ts';
 import { expectHealthy, isIdle } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';
-import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
+import { scratchDirectory, storagePath } from '../support/scratch.ts';
 import { timeAfterCommits } from '../support/time-after-commits.ts';
 
 /** ALTER TABLE distributes tables while others write to them, and while processes fail. */
@@ -203,15 +202,14 @@ describe('failovers', () => {
 
 describe('later jobs', () => {
   withCluster({ comps: '1' });
-  // The archive writes to it until the cluster is deleted.
-  let path: string;
-  beforeAll(async () => {
-    path = join(await ownDirectory(), 'backups');
-  });
 
   it('a restore has the former table until the commit, and partitions can move', async () => {
     const paras = { cluster_id: String(cluster.id) };
-    await installation.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
+    await installation.done('create_backup_storage', {
+      name: 'local',
+      stype: 'LOCAL',
+      path: await storagePath(),
+    });
     await create('past');
     await installation.done('manual_backup_cluster', { ...paras, urgent: '1' });
     const moments: [string, number][] = [];

@@ -1,10 +1,9 @@
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { RewritingCluster, tableRows } from '../support/clusters/rewriting-cluster.ts';
 import { expectHealthy, isIdle } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';
-import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
+import { scratchDirectory, storagePath } from '../support/scratch.ts';
 import { timeAfterCommits } from '../support/time-after-commits.ts';
 
 /** ALTER TABLE rewrites all kinds of tables while others write to them, and while processes fail. */
@@ -241,7 +240,7 @@ describe('backups', () => {
     await installation.done('create_backup_storage', {
       name: 'local',
       stype: 'LOCAL',
-      path: join(await ownDirectory(), 'backups'),
+      path: await storagePath(),
     });
     await cluster.create('past');
     const moments: [string, unknown][] = [];

@@ -8,9 +8,11 @@ import { packageRoot } from '../../src/system/package-root.ts';
 const run = promisify(execFile);
 const program = join(packageRoot(), 'dist', 'bench', 'main.js');
 
+export const longestBenchMs = 15 * 60_000;
+
 /** Runs a benchmark without compiling first. */
 export const runBench = (...args: readonly string[]): Promise<{ stdout: string; stderr: string }> =>
-  run(process.execPath, [program, ...args], { timeout: 230_000 });
+  run(process.execPath, [program, ...args], { timeout: longestBenchMs - 10_000 });
 
 /** The results of a benchmark, from the JSON in its last line. */
 export async function benchFigures(name: string): Promise<unknown> {

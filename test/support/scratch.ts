@@ -27,6 +27,14 @@ export async function ownDirectory(): Promise<string> {
   return directory;
 }
 
+/** The path for a backup storage. Clusters write their logs there also after the test, so it stays until the end of the file. */
+export async function storagePath(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 's-'));
+  removeAfterFile(directory);
+  await chmod(directory, 0o755);
+  return join(directory, 'backups');
+}
+
 /** A directory of a test that needs the file system of a disk. The other directories may be in memory. */
 export async function diskDirectory(): Promise<string> {
   const directory = await mkdtemp('/var/tmp/kluster-test-');

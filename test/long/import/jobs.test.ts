@@ -8,7 +8,7 @@ import { diagnostics, leaks } from '../../support/api/diagnostics-archive.ts';
 import { definitionsOf, ImportGround, rowsAt } from '../../support/import/import-ground.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
-import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { scratchDirectory, storagePath } from '../../support/scratch.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
 
 /** The jobs and the watch of an import, through the command line, while something else happens. */
@@ -257,7 +257,7 @@ describe('an import', { timeout }, () => {
 
   it('leaves backups that restore to an open cluster, which does not write to the source', async () => {
     const { old, fresh, words, database } = await shop();
-    const path = join(await ownDirectory(), 'backups');
+    const path = await storagePath();
     await ground.done('create_backup_storage', { name: 'disk', stype: 'LOCAL', path });
     await ground.succeeds(...words);
     // The backup includes the metadata server, whose passwords change here.

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../../src/core/json.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { cancel } from '../../support/lifetime/jobs.ts';
-import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { scratchDirectory, storagePath } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** Switches and promotions that meet the work of other jobs. The cases build on each other. */
@@ -67,7 +67,7 @@ describe('a pair', { timeout }, () => {
 
   it('has the old tables open after a restore or a promotion to a moment within repartition_tables', async () => {
     const { installation, probe } = ground;
-    const path = join(await ownDirectory(), 'backups');
+    const path = await storagePath();
     await ground.done('create_backup_storage', { name: 'moments', stype: 'LOCAL', path });
     await ground.done('manual_backup_cluster', { cluster_id: east });
     await ground.done('modify_rcr', { cluster_id: west, work_mode: 'modify_sync_delay', sync_delay: '1h' });

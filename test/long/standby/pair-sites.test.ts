@@ -31,7 +31,7 @@ async function expectFollowing(): Promise<void> {
 }
 
 beforeAll(async () => {
-  sites = await TwoSites.start(await scratchDirectory(), { network: '10.81', machines: 1 });
+  sites = await TwoSites.start(await scratchDirectory(), { network: '10.82', machines: 1 });
   [east, west] = await Promise.all([PairGround.of(sites.east), PairGround.of(sites.west)]);
   [primary, standby] = await Promise.all([
     east.createCluster({ shards: '1' }),

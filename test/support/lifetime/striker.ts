@@ -30,6 +30,7 @@ export class Striker {
   readonly #scene: Scene;
   readonly #faults: Faults;
   #coming: Victim[] = [];
+  #turn = Promise.resolve();
 
   /** @param sample `n:first`: every n-th point */
   constructor(scene: Scene, sample: string) {
@@ -45,29 +46,42 @@ export class Striker {
     await installation.killManager();
     await installation.startManager(this.#faults);
     const over = new AbortController();
-    const [done, struck] = await Promise.allSettled([
-      work().finally(() => over.abort()),
+    // Without the watch the manager would stay stopped, so its error does not wait for the work.
+    const [[done]] = await Promise.all([
+      Promise.allSettled([work().finally(() => over.abort())]),
       this.#watch(over.signal),
     ]);
     await installation.killManager();
     await installation.startManager();
-    if (struck.status === 'rejected') throw struck.reason;
     if (done.status === 'rejected') throw done.reason;
     return done.value;
   }
 
-  async #watch(signal: AbortSignal): Promise<void> {
-    const { installation } = this.#scene;
-    for (; !signal.aborted; await sleep(10)) {
-      const pid = installation.managerPid ?? expect.fail('there is no manager');
-      if (!/^State:\s+T/mu.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) continue;
-      const point = (await readFile(this.#faults.file, 'utf8')).trim().split('\n').at(-1) ?? '';
-      if (this.#scene.points.test(point)) await this.strike(point);
-      if (installation.managerPid === pid) process.kill(pid, 'SIGCONT');
-    }
+  /** A strike outside of the fault points. */
+  strike(when: string): Promise<void> {
+    return this.#inTurn(() => this.#strike(when));
   }
 
-  async strike(when: string): Promise<void> {
+  /** The watch must not look at a manager that another strike is replacing. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#turn = this.#turn.then(work);
+    return this.#turn;
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    for (; !signal.aborted; await sleep(10)) await this.#inTurn(() => this.#strikeIfStopped());
+  }
+
+  async #strikeIfStopped(): Promise<void> {
+    const { installation } = this.#scene;
+    const pid = installation.managerPid ?? expect.fail('there is no manager');
+    if (!/^State:\s+T/mu.test(await readFile(`/proc/${String(pid)}/status`, 'utf8'))) return;
+    const point = (await readFile(this.#faults.file, 'utf8')).trim().split('\n').at(-1) ?? '';
+    if (this.#scene.points.test(point)) await this.#strike(point);
+    if (installation.managerPid === pid) process.kill(pid, 'SIGCONT');
+  }
+
+  async #strike(when: string): Promise<void> {
     const { installation, source, random, log } = this.#scene;
     if (this.#coming.length === 0)
       this.#coming = random.shuffled(victims).filter((one) => one !== 'source' || source !== undefined);
