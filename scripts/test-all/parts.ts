@@ -25,6 +25,19 @@ function longTests(): readonly Part[] {
     }));
 }
 
+const compatibilitySuites = (details: string): readonly Part[] =>
+  ['django', 'regression', 'sqlalchemy', 'mappers', 'applications', 'isolation'].map((suite) => ({
+    name: `compat/${suite}`,
+    command: [
+      'dist/test/compat/main.js',
+      ...(suite === 'regression' ? [] : ['--suite', suite]),
+      '--details',
+      join(details, suite),
+    ],
+    // Its specs depend on the order in which sessions wake up.
+    isExclusive: suite === 'isolation',
+  }));
+
 const exclusive = (name: string, ...command: readonly string[]): Part => ({
   name,
   command,
@@ -37,20 +50,10 @@ const exclusive = (name: string, ...command: readonly string[]): Part => ({
  */
 export const allParts = (details: string): readonly Part[] => [
   ...longTests(),
+  ...compatibilitySuites(details),
   // Also in `npm test`. Here it completes the updates from all formats.
   exclusive('update/from-format-1', 'node_modules/vitest/vitest.mjs', 'run', 'e2e/upgrade'),
   exclusive('chaos', 'dist/test/chaos/main.js'),
-  exclusive('compat/regression', 'dist/test/compat/main.js', '--details', join(details, 'regression')),
-  ...['isolation', 'mappers', 'applications', 'sqlalchemy', 'django'].map((suite) =>
-    exclusive(
-      `compat/${suite}`,
-      'dist/test/compat/main.js',
-      '--suite',
-      suite,
-      '--details',
-      join(details, suite),
-    ),
-  ),
   ...['17', '18'].map((major) => exclusive(`postgres/${major}`, 'dist/scripts/test-postgres/main.js', major)),
   exclusive('sanitize', 'dist/scripts/sanitize/main.js'),
   ...['bookworm', 'trixie'].map((suite) =>

@@ -11,8 +11,10 @@ import {
   type ComputeEngines,
 } from '../support/compute-engines.ts';
 import { startPostgresIn } from '../support/postgres-process.ts';
+import { worker } from '../support/run/workers.ts';
 
-const ports = { compute: 25_701, plain: 25_702, second: 25_703 };
+const firstPort = 25_701 + 3 * worker;
+const ports = { compute: firstPort, plain: firstPort + 1, second: firstPort + 2 };
 
 /** A compute node over two shards, and the same PostgreSQL without the extension. */
 export interface Compared<Server> {
