@@ -72,28 +72,32 @@ async function useOwnLibraries(prefix: string, target: string, major: number): P
     );
   }
   const { loader, libraries } = found;
-  const directory = join(prefix, packagedPostgres(major), 'bin');
-  const names = (await readdir(directory)).map((name) => join(directory, name));
-  const executables = await Promise.all(names.map(isElf));
-  const edit = [
-    join(prefix, 'usr/bin/patchelf'),
-    '--set-interpreter',
-    join(target, loader),
-    // Unlike a RUNPATH, this also applies to the libraries of libraries; see ld.so(8).
-    '--force-rpath',
-    '--set-rpath',
-    join(target, libraries),
-  ];
-  await runOrFail(
-    [
-      join(prefix, loader),
-      '--library-path',
-      join(prefix, libraries),
-      ...edit,
-      ...names.filter((_, index) => executables[index] === true),
-    ],
-    'Install PostgreSQL yourself.',
+  const patch = (edit: readonly string[], files: readonly string[]): Promise<string> =>
+    runOrFail(
+      [
+        join(prefix, loader),
+        '--library-path',
+        join(prefix, libraries),
+        join(prefix, 'usr/bin/patchelf'),
+        ...edit,
+        ...files,
+      ],
+      'Install PostgreSQL yourself.',
+    );
+  // Unlike a RUNPATH, an RPATH also applies to the libraries of libraries; see ld.so(8).
+  await patch(
+    ['--set-interpreter', join(target, loader), '--force-rpath', '--set-rpath', join(target, libraries)],
+    await elfFilesIn(join(prefix, packagedPostgres(major), 'bin')),
   );
+  // A library that has a RUNPATH, such as LLVM, would ignore it.
+  await patch(['--remove-rpath'], await elfFilesIn(join(prefix, libraries)));
+}
+
+async function elfFilesIn(directory: string): Promise<readonly string[]> {
+  const entries = await readdir(directory, { withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile()).map(({ name }) => join(directory, name));
+  const areElf = await Promise.all(files.map(isElf));
+  return files.filter((_, index) => areElf[index] === true);
 }
 
 async function isElf(path: string): Promise<boolean> {
