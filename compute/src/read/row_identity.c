@@ -100,6 +100,9 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	Bitmapset *keys = kluster_key_columns(id);
 	int key = -1;
 
+	/* PostgreSQL refuses it for foreign partitions, but only after this call. */
+	if (root->parse->commandType == CMD_MERGE)
+		return;
 	kluster_depend_on_actions(root, id, root->parse->commandType);
 	while ((key = bms_next_member(keys, key)) >= 0)
 	{

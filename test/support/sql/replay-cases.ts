@@ -123,7 +123,8 @@ export const replayCases: Readonly<Record<string, ReplayCase>> = {
   },
   'the DDL in the query of a materialized view reaches all compute nodes': {
     statements: [
-      `CREATE FUNCTION defines() RETURNS int LANGUAGE plpgsql AS 'BEGIN CREATE VIEW made AS SELECT 1; RETURN 1; END'`,
+      `CREATE FUNCTION defines() RETURNS int LANGUAGE plpgsql SET search_path FROM CURRENT
+        AS 'BEGIN CREATE VIEW made AS SELECT 1; RETURN 1; END'`,
       `CREATE MATERIALIZED VIEW maker AS SELECT defines()`,
     ],
     question: relations,
