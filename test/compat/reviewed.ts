@@ -3,13 +3,13 @@ import type { Verdict } from './judge.ts';
 /** Lines by test file. */
 type Places = Readonly<Record<string, readonly number[]>>;
 
-/** Statements with other rows, or that only the compute node accepts, for which a person has found the reason. */
+/** Statements with other rows, or that only the compute node accepts, whose reason is known. */
 const reasons: readonly (readonly [Verdict, Places])[] = [
   [
     'storage',
     {
-      // Whether a table was written again, and which lock this took.
-      alter_table: [1681, 1755],
+      // Whether a table was written again, and which locks this took: pg_locks also shows the write gate.
+      alter_table: [1681, 1751],
       fast_default: [256, 301],
       // Properties, pages and files of indexes.
       amutils: [52],
