@@ -36,7 +36,13 @@ async function take(count) {
   return done.splice(0);
 }
 
-await Promise.all([runMigrations(first), runMigrations(second)]);
+// PostgreSQL itself can refuse one of two concurrent CREATE SCHEMA IF NOT EXISTS.
+const migrate = (options) =>
+  runMigrations(options).catch((error) => {
+    if (error.constraint !== 'pg_namespace_nspname_index') throw error;
+    return runMigrations(options);
+  });
+await Promise.all([migrate(first), migrate(second)]);
 const [utils, otherUtils] = [await makeWorkerUtils(first), await makeWorkerUtils(second)];
 const query = (text) => otherUtils.withPgClient((client) => client.query(text));
 
