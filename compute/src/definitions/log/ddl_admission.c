@@ -62,9 +62,11 @@ kluster_keep_clients_out(void)
 	StartTransactionCommand();
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
+	/* PostgreSQL 18 also lists the sessions that wait for their admission. */
 	if (SPI_execute(
 			"SELECT pg_terminate_backend(s.pid) FROM pg_stat_activity s LEFT JOIN pg_roles r ON r.oid = s.usesysid"
-			" WHERE s.backend_type = 'client backend' AND r.rolsuper IS NOT TRUE",
+			" WHERE s.backend_type = 'client backend' AND r.rolsuper IS NOT TRUE"
+			" AND s.state IS DISTINCT FROM 'starting'",
 			false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "cannot end the sessions of clients");
 	PopActiveSnapshot();
