@@ -678,4 +678,13 @@ kluster_parameter_with_flag(const char *name)
 #define KLUSTER_AUTOANALYZE_COUNT autovac_analyze_count
 #endif
 
+/* Semi and anti joins that return rows of their inner side. */
+#if PG_VERSION_NUM >= 180000
+#define KLUSTER_IS_REVERSED_JOIN(type) ((type) == JOIN_RIGHT_ANTI || (type) == JOIN_RIGHT_SEMI)
+#elif PG_VERSION_NUM >= 160000
+#define KLUSTER_IS_REVERSED_JOIN(type) ((type) == JOIN_RIGHT_ANTI)
+#else
+#define KLUSTER_IS_REVERSED_JOIN(type) false
+#endif
+
 #endif

@@ -10,6 +10,7 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "base/compat.h"
 #include "read/joins/effects.h"
 #include "read/joins/key_descent.h"
 #include "read/joins/lookup_choice.h"
@@ -152,7 +153,7 @@ filters_of(const Direction *direction, double least_rows)
 	ListCell *cell;
 
 	if (!(type == JOIN_INNER || type == JOIN_SEMI ||
-		  (direction->from_inner ? type == JOIN_RIGHT : keeps_outer)))
+		  (direction->from_inner ? type == JOIN_RIGHT || KLUSTER_IS_REVERSED_JOIN(type) : keeps_outer)))
 		return NIL;
 	foreach(cell, conditions_of(direction->join))
 	{
