@@ -141,19 +141,27 @@ raise_missing(const KlusterForeignKey *key, TupleTableSlot *row)
 			 errtableconstraint(relation, key->name)));
 }
 
-/* Does the foreign key refuse the change? MySQL does not say whether it was an UPDATE or a DELETE. */
 static bool
-is_restricted(const KlusterForeignKey *key)
+refuses(char action)
 {
-	return key->on_delete != FKCONSTR_ACTION_NOACTION && key->on_update != FKCONSTR_ACTION_NOACTION;
+	return action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT;
+}
+
+/* MySQL does not say whether the row was updated or deleted. If the key refuses both, the statement tells. */
+static bool
+is_restricted(const KlusterForeignKey *key, bool deletes)
+{
+	bool is_deleted = refuses(key->on_delete) && (deletes || !refuses(key->on_update));
+
+	return (is_deleted ? key->on_delete : key->on_update) == FKCONSTR_ACTION_RESTRICT;
 }
 
 static void
-raise_referenced(const KlusterForeignKey *violated)
+raise_referenced(const KlusterForeignKey *violated, bool deletes)
 {
 	const KlusterForeignKey *key = kluster_defined_foreign_key(violated);
 	Relation relation = table_open(key->relid, AccessShareLock);
-	bool restricted = KLUSTER_NAMES_RESTRICT && is_restricted(key);
+	bool restricted = KLUSTER_NAMES_RESTRICT && is_restricted(key, deletes);
 
 	ereport(
 		ERROR,
@@ -163,12 +171,6 @@ raise_referenced(const KlusterForeignKey *violated)
 				RelationGetRelationName(relation)),
 		 errdetail("Key is still referenced from table \"%s\".", RelationGetRelationName(relation)),
 		 errtableconstraint(relation, key->name)));
-}
-
-static bool
-refuses(char action)
-{
-	return action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT;
 }
 
 /* Those of the foreign keys with which a row of the table with this index can keep another one from changing. */
@@ -196,7 +198,7 @@ refusing_keys(const List *constraints, const char *index)
 
 /* The message names only an index of the referencing table. If several of its keys are possible, the error names none. */
 static void
-raise_misreported(Oid relid, const char *index)
+raise_misreported(Oid relid, const char *index, bool deletes)
 {
 	List *keys = OidIsValid(relid) ? refusing_keys(kluster_foreign_keys_of(relid, 0), index) : NIL;
 	List *direct = NIL;
@@ -210,7 +212,7 @@ raise_misreported(Oid relid, const char *index)
 	foreach(cell, keys)
 		defined = list_append_unique_oid(defined, kluster_defined_foreign_key(lfirst(cell))->constraint);
 	if (list_length(defined) == 1)
-		raise_referenced(linitial(keys));
+		raise_referenced(linitial(keys), deletes);
 	ereport(ERROR,
 			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
 			 errmsg("update or delete violates a foreign key constraint"),
@@ -220,17 +222,17 @@ raise_misreported(Oid relid, const char *index)
 }
 
 void
-kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message)
+kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message, bool deletes)
 {
 	char *index = kluster_misreported_index(message);
 	KlusterForeignKey *key;
 
 	if (index != NULL)
-		raise_misreported(relid, index);
+		raise_misreported(relid, index, deletes);
 	key = kluster_violated_key(relid, message);
 	if (key == NULL)
 		return;
 	if (strstr(message, "Cannot delete or update a parent row") != NULL)
-		raise_referenced(key);
+		raise_referenced(key, deletes);
 	raise_missing(key, relid == key->relid ? row : NULL);
 }

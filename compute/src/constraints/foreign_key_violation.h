@@ -20,8 +20,9 @@ extern KlusterForeignKey *kluster_violated_key(Oid relid, const char *message);
  * Raises PostgreSQL's error if MySQL's message is about a foreign key of this database.
  *
  * `relid`: the table that the statement changes. `row`: the only row that the statement stores there; NULL if
- * there are several or the row is unknown.
+ * there are several or the row is unknown. `deletes`: the statement is a DELETE.
  */
-extern void kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message);
+extern void
+kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message, bool deletes);
 
 #endif

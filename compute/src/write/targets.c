@@ -165,7 +165,9 @@ static KlusterConnection *
 connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = kluster_connection_for(change->relation, shard, access);
-	KlusterBlame blame = {kluster_raise_violation, change->relation, change->row};
+	KlusterBlame blame = {change->operation == CMD_DELETE ? kluster_raise_delete_violation
+														  : kluster_raise_violation,
+						  change->relation, change->row};
 	KlusterWrite write = {shard, change->relation, change->operation == CMD_INSERT, change->keeps_keys};
 
 	/* The running statement must end first, because it concerns another row. */
