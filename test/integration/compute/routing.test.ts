@@ -64,7 +64,14 @@ test.each(['force_generic_plan', 'force_custom_plan'])(
     for (const [number, { text, values }] of routedStatements.entries())
       for (const each of values) {
         const name = `case ${String(number)}`;
-        expect.soft(await outcome(sharded, name, text, each)).toEqual(await outcome(plain, name, text, each));
+        let expected = await outcome(plain, name, text, each);
+        // A generic plan of PostgreSQL 18 fails to return a row that moves to a partition with another order of columns.
+        if (JSON.stringify(expected.answer).includes('has wrong type')) {
+          await plain.query('SET plan_cache_mode = force_custom_plan');
+          expected = await outcome(plain, name, text, each);
+          await plain.query(`SET plan_cache_mode = ${mode}`);
+        }
+        expect.soft(await outcome(sharded, name, text, each)).toEqual(expected);
       }
   },
 );
