@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { Client } from 'pg';
 import { withWorkspace } from '../../bench/support/workspace.ts';
 import { engineUser } from '../../src/engines/installation/installation.ts';
+import { withPostgres } from '../../src/engines/postgres/connection.ts';
+import { awaitDefinitions } from '../../src/engines/postgres/definitions.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import {
   computeNodeSettings,
@@ -43,6 +45,9 @@ export async function withSecondComputeNode(
   );
   try {
     await joinComputeNode(engines, second.address, 2);
+    // The suites are superusers, whom a compute node admits before it has caught up.
+    const signal = AbortSignal.timeout(600_000);
+    await withPostgres(second.address, signal, (session) => awaitDefinitions(session, 'comp2', 0, signal));
     await work(second.address);
   } finally {
     await second.stop();

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../../src/core/json.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
+import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { cancel } from '../../support/lifetime/jobs.ts';
 import { scratchDirectory, storagePath } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
@@ -161,5 +162,7 @@ describe('a pair', { timeout }, () => {
     const [{ id: next } = {}] = await ground.sql(east, 'INSERT INTO orders DEFAULT VALUES RETURNING id');
     expect(Number(next) - Number(last)).toBeGreaterThanOrEqual(1_000_000);
     await ground.done('delete_rcr', { cluster_id: west, force: '1' });
+    // The next backup closes the gap that the copy for the return has left in the archive.
+    await expectHealthy(ground.installation.client, patience.timeout, isIdle);
   });
 });
