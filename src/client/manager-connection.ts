@@ -43,6 +43,8 @@ export interface Call {
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
+  /** The answer is no stream: a manager has answered only when all of it is here. */
+  readonly isWhole?: boolean;
 }
 
 const defaultDeadlineMs = 30_000;
@@ -140,7 +142,7 @@ export class ManagerConnection {
   }
 
   protected call<Result>(call: Call): Promise<Result> {
-    return this.answered(call, async (response) => {
+    return this.answered({ ...call, isWhole: true }, async (response) => {
       const text = await response.text().catch((error: unknown) => {
         throw this.unreachable(errorText(error));
       });
@@ -213,8 +215,12 @@ export class ManagerConnection {
       while (!(await this.leaveIfSilent(url, waiting.signal)));
       return null;
     };
+    const receive = async (): Promise<Response> => {
+      const response = await this.fetchOne(url, call, request.signal);
+      return call.isWhole === true ? new Response(await response.text(), response) : response;
+    };
     try {
-      const response = await Promise.race([this.fetchOne(url, call, request.signal), watch()]);
+      const response = await Promise.race([receive(), watch()]);
       if (response === null) request.abort(new Error('the manager is silent'));
       return response;
     } finally {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Fetch } from '../../../src/client/manager-connection.ts';
@@ -12,12 +13,15 @@ import { acceptInvitation, storeBundle } from '../../../src/manager/join.ts';
 import { sendSignal } from '../../../src/system/process-identity.ts';
 import { serverTrust } from '../../../src/trust/cli/server-trust.ts';
 import { trustingFetch } from '../../../src/trust/cli/trusting-fetch.ts';
+import { answered } from '../../chaos/support/answered.ts';
 import { endEngines } from '../end-engines.ts';
 import type { ManagerOrder } from '../manager-main.ts';
 import { compiled, served, startServer, type ServerProcess } from '../server-process.ts';
 import { templateCache } from '../template-cache.ts';
 
 const port = 35_001;
+/** On busy cores a leader can lose its lease at any time, and the next one may start later than a request waits. */
+const electionsMs = 60_000;
 
 /** A manager with its own home, in a process that can be killed and stopped. */
 export class ManagerOfSeveral {
@@ -69,7 +73,7 @@ export class ManagerOfSeveral {
   /** Returns when the other managers have added it. */
   async join(inviting: { readonly url: string }): Promise<void> {
     await ensureHome(this.home);
-    const invitation = await new ManagerClient({ url: inviting.url }).invite();
+    const invitation = await answered(electionsMs, () => new ManagerClient({ url: inviting.url }).invite());
     const bundle = await acceptInvitation(invitation, new AbortController().signal);
     const ports = { consensusPort: groupPorts.consensus, channelPort: groupPorts.channel };
     await storeBundle(this.home, bundle, { config: this.config, ...ports });
@@ -101,9 +105,12 @@ export class ManagerOfSeveral {
 
 /** Submits a job and waits for its end, also if the leader changes. */
 export async function runJob(client: ManagerClient, jobType: string, paras: JsonObject): Promise<JobJson> {
-  const answer = await client.submit({ job_type: jobType, paras, user_name: 'test' });
+  const options = { idempotencyKey: randomUUID() };
+  const answer = await answered(electionsMs, () =>
+    client.submit({ job_type: jobType, paras, user_name: 'test' }, options),
+  );
   if (!('job_id' in answer)) throw new Error(`${jobType} is not a job`);
-  return ended(client, answer.job_id);
+  return answered(electionsMs, () => ended(client, answer.job_id));
 }
 
 export async function ended(client: ManagerClient, id: number): Promise<JobJson> {

@@ -48,6 +48,14 @@ test('calls leave a frozen manager before their deadline', async () => {
   expect(client.url).toBe(other.url);
 });
 
+test('a read leaves a manager that freezes within its answer', async () => {
+  const port = await serve(({ url }, response) => {
+    if (url !== '/healthz') response.write('{"clus');
+  });
+  const url = `http://127.0.21.2:${port},${(await recordingManager(0)).url}`;
+  expect(await new ManagerClient({ url, deadlineMs: 20_000 }).clusters()).toEqual([]);
+});
+
 test('a call that must not be repeated is not sent to a frozen manager', async () => {
   const [frozen, other] = [await recordingManager(null), await recordingManager(0)];
   await new ManagerClient({ url: `${frozen.url},${other.url}`, deadlineMs: 20_000 }).retry(7);
