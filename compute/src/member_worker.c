@@ -303,6 +303,7 @@ kluster_member_worker_main(Datum argument)
 		long pause = kluster_ddl_poll_interval;
 
 		CHECK_FOR_INTERRUPTS();
+		kluster_free_old_topologies();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

@@ -147,6 +147,18 @@ refuses(char action)
 	return action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT;
 }
 
+/* A DELETE in `changed` can also update rows of another table, by SET NULL. */
+static bool
+may_lose_rows(Oid relid, Oid changed)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_own_foreign_keys(relid))
+		if (((const KlusterForeignKey *) lfirst(cell))->on_delete == FKCONSTR_ACTION_CASCADE)
+			return true;
+	return relid == changed || !OidIsValid(changed);
+}
+
 /* MySQL does not say whether the row was updated or deleted. If the key refuses both, the statement tells. */
 static bool
 is_restricted(const KlusterForeignKey *key, bool deletes)
@@ -157,11 +169,12 @@ is_restricted(const KlusterForeignKey *key, bool deletes)
 }
 
 static void
-raise_referenced(const KlusterForeignKey *violated, bool deletes)
+raise_referenced(const KlusterForeignKey *violated, Oid changed, bool deletes)
 {
 	const KlusterForeignKey *key = kluster_defined_foreign_key(violated);
 	Relation relation = table_open(key->relid, AccessShareLock);
-	bool restricted = KLUSTER_NAMES_RESTRICT && is_restricted(key, deletes);
+	bool restricted =
+		KLUSTER_NAMES_RESTRICT && is_restricted(key, deletes && may_lose_rows(violated->referenced, changed));
 
 	ereport(
 		ERROR,
@@ -212,7 +225,7 @@ raise_misreported(Oid relid, const char *index, bool deletes)
 	foreach(cell, keys)
 		defined = list_append_unique_oid(defined, kluster_defined_foreign_key(lfirst(cell))->constraint);
 	if (list_length(defined) == 1)
-		raise_referenced(linitial(keys), deletes);
+		raise_referenced(linitial(keys), relid, deletes);
 	ereport(ERROR,
 			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
 			 errmsg("update or delete violates a foreign key constraint"),
@@ -233,6 +246,6 @@ kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *
 	if (key == NULL)
 		return;
 	if (strstr(message, "Cannot delete or update a parent row") != NULL)
-		raise_referenced(key, deletes);
+		raise_referenced(key, relid, deletes);
 	raise_missing(key, relid == key->relid ? row : NULL);
 }

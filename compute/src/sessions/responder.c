@@ -22,6 +22,7 @@
 #include "sessions/report.h"
 #include "sessions/shard_locks.h"
 #include "sessions/signals.h"
+#include "topology/topology.h"
 
 /* In ms; it ends when nobody has called it for this time. */
 #define IDLE_MILLISECONDS 15000
@@ -85,6 +86,7 @@ kluster_responder_main(Datum argument)
 	{
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
+		kluster_free_old_topologies();
 		/* Its end closes the connections. */
 		StartTransactionCommand();
 		while (kluster_is_responder_asked())

@@ -53,6 +53,9 @@ static MemoryContext copy_context = NULL;
 static KlusterTopology *copy = NULL;
 static uint64 copy_version = 0;
 
+/* The parent of replaced copies in a process without a client. */
+static MemoryContext old_copies = NULL;
+
 static void
 begin(void)
 {
@@ -174,6 +177,22 @@ kluster_await_topology(uint64 seen, long milliseconds)
 	return sleep_until(version_differs, seen, milliseconds);
 }
 
+void
+kluster_free_old_topologies(void)
+{
+	if (old_copies != NULL)
+		MemoryContextDeleteChildren(old_copies);
+}
+
+/* Nearly every function may load a new topology, while its callers still use the old one. */
+static void
+retire_copy(void)
+{
+	if (MessageContext == NULL && old_copies == NULL)
+		old_copies = AllocSetContextCreate(TopMemoryContext, "kluster old topologies", ALLOCSET_SMALL_SIZES);
+	MemoryContextSetParent(copy_context, MessageContext != NULL ? MessageContext : old_copies);
+}
+
 /* Replaces this backend's copy by the current document. */
 static void
 copy_document(void)
@@ -194,7 +213,7 @@ copy_document(void)
 			kluster_read_topology(DatumGetJsonbP(DirectFunctionCall1(jsonb_in, CStringGetDatum(document))));
 	MemoryContextSwitchTo(caller);
 	if (copy_context != NULL)
-		MemoryContextDelete(copy_context);
+		retire_copy();
 	copy_context = context;
 	copy = fresh;
 	copy_version = version;

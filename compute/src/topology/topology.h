@@ -85,10 +85,13 @@ typedef struct KlusterTopology
 } KlusterTopology;
 
 /*
- * The current topology. It is valid until the next call, so do not keep pointers into it. Waits for the
- * loading worker while the server starts. Raises an error if no topology was ever set.
+ * The current topology. It stays valid until the client's next message, even if a later call returns a newer one.
+ * Waits for the loading worker while the server starts. Raises an error if no topology was ever set.
  */
 extern const KlusterTopology *kluster_topology(void);
+
+/* A background process has no messages. It calls this between its rounds, when it uses no topology. */
+extern void kluster_free_old_topologies(void);
 
 /* The same, but returns NULL if there is none. */
 extern const KlusterTopology *kluster_topology_if_set(void);

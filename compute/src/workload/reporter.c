@@ -287,6 +287,7 @@ kluster_reporter_main(Datum argument)
 	shared->latch = &MyProc->procLatch;
 	for (sleep_until_report(); !ShutdownRequestPending; sleep_until_report())
 	{
+		kluster_free_old_topologies();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

@@ -72,6 +72,20 @@ test('a node that is alone locks tables without the metadata server, and a new n
   expect(await lockers()).toBe(0);
 });
 
+test('a session gives way if it is in a deadlock with committed DDL of another node', async () => {
+  const [a, b, bystander] = [await actor(other), await actor(node), await actor(node)];
+  await a.run('CREATE TABLE above (id int PRIMARY KEY); CREATE TABLE below (id int REFERENCES above)');
+  await a.run('BEGIN; ALTER TABLE below ADD more int');
+  // So its only check for a deadlock comes before the commit.
+  await b.run("SET deadlock_timeout = '1ms'");
+  const drop = await b.blockedIn('DROP TABLE above CASCADE');
+  const read = await bystander.blockedIn('SELECT count(more)::int FROM below');
+  await a.run('COMMIT');
+  expect(await drop.outcome).toBe('40P01');
+  expect(await read.outcome).toBe(0);
+  await b.run('DROP TABLE above, below');
+}, 60_000);
+
 // The first node takes every lock before the other one, so the two directions differ.
 describe.each(['first', 'second'])('with DDL on the %s node', (side) => {
   const pair = async () => {

@@ -243,3 +243,30 @@ it('a session obeys statement_timeout after a commit that had to wait for a new 
   await session.query('SET statement_timeout = 50');
   await expect(session.query('SELECT pg_sleep(5)')).rejects.toMatchObject({ code: '57014' });
 });
+
+it('DDL and commits on two shards work while the topology changes all the time', async () => {
+  const session = await node.session();
+  let isDone = false;
+  const change = async () => {
+    while (!isDone) await moveShard(node.shards[1] ?? expect.fail('no such shard'));
+  };
+  const changing = change();
+  try {
+    for (let id = 910; id < 925; id += 1) {
+      await session.query(`CREATE TABLE made_${id} (id serial PRIMARY KEY) WITH (shard = 1)`);
+      await session.query(`INSERT INTO made_${id} DEFAULT VALUES; INSERT INTO two VALUES (${id})`);
+    }
+  } finally {
+    isDone = true;
+    await changing;
+  }
+  expect((await session.query('SELECT FROM two WHERE id BETWEEN 910 AND 924')).rowCount).toBe(15);
+});
+
+it('a replaced topology stays in memory until the next statement', async () => {
+  const session = await connectedSession();
+  const copies = "SELECT count(*)::int AS n FROM pg_backend_memory_contexts WHERE name = 'kluster topology'";
+  await moveShard(node.shards[1] ?? expect.fail('no such shard'));
+  expect(await session.query(`SELECT FROM one; ${copies}`)).toMatchObject([{}, { rows: [{ n: 2 }] }]);
+  expect((await session.query(copies)).rows).toEqual([{ n: 1 }]);
+});

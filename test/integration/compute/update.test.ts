@@ -88,11 +88,11 @@ test('a start with a newer library updates every database, and tries again where
   );
   expect(await versionIn('used')).toBe('0.9 false');
   await server.crash();
-  await becomes('used', '1.8 true');
-  await becomes('template1', '1.8 true');
+  await becomes('used', '1.9 true');
+  await becomes('template1', '1.9 true');
   // Updated last, because it shows that all others have been updated.
   expect(await versionIn('postgres')).toBe('0.9 false');
   await execute('obstructed', 'DROP FUNCTION kluster.retry_ddl()');
-  await becomes('postgres', '1.8 true');
-  await becomes('obstructed', '1.8 true');
+  await becomes('postgres', '1.9 true');
+  await becomes('obstructed', '1.9 true');
 });

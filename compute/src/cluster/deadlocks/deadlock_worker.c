@@ -17,6 +17,7 @@
 #include "cluster/deadlocks/session_waits.h"
 #include "remote/connections/deadlock.h"
 #include "remote/transactions/lock_waits.h"
+#include "topology/topology.h"
 
 /* In ms; the shortest pause between two searches. */
 #define PAUSE_MILLISECONDS 250
@@ -129,6 +130,7 @@ kluster_deadlock_worker_main(Datum argument)
 		MemoryContextSwitchTo(context);
 		if (kluster_has_somebody_waited(2 * KLUSTER_LOOK_MILLISECONDS))
 			pause = search();
+		kluster_free_old_topologies();
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);

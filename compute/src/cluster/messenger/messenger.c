@@ -27,6 +27,7 @@
 #include "cluster/notify/delivery.h"
 #include "cluster/notify/position.h"
 #include "remote/connections/deadlock.h"
+#include "topology/topology.h"
 
 /* In ms; the longest pause, and that after an error. */
 #define TICK_MILLISECONDS 250
@@ -226,6 +227,7 @@ kluster_messenger_main(Datum argument)
 	kluster_set_messenger(MyLatch);
 	while (!ShutdownRequestPending)
 	{
+		kluster_free_old_topologies();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

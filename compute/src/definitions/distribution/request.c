@@ -118,7 +118,7 @@ read_count(DefElem *parameter)
 static void
 require_current_nodes(const char *table)
 {
-	if (!kluster_replaying() && kluster_store_has_nodes_before_1_5())
+	if (!kluster_replaying() && kluster_store_has_nodes_before(5))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("cannot distribute table \"%s\" yet", table),
 						errdetail("A compute node of the cluster has an extension before 1.5."),

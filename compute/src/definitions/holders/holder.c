@@ -389,6 +389,7 @@ kluster_holder_main(Datum argument)
 	while (!run_round())
 	{
 		MemoryContextReset(round);
+		kluster_free_old_topologies();
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PAUSE_MILLISECONDS,
 						 PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);

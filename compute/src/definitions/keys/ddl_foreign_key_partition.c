@@ -12,6 +12,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "commands/defrem.h"
 #include "nodes/value.h"
 #include "partitioning/partdesc.h"
 #include "utils/inval.h"
@@ -21,6 +22,8 @@
 
 #include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/ddl_track.h"
@@ -71,6 +74,29 @@ matching_key(Oid partition, const KlusterForeignKeyEntry *wanted)
 	return InvalidOid;
 }
 
+/* Later entries of the log may name the key, so every compute node chooses as the one that ran the statement. */
+static bool
+follows_rule(const char *decision, bool is_wanted)
+{
+	if (is_wanted && !kluster_replaying() && !kluster_is_decided(decision) &&
+		!kluster_store_has_nodes_before(9))
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
+}
+
+/* ChooseConstraintName() gives such names only since PostgreSQL 18. */
+static char *
+numbered_name(const char *stem, Oid namespace)
+{
+	char *name;
+	int number = 0;
+
+	do
+		name = makeObjectName(stem, NULL, psprintf("%d", ++number));
+	while (ConstraintNameExists(name, namespace));
+	return name;
+}
+
 static char *
 choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 {
@@ -78,10 +104,13 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 
 	if (!ConstraintNameIsUsed(CONSTRAINT_RELATION, RelationGetRelid(partition), entry->name))
 		return entry->name;
-	/* Only for referenced partitions: the log may name other entries as earlier versions have chosen them. */
-	if (KLUSTER_NUMBERS_INHERITED_KEYS && entry->relid == RelationGetRelid(partition))
-		return ChooseConstraintName(kluster_defined_foreign_key(kluster_foreign_key(entry->constraint))->name,
-									NULL, "", RelationGetNamespace(partition), NIL);
+	/* The entries for referenced partitions follow this server's version, also for the log. */
+	if (entry->relid == RelationGetRelid(partition) && KLUSTER_NUMBERS_INHERITED_KEYS)
+		return numbered_name(kluster_defined_foreign_key(kluster_foreign_key(entry->constraint))->name,
+							 RelationGetNamespace(partition));
+	if (entry->relid != RelationGetRelid(partition) &&
+		follows_rule("numbered keys", KLUSTER_NUMBERS_INHERITED_KEYS))
+		return numbered_name(entry->name, RelationGetNamespace(partition));
 	for (int i = 0; i < entry->count; i++)
 	{
 		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(partition), entry->columns[i] - 1);
@@ -92,6 +121,8 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 }
 
 static void refer_to_partitions(Oid constraint);
+static List *
+add_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard, char *first_name);
 
 /* Adds the entry for a partition of the referenced table. */
 static void
@@ -177,7 +208,7 @@ adopt(Oid existing, Oid constraint, Oid partition)
 }
 
 static List *
-inherit(Oid constraint, Relation parent, Oid partition)
+inherit(Oid constraint, Relation parent, Oid partition, char *first_name)
 {
 	Relation relation = table_open(partition, ShareRowExclusiveLock);
 	KlusterForeignKeyEntry *entry = kluster_read_foreign_key_entry(constraint);
@@ -192,15 +223,19 @@ inherit(Oid constraint, Relation parent, Oid partition)
 	else
 	{
 		entry->parent = constraint;
+		if (first_name != NULL && follows_rule("first name of keys", strcmp(first_name, entry->name) != 0))
+			entry->name = first_name;
 		entry->name = choose_name(entry, relation);
-		created = kluster_add_foreign_key(relation, entry, !kluster_is_compute_key(constraint));
+		created = add_key(relation, entry, !kluster_is_compute_key(constraint),
+						  first_name != NULL ? first_name : entry->name);
 	}
 	table_close(relation, NoLock);
 	return created;
 }
 
-List *
-kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard)
+/* `first_name`: of the uppermost key that the statement has made. PostgreSQL tries it on every level below. */
+static List *
+add_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard, char *first_name)
 {
 	Relation referenced = table_open(entry->referenced, ShareRowExclusiveLock);
 	List *created;
@@ -222,8 +257,14 @@ kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, 
 		refer_to_partitions(constraint);
 	created = list_make1_oid(constraint);
 	foreach(cell, partitions_of(RelationGetRelid(relation)))
-		created = list_concat(created, inherit(constraint, relation, lfirst_oid(cell)));
+		created = list_concat(created, inherit(constraint, relation, lfirst_oid(cell), first_name));
 	return created;
+}
+
+List *
+kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard)
+{
+	return add_key(relation, entry, suits_shard, entry->name);
 }
 
 List *
@@ -240,7 +281,7 @@ kluster_inherit_foreign_keys(Oid parent, Oid partition)
 		Oid constraint = ((const KlusterForeignKey *) lfirst(cell))->constraint;
 
 		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(constraint)))
-			created = list_concat(created, inherit(constraint, relation, partition));
+			created = list_concat(created, inherit(constraint, relation, partition, NULL));
 	}
 	table_close(relation, NoLock);
 	foreach(cell, find_all_inheritors(partition, NoLock, NULL))

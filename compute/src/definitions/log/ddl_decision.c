@@ -67,7 +67,7 @@ kluster_may_decide(void)
 bool
 kluster_may_add_columns(void)
 {
-	return !kluster_replaying() && !kluster_store_has_nodes_without_index_columns();
+	return !kluster_replaying() && !kluster_store_has_nodes_before(4);
 }
 
 void

@@ -13,6 +13,7 @@
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "cluster/deadlocks/local_waits.h"
 #include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_text.h"
 
@@ -89,10 +90,42 @@ kluster_clear_way(Node *statement)
 	kluster_end_elevation(&elevation);
 }
 
+/* Works in every language of messages. */
+static bool
+has_number(char *text, int number)
+{
+	while ((text = strpbrk(text, "0123456789")) != NULL)
+		if (strtol(text, &text, 10) == number)
+			return true;
+	return false;
+}
+
+/*
+ * The failure of the applier does not end a deadlock, because its holder keeps the locks. PostgreSQL checks each wait only once,
+ * so it would choose the applier in every attempt.
+ */
+static void
+end_waits_in_cycle(char *cycle)
+{
+	const PGPROC *holder = MyProc->lockGroupLeader;
+	List *waits = holder == NULL ? NIL : kluster_local_waits();
+	ListCell *cell;
+
+	foreach(cell, waits)
+	{
+		const KlusterLocalWait *wait = lfirst(cell);
+
+		if (list_member_int(wait->blockers, holder->pid) && has_number(cycle, wait->pid))
+			kluster_end_local_wait(wait);
+	}
+}
+
 /* Only the detail of the error tells which objects depend on the one that is dropped or changed. */
 void
 kluster_end_sessions_in_way(const ErrorData *failure)
 {
+	if (failure->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED && failure->detail != NULL)
+		end_waits_in_cycle(failure->detail);
 	if (failure->detail == NULL || (failure->sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
 									failure->sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED))
 		return;

@@ -14,7 +14,10 @@
 /* Before a statement of an entry. */
 extern void kluster_clear_way(Node *statement);
 
-/* After an entry has failed: ends the sessions whose temporary objects are the reason. Needs no transaction. */
+/*
+ * After an entry has failed: ends the sessions whose temporary objects are the reason, and the statements that were in a deadlock
+ * with it. Needs no transaction.
+ */
 extern void kluster_end_sessions_in_way(const ErrorData *failure);
 
 #endif

@@ -387,6 +387,7 @@ kluster_ddl_launcher_main(Datum argument)
 		long pause;
 
 		CHECK_FOR_INTERRUPTS();
+		kluster_free_old_topologies();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

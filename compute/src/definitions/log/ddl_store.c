@@ -184,45 +184,21 @@ lock_name(void)
 	return psprintf("DDL %.40s", TextDatumGetCString(hash));
 }
 
-/* `versions`: a list of MySQL literals. */
-static bool
-has_nodes_of(const char *versions)
+bool
+kluster_store_has_nodes_before(int minor)
 {
 	return !has_versions() ||
-		   kluster_metadata_number(psprintf("SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
-											" AND COALESCE(extension_version, '1.0') IN (%s)",
-											kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
-											kluster_topology()->comp_id, versions)) > 0;
+		   kluster_metadata_number(psprintf(
+			   "SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
+			   " AND CAST(SUBSTRING_INDEX(COALESCE(extension_version, '1.0'), '.', -1) AS UNSIGNED) < %d",
+			   kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id, kluster_topology()->comp_id,
+			   minor)) > 0;
 }
 
 bool
 kluster_store_has_earlier_nodes(void)
 {
-	return has_nodes_of("'1.0', '1.1', '1.2'");
-}
-
-bool
-kluster_store_has_nodes_without_index_columns(void)
-{
-	return has_nodes_of("'1.0', '1.1', '1.2', '1.3'");
-}
-
-bool
-kluster_store_has_nodes_before_1_5(void)
-{
-	return has_nodes_of("'1.0', '1.1', '1.2', '1.3', '1.4'");
-}
-
-bool
-kluster_store_has_nodes_before_1_6(void)
-{
-	return has_nodes_of("'1.0', '1.1', '1.2', '1.3', '1.4', '1.5'");
-}
-
-bool
-kluster_store_has_nodes_before_1_7(void)
-{
-	return has_nodes_of("'1.0', '1.1', '1.2', '1.3', '1.4', '1.5', '1.6'");
+	return kluster_store_has_nodes_before(3);
 }
 
 char **

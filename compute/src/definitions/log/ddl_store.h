@@ -26,14 +26,8 @@ extern void kluster_store_lock_older(void);
 /* Has the cluster compute nodes that hold the definitions lock for a whole transaction, and take no locks of others? */
 extern bool kluster_store_has_earlier_nodes(void);
 
-/* The same for versions before 1.4. */
-extern bool kluster_store_has_nodes_without_index_columns(void);
-
-/* The same for versions before 1.5, which know only one shard for the tables of a statement. */
-extern bool kluster_store_has_nodes_before_1_5(void);
-
-extern bool kluster_store_has_nodes_before_1_6(void);
-extern bool kluster_store_has_nodes_before_1_7(void);
+/* Has another compute node of the cluster an extension before 1.<minor>? */
+extern bool kluster_store_has_nodes_before(int minor);
 
 /* The reason and the hint if the cluster is recorded as closed; otherwise NULL. Certain only with the definitions lock. */
 extern char **kluster_store_closure(void);

@@ -260,7 +260,7 @@ kluster_place_new_partition(Oid relid, uint32 referenced, uint32 logged)
 	if (decided != NULL)
 		shard = (uint32) strtoul(decided, NULL, 10);
 	/* Earlier versions put all tables of a statement on the logged shard. */
-	else if (kluster_replaying() || (logged != 0 && kluster_store_has_nodes_before_1_5()))
+	else if (kluster_replaying() || (logged != 0 && kluster_store_has_nodes_before(5)))
 		return kluster_read_place(relid)->shard;
 	else
 		shard = kluster_place_partition(relid, referenced, NIL);

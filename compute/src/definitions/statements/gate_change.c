@@ -88,7 +88,7 @@ begin_change(void)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("only a database of a cluster can refuse writes")));
 	kluster_work_begin();
-	if (kluster_store_has_nodes_before_1_7())
+	if (kluster_store_has_nodes_before(7))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("a compute node of the cluster has an extension before 1.7"),
 						errdetail("It could not refuse writes."),

@@ -20,6 +20,7 @@
 #include "remote/replicas/history.h"
 #include "remote/replicas/probe.h"
 #include "topology/freshness.h"
+#include "topology/topology.h"
 
 #define EXECUTED "SELECT @@GLOBAL.gtid_executed"
 
@@ -357,6 +358,7 @@ kluster_replica_watcher_main(Datum argument)
 		int64 next;
 
 		CHECK_FOR_INTERRUPTS();
+		kluster_free_old_topologies();
 		if (ConfigReloadPending)
 		{
 			ConfigReloadPending = false;

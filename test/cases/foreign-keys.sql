@@ -1,0 +1,42 @@
+-- case: set-null-reaches-update-restrict
+K: select set_config('kluster.default_shard', min(id)::text, false) from kluster.shards()
+create table p (id int primary key); create table c (id int primary key, p int references p on delete set null unique); insert into p values (1), (2), (3); insert into c values (1, 1)
+create table g (id int primary key, p int references c (p) on update restrict); insert into g values (1, 1)
+delete from p where id = 1
+B: select * from p; select * from c
+
+-- case: set-null-reaches-delete-restrict
+K: select set_config('kluster.default_shard', min(id)::text, false) from kluster.shards()
+create table p (id int primary key); create table c (id int primary key, p int references p on delete set null unique); insert into p values (1), (2), (3); insert into c values (1, 1)
+create table g (id int primary key, p int references c (p) on delete restrict); insert into g values (1, 1)
+delete from p where id = 1
+B: select * from p; select * from c
+
+-- case: name-add-below-renamed-level
+create table p (id int primary key); create table c (id int, p int) partition by range (id)
+create table m (id int, p int, constraint fk unique (id)) partition by range (id)
+create table c1 partition of m default
+alter table c attach partition m default
+alter table c add constraint fk foreign key (p) references p
+select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+
+-- case: name-attach-below-renamed-level
+create table p (id int primary key); create table c (id int, p int) partition by range (id)
+create table m (id int, p int, constraint fk unique (id)) partition by range (id)
+alter table c attach partition m default
+alter table c add constraint fk foreign key (p) references p
+create table c1 (id int, p int, constraint fk_1 check (id >= 0), constraint m_p_fkey check (id < 99))
+alter table m attach partition c1 default
+select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+
+-- case: name-attach-below-adopted-key
+create table p (id int primary key); create table c (id int, p int) partition by range (id)
+create table m (id int, p int constraint own references p) partition by range (id)
+alter table c attach partition m default
+alter table c add constraint fk foreign key (p) references p
+create table c1 (id int, p int, constraint own check (id >= 0))
+alter table m attach partition c1 default
+select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
