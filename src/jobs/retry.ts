@@ -1,3 +1,4 @@
+import { isDeadlineError } from '../core/abort.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { doubledDelayMs } from '../core/timing.ts';
@@ -93,12 +94,13 @@ const maximumCauses = 10;
 
 /**
  * Whether the same call may succeed later. Such faults are: an agent or the metadata database does not
- * answer, a step reached its deadline, a database server lost the connection, is not the primary, has too many
+ * answer, a step or a call reached its deadline, a database server lost the connection, is not the primary, has too many
  * connections, or rolled back a transaction because of a conflict. Errors that wrap such a fault count too.
  */
 export function isPassingFault(error: unknown): boolean {
   return causesOf(error).some(
     (cause) =>
+      isDeadlineError(cause) ||
       (cause instanceof EngineSqlError && isPassingSql(cause)) ||
       (cause instanceof KlusterError && passingKinds.has(cause.kind)),
   );

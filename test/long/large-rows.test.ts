@@ -53,7 +53,8 @@ test('a row that is longer than any statement moves, and moves back, while it is
     job_type: 'set_cutover',
     paras: { ...ids, move_id: String(move), cutover: 'automatic' },
   });
-  expect(await installation.ended(move)).toMatchObject({ status: 'done' });
+  const { status, error } = await installation.ended(move);
+  expect(status, error?.message).toBe('done');
   await run('UPDATE film SET n = n + 1');
   await installation.done('move_back', { ...ids, move_id: String(move), reverse_window: '0' });
   const same = `a = ${long('a', 35)} AND b = ${long('b', 35)}`;

@@ -66,7 +66,10 @@ export async function chooseDonor(
   const except = [...wish.except];
   let donor = best;
   while (donor.id !== now.primary.id) {
-    if ((await sourceRefusal(now, donor, signal)) === null) return donor;
+    // One that does not answer is passed over too.
+    const refusal = await sourceRefusal(now, donor, signal).catch(errorText);
+    signal.throwIfAborted();
+    if (refusal === null) return donor;
     except.push(donor);
     donor = await chooseSource(now, { ...wish, except, allowPrimary: true }, signal);
   }

@@ -1,5 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { withDeadline } from '../../../src/core/abort.ts';
+import { mayPass } from '../../../src/moves/missions/expand-cluster/follower.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { EngineSqlError } from '../../../src/engines/sql-error.ts';
 import { pause, sleep, within } from '../../../src/core/timing.ts';
@@ -248,4 +250,12 @@ describe('repeat', () => {
     const choosy = { ...quick, isPassing: () => false };
     await expect(repeat({ ...repetition, policy: choosy }, attempt)).rejects.toThrow('attempt 2');
   });
+});
+
+it('a call that misses its deadline is repeated, also by a move', async () => {
+  const late = await withDeadline(1, undefined, (signal) => sleep(60_000, signal)).catch(
+    (error: unknown) => error,
+  );
+  expect([isPassingFault(late), mayPass(late)]).toEqual([true, true]);
+  expect(mayPass(new TypeError('a bug'))).toBe(false);
 });

@@ -70,7 +70,8 @@ export class MysqlSession implements SqlSession {
   }
 
   async query(text: string, options: StatementOptions = {}): Promise<readonly SqlRow[]> {
-    const result = await this.run(options, () => this.link.connection.query<RowDataPacket[]>(text));
+    // Without null the driver searches the text for placeholders, which blocks the process for seconds with a large row.
+    const result = await this.run(options, () => this.link.connection.query<RowDataPacket[]>(text, null));
     return isRows(result) ? result : [];
   }
 

@@ -188,8 +188,8 @@ export const isFinalFailure = (error: unknown): boolean =>
 
 /** Whether the same work may succeed later, for example after a failover. */
 export function mayPass(error: unknown): boolean {
-  if (error instanceof EngineSqlError) return isPassingFault(error);
-  return error instanceof KlusterError && !isFinalFailure(error);
+  if (error instanceof EngineSqlError || !(error instanceof KlusterError)) return isPassingFault(error);
+  return !isFinalFailure(error);
 }
 
 /** For steps that use both shards, each of which may fail over meanwhile. */
