@@ -34,7 +34,7 @@ const sizes = {
     rounds: 1,
     writingSeconds: 3,
     replaySeconds: 5,
-    longestSeconds: 215,
+    longestSeconds: 780,
   },
 } as const satisfies Record<string, Omit<Size, 'restSeconds'> & { readonly longestSeconds: number }>;
 /** The more a disk has written, the longer it needs to recover. */

@@ -14,9 +14,11 @@ import { withWorkspace } from './support/workspace.ts';
 
 /** A standby cluster at a second site: its lag, its cost for the primary, a switch, and a promotion. */
 const roundTripMs = 30;
+/** The time of pgbench includes the logins, which can take a second on busy cores. */
+const warmUpSeconds = 5;
 const sizes = {
   full: { rounds: 3, seconds: 15, shape: { ha_mode: 'no_rep', nodes: '1' } },
-  quick: { rounds: 1, seconds: 2, shape: { ha_mode: 'no_rep', nodes: '1', dbcfg: '1' } },
+  quick: { rounds: 1, seconds: 5, shape: { ha_mode: 'no_rep', nodes: '1', dbcfg: '1' } },
 } as const;
 
 const targets: Targets = {
@@ -31,7 +33,7 @@ const targets: Targets = {
 /** The last standby stays. */
 async function measureCost(pair: BenchPair, transfers: Transfers, size: { rounds: number; seconds: number }) {
   const rounds: Figures[] = [];
-  await transfers.unlimited(Math.ceil(size.seconds / 3));
+  await transfers.unlimited(warmUpSeconds);
   for (let round = 0; round < size.rounds; round += 1) {
     if (round > 0) await pair.removeStandby();
     const without = await transfers.unlimited(size.seconds);

@@ -1,3 +1,4 @@
+import { grantedTables } from '../../src/engines/mysql/accounts/compute-grants.ts';
 import type { Layout, NodePlace } from './layout.ts';
 import type { SimulatedResult } from './mysql-packets.ts';
 
@@ -16,7 +17,7 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
   if (text.startsWith('XA RECOVER'))
     return { columns: ['formatID', 'gtrid_length', 'bqual_length', 'data'], rows: [] };
   if (text === 'SELECT @@GLOBAL.gtid_executed AS value') return one({ value: gtids });
-  if (text.includes('mysql.tables_priv')) return one({ granted: '3' });
+  if (text.includes('mysql.tables_priv')) return one({ granted: String(grantedTables.length) });
   if (!text.includes('replication_connection_configuration')) return undefined;
   const { isSource } = place;
   const source = layout.sourceOf(place.node);

@@ -3,7 +3,7 @@ import { quoteAccount } from '../session/quote.ts';
 import { isSuperReadOnly } from '../replication/read-only.ts';
 
 /** The system tables that compute nodes read. */
-const tables = [
+export const grantedTables = [
   // To find deadlocks over several shards.
   'performance_schema.data_lock_waits',
   'performance_schema.data_locks',
@@ -21,7 +21,7 @@ const tables = [
  */
 export const computeGrants = (account: string): readonly string[] => [
   `GRANT PROCESS ON *.* TO ${account}`,
-  ...tables.map((table) => `GRANT SELECT ON ${table} TO ${account}`),
+  ...grantedTables.map((table) => `GRANT SELECT ON ${table} TO ${account}`),
 ];
 
 /**
@@ -33,7 +33,7 @@ export async function completeComputeGrants(session: SqlSession, user: string): 
   const [row] = await session.rows('SELECT COUNT(*) AS granted FROM mysql.tables_priv WHERE User = ?', [
     user,
   ]);
-  if (row !== undefined && numberOf(row, 'granted') >= tables.length) return true;
+  if (row !== undefined && numberOf(row, 'granted') >= grantedTables.length) return true;
   if (await isSuperReadOnly(session)) return false;
   await session.query('SET SESSION sql_log_bin = OFF');
   for (const grant of computeGrants(quoteAccount(user, '%'))) await session.query(grant);
