@@ -40,3 +40,10 @@ create table c1 (id int, p int, constraint own check (id >= 0))
 alter table m attach partition c1 default
 select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
 B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+
+-- case: name-create-partition
+create table p (id int primary key); create table c (id int, p int) partition by range (id)
+alter table c add constraint fk foreign key (p) references p
+create table c1 partition of c (constraint fk check (id >= 0)) default
+select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace

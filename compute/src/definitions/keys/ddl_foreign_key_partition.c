@@ -290,6 +290,23 @@ kluster_inherit_foreign_keys(Oid parent, Oid partition)
 }
 
 void
+kluster_check_free_key_names(Oid parent, Oid partition)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_own_foreign_keys(parent))
+	{
+		const KlusterForeignKey *key = lfirst(cell);
+
+		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(key->constraint)) &&
+			ConstraintNameIsUsed(CONSTRAINT_RELATION, partition, key->name))
+			ereport(ERROR, (errcode(ERRCODE_DUPLICATE_OBJECT),
+							errmsg("constraint \"%s\" for relation \"%s\" already exists", key->name,
+								   get_rel_name(partition))));
+	}
+}
+
+void
 kluster_check_attachable(Oid parent, Oid partition)
 {
 	ListCell *cell;

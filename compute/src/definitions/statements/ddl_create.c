@@ -286,6 +286,8 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_track_creation(creation->relid);
 	if (!OidIsValid(creation->parent))
 		return;
+	if (!kluster_replaying())
+		kluster_check_free_key_names(creation->parent, creation->relid);
 	kluster_inherit_indexes(creation->parent, creation->relid);
 	(void) kluster_inherit_foreign_keys(creation->parent, creation->relid);
 }
