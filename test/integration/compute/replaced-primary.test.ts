@@ -246,9 +246,9 @@ it('a session obeys statement_timeout after a commit that had to wait for a new 
 
 it('DDL and commits on two shards work while the topology changes all the time', async () => {
   const session = await node.session();
-  let isDone = false;
+  const done = new AbortController();
   const change = async () => {
-    while (!isDone) await moveShard(node.shards[1] ?? expect.fail('no such shard'));
+    while (!done.signal.aborted) await moveShard(node.shards[1] ?? expect.fail('no such shard'));
   };
   const changing = change();
   try {
@@ -257,7 +257,7 @@ it('DDL and commits on two shards work while the topology changes all the time',
       await session.query(`INSERT INTO made_${id} DEFAULT VALUES; INSERT INTO two VALUES (${id})`);
     }
   } finally {
-    isDone = true;
+    done.abort();
     await changing;
   }
   expect((await session.query('SELECT FROM two WHERE id BETWEEN 910 AND 924')).rowCount).toBe(15);
