@@ -168,8 +168,12 @@ kluster_review_keys(Oid relid)
 		key = kluster_foreign_key(lfirst_oid(cell));
 		if (!kluster_is_sharded(key->referenced))
 			continue;
-		/* A row that moves to another partition would look like a deleted one to the shard. */
-		if (get_rel_relispartition(key->referenced) || !kluster_is_shard_key(key->index) ||
+		/*
+		 * A row that moves to another partition would look like a deleted one to the shard. The index changes only with
+		 * its own table; DDL of a referencing table must not wait for its lock.
+		 */
+		if (get_rel_relispartition(key->referenced) ||
+			(key->referenced == relid && !kluster_is_shard_key(key->index)) ||
 			(key->relid == relid && (hides_changes(key) || kluster_could_break_rules(key))))
 			kluster_take_over_key(key->constraint);
 	}

@@ -111,7 +111,6 @@ succeeds(KlusterAttempt attempt, Question *question)
 	return error == NULL;
 }
 
-/* Copied, because the topology may be replaced while a replica is waited for. */
 static List *
 replicas_of(uint32 id)
 {
@@ -119,14 +118,8 @@ replicas_of(uint32 id)
 	List *nodes = NIL;
 
 	for (int i = 0; shard != NULL && i < shard->node_count; i++)
-	{
-		KlusterNode *node = palloc(sizeof(KlusterNode));
-
-		*node = shard->nodes[i];
-		node->host = pstrdup(node->host);
-		if (!node->primary)
-			nodes = lappend(nodes, node);
-	}
+		if (!shard->nodes[i].primary)
+			nodes = lappend(nodes, &shard->nodes[i]);
 	return nodes;
 }
 
