@@ -15,7 +15,7 @@ export default defineConfig({
   test: {
     projects: [
       { plugins, ...testFolder('unit', { order: 0, seconds: 30, filesAtOnce: workers, isolate: false }) },
-      { plugins, ...testFolder('integration', withEngines) },
+      { plugins, ...testFolder('integration', { ...withEngines, isolate: false }) },
       { plugins, ...testFolder('e2e', withEngines) },
       // `vi.mock` needs the sources.
       testFolder('replaced-modules', withEngines),

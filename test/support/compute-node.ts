@@ -1,7 +1,8 @@
 import { Client } from 'pg';
-import { afterAll, onTestFinished, TestRunner } from 'vitest';
+import { onTestFinished, TestRunner } from 'vitest';
 import { startComputeEngines, type ComputeEngines } from './compute-engines.ts';
 import { scratchDirectory } from './scratch.ts';
+import { afterFile } from './run/after-file.ts';
 
 /** A compute node with two shards, for all tests of a file. */
 export interface ComputeNode extends Omit<ComputeEngines, 'stop'> {
@@ -11,13 +12,6 @@ export interface ComputeNode extends Omit<ComputeEngines, 'stop'> {
    */
   session(database?: string, role?: { readonly user: string; readonly password: string }): Promise<Client>;
 }
-
-const ofThisFile: (() => Promise<void>)[] = [];
-
-// Registered when a test file imports this module, i.e. before its own hooks, so it runs after them.
-afterAll(async () => {
-  for (const cleanup of ofThisFile.splice(0).toReversed()) await cleanup();
-});
 
 /**
  * `port`: of PostgreSQL on 127.0.0.1; `parameters`: `name=value`. Everything ends after the tests of the
@@ -29,7 +23,7 @@ export async function startComputeNode(
   { hasLogs = false } = {},
 ): Promise<ComputeNode> {
   const engines = await startComputeEngines(await scratchDirectory(), port, parameters, { hasLogs });
-  ofThisFile.push(() => engines.stop());
+  afterFile(() => engines.stop());
   const { hostaddr: host, ...superuser } = engines.address;
   const session: ComputeNode['session'] = async (database = 'postgres', { user, password } = superuser) => {
     const client = new Client({ host, port, user, password, database });
@@ -37,7 +31,7 @@ export async function startComputeNode(
     client.on('error', () => undefined);
     await client.connect();
     const close = () => client.end().catch(() => undefined);
-    if (TestRunner.getCurrentTest() === undefined) ofThisFile.push(close);
+    if (TestRunner.getCurrentTest() === undefined) afterFile(close);
     else onTestFinished(close);
     return client;
   };

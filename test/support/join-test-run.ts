@@ -1,10 +1,10 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { afterAll } from 'vitest';
-import { removeFileDirectories } from './api/file-directories.ts';
+import { cleanUpAfterFile } from './run/after-file.ts';
 import { currentTestRun, markerVariable } from './run/test-run.ts';
 
 // Registered before the hooks of every test file, so it runs after them.
-afterAll(removeFileDirectories);
+afterAll(cleanUpAfterFile);
 
 /** Setup file of every worker. All processes and temporary files of the tests are assigned to this run. */
 const run = currentTestRun();

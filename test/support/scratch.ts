@@ -1,9 +1,12 @@
-import { chmod, chown, mkdtemp } from 'node:fs/promises';
+import { chmod, chown, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestRunner, onTestFinished } from 'vitest';
 import { engineUser } from '../../src/engines/installation/installation.ts';
-import { removeAfterFile, removeDirectory } from './api/file-directories.ts';
+import { afterFile } from './run/after-file.ts';
+
+const removeDirectory = (directory: string): Promise<void> =>
+  rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
 
 /**
  * Creates an empty directory for engines: it belongs to their user, everybody can enter it, and its path is
@@ -13,7 +16,7 @@ import { removeAfterFile, removeDirectory } from './api/file-directories.ts';
 export async function scratchDirectory(): Promise<string> {
   const { uid, gid } = await engineUser();
   const directory = await mkdtemp(join(tmpdir(), 's-'));
-  if (TestRunner.getCurrentTest() === undefined) removeAfterFile(directory);
+  if (TestRunner.getCurrentTest() === undefined) afterFile(() => removeDirectory(directory));
   else onTestFinished(() => removeDirectory(directory));
   await chmod(directory, 0o755);
   await chown(directory, uid, gid);
@@ -30,7 +33,7 @@ export async function ownDirectory(): Promise<string> {
 /** The path for a backup storage. Clusters write their logs there also after the test, so it stays until the end of the file. */
 export async function storagePath(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 's-'));
-  removeAfterFile(directory);
+  afterFile(() => removeDirectory(directory));
   await chmod(directory, 0o755);
   return join(directory, 'backups');
 }

@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { afterAll, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { definitionLogTable } from '../../src/catalog/logs/cluster-logs.ts';
 import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import type { SqlAddress, SqlRow } from '../../src/engines/sql.ts';
@@ -7,6 +7,7 @@ import { computeNodeSettings, joinComputeNode } from './compute-engines.ts';
 import type { ComputeNode } from './compute-node.ts';
 import type { PostgresServer } from './postgres-process.ts';
 import { startPostgresServer } from './postgres-server.ts';
+import { afterFile } from './run/after-file.ts';
 
 /** Another compute node with the same shards. */
 export interface SecondComputeNode {
@@ -16,12 +17,6 @@ export interface SecondComputeNode {
   session(settings?: { database?: string; user?: string; password?: string }): Promise<Client>;
 }
 
-const ofThisFile: (() => Promise<void>)[] = [];
-
-afterAll(async () => {
-  for (const stop of ofThisFile.splice(0).toReversed()) await stop();
-});
-
 /** For all tests of one file; `id` is its number in the cluster. It is stopped after the last test. */
 export async function startSecondComputeNode(
   first: ComputeNode,
@@ -30,7 +25,7 @@ export async function startSecondComputeNode(
   parameters: readonly string[] = [],
 ) {
   const server = await startPostgresServer('127.0.0.1', port, await computeNodeSettings(parameters));
-  ofThisFile.push(() => server.stop());
+  afterFile(() => server.stop());
   const { hostaddr, password } = server.address;
   const open = async (database: string, user: string, secret: string): Promise<Client> => {
     const client = new Client({ host: hostaddr, port, user, password: secret, database });

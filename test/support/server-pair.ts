@@ -1,17 +1,10 @@
 import { Client } from 'pg';
-import { afterAll } from 'vitest';
 import type { SqlAddress } from '../../src/engines/sql.ts';
 import { postgresWithExtension } from './compute-engines.ts';
 import { startComputeNode, type ComputeNode } from './compute-node.ts';
 import { startPostgresServer, type PostgresServer } from './postgres-server.ts';
 import { difference, outcomeOf, type Outcome, type Statement } from './two-servers.ts';
-
-const ofThisFile: (() => Promise<void>)[] = [];
-
-// Registered when a test file imports this module, i.e. before its own hooks, so it runs after them.
-afterAll(async () => {
-  for (const cleanup of ofThisFile.splice(0).toReversed()) await cleanup();
-});
+import { afterFile } from './run/after-file.ts';
 
 /** A compute node and a plain PostgreSQL with one session each, for all tests of one file. */
 export interface ServerPair {
@@ -33,7 +26,7 @@ async function plainSession(server: PostgresServer): Promise<Client> {
   const { hostaddr: host, port, user, password } = server.address;
   const client = new Client({ host, port, user, password, database: 'postgres' });
   await client.connect();
-  ofThisFile.push(() => client.end());
+  afterFile(() => client.end());
   return client;
 }
 
@@ -41,8 +34,8 @@ async function plainSession(server: PostgresServer): Promise<Client> {
 export async function startServerPair(port: number, parameters: readonly string[] = []): Promise<ServerPair> {
   const node = await startComputeNode(port, parameters);
   const installation = await postgresWithExtension();
-  const server = await startPostgresServer('127.0.0.1', port + 1, { installation });
-  ofThisFile.push(() => server.stop());
+  const server = await startPostgresServer('127.0.0.1', port + 1, { installation, isCopy: true });
+  afterFile(() => server.stop());
   const [compute, plain] = [await node.session(), await plainSession(server)];
   const compareWith = async (there: Outcome, statement: Statement): Promise<string | undefined> => {
     const here = await outcomeOf(plain, { ...statement, text: withoutPlacement(statement.text) });

@@ -25,7 +25,10 @@ let servers: CaseServers;
 beforeAll(async () => {
   first = await startComputeNode(port);
   const second = await startSecondComputeNode(first, 2, port + 1);
-  plain = await startPostgresServer('127.0.0.1', port + 2, { installation: await postgresWithExtension() });
+  plain = await startPostgresServer('127.0.0.1', port + 2, {
+    installation: await postgresWithExtension(),
+    isCopy: true,
+  });
   for (const { address } of [first, second])
     await withPostgres(address, AbortSignal.timeout(60_000), (session) =>
       defineApplicationRole(session, role),
