@@ -38,3 +38,9 @@ B: select pg_try_advisory_lock(7), pg_try_advisory_lock(8)
 B: select pg_advisory_lock(7)
 select pg_advisory_unlock(7)
 select pg_try_advisory_lock(7)
+
+-- case: locking-search-keeps-line-breaks-and-backslashes
+create table label (name varchar(20) primary key, rank int); create index on label (rank)
+insert into label values (E'a\nb', 1), ('a\nb', 1), ('it''s', 1); insert into label select g, g from generate_series(2, 300) g
+select length(name) from label where rank = 1 and name <> E'a\nb' and name <> 'it''s' for update
+select length(name) from label where rank = 1 and name <> 'a\nb' order by name for update

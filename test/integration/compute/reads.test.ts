@@ -319,3 +319,10 @@ test('white space that does not fit into a key is not cut', async () => {
   expect((await sql.query('SELECT url || price AS found FROM link')).rows).toEqual([{ found: 'fits  1.3' }]);
   await sql.query('DROP TABLE link');
 });
+
+test('a literal in a derived table keeps its line break', async () => {
+  const query = "SELECT size FROM (SELECT LENGTH('a\nb') AS size) AS derived WHERE size = 3";
+  const session = await node.session();
+  const { rows } = await session.query('SELECT fields FROM kluster.query_on_shard(1, $1) AS fields', [query]);
+  expect(rows).toEqual([{ fields: ['3'] }]);
+});

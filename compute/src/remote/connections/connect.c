@@ -28,11 +28,12 @@
 /*
  * Settings of every session, so that no default of a server changes a result. quote.c relies on
  * NO_BACKSLASH_ESCAPES. Because of time_zone, timestamptz values are sent as UTC. Limits are only raised.
+ * To push a condition into a derived table, MySQL prints expressions with backslashes and parses them again, which changes literals.
  */
 #define SESSION_SETTINGS                                                                                       \
 	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "',"                                  \
 	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"                                               \
-	" completion_type = 'NO_CHAIN',"                                                                           \
+	" completion_type = 'NO_CHAIN', optimizer_switch = 'derived_condition_pushdown=off',"                      \
 	" sql_select_limit = 18446744073709551615, max_join_size = 18446744073709551615,"                          \
 	" sql_big_selects = 1, sql_safe_updates = 0, sql_auto_is_null = 0, max_execution_time = 0,"                \
 	" foreign_key_checks = 1, unique_checks = 1, auto_increment_increment = 1, auto_increment_offset = 1,"     \
