@@ -25,7 +25,8 @@ export async function requireOwnManager(home: Home, url: string): Promise<void> 
   const port = Number(url.slice(url.lastIndexOf(':') + 1));
   if (running === undefined) throw unreachable(home, url, 'does not run');
   const isEarlierVersion = running.port === undefined && running.version === undefined;
-  if (running.port !== port && !isEarlierVersion) throw unreachable(home, url, 'does not listen there');
+  if (running.port === port || isEarlierVersion) return;
+  throw unreachable(home, url, running.port === undefined ? 'is still starting' : 'does not listen there');
 }
 
 function isOnThisMachine(url: string): boolean {

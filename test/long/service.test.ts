@@ -66,6 +66,10 @@ describe.skipIf(!(await canBoot()))('kluster service', () => {
     machine = await BootedMachine.boot(units);
     const select = ['connect', '--cluster', '1', '--comp', '1', '--', '-Atc', 'SELECT 6 * 7'];
     await expect.poll(() => kluster(...select).catch(String), patient).toBe('42\n');
+    // The compute node can answer before the manager.
+    await expect
+      .poll(databases, patient)
+      .toEqual([expect.any(Number), expect.any(Number), expect.any(Number)]);
   });
 
   test('remove leaves the database servers alone, and purge leaves no services', async () => {

@@ -43,7 +43,7 @@ test('no request goes to another installation that has taken the port of a stopp
   await writeHomeConfig(home, { ...at, bind: at.hostaddr, agentPort: 35_002, tokens: [] });
   expect(await statusOf(home)).toEqual(refused('does not run'));
   await recordThisProcess(home.managerPidFile, 'manager');
-  expect(await statusOf(home)).toEqual(refused('does not listen there'));
+  expect(await statusOf(home)).toEqual(refused('is still starting'));
   expect(requests).toBe(0);
   expect(await statusOf(home, '--url', `${at.hostaddr}:${at.port}`)).toMatchObject({ code: 0 });
   await recordListening(home.managerPidFile, at.port);
