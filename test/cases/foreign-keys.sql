@@ -47,3 +47,22 @@ alter table c add constraint fk foreign key (p) references p
 create table c1 partition of c (constraint fk check (id >= 0)) default
 select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
 B: select conrelid::regclass::text, conname, confrelid::regclass::text from pg_constraint where contype = 'f' and connamespace = 'public'::regnamespace
+
+-- case: name-generated-check-in-other-schema
+create table p (id int primary key); create table c (id int, p int constraint c1_id_check references p) partition by range (id)
+create schema s
+create table s.c1 partition of c (check (id >= 0)) default
+select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+B: select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+
+-- case: name-check-like-inherited-primary-key
+create table p (id int primary key); create table c (id int primary key, p int constraint fk references p) partition by range (id)
+create table c1 partition of c (constraint c1_pkey check (id >= 0)) default
+select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+B: select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+
+-- case: name-check-like-inherited-unique-key
+create table p (id int primary key); create table c (id int unique, p int constraint fk references p) partition by range (id)
+create table c1 partition of c (constraint c1_id_key check (id >= 0)) default partition by range (id)
+select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+B: select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')

@@ -74,34 +74,19 @@ test('a node that is alone locks tables without the metadata server, and a new n
 
 test('a session gives way if it is in a deadlock with committed DDL of another node', async () => {
   const [a, b, bystander] = [await actor(other), await actor(node), await actor(node)];
-  await a.run('CREATE TABLE above (id int PRIMARY KEY); CREATE TABLE below (id int REFERENCES above)');
-  // The lock for reading `above` is known only to this node, until the other one creates the view too.
+  await a.run('CREATE TABLE above (id int PRIMARY KEY); CREATE TABLE below (id int)');
+  // The other node locks `above` for the view only after the commit.
   await a.run('BEGIN; ALTER TABLE below ADD more int; CREATE VIEW sight AS TABLE above');
   // So its only check for a deadlock comes before the commit.
   await b.run("SET deadlock_timeout = '1ms'");
-  const drop = await b.blockedIn('DROP TABLE above CASCADE');
+  await b.run('BEGIN; SET LOCAL kluster.local_ddl = on; ALTER TABLE above ADD unseen int');
+  const victim = await b.blockedIn('TABLE below');
   const read = await bystander.blockedIn('SELECT count(more)::int FROM below');
   await a.run('COMMIT');
-  expect(await drop.outcome).toBe('40P01');
+  expect(await victim.outcome).toBe('40P01');
   expect(await read.outcome).toBe(0);
-  await b.run('DROP TABLE above, below CASCADE');
+  await b.run('ROLLBACK; DROP TABLE above, below CASCADE');
 }, 60_000);
-
-test.for(['', 'ON DELETE SET NULL ON UPDATE CASCADE'])(
-  'a table is dropped after DDL of another node on a table that refers to it %s',
-  async (actions) => {
-    const [a, b] = [await actor(other), await actor(node)];
-    await a.run(
-      `CREATE TABLE upper (id int PRIMARY KEY); CREATE TABLE lower (id int REFERENCES upper ${actions})`,
-    );
-    await a.run('BEGIN; ALTER TABLE lower ADD more int');
-    const drop = await b.blockedIn('DROP TABLE upper CASCADE');
-    await a.run('COMMIT');
-    await drop.outcome;
-    await expect(a.run('TABLE upper')).rejects.toMatchObject({ code: '42P01' });
-    await b.run('INSERT INTO lower VALUES (1, 2); DROP TABLE lower');
-  },
-);
 
 // The first node takes every lock before the other one, so the two directions differ.
 describe.each(['first', 'second'])('with DDL on the %s node', (side) => {

@@ -23,7 +23,6 @@
 #include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/log/ddl_store.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/ddl_track.h"
@@ -74,16 +73,6 @@ matching_key(Oid partition, const KlusterForeignKeyEntry *wanted)
 	return InvalidOid;
 }
 
-/* Later entries of the log may name the key, so every compute node chooses as the one that ran the statement. */
-static bool
-follows_rule(const char *decision, bool is_wanted)
-{
-	if (is_wanted && !kluster_replaying() && !kluster_is_decided(decision) &&
-		!kluster_store_has_nodes_before(9))
-		kluster_decide(decision);
-	return kluster_is_decided(decision);
-}
-
 /* ChooseConstraintName() gives such names only since PostgreSQL 18. */
 static char *
 numbered_name(const char *stem, Oid namespace)
@@ -109,7 +98,7 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 		return numbered_name(kluster_defined_foreign_key(kluster_foreign_key(entry->constraint))->name,
 							 RelationGetNamespace(partition));
 	if (entry->relid != RelationGetRelid(partition) &&
-		follows_rule("numbered keys", KLUSTER_NUMBERS_INHERITED_KEYS))
+		kluster_follows_naming_rule("numbered keys", KLUSTER_NUMBERS_INHERITED_KEYS))
 		return numbered_name(entry->name, RelationGetNamespace(partition));
 	for (int i = 0; i < entry->count; i++)
 	{
@@ -223,7 +212,8 @@ inherit(Oid constraint, Relation parent, Oid partition, char *first_name)
 	else
 	{
 		entry->parent = constraint;
-		if (first_name != NULL && follows_rule("first name of keys", strcmp(first_name, entry->name) != 0))
+		if (first_name != NULL &&
+			kluster_follows_naming_rule("first name of keys", strcmp(first_name, entry->name) != 0))
 			entry->name = first_name;
 		entry->name = choose_name(entry, relation);
 		created = add_key(relation, entry, !kluster_is_compute_key(constraint),
@@ -287,23 +277,6 @@ kluster_inherit_foreign_keys(Oid parent, Oid partition)
 	foreach(cell, find_all_inheritors(partition, NoLock, NULL))
 		kluster_review_keys(lfirst_oid(cell));
 	return created;
-}
-
-void
-kluster_check_free_key_names(Oid parent, Oid partition)
-{
-	ListCell *cell;
-
-	foreach(cell, kluster_own_foreign_keys(parent))
-	{
-		const KlusterForeignKey *key = lfirst(cell);
-
-		if (!kluster_is_for_referenced_partition(kluster_read_foreign_key_entry(key->constraint)) &&
-			ConstraintNameIsUsed(CONSTRAINT_RELATION, partition, key->name))
-			ereport(ERROR, (errcode(ERRCODE_DUPLICATE_OBJECT),
-							errmsg("constraint \"%s\" for relation \"%s\" already exists", key->name,
-								   get_rel_name(partition))));
-	}
 }
 
 void

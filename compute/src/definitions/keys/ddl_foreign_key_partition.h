@@ -27,9 +27,6 @@ kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, 
  */
 extern List *kluster_inherit_foreign_keys(Oid parent, Oid partition);
 
-/* For a new partition. In PostgreSQL it inherits the keys first, so its own constraints cannot have their names. */
-extern void kluster_check_free_key_names(Oid parent, Oid partition);
-
 /* Refuses a partition to which its own partitioned table refers. PostgreSQL does too, but will not see the key. */
 extern void kluster_check_attachable(Oid parent, Oid partition);
 

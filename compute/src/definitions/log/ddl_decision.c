@@ -79,6 +79,15 @@ kluster_decide(const char *decision)
 	MemoryContextSwitchTo(caller);
 }
 
+bool
+kluster_follows_naming_rule(const char *decision, bool is_wanted)
+{
+	if (is_wanted && !kluster_replaying() && !kluster_is_decided(decision) &&
+		!kluster_store_has_nodes_before(9))
+		kluster_decide(decision);
+	return kluster_is_decided(decision);
+}
+
 /* What follows the beginning in the text; NULL if it begins otherwise. */
 static const char *
 behind(const char *text, const char *beginning, bool ignores_quotes)

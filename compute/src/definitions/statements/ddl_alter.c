@@ -753,6 +753,23 @@ lock_for(const AlterTableStmt *statement)
 	return AlterTableGetLockLevel(statement->cmds);
 }
 
+/* ATTACH and DETACH leave the other partitions alone. */
+static void
+track_altered(Oid relid, const AlterTableStmt *statement)
+{
+	Node *first = statement->cmds == NIL ? NULL : linitial_node(AlterTableCmd, statement->cmds)->def;
+	Oid partition;
+
+	if (first == NULL || !IsA(first, PartitionCmd))
+	{
+		kluster_track_change_of_all(relid);
+		return;
+	}
+	partition = RangeVarGetRelid(castNode(PartitionCmd, first)->name, NoLock, true);
+	if (get_rel_relispartition(partition) && get_partition_parent(partition, true) == relid)
+		kluster_track_change_of_all(partition);
+}
+
 void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
 {
@@ -765,7 +782,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
 	LockRelationOid(relid, lock_for(statement));
-	kluster_track_change_of_all(relid);
+	track_altered(relid, statement);
 	alteration.known = kluster_known_of_rows(relid);
 	drop_foreign_keys_first(relid, statement, execute);
 	later = take_later_defaults(statement);

@@ -11,6 +11,7 @@
 #include "access/relation.h"
 #include "access/reloptions.h"
 #include "access/xact.h"
+#include "catalog/heap.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "commands/comment.h"
@@ -25,10 +26,12 @@
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/request.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_create.h"
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
+#include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/placement/chosen_shard.h"
 #include "definitions/placement/partition_place.h"
@@ -250,11 +253,37 @@ choose_shard(Creation *creation, const CreateStmt *statement)
 									   : choose_by_itself(statement));
 }
 
+/* In PostgreSQL a partition inherits its keys before it gets its own checks. This order decides about their names. */
+static List *
+take_checks(CreateStmt *statement, bool inherits_keys)
+{
+	List *checks = statement->constraints;
+
+	if (!inherits_keys || !kluster_follows_naming_rule("checks after keys", checks != NIL))
+		return NIL;
+	statement->constraints = NIL;
+	return checks;
+}
+
+static void
+add_checks(Oid relid, List *checks)
+{
+	Relation relation;
+
+	CommandCounterIncrement();
+	relation = relation_open(relid, AccessExclusiveLock);
+	(void) AddRelationNewConstraints(relation, NIL, checks, true, true, false, NULL);
+	relation_close(relation, NoLock);
+	CommandCounterIncrement();
+	kluster_review_keys(relid);
+}
+
 static void
 create_relation(Creation *creation, CreateStmt *statement)
 {
 	List *hidden = OidIsValid(creation->parent) ? kluster_hide_indexes(creation->parent) : NIL;
 	List *hidden_keys = OidIsValid(creation->parent) ? kluster_hide_foreign_keys(creation->parent) : NIL;
+	List *checks = take_checks(statement, hidden != NIL || hidden_keys != NIL);
 
 	if (creation->distribution != NULL)
 		kluster_check_new_key_columns(statement, creation->distribution->columns);
@@ -286,10 +315,10 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_track_creation(creation->relid);
 	if (!OidIsValid(creation->parent))
 		return;
-	if (!kluster_replaying())
-		kluster_check_free_key_names(creation->parent, creation->relid);
 	kluster_inherit_indexes(creation->parent, creation->relid);
 	(void) kluster_inherit_foreign_keys(creation->parent, creation->relid);
+	if (checks != NIL)
+		add_checks(creation->relid, checks);
 }
 
 static void

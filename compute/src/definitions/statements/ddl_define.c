@@ -72,6 +72,13 @@ track_schema(const char *schema)
 
 static void define_policy(const KlusterCall *call, const RangeVar *table);
 
+/* Tracking locks tables. PostgreSQL refuses the statement of any other user at once. */
+static bool
+is_own(Oid relid)
+{
+	return OidIsValid(relid) && object_ownercheck(RelationRelationId, relid, GetUserId());
+}
+
 static void
 rename_object(const KlusterCall *call, RenameStmt *statement)
 {
@@ -90,9 +97,9 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 				 "The MySQL databases of its tables contain its name. Create another database, and copy the tables.")));
 	if (statement->renameType == OBJECT_SCHEMA)
 		track_schema(statement->subname);
-	if (statement->renameType == OBJECT_ATTRIBUTE)
+	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
 		kluster_track_tables_of_type(relid);
-	if (OidIsValid(relid))
+	if (is_own(relid))
 		kluster_track_change_of_all(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);
 	kluster_pass_on(call);
@@ -247,7 +254,7 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 
 	if (OidIsValid(relid))
 		kluster_check_row_type(relid, statement->cmds);
-	if (statement->objtype == OBJECT_TYPE)
+	if (statement->objtype == OBJECT_TYPE && is_own(relid))
 		kluster_track_tables_of_type(relid);
 	if (OidIsValid(relid) &&
 		(statement->objtype == OBJECT_TABLE || statement->objtype == OBJECT_FOREIGN_TABLE) &&
@@ -583,7 +590,7 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 			rename_object(call, castNode(RenameStmt, statement));
 			break;
 		case T_AlterObjectSchemaStmt:
-			if (OidIsValid(kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation)))
+			if (is_own(kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation)))
 				kluster_track_change_of_all(
 					kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation));
 			kluster_pass_on(call);

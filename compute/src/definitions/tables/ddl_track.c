@@ -15,11 +15,14 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_policy.h"
 #include "common/pg_prng.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "definitions/log/ddl_applied.h"
+#include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "definitions/atomic/branch_locks.h"
 #include "definitions/tables/ddl_autocommit.h"
@@ -93,13 +96,30 @@ entry_of(Oid relid)
 	return NULL;
 }
 
+/* Takes `mode` unless this transaction keeps other DDL away already. Returns false if the table is no managed one, or is gone. */
+static bool
+exclude_other_ddl(Oid relid, LOCKMODE mode)
+{
+	LOCKTAG tag;
+
+	if (!kluster_is_managed(relid))
+		return false;
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
+	for (LOCKMODE held = ShareUpdateExclusiveLock; held <= AccessExclusiveLock; held++)
+		if (kluster_holds_tag(&tag, held))
+			return true;
+	LockRelationOid(relid, mode);
+	return kluster_is_managed(relid);
+}
+
+/* The shards get the difference between two shapes. A change by another transaction in between would reach them twice. */
 static void
-track(Oid relid, bool created)
+track(Oid relid, bool created, LOCKMODE mode)
 {
 	MemoryContext caller;
 	Tracked *entry;
 
-	if (!is_tracking() || entry_of(relid) != NULL || !kluster_is_managed(relid))
+	if (!is_tracking() || entry_of(relid) != NULL || !exclude_other_ddl(relid, mode))
 		return;
 	caller = MemoryContextSwitchTo(context);
 	entry = palloc(sizeof(Tracked));
@@ -114,7 +134,7 @@ track(Oid relid, bool created)
 void
 kluster_track_change(Oid relid)
 {
-	track(relid, false);
+	track(relid, false, ShareUpdateExclusiveLock);
 }
 
 void
@@ -129,7 +149,7 @@ kluster_track_change_of_all(Oid relid)
 void
 kluster_track_creation(Oid relid)
 {
-	track(relid, true);
+	track(relid, true, AccessExclusiveLock);
 }
 
 List *
@@ -307,17 +327,24 @@ kluster_track_end(bool failed)
 	context = NULL;
 }
 
+/* PostgreSQL reports the drop of an index or a constraint before it takes this lock. */
+static void
+track_loss(Oid relid)
+{
+	track(relid, false, AccessExclusiveLock);
+}
+
 static void
 note_drop(Oid relid, int column)
 {
 	char relkind = get_rel_relkind(relid);
 
 	if (relkind == RELKIND_PARTITIONED_INDEX)
-		kluster_track_change(IndexGetRelation(relid, true));
+		track_loss(IndexGetRelation(relid, true));
 	else if (relkind != RELKIND_FOREIGN_TABLE || !kluster_is_managed(relid))
 		return;
 	else if (column != 0)
-		kluster_track_change(relid);
+		track_loss(relid);
 	else
 		kluster_drop_at_shards(kluster_read_place(relid));
 }
@@ -335,7 +362,7 @@ note_constraint_drop(Oid constraint)
 		relid = ((Form_pg_constraint) GETSTRUCT(tuple))->conrelid;
 	ReleaseSysCache(tuple);
 	if (OidIsValid(relid))
-		kluster_track_change(relid);
+		track_loss(relid);
 }
 
 void

@@ -54,8 +54,8 @@ extern void (*kluster_settle_index_columns)(const KlusterTableShape *before, Klu
 extern void kluster_track_settle(void);
 
 /*
- * Records the state of a table before it changes. Has no effect for tables that are not managed sharded
- * tables.
+ * Records the state of a table before it changes, and keeps DDL of other transactions away from it. Has no effect for tables
+ * that are not managed sharded tables.
  */
 extern void kluster_track_change(Oid relid);
 
