@@ -147,7 +147,11 @@ export class ManagerConnection {
         throw this.unreachable(errorText(error));
       });
       if (!response.ok) throw problemError(this.url, response.status, text);
-      return JSON.parse(text) as Result;
+      try {
+        return JSON.parse(text) as Result;
+      } catch {
+        throw problemError(this.url, response.status, text);
+      }
     });
   }
 
@@ -217,7 +221,12 @@ export class ManagerConnection {
     };
     const receive = async (): Promise<Response> => {
       const response = await this.fetchOne(url, call, request.signal);
-      return call.isWhole === true ? new Response(await response.text(), response) : response;
+      if (response.ok && call.isWhole !== true) return response;
+      const text = await response.text();
+      const problem = response.ok ? undefined : problemError(url, response.status, text);
+      // A proxy in front of it may have answered.
+      if (problem?.kind === 'manager_unreachable') throw problem;
+      return new Response(text, response);
     };
     try {
       const response = await Promise.race([receive(), watch()]);
@@ -232,12 +241,13 @@ export class ManagerConnection {
   /** Changes to another manager, if this one answers no health check and the other one does. */
   private async leaveIfSilent(url: string, signal: AbortSignal): Promise<boolean> {
     if (this.urls.length === 1 || (await this.healthOf(url, signal)) !== 'silent') return false;
-    const healths = await Promise.all(
-      this.urls.map(async (other) => (other === url ? 'silent' : this.healthOf(other, signal))),
-    );
+    // In the order of `fetch`, so that a call gets to all managers before it returns to one that has failed.
+    const place = this.urls.indexOf(url);
+    const others = [...this.urls.slice(place + 1), ...this.urls.slice(0, place)];
+    const healths = await Promise.all(others.map((other) => this.healthOf(other, signal)));
     // During an election no manager is ready, and requests wait there for its end.
     const next = healths.indexOf(healths.includes('ready') ? 'ready' : 'unready');
-    if (next >= 0) this.current = next;
+    if (next >= 0) this.current = (place + 1 + next) % this.urls.length;
     return next >= 0;
   }
 

@@ -65,15 +65,17 @@ export async function chooseDonor(
   const best = await chooseSource(now, wish, signal);
   const except = [...wish.except];
   let donor = best;
+  let silent: StorageNode | undefined;
   while (donor.id !== now.primary.id) {
-    // One that does not answer is passed over too.
-    const refusal = await sourceRefusal(now, donor, signal).catch(errorText);
+    const refusal = await sourceRefusal(now, donor, signal).catch(() => undefined);
     signal.throwIfAborted();
     if (refusal === null) return donor;
+    // One that does not answer is passed over too, but it may come back.
+    if (refusal === undefined) silent ??= donor;
     except.push(donor);
     donor = await chooseSource(now, { ...wish, except, allowPrimary: true }, signal);
   }
-  return wish.allowPrimary ? donor : best;
+  return wish.allowPrimary ? donor : (silent ?? best);
 }
 
 /** Why the node would refuse a clone by another server; null if nothing is known. */

@@ -95,3 +95,25 @@ test('a call returns from a frozen manager to one that has restarted', async () 
   const url = `http://127.0.21.2:${port},${(await recordingManager(null)).url}`;
   expect(await new ManagerClient({ url }).clusters()).toEqual([]);
 });
+
+const urlOf = async (listener: RequestListener): Promise<string> =>
+  `http://127.0.21.2:${await serve(listener)}`;
+
+test('a read passes over a proxy that has lost its manager', async () => {
+  const proxy = await urlOf((_request, response) => response.writeHead(502).end('Bad Gateway'));
+  const url = [proxy, (await recordingManager(0)).url].join();
+  expect(await new ManagerClient({ url }).clusters()).toEqual([]);
+});
+
+test('a read asks every manager before it gives up', async () => {
+  const breaking = await urlOf(({ url, socket }, response) =>
+    url === '/healthz' ? response.end('{}') : response.write('{"clus', () => socket.end()),
+  );
+  const url = [breaking, (await recordingManager(null)).url, (await recordingManager(0)).url].join();
+  expect(await new ManagerClient({ url }).clusters()).toEqual([]);
+});
+
+test('a web page in place of an answer is an error of the catalogue', async () => {
+  const url = await urlOf((_request, response) => response.end('<html></html>'));
+  await expect(new ManagerClient({ url }).clusters()).rejects.toMatchObject({ kind: 'manager_unreachable' });
+});
