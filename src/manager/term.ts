@@ -45,7 +45,7 @@ import { startTableChanges } from '../moves/manager/table-changes.ts';
 import { withStartRetries } from './start-retries.ts';
 import { IndexWatch } from '../moves/manager/index-watch.ts';
 import { watchWaysBack } from '../moves/manager/ways-back-watch.ts';
-import { askPeersFirst } from '../standby/missions/switch/depose.ts';
+import { askPeersFirst } from '../standby/missions/switch/ask-peers.ts';
 import { watchImports } from '../imports/manager/import-watch.ts';
 import { answerPeer } from '../standby/manager/answer-peer.ts';
 import { startFollowerRemovals, watchPairs } from '../standby/manager/pair-watch.ts';

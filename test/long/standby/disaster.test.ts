@@ -207,7 +207,10 @@ describe('a pair at two sites', { timeout }, () => {
     );
     await define(west);
 
-    await sites.revive('east');
+    // The link comes later than the manager, whose first question gets no answer.
+    await sites.revive('east', 'cut off');
+    await sleep(3000);
+    await sites.link.repair();
     await expect.poll(() => stateOf(east).catch(String), patience).toBe('primary deposed');
     await expect
       .poll(() => sql(east, 'DELETE FROM transfers WHERE id = 0').catch(String), patience)

@@ -1,6 +1,4 @@
 import Type from 'typebox';
-import { withDeadline } from '../../../core/abort.ts';
-import { errorText } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { Closure } from '../../../core/model.ts';
 import { definePeerCall } from '../../core/peer.ts';
@@ -8,9 +6,8 @@ import type { Side } from '../../core/side.ts';
 import { clusterText } from '../../core/suitability.ts';
 import { enforceClosure, withoutChecks } from '../closure/close.ts';
 import { dismissFollower } from '../keep/follower.ts';
-import { greet } from '../pair/greeting.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
-import { readSides, writeSides, type Scope } from '../pair/sides.ts';
+import { writeSides, type Scope } from '../pair/sides.ts';
 import { drillNote } from './notes.ts';
 
 const replacedBy = ({ peer }: Side): Closure => ({
@@ -27,7 +24,11 @@ export function isOvertaken({ role, term, state, peer }: Side): boolean {
 }
 
 /** @returns false if nothing was to be done */
-function recordDeposed(scope: Scope, cluster: ClusterId, isDue: (side: Side) => boolean): Promise<boolean> {
+export function recordDeposed(
+  scope: Scope,
+  cluster: ClusterId,
+  isDue: (side: Side) => boolean,
+): Promise<boolean> {
   const { catalog, logger } = scope.services;
   return writeSides(scope, async (sides, sql) => {
     const side = await sides.lock(sql, cluster);
@@ -64,37 +65,3 @@ export const deposeHandler = definePeerHandler(deposeCall, async (scope, { term 
   });
   return null;
 });
-
-/** In ms; so long the shards of a primary cluster stay closed after a start, if the other site is silent. */
-const askingMs = 2000;
-
-/**
- * For the start of a term. After the loss of a site all its servers are read-only, and must stay so if the standby was promoted.
- * Returns as soon as the health checks of the primary clusters wait for the answers of their peers.
- */
-export async function askPeersFirst(scope: Scope): Promise<void> {
-  const { services } = scope;
-  const sides = await readSides(scope, (all, sql) => all.list(sql));
-  const ask = (side: Side): Promise<unknown> =>
-    withDeadline(askingMs, scope.signal, (signal) => greet({ services, signal }, side)).then(() =>
-      recordDeposed(scope, side.cluster, isOvertaken),
-    );
-  const hold = (side: Side): Promise<void> =>
-    new Promise((held) => {
-      withoutChecks(scope, side.cluster, () => {
-        held();
-        return ask(side);
-      }).catch((error: unknown) => {
-        held();
-        services.logger.warn(
-          { cluster: side.cluster, reason: errorText(error) },
-          'the cluster goes on without an answer of its standby',
-        );
-      });
-    });
-  await Promise.all(
-    sides
-      .filter(({ role, isLocal, state }) => role === 'primary' && !isLocal && state !== 'deposed')
-      .map(hold),
-  );
-}
