@@ -75,3 +75,14 @@ B: update p set k = '3' where id = 1
 delete from p where id = 2
 select id, k from c
 B: select id, k from c
+
+-- case: new-names-of-a-table-leave-its-partitions-alone
+create table t (id int primary key, n int) partition by list (id); create table t1 partition of t default; create schema s
+B: begin; lock t1 in share mode
+alter index t_pkey rename to u_pkey -- at once
+alter table t rename to u -- at once
+alter table u set schema s -- at once
+B: commit
+alter table s.u rename n to m
+B: insert into s.u (id, m) values (1, 1) returning m
+insert into s.u values (1, 2)

@@ -79,6 +79,13 @@ is_own(Oid relid)
 	return OidIsValid(relid) && object_ownercheck(RelationRelationId, relid, GetUserId());
 }
 
+static bool
+renames_in_children(const RenameStmt *statement)
+{
+	return statement->renameType == OBJECT_COLUMN || statement->renameType == OBJECT_ATTRIBUTE ||
+		   statement->renameType == OBJECT_TABCONSTRAINT;
+}
+
 static void
 rename_object(const KlusterCall *call, RenameStmt *statement)
 {
@@ -99,8 +106,10 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
 		kluster_track_tables_of_type(relid);
-	if (is_own(relid))
-		kluster_track_change_of_all(
+	if (is_own(relid) && renames_in_children(statement))
+		kluster_track_change_of_all(relid);
+	else if (is_own(relid))
+		kluster_track_change(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);
 	kluster_pass_on(call);
 }
@@ -591,7 +600,7 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 			break;
 		case T_AlterObjectSchemaStmt:
 			if (is_own(kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation)))
-				kluster_track_change_of_all(
+				kluster_track_change(
 					kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation));
 			kluster_pass_on(call);
 			break;
