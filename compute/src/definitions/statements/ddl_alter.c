@@ -496,7 +496,7 @@ attach(Alteration *alteration, const AlterTableCmd *command)
 	alteration->attached =
 		RangeVarGetRelidExtended(partition->name, AccessExclusiveLock, 0, RangeVarCallbackOwnsRelation, NULL);
 	kluster_check_attachable(alteration->relid, alteration->attached);
-	kluster_track_change_of_all(alteration->attached);
+	kluster_track_change_of_all(alteration->attached, AccessExclusiveLock);
 	alteration->hidden = kluster_hide_indexes(alteration->relid);
 	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);
 }
@@ -753,6 +753,22 @@ lock_for(const AlterTableStmt *statement)
 	return AlterTableGetLockLevel(statement->cmds);
 }
 
+/* A constraint changes in the partitions in spite of ONLY. */
+static bool
+reaches_children(const AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
+
+		if (kind == AT_AlterConstraint || kind == AT_ValidateConstraint || kind == AT_DropConstraint)
+			return true;
+	}
+	return statement->relation == NULL || statement->relation->inh;
+}
+
 /* ATTACH and DETACH leave the other partitions alone. */
 static void
 track_altered(Oid relid, const AlterTableStmt *statement)
@@ -762,12 +778,15 @@ track_altered(Oid relid, const AlterTableStmt *statement)
 
 	if (first == NULL || !IsA(first, PartitionCmd))
 	{
-		kluster_track_change_of_all(relid);
+		if (reaches_children(statement))
+			kluster_track_change_of_all(relid, lock_for(statement));
+		else
+			kluster_track_change(relid);
 		return;
 	}
 	partition = RangeVarGetRelid(castNode(PartitionCmd, first)->name, NoLock, true);
 	if (get_rel_relispartition(partition) && get_partition_parent(partition, true) == relid)
-		kluster_track_change_of_all(partition);
+		kluster_track_change_of_all(partition, AccessExclusiveLock);
 }
 
 void

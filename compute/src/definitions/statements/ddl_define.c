@@ -107,7 +107,7 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
 		kluster_track_tables_of_type(relid);
 	if (is_own(relid) && renames_in_children(statement))
-		kluster_track_change_of_all(relid);
+		kluster_track_change_of_all(relid, AccessExclusiveLock);
 	else if (is_own(relid))
 		kluster_track_change(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);

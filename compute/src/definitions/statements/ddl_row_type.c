@@ -8,10 +8,12 @@
 #include "access/table.h"
 #include "catalog/pg_class.h"
 #include "nodes/parsenodes.h"
+#include "catalog/pg_inherits.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "definitions/statements/ddl_domain.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/keys/earlier_key.h"
@@ -60,7 +62,7 @@ user_with_text_key(const List *users)
 	return NULL;
 }
 
-/* The sharded tables OF this type. */
+/* The sharded and the partitioned tables OF this type. */
 static List *
 tables_of_type(Oid type)
 {
@@ -73,12 +75,25 @@ tables_of_type(Oid type)
 	{
 		Form_pg_class form = (Form_pg_class) GETSTRUCT(tuple);
 
-		if (form->reloftype == type && kluster_is_sharded(form->oid))
+		if (form->reloftype == type &&
+			(kluster_is_sharded(form->oid) || form->relkind == RELKIND_PARTITIONED_TABLE))
 			tables = lappend_oid(tables, form->oid);
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return tables;
+}
+
+static bool
+has_rows_on_shards(Oid relid)
+{
+	ListCell *cell;
+
+	/* Earlier versions did not look at partitions. */
+	foreach(cell, kluster_replaying() ? list_make1_oid(relid) : find_all_inheritors(relid, NoLock, NULL))
+		if (kluster_is_sharded(lfirst_oid(cell)))
+			return true;
+	return false;
 }
 
 static void
@@ -98,6 +113,7 @@ kluster_check_row_type(Oid relid, const List *commands)
 	bool changes_type = has_command(commands, AT_AlterColumnType);
 	const KlusterTypeUser *user;
 	List *users;
+	ListCell *cell;
 
 	if (!OidIsValid(type) ||
 		!(changes_type || has_command(commands, AT_AddColumn) || has_command(commands, AT_DropColumn)))
@@ -109,9 +125,9 @@ kluster_check_row_type(Oid relid, const List *commands)
 							   get_rel_name(user->relid), get_attname(user->relid, user->column, false)));
 	if (!changes_type)
 		return;
-	users = get_rel_relkind(relid) == RELKIND_COMPOSITE_TYPE ? tables_of_type(type) : NIL;
-	if (users != NIL)
-		refuse(relid, psprintf("table \"%s\"", get_rel_name(linitial_oid(users))));
+	foreach(cell, get_rel_relkind(relid) == RELKIND_COMPOSITE_TYPE ? tables_of_type(type) : NIL)
+		if (has_rows_on_shards(lfirst_oid(cell)))
+			refuse(relid, psprintf("table \"%s\"", get_rel_name(lfirst_oid(cell))));
 }
 
 void
@@ -122,5 +138,5 @@ kluster_track_tables_of_type(Oid relid)
 	if (!OidIsValid(relid) || get_rel_relkind(relid) != RELKIND_COMPOSITE_TYPE)
 		return;
 	foreach(cell, tables_of_type(get_rel_type_id(relid)))
-		kluster_track_change_of_all(lfirst_oid(cell));
+		kluster_track_change_of_all(lfirst_oid(cell), AccessExclusiveLock);
 }

@@ -105,8 +105,9 @@ exclude_other_ddl(Oid relid, LOCKMODE mode)
 	if (!kluster_is_managed(relid))
 		return false;
 	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
+	/* ShareLock admits CREATE INDEX, which takes turns only with statements that name the table (ddl_claim.c). */
 	for (LOCKMODE held = ShareUpdateExclusiveLock; held <= AccessExclusiveLock; held++)
-		if (kluster_holds_tag(&tag, held))
+		if (kluster_holds_tag(&tag, held) && (held != ShareLock || mode != AccessExclusiveLock))
 			return true;
 	LockRelationOid(relid, mode);
 	return kluster_is_managed(relid);
@@ -138,11 +139,15 @@ kluster_track_change(Oid relid)
 }
 
 void
-kluster_track_change_of_all(Oid relid)
+kluster_track_change_of_all(Oid relid, LOCKMODE mode)
 {
 	ListCell *cell;
 
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+	if (!is_tracking())
+		return;
+	LockRelationOid(relid, mode);
+	/* It may have been dropped during the wait. */
+	foreach(cell, get_rel_name(relid) == NULL ? NIL : find_all_inheritors(relid, mode, NULL))
 		kluster_track_change(lfirst_oid(cell));
 }
 

@@ -9,6 +9,7 @@
 
 #include "catalog/objectaccess.h"
 #include "nodes/pg_list.h"
+#include "storage/lockdefs.h"
 
 #include "table/table_shape.h"
 
@@ -59,8 +60,8 @@ extern void kluster_track_settle(void);
  */
 extern void kluster_track_change(Oid relid);
 
-/* The same for the table and all tables that inherit from it. */
-extern void kluster_track_change_of_all(Oid relid);
+/* The same for the table and all tables that inherit from it. `mode`: in which PostgreSQL is going to lock them. */
+extern void kluster_track_change_of_all(Oid relid, LOCKMODE mode);
 
 /* Records that the statement has created the table. */
 extern void kluster_track_creation(Oid relid);
