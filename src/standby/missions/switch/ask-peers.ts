@@ -41,11 +41,15 @@ async function ask(scope: Scope, side: Side): Promise<void> {
     () => true,
     () => false,
   );
-  await greetWithin(whileOpenMs, scope, side).catch(async (error: unknown) => {
+  try {
+    await greetWithin(whileOpenMs, scope, side);
+  } catch (error) {
     if (await isOpen) throw error;
     await greetWithin(whileClosedMs - whileOpenMs, scope, side);
-  });
-  await recordDeposed(scope, side.cluster, isOvertaken);
+  } finally {
+    // The peer's own greeting may have arrived instead.
+    await recordDeposed(scope, side.cluster, isOvertaken);
+  }
 }
 
 /**
