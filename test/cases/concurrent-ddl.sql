@@ -86,3 +86,65 @@ B: commit
 alter table s.u rename n to m
 B: insert into s.u (id, m) values (1, 1) returning m
 insert into s.u values (1, 2)
+
+-- case: share-lock-then-cascade-meets-new-index
+create table above (id int primary key); create table below (id int references above, n int)
+begin; lock below in share mode
+B: begin; create unique index below_n on below (n)
+drop table above cascade
+B: commit
+commit
+insert into below values (1, 1), (2, 1)
+drop index below_n
+B: insert into below values (1, 1), (2, 1)
+
+-- case: new-attribute-reaches-partition-made-meanwhile
+create type pair as (a int, b int); create table t of pair partition by list (a); create table t1 partition of t for values in (1)
+B: begin; create table t2 partition of t for values in (2)
+alter type pair add attribute c int cascade
+B: commit
+insert into t values (1, 1, 1), (2, 2, 2)
+B: select * from t
+
+-- case: renamed-attribute-reaches-partition-attached-meanwhile
+create type pair as (a int, b int); create table t of pair partition by list (a); create table t2 (a int, b int); insert into t2 values (2, 2)
+B: begin; alter table t attach partition t2 for values in (2)
+alter type pair rename attribute b to c cascade
+B: commit
+select a, c from t
+B: select a, c from t2
+
+-- case: alter-only-leaves-locked-partition-alone
+create table t (id int, n int) partition by list (id); create table t1 partition of t default
+B: begin; lock t1 in share mode
+alter table only t alter n set default 5 -- at once
+B: commit
+insert into t (id) values (1) returning n
+
+-- case: alter-only-leaves-ddl-on-child-alone
+create table t (id int, n int); create table child () inherits (t)
+B: begin; create index on child (n)
+alter table only t alter n set statistics 50 -- at once
+B: commit
+
+-- case: alter-only-and-ddl-on-child-do-not-deadlock
+create table t (id int, n int); create table child () inherits (t)
+B: begin; alter table child add more int
+alter table only t alter n set default 5
+B: insert into t (id) values (1) returning n
+B: commit
+select * from t
+
+-- case: type-change-without-cascade-is-refused-at-once
+create type pair as (a int, b int); create table t of pair
+B: begin; lock t in share mode
+alter type pair add attribute c int -- at once
+B: commit
+
+-- case: attributes-reach-partitions-of-typed-table
+create type pair as (a int, b int); create table t of pair partition by list (a); create table t1 partition of t default; insert into t values (1, 2)
+alter type pair rename attribute b to x cascade
+select a, x from t
+alter type pair add attribute c int cascade
+B: insert into t values (2, 3, 4)
+select * from t

@@ -105,7 +105,7 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 	if (statement->renameType == OBJECT_SCHEMA)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
-		kluster_track_tables_of_type(relid);
+		kluster_track_tables_of_type(relid, (const Node *) statement);
 	if (is_own(relid) && renames_in_children(statement))
 		kluster_track_change_of_all(relid, AccessExclusiveLock);
 	else if (is_own(relid))
@@ -264,7 +264,7 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 	if (OidIsValid(relid))
 		kluster_check_row_type(relid, statement->cmds);
 	if (statement->objtype == OBJECT_TYPE && is_own(relid))
-		kluster_track_tables_of_type(relid);
+		kluster_track_tables_of_type(relid, (const Node *) statement);
 	if (OidIsValid(relid) &&
 		(statement->objtype == OBJECT_TABLE || statement->objtype == OBJECT_FOREIGN_TABLE) &&
 		kluster_has_own_indexes(relid))

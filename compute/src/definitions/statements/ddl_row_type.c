@@ -7,13 +7,13 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
-#include "nodes/parsenodes.h"
 #include "catalog/pg_inherits.h"
+#include "nodes/parsenodes.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "definitions/statements/ddl_domain.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/keys/earlier_key.h"
@@ -130,12 +130,26 @@ kluster_check_row_type(Oid relid, const List *commands)
 			refuse(relid, psprintf("table \"%s\"", get_rel_name(lfirst_oid(cell))));
 }
 
-void
-kluster_track_tables_of_type(Oid relid)
+static bool
+cascades(const Node *statement)
 {
 	ListCell *cell;
 
-	if (!OidIsValid(relid) || get_rel_relkind(relid) != RELKIND_COMPOSITE_TYPE)
+	if (IsA(statement, RenameStmt))
+		return ((const RenameStmt *) statement)->behavior == DROP_CASCADE;
+	Assert(IsA(statement, AlterTableStmt));
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+		if (lfirst_node(AlterTableCmd, cell)->behavior == DROP_CASCADE)
+			return true;
+	return false;
+}
+
+void
+kluster_track_tables_of_type(Oid relid, const Node *statement)
+{
+	ListCell *cell;
+
+	if (!OidIsValid(relid) || get_rel_relkind(relid) != RELKIND_COMPOSITE_TYPE || !cascades(statement))
 		return;
 	foreach(cell, tables_of_type(get_rel_type_id(relid)))
 		kluster_track_change_of_all(lfirst_oid(cell), AccessExclusiveLock);
