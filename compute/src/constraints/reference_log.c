@@ -518,16 +518,11 @@ has_changes(const Statement *statement)
 	return false;
 }
 
-void
-kluster_enforce_references(EState *estate)
+static void
+run_actions(Statement *statement)
 {
-	Statement *statement = own_statement(estate);
 	bool was_watched = kluster_in_watched_action;
-	ListCell *cell;
 
-	if (statement == NULL || !has_changes(statement))
-		return;
-	kluster_begin_reference_queries();
 	PG_TRY();
 	{
 		act(statement);
@@ -537,6 +532,18 @@ kluster_enforce_references(EState *estate)
 		kluster_in_watched_action = was_watched;
 	}
 	PG_END_TRY();
+}
+
+void
+kluster_enforce_references(EState *estate)
+{
+	Statement *statement = own_statement(estate);
+	ListCell *cell;
+
+	if (statement == NULL || !has_changes(statement))
+		return;
+	kluster_begin_reference_queries();
+	run_actions(statement);
 	foreach(cell, statement->logs)
 	{
 		Log *log = lfirst(cell);
