@@ -50,12 +50,14 @@ export async function buildExtensionPackage(version: string, output: string): Pr
     await copyFile(join(packageRoot(), 'LICENSE'), join(documents, 'copyright'));
     // The extension includes no code of others: it loads the libraries of the system.
     await writeSbom(documents, { name, version }, []);
+    const server = `postgresql-${String(majorOf(postgres))}`;
     const control = {
       name,
       version,
       architecture: await architectureOfThisMachine(),
       depends: `libc6 (>= ${await libraryVersion()}), libmariadb3`,
-      fields: { Enhances: `postgresql-${String(majorOf(postgres))}` },
+      // Inline functions of the headers can call functions that an earlier minor version lacks.
+      fields: { Enhances: server, Breaks: `${server} (<< ${postgres.version})` },
       summary: `extension of PostgreSQL ${String(majorOf(postgres))} for Kluster`,
       description,
       prerm: prermOf(join(await libraryDirectory(postgres), 'kluster.so')),

@@ -6,7 +6,19 @@ install_kluster() {
 }
 
 # The packages bring everything that has to be compiled, and Node.js.
-expect_after_up() { if command -v gcc || command -v node; then exit 1; fi; }
+expect_after_up() {
+  if command -v gcc || command -v node; then exit 1; fi
+  expect_older_server_refused
+}
+
+# An earlier minor version may not be able to load the extension.
+expect_older_server_refused() {
+  server=$(dpkg-query --show --showformat='${Enhances}' "$(extension)")
+  mkdir --parents older/DEBIAN
+  printf 'Package: %s\nVersion: %s.0-1\nArchitecture: all\n' "$server" "${server#postgresql-}" >older/DEBIAN/control
+  dpkg-deb --build older older.deb
+  dpkg --no-act --install older.deb 2>&1 | grep "would break $(extension)"
+}
 
 update_kluster() { dpkg --install "$1"; }
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -24,6 +25,14 @@ const systemPackages = 'ca-certificates,iproute2';
 const withoutUsableNode = new Set(['bookworm']);
 /** Files that this machine needs to reach its mirrors and registries. */
 const networkFiles = ['/etc/resolv.conf', '/etc/hosts', '/etc/ssl/certs/ca-certificates.crt'];
+/** The Debian packages need the updates that this machine has, and debootstrap adds no source of updates. */
+const packageSources = [
+  '/etc/apt/sources.list',
+  '/etc/apt/sources.list.d',
+  '/etc/apt/keyrings',
+  '/etc/apt/trusted.gpg.d',
+  '/usr/share/keyrings',
+];
 
 interface Packages {
   /** The script that installs them. */
@@ -48,7 +57,8 @@ async function makeRoot(root: string, suite: string, { script, present, newer }:
   const settings = (await runOrFail(['apt-config', 'dump'], 'This has to run on Debian.')).split('\n');
   const acquire = settings.filter((line) => line.startsWith('Acquire::'));
   await writeFile(join(root, 'etc/apt/apt.conf.d/90machine'), `${acquire.join('\n')}\n`);
-  for (const file of networkFiles) await cp(file, join(root, file), { dereference: true });
+  const copied = [...networkFiles, ...(script === 'deb.sh' ? packageSources.filter(existsSync) : [])];
+  for (const file of copied) await cp(file, join(root, file), { dereference: true, recursive: true });
   if (script === 'npm.sh') await copyNode(root, withoutUsableNode.has(suite));
   for (const file of [...present, newer]) await cp(file, join(root, 'root', basename(file)));
 }
