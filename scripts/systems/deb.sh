@@ -17,7 +17,7 @@ expect_older_server_refused() {
   mkdir --parents older/DEBIAN
   printf 'Package: %s\nVersion: %s.0-1\nArchitecture: all\n' "$server" "${server#postgresql-}" >older/DEBIAN/control
   dpkg-deb --build older older.deb
-  dpkg --no-act --install older.deb 2>&1 | grep "would break $(extension)"
+  apt-get --simulate install ./older.deb "$(extension)" | grep "$(extension) : Breaks: $server"
 }
 
 update_kluster() { dpkg --install "$1"; }
