@@ -20,6 +20,13 @@ test('a leak of PostgreSQL itself is no finding, one of the extension is', () =>
   expect(findingsIn(report)).toEqual([expect.stringMatching(/^Direct leak of 64 byte/)]);
 });
 
+test('a leak of the extension is found by its source file too', () => {
+  const withSources = report
+    .replace('(/x/lib/kluster.so+0x1)', 'src/shard/connection.c:2')
+    .replaceAll('in malloc', 'in malloc ../../../../src/libsanitizer/asan/asan_malloc_linux.cpp:69');
+  expect(findingsIn(withSources)).toEqual([expect.stringMatching(/^Direct leak of 64 byte/)]);
+});
+
 test('every error of an address and every undefined behaviour is one', () => {
   expect(
     findingsIn('==7==ERROR: AddressSanitizer: heap-use-after-free on address 0x1\n    #0 0x1 in f\n'),
