@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 import { adoptDefinitions } from '../../../src/backups/catalog/adopt-definitions.ts';
 import { Catalog } from '../../../src/catalog/catalog.ts';
 import { metadataPurpose, newMetadataAccount } from '../../../src/catalog/compute-access.ts';
@@ -220,7 +220,15 @@ test('another cluster has them, and its clients see them only when all are there
   }
   upTo = await adoptDefinitions(catalog, cluster, definitions, signal);
   await ended;
-  const early = await one.session({ user: 'abc', password: 'Dst-1' });
+  // For a part of the log the role has its password of `src`. A login is then told to try again.
+  const early = await vi.waitUntil(
+    () =>
+      one.session({ user: 'abc', password: 'Dst-1' }).catch((error: unknown) => {
+        expect(error).toMatchObject({ code: '57P03' });
+        return undefined;
+      }),
+    { timeout: 60_000, interval: 10 },
+  );
   expect((await early.query('SELECT * FROM app.swapped')).rows).toEqual([{ b: 1, a: 2 }]);
   expect(await adoptDefinitions(catalog, cluster, definitions, signal)).toBe(upTo);
   for (const node of nodes) {
