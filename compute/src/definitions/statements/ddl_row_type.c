@@ -12,6 +12,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_row_type.h"
@@ -137,7 +138,7 @@ cascades(const Node *statement)
 
 	if (IsA(statement, RenameStmt))
 		return ((const RenameStmt *) statement)->behavior == DROP_CASCADE;
-	Assert(IsA(statement, AlterTableStmt));
+	KLUSTER_ASSERT(IsA(statement, AlterTableStmt));
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 		if (lfirst_node(AlterTableCmd, cell)->behavior == DROP_CASCADE)
 			return true;
