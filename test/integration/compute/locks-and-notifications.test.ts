@@ -181,6 +181,24 @@ describe('an advisory lock', () => {
     await waiting;
   });
 
+  it.for(['SELECT pg_advisory_lock(1)', `BEGIN; ${lock(1)}`])(
+    'is free when the connection is closed: %s',
+    async (statement) => {
+      const [a, b] = await both();
+      const messenger = Number(
+        await valueOf(a, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'kluster messenger'"),
+      );
+      expect(messenger).toBeGreaterThan(1);
+      await a.query(statement);
+      process.kill(messenger, 'SIGSTOP');
+      const [free] = await Promise.all([
+        a.end().then(() => isFree(b, 1)),
+        sleep(200).then(() => process.kill(messenger, 'SIGCONT')),
+      ]);
+      expect(free).toBe(true);
+    },
+  );
+
   it('is taken for each row, also by views and functions', async () => {
     const [a, b] = await both();
     await a.query(`CREATE VIEW claimed AS SELECT id FROM one WHERE pg_try_advisory_lock(id);

@@ -13,11 +13,18 @@
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/lease/lease.h"
 
+/* In ms. Without the metadata server a session ends all the same. */
+#define LONGEST_WAIT_FOR_SWEEP 2000
+
 typedef struct Holder
 {
 	volatile uint64 term; /* 0: the process has no lock */
 	volatile bool has_unclaimed;
-	volatile bool asks_for_sweep; /* stays after the end of the process */
+
+	/* Requests for a sweep, which stay after the end of the process. The messenger writes the last two. */
+	volatile uint32 asked;
+	volatile uint32 begun;
+	volatile uint32 swept;
 } Holder;
 
 static Holder *holders = NULL;
@@ -28,14 +35,23 @@ kluster_advisory_holders_init(void)
 	kluster_share_slots("kluster advisory locks", sizeof(Holder), (void **) &holders);
 }
 
-/* PostgreSQL has released the locks by now. */
+/*
+ * PostgreSQL has released the locks by now. A client that waits until its connection is closed must find them free on
+ * the other compute nodes too.
+ */
 static void
 leave(int code, Datum argument)
 {
-	if (holders[kluster_own_slot()].term == 0)
-		return;
-	kluster_show_holder(0);
-	kluster_ask_for_sweep();
+	const Holder *own = &holders[kluster_own_slot()];
+	int64 until = kluster_lease_clock() + LONGEST_WAIT_FOR_SWEEP;
+
+	if (own->term != 0)
+	{
+		kluster_show_holder(0);
+		kluster_ask_for_sweep();
+	}
+	while (own->swept != own->asked && kluster_lease_left() > 0 && kluster_lease_clock() < until)
+		pg_usleep(1000L);
 }
 
 void
@@ -64,23 +80,32 @@ kluster_show_unclaimed_locks(void)
 void
 kluster_ask_for_sweep(void)
 {
-	holders[kluster_own_slot()].asks_for_sweep = true;
+	holders[kluster_own_slot()].asked++;
 	kluster_wake_messenger();
 }
 
 bool
 kluster_is_sweep_asked_for(void)
 {
-	bool is_asked = false;
-
 	for (int i = 0; i < MaxBackends; i++)
-		if (holders[i].asks_for_sweep)
-		{
-			holders[i].asks_for_sweep = false;
-			is_asked = true;
-		}
+		if (holders[i].swept != holders[i].asked)
+			return true;
+	return false;
+}
+
+void
+kluster_note_sweep_begun(void)
+{
+	for (int i = 0; i < MaxBackends; i++)
+		holders[i].begun = holders[i].asked;
 	pg_memory_barrier();
-	return is_asked;
+}
+
+void
+kluster_note_sweep_done(void)
+{
+	for (int i = 0; i < MaxBackends; i++)
+		holders[i].swept = holders[i].begun;
 }
 
 List *

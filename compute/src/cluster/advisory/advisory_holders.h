@@ -20,8 +20,10 @@ extern void kluster_show_unclaimed_locks(void);
 /* There may be rows of locks that are released. */
 extern void kluster_ask_for_sweep(void);
 
-/* For the messenger: has somebody asked since the last call? */
+/* For the messenger. A request stands until a sweep that began after it is done. */
 extern bool kluster_is_sweep_asked_for(void);
+extern void kluster_note_sweep_begun(void);
+extern void kluster_note_sweep_done(void);
 
 /* For the messenger: the pids of the sessions that have locks without rows. */
 extern List *kluster_unclaimed_holders(void);

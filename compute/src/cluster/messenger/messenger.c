@@ -53,7 +53,6 @@ typedef struct Chore
 
 static MemoryContext context = NULL;
 static long poll_milliseconds = 0;
-static bool needs_sweep = false;
 
 /* A step is repeated several times a second, so the same error is logged only once. */
 static void
@@ -107,8 +106,9 @@ succeeds(void (*step)(void))
 static void
 sweep(void)
 {
+	kluster_note_sweep_begun();
 	kluster_sweep_advisory_locks();
-	needs_sweep = false;
+	kluster_note_sweep_done();
 }
 
 static void
@@ -162,8 +162,7 @@ work_with_others(void)
 	do_if_due(&renewal);
 	if (kluster_lease_left() == 0)
 		return 2 * LISTENING_MILLISECONDS;
-	needs_sweep = kluster_is_sweep_asked_for() || needs_sweep;
-	if ((needs_sweep && !succeeds(sweep)) || !succeeds(deliver))
+	if ((kluster_is_sweep_asked_for() && !succeeds(sweep)) || !succeeds(deliver))
 		return TICK_MILLISECONDS;
 	for (size_t i = 0; i < lengthof(chores); i++)
 	{
