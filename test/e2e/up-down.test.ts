@@ -70,7 +70,15 @@ async function connectXpanel(directory: string): Promise<void> {
   const session = await createConnection({ host: hostaddr, port: metadata.nodes[0]?.port ?? 0, ...pgx });
   try {
     await session.query("update cluster_alarm_info set status = 'handled'");
+    await session.query("insert into cluster_alarm_user set id = 'machine_offline', push_type = 'system'");
     await session.query('update cluster_alarm_user set threshold = 1');
+    const group = "group_name = 'east', status = 1, create_time = 1700000000";
+    await session.query(`insert into cluster_cdc_server set ${group}, master = 1`);
+    await session.query(`insert into cluster_cdc_worker set ${group}, job_id = 7, worker_param = '{}'`);
+    const [workers] = await session.query(
+      'select master, worker_param from cluster_cdc_server join cluster_cdc_worker using (group_name)',
+    );
+    expect(workers).toEqual([{ master: 1, worker_param: '{}' }]);
     await session.query('create table if not exists shard_max_dalay (id int primary key)');
     await expect(session.query('delete from shards')).rejects.toThrow('denied');
     const [users] = await session.query(`select count(u.id) as count, u.id, cluster_creata_priv as may

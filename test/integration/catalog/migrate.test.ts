@@ -5,7 +5,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
 import { createMetadataDatabase, migrate } from '../../../src/catalog/database/migrate.ts';
-import { checksumOf } from '../../../src/catalog/database/migration-files.ts';
+import {
+  checksumOf,
+  defaultMigrationsDirectory,
+  readMigrations,
+} from '../../../src/catalog/database/migration-files.ts';
 import { textOf } from '../../../src/catalog/database/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
@@ -66,6 +70,30 @@ describe('migrate', () => {
     const finished = results.flat();
     expect(finished).toContain('0001_public_schema.sql');
     expect(new Set(finished).size).toBe(finished.length);
+  });
+
+  it('converts the rows that XPanel has written into columns of unsuitable types', async () => {
+    const earlier = (await readMigrations(defaultMigrationsDirectory())).filter(({ number }) => number < 44);
+    const texts = earlier.map(({ name, statements }) => [name, statements.join('\n-- next\n')] as const);
+    await migrate(database, { directory: await files(Object.fromEntries(texts)) });
+    await database.administer(async (session) => {
+      // IGNORE changes values as XPanel's sessions do, which are not strict.
+      await session.query(
+        'INSERT IGNORE INTO cluster_cdc_server (master, create_time) VALUES (0, 1700000000), (1, 1700000000)',
+      );
+      await session.query("INSERT INTO cluster_alarm_user SET uid = 5, alarm_type = 'machine_offline'");
+      await session.query(
+        "INSERT IGNORE INTO cluster_alarm_user SET id = 'machine_offline', label = 'offline'",
+      );
+    });
+    await migrate(database);
+    await database.administer(async (session) => {
+      expect(await session.rows('SELECT master FROM cluster_cdc_server ORDER BY id')).toEqual([
+        { master: 0 },
+        { master: 1 },
+      ]);
+      expect(await session.rows('SELECT id, uid FROM cluster_alarm_user')).toEqual([{ id: '1', uid: 5 }]);
+    });
   });
 
   it('applies only new files', async () => {
