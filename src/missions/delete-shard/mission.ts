@@ -26,18 +26,24 @@ export const deleteShard = defineMission<Services>()({
 /** The keys that consoles read. There are no sub-jobs, so their id is the id of this job. */
 function deleteShardAttachment(job: JobView): JsonObject | null {
   const { prepared } = job;
-  if (!Check(deleteShardPrepared, prepared)) return null;
   const part = jobPart(job, () => true);
+  const state = {
+    storage_id: String(job.id),
+    storage_state: part.state,
+    rollback_flag: '1',
+    error_code: part.errorCode,
+    error_info: part.errorInfo,
+  };
+  if (!Check(deleteShardPrepared, prepared)) {
+    // XPanel shows the reason of a refusal only if there is an attachment with a list of hosts.
+    return job.status === 'failed' ? { storage_hosts: '', ...state } : null;
+  }
   return {
     cluster_id: String(prepared.clusterId),
     cluster_name: prepared.clusterName,
     shard_id: String(prepared.shardId),
     shard_ids: `${String(prepared.shardId)},`,
     storage_hosts: hostList(prepared.nodes.map(({ place }) => place)),
-    storage_id: String(job.id),
-    storage_state: part.state,
-    rollback_flag: '1',
-    error_code: part.errorCode,
-    error_info: part.errorInfo,
+    ...state,
   };
 }

@@ -175,6 +175,19 @@ it('is undone completely, also while a client locks a mirrored row', async () =>
   expect(await content(1)).toEqual(await content(0));
 });
 
+it('refuses to delete a shard with another table, in a form whose reason XPanel shows', async () => {
+  const [first] = (await probe.cluster(id)).shards;
+  await session(0, (own) =>
+    own.query(`CREATE TABLE single (id int PRIMARY KEY) WITH (shard = ${String(first?.id)})`),
+  );
+  const job = await installation.run('delete_shard', { cluster_id: id, shard_id: first?.id });
+  expect(job).toMatchObject({
+    status: 'failed',
+    error: { message: expect.stringContaining('single') },
+    attachment: { storage_state: 'failed', storage_hosts: '', error_code: 70_504 },
+  });
+});
+
 it('deletes a shard with only mirrored tables, while clients write to them', async () => {
   const going = { on: true };
   const writers = [write(0, 4, going), write(1, 5, going)];
