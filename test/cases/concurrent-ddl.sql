@@ -148,3 +148,12 @@ select a, x from t
 alter type pair add attribute c int cascade
 B: insert into t values (2, 3, 4)
 select * from t
+
+-- The statement stops in its middle, where it waits for `gate`. The index is committed before it goes on.
+-- case: partition-gets-index-in-the-middle-of-alter-only
+create table part (id int not null, made int); create table part_high () inherits (part); create table gate (id int primary key)
+B: begin; lock gate
+alter table only part add constraint part_pkey primary key (id), add foreign key (id) references gate
+B: create index part_high_made_idx on part_high (made); commit
+B: insert into part_high values (1, 1)
+select * from part where made = 1

@@ -98,7 +98,7 @@ choose_name(const KlusterForeignKeyEntry *entry, Relation partition)
 		return numbered_name(kluster_defined_foreign_key(kluster_foreign_key(entry->constraint))->name,
 							 RelationGetNamespace(partition));
 	if (entry->relid != RelationGetRelid(partition) &&
-		kluster_follows_naming_rule("numbered keys", KLUSTER_NUMBERS_INHERITED_KEYS))
+		kluster_follows_new_rule("numbered keys", KLUSTER_NUMBERS_INHERITED_KEYS))
 		return numbered_name(entry->name, RelationGetNamespace(partition));
 	for (int i = 0; i < entry->count; i++)
 	{
@@ -213,7 +213,7 @@ inherit(Oid constraint, Relation parent, Oid partition, char *first_name)
 	{
 		entry->parent = constraint;
 		if (first_name != NULL &&
-			kluster_follows_naming_rule("first name of keys", strcmp(first_name, entry->name) != 0))
+			kluster_follows_new_rule("first name of keys", strcmp(first_name, entry->name) != 0))
 			entry->name = first_name;
 		entry->name = choose_name(entry, relation);
 		created = add_key(relation, entry, !kluster_is_compute_key(constraint),

@@ -45,6 +45,7 @@
 #include "base/index_parts.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/tables/ddl_kept.h"
@@ -410,7 +411,10 @@ set_not_null(Oid relid, const IndexStmt *statement)
 	}
 	if (commands != NIL)
 	{
-		AlterTableInternal(relid, commands, true);
+		bool is_only = statement->relation != NULL && !statement->relation->inh;
+
+		AlterTableInternal(relid, commands,
+						   !(is_only && kluster_follows_new_rule("only this table", has_subclass(relid))));
 		CommandCounterIncrement();
 	}
 }

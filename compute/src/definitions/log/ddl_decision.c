@@ -80,7 +80,7 @@ kluster_decide(const char *decision)
 }
 
 bool
-kluster_follows_naming_rule(const char *decision, bool is_wanted)
+kluster_follows_new_rule(const char *decision, bool is_wanted)
 {
 	if (is_wanted && !kluster_replaying() && !kluster_is_decided(decision) &&
 		!kluster_store_has_nodes_before(9))

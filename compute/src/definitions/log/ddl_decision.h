@@ -30,10 +30,10 @@ extern void kluster_decide(const char *decision);
 extern bool kluster_is_decided(const char *decision);
 
 /*
- * For rules of version 1.9 for the names of constraints. Later entries of the log may use such a name, so every compute node chooses
- * as the one that ran the statement.
+ * For rules of version 1.9 that change the catalogs, such as those for the names of constraints. Later entries of the log may rely
+ * on the result, so every compute node chooses as the one that ran the statement.
  */
-extern bool kluster_follows_naming_rule(const char *decision, bool is_wanted);
+extern bool kluster_follows_new_rule(const char *decision, bool is_wanted);
 
 /* The rest of its first decision with this beginning; NULL if it has none. */
 extern const char *kluster_decision_after(const char *beginning);

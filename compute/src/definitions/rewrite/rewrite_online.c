@@ -130,15 +130,18 @@ may_rewrite(const Node *statement)
 
 /* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
 static bool
-is_large(Oid relid)
+is_large(Oid relid, const Node *statement)
 {
+	const RangeVar *name =
+		IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->relation : NULL;
+	bool is_only = name != NULL && !name->inh && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE;
 	List *tables;
 	List *places = NIL;
 	ListCell *cell;
 	bool large;
 
 	LockRelationOid(relid, AccessShareLock);
-	tables = find_all_inheritors(relid, AccessShareLock, NULL);
+	tables = is_only ? list_make1_oid(relid) : find_all_inheritors(relid, AccessShareLock, NULL);
 	foreach(cell, tables)
 		if (kluster_is_managed(lfirst_oid(cell)))
 			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
@@ -569,7 +572,7 @@ kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 {
 	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
 		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
-		   is_large(relid);
+		   is_large(relid, statement);
 }
 
 void

@@ -49,6 +49,7 @@
 #include "definitions/placement/attached_place.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/statements/ddl_call.h"
+#include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_move.h"
 #include "definitions/tables/ddl_policy.h"
@@ -72,8 +73,9 @@ typedef struct Key
 /* Work before and after PostgreSQL's part of the statement. */
 typedef struct Alteration
 {
-	Oid relid;
+	Oid relid;			/* InvalidOid for ALTER TYPE, which has no `name` either */
 	RangeVar *name;		/* says whether partitions and other tables that inherit are meant as well */
+	List *tables;		/* that it can change; all are locked */
 	List *keys;			/* of Key */
 	List *foreign_keys; /* of Constraint, to define after these */
 	List *aside;		/* foreign keys of columns that get another type */
@@ -382,19 +384,20 @@ set_keys_aside(Alteration *alteration, Oid relid, const char *column)
 
 /* Prepares the table, and the tables that inherit the column. */
 static void
-prepare_type_change(Alteration *alteration, const AlterTableCmd *command)
+prepare_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *command)
 {
-	List *tables = alteration->name->inh ? find_all_inheritors(alteration->relid, AccessExclusiveLock, NULL)
-										 : list_make1_oid(alteration->relid);
+	List *tables = alteration->name == NULL || alteration->name->inh
+					   ? find_all_inheritors(relid, AccessExclusiveLock, NULL)
+					   : list_make1_oid(relid);
 	ColumnDef *definition = castNode(ColumnDef, command->def);
 	ListCell *cell;
 
 	/* Entries of the log were checked when they were defined. */
 	if (!kluster_replaying() &&
 		!kluster_plan_retyping(tables, command, is_cast(command, definition->raw_default)))
-		check_cast(alteration->relid, command);
-	if (get_rel_relkind(alteration->relid) == RELKIND_PARTITIONED_TABLE)
-		require_direct_cast(alteration->relid, command);
+		check_cast(relid, command);
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+		require_direct_cast(relid, command);
 	definition->raw_default = NULL;
 	foreach(cell, tables)
 		alteration->aside =
@@ -548,7 +551,7 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 		case AT_AlterConstraint:
 			return !kluster_alter_foreign_key(alteration->relid, command);
 		case AT_AlterColumnType:
-			prepare_type_change(alteration, command);
+			prepare_type_change(alteration, alteration->relid, command);
 			return true;
 		case AT_AttachPartition:
 			if (get_rel_relkind(alteration->relid) != RELKIND_PARTITIONED_TABLE)
@@ -615,15 +618,6 @@ check_exclusions(const List *keys)
 	}
 }
 
-static void
-review_keys(Oid relid)
-{
-	ListCell *cell;
-
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
-		kluster_review_keys(lfirst_oid(cell));
-}
-
 /* Is the attachment the statement in the log, and not a part of another one? */
 static bool
 is_logged_attachment(void)
@@ -668,7 +662,11 @@ finish(const Alteration *alteration)
 		references = list_concat(references,
 								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
 															alteration->name->inh));
-	review_keys(alteration->relid);
+	foreach(cell, alteration->tables)
+		kluster_review_keys(lfirst_oid(cell));
+	foreach(cell,
+			OidIsValid(alteration->attached) ? find_all_inheritors(alteration->attached, NoLock, NULL) : NIL)
+		kluster_review_keys(lfirst_oid(cell));
 	kluster_rewrite_tables(alteration->known);
 	kluster_rewrite_outgrown_tables();
 	/*
@@ -755,11 +753,11 @@ lock_for(const AlterTableStmt *statement)
 
 /* A constraint changes in the partitions in spite of ONLY. */
 static bool
-reaches_children(const AlterTableStmt *statement)
+reaches_children(Oid relid, const AlterTableStmt *statement)
 {
 	ListCell *cell;
 
-	foreach(cell, statement->cmds)
+	foreach(cell, get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE ? statement->cmds : NIL)
 	{
 		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
 
@@ -769,24 +767,30 @@ reaches_children(const AlterTableStmt *statement)
 	return statement->relation == NULL || statement->relation->inh;
 }
 
-/* ATTACH and DETACH leave the other partitions alone. */
-static void
+/* Locks and tracks the tables that the statement can change, and returns them. ATTACH and DETACH leave the other partitions alone. */
+static List *
 track_altered(Oid relid, const AlterTableStmt *statement)
 {
 	Node *first = statement->cmds == NIL ? NULL : linitial_node(AlterTableCmd, statement->cmds)->def;
-	Oid partition;
 
-	if (first == NULL || !IsA(first, PartitionCmd))
+	if (first != NULL && IsA(first, PartitionCmd))
 	{
-		if (reaches_children(statement))
-			kluster_track_change_of_all(relid, lock_for(statement));
-		else
-			kluster_track_change(relid);
-		return;
+		Oid partition = RangeVarGetRelid(castNode(PartitionCmd, first)->name, NoLock, true);
+
+		if (get_rel_relispartition(partition) && get_partition_parent(partition, true) == relid)
+		{
+			kluster_track_change_of_all(partition, AccessExclusiveLock);
+			return find_all_inheritors(partition, NoLock, NULL);
+		}
 	}
-	partition = RangeVarGetRelid(castNode(PartitionCmd, first)->name, NoLock, true);
-	if (get_rel_relispartition(partition) && get_partition_parent(partition, true) == relid)
-		kluster_track_change_of_all(partition, AccessExclusiveLock);
+	else if (reaches_children(relid, statement))
+	{
+		kluster_track_change_of_all(relid, lock_for(statement));
+		return find_all_inheritors(relid, NoLock, NULL);
+	}
+	else
+		kluster_track_change(relid);
+	return list_make1_oid(relid);
 }
 
 void
@@ -801,8 +805,8 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
 	LockRelationOid(relid, lock_for(statement));
-	track_altered(relid, statement);
-	alteration.known = kluster_known_of_rows(relid);
+	alteration.tables = track_altered(relid, statement);
+	alteration.known = kluster_known_of_tables(alteration.tables);
 	drop_foreign_keys_first(relid, statement, execute);
 	later = take_later_defaults(statement);
 	foreach(cell, statement->cmds)
@@ -820,4 +824,28 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	finish(&alteration);
 	if (later->cmds != NIL)
 		execute((Node *) later);
+}
+
+void
+kluster_alter_typed_tables(const List *typed, const KlusterCall *call, const List *commands)
+{
+	Alteration alteration = {.relid = InvalidOid};
+	const ListCell *table;
+	const ListCell *cell;
+
+	foreach(table, typed)
+		alteration.tables =
+			list_concat_unique_oid(alteration.tables,
+								   find_all_inheritors(lfirst_oid(table), AccessExclusiveLock, NULL));
+	alteration.known = kluster_known_of_tables(alteration.tables);
+
+	/* Earlier versions did not check this. */
+	foreach(table, kluster_replaying() ? NIL : alteration.tables)
+		kluster_check_row_type(lfirst_oid(table), commands);
+	foreach(cell, commands)
+		foreach(table, lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType ? typed : NIL)
+			prepare_type_change(&alteration, lfirst_oid(table), lfirst(cell));
+	kluster_pass_on(call);
+	CommandCounterIncrement();
+	finish(&alteration);
 }

@@ -8,10 +8,14 @@
 
 #include "nodes/parsenodes.h"
 
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_create.h"
 
 /* Executes ALTER TABLE for a table with kluster_has_own_indexes(). */
 extern void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute);
+
+/* Executes ALTER TYPE ... CASCADE. The tables OF the type are rewritten and checked as by ALTER TABLE. */
+extern void kluster_alter_typed_tables(const List *typed, const KlusterCall *call, const List *commands);
 
 #endif

@@ -259,7 +259,7 @@ take_checks(CreateStmt *statement, bool inherits_keys)
 {
 	List *checks = statement->constraints;
 
-	if (!inherits_keys || !kluster_follows_naming_rule("checks after keys", checks != NIL))
+	if (!inherits_keys || !kluster_follows_new_rule("checks after keys", checks != NIL))
 		return NIL;
 	statement->constraints = NIL;
 	return checks;

@@ -82,8 +82,9 @@ is_own(Oid relid)
 static bool
 renames_in_children(const RenameStmt *statement)
 {
-	return statement->renameType == OBJECT_COLUMN || statement->renameType == OBJECT_ATTRIBUTE ||
-		   statement->renameType == OBJECT_TABCONSTRAINT;
+	return statement->relation->inh &&
+		   (statement->renameType == OBJECT_COLUMN || statement->renameType == OBJECT_ATTRIBUTE ||
+			statement->renameType == OBJECT_TABCONSTRAINT);
 }
 
 static void
@@ -105,7 +106,7 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 	if (statement->renameType == OBJECT_SCHEMA)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
-		kluster_track_tables_of_type(relid, (const Node *) statement);
+		(void) kluster_track_tables_of_type(relid, (const Node *) statement);
 	if (is_own(relid) && renames_in_children(statement))
 		kluster_track_change_of_all(relid, AccessExclusiveLock);
 	else if (is_own(relid))
@@ -255,19 +256,25 @@ static void
 alter_table(const KlusterCall *call, AlterTableStmt *statement)
 {
 	Oid relid = kluster_named_relation(statement->relation);
+	List *typed = NIL;
+	ListCell *cell;
 
 	if (set_index_parameters(relid, statement))
 		return;
 	if (OidIsValid(relid) && statement->cmds != NIL)
 		detach_at_once(call, relid, statement);
 
+	if (statement->objtype == OBJECT_TYPE && is_own(relid))
+		foreach(cell, kluster_track_tables_of_type(relid, (const Node *) statement))
+			if (kluster_has_own_indexes(lfirst_oid(cell)))
+				typed = lappend_oid(typed, lfirst_oid(cell));
 	if (OidIsValid(relid))
 		kluster_check_row_type(relid, statement->cmds);
-	if (statement->objtype == OBJECT_TYPE && is_own(relid))
-		kluster_track_tables_of_type(relid, (const Node *) statement);
-	if (OidIsValid(relid) &&
-		(statement->objtype == OBJECT_TABLE || statement->objtype == OBJECT_FOREIGN_TABLE) &&
-		kluster_has_own_indexes(relid))
+	if (typed != NIL)
+		kluster_alter_typed_tables(typed, call, statement->cmds);
+	else if (OidIsValid(relid) &&
+			 (statement->objtype == OBJECT_TABLE || statement->objtype == OBJECT_FOREIGN_TABLE) &&
+			 kluster_has_own_indexes(relid))
 	{
 		require_unused(relid, "ALTER TABLE");
 		kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,

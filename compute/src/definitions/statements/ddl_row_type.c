@@ -7,13 +7,12 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_inherits.h"
 #include "nodes/parsenodes.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/assertion.h"
-#include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
@@ -85,18 +84,6 @@ tables_of_type(Oid type)
 	return tables;
 }
 
-static bool
-has_rows_on_shards(Oid relid)
-{
-	ListCell *cell;
-
-	/* Earlier versions did not look at partitions. */
-	foreach(cell, kluster_replaying() ? list_make1_oid(relid) : find_all_inheritors(relid, NoLock, NULL))
-		if (kluster_is_sharded(lfirst_oid(cell)))
-			return true;
-	return false;
-}
-
 static void
 refuse(Oid relid, const char *user)
 {
@@ -114,7 +101,6 @@ kluster_check_row_type(Oid relid, const List *commands)
 	bool changes_type = has_command(commands, AT_AlterColumnType);
 	const KlusterTypeUser *user;
 	List *users;
-	ListCell *cell;
 
 	if (!OidIsValid(type) ||
 		!(changes_type || has_command(commands, AT_AddColumn) || has_command(commands, AT_DropColumn)))
@@ -124,11 +110,6 @@ kluster_check_row_type(Oid relid, const List *commands)
 	if (user != NULL)
 		refuse(relid, psprintf(changes_type ? "column \"%s.%s\"" : "a unique key on column \"%s.%s\"",
 							   get_rel_name(user->relid), get_attname(user->relid, user->column, false)));
-	if (!changes_type)
-		return;
-	foreach(cell, get_rel_relkind(relid) == RELKIND_COMPOSITE_TYPE ? tables_of_type(type) : NIL)
-		if (has_rows_on_shards(lfirst_oid(cell)))
-			refuse(relid, psprintf("table \"%s\"", get_rel_name(lfirst_oid(cell))));
 }
 
 static bool
@@ -145,13 +126,21 @@ cascades(const Node *statement)
 	return false;
 }
 
-void
+List *
 kluster_track_tables_of_type(Oid relid, const Node *statement)
 {
 	ListCell *cell;
 
 	if (!OidIsValid(relid) || get_rel_relkind(relid) != RELKIND_COMPOSITE_TYPE || !cascades(statement))
-		return;
+		return NIL;
+
+	/* No further table can get the type after this. */
+	LockRelationOid(relid, AccessExclusiveLock);
+	if (get_rel_name(relid) == NULL)
+		return NIL;
 	foreach(cell, tables_of_type(get_rel_type_id(relid)))
 		kluster_track_change_of_all(lfirst_oid(cell), AccessExclusiveLock);
+
+	/* Some may have been dropped during the waits. */
+	return tables_of_type(get_rel_type_id(relid));
 }

@@ -15,7 +15,7 @@
  */
 extern void kluster_check_row_type(Oid relid, const List *commands);
 
-/* Records the state of the tables OF this composite type, if the statement changes them by CASCADE. */
-extern void kluster_track_tables_of_type(Oid relid, const Node *statement);
+/* Records the state of the tables OF this composite type, if the statement changes them by CASCADE. Returns them. */
+extern List *kluster_track_tables_of_type(Oid relid, const Node *statement);
 
 #endif

@@ -129,18 +129,24 @@ known_of(Oid relid)
 }
 
 List *
-kluster_known_of_rows(Oid relid)
+kluster_known_of_tables(const List *tables)
 {
 	List *known = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
 	/* Entries of the log were checked when they were defined. */
 	if (kluster_replaying())
 		return NIL;
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+	foreach(cell, tables)
 		if (kluster_is_sharded(lfirst_oid(cell)))
 			known = lappend(known, known_of(lfirst_oid(cell)));
 	return known;
+}
+
+List *
+kluster_known_of_rows(Oid relid)
+{
+	return kluster_known_of_tables(find_all_inheritors(relid, NoLock, NULL));
 }
 
 /* The condition of a CHECK constraint. */

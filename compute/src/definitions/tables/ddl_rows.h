@@ -38,7 +38,10 @@ extern bool kluster_violates(Oid relid, const char *condition);
 /* The validated CHECK constraints of a table or of a domain. Pass InvalidOid for the other one. */
 extern List *kluster_valid_checks(Oid relid, Oid domain);
 
-/* A KlusterKnown for the table and each one that inherits from it; NIL if the rows need no check. */
+/* A KlusterKnown for each sharded one of these locked tables; NIL if the rows need no check. */
+extern List *kluster_known_of_tables(const List *tables);
+
+/* The same for the table and each one that inherits from it. */
 extern List *kluster_known_of_rows(Oid relid);
 
 /*
