@@ -494,14 +494,19 @@ at_abort(void)
  * abort, and the locks of the session would never be released.
  */
 static void
-at_last_abort(void)
+also_at_exit(void (*step)(void))
 {
 	uint32 held = InterruptHoldoffCount;
 
+	if (!proc_exit_inprogress)
+	{
+		step();
+		return;
+	}
 	proc_exit_inprogress = false;
 	PG_TRY();
 	{
-		at_abort();
+		step();
 	}
 	PG_CATCH();
 	{
@@ -546,10 +551,7 @@ at_transaction_event(XactEvent event, void *argument)
 			after_commit();
 			break;
 		case XACT_EVENT_ABORT:
-			if (proc_exit_inprogress)
-				at_last_abort();
-			else
-				at_abort();
+			also_at_exit(at_abort);
 			break;
 		case XACT_EVENT_PRE_PREPARE:
 			before_prepare();
@@ -614,7 +616,7 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 		kluster_end_open_commit();
 
 		/* Only now, because sessions of this node would wait for the other nodes, too. */
-		kluster_await_end_of_locks();
+		also_at_exit(kluster_await_end_of_locks);
 
 		/* After the other nodes have applied the DDL, which listeners and the next holders rely on. */
 		kluster_end_notifications(is_commit);

@@ -29,6 +29,25 @@ beforeAll(async () => {
     INSERT INTO one VALUES (1, 0), (2, 0), (3, 0); INSERT INTO two VALUES (1, 0)`);
 });
 
+// pg_restore --jobs does this. The first statement must not take the index for a change of its own.
+it('a partition gets an index in the middle of ALTER TABLE ONLY of its parent', async () => {
+  const [a, b, gate] = [await node.session(), await node.session(), await node.session()];
+  await a.query(`CREATE TABLE part (id int NOT NULL, made int) PARTITION BY RANGE (id);
+    CREATE TABLE part_high PARTITION OF part DEFAULT`);
+  await gate.query('BEGIN; LOCK pg_constraint IN SHARE MODE');
+  // The partition is known to this session, which then needs no lock on the parent.
+  await b.query('TABLE part_high');
+  const key = outcomeOf(a.query('ALTER TABLE ONLY part ADD CONSTRAINT part_pkey PRIMARY KEY (id)'));
+  const waiting =
+    "SELECT count(*)::int FROM pg_locks WHERE relation = 'pg_constraint'::regclass AND NOT granted";
+  await expect.poll(() => valueOf(gate, waiting), patiently).toBe(1);
+  const index = await outcomeOf(
+    b.query("SET lock_timeout = '20s'; CREATE INDEX part_high_made_idx ON part_high (made)"),
+  );
+  await gate.query('COMMIT');
+  expect([index, await key]).toEqual(['done', 'done']);
+});
+
 const both = (): Promise<[Client, Client]> => Promise.all([node.session(), other.session()]);
 
 const stored = async (table: string, condition = 'TRUE'): Promise<number> =>
@@ -380,4 +399,18 @@ describe('a deadlock over two compute nodes ends one transaction', () => {
     await a.query('COMMIT');
     expect(await ending).toEqual(['done', 'done', 'done']);
   });
+});
+
+it.for([
+  ['LOCK one', 'ACCESS SHARE'],
+  ['LOCK one IN SHARE MODE', 'ROW EXCLUSIVE'],
+  ['ALTER TABLE one ADD more int', 'ACCESS SHARE'],
+] as const)('a closed connection keeps no lock of %s on the other compute node', async ([held, wanted]) => {
+  const b = await other.session();
+  for (let round = 0; round < 5; round += 1) {
+    const a = await node.session();
+    await a.query(`BEGIN; ${held}`);
+    await a.end();
+    expect(await outcomeOf(b.query(`BEGIN; LOCK one IN ${wanted} MODE NOWAIT; COMMIT`))).toBe('done');
+  }
 });

@@ -421,8 +421,7 @@ kluster_await_end_of_locks(void)
 	if (ended == 0)
 		return;
 	KLUSTER_ASSERT(own.locker.token == 0);
-	if (!proc_exit_inprogress)
-		(void) try_step(await_release);
+	(void) try_step(await_release);
 	ended = 0;
 	MemoryContextReset(context);
 }

@@ -169,7 +169,9 @@ work_with_others(void)
 		do_if_due(&chores[i]);
 		do_if_due(&renewal);
 	}
-	return poll_milliseconds;
+
+	/* Waits for the metadata server reset the latch, so a request of this time would not end the pause. */
+	return kluster_is_sweep_asked_for() ? 0 : poll_milliseconds;
 }
 
 static long
