@@ -1,6 +1,6 @@
 import type { ClusterId } from '../core/ids.ts';
 import { generatePassword } from '../trust/core/seal.ts';
-import { quoteAccount, quoteIdentifier, quoteText } from '../engines/mysql/session/quote.ts';
+import { quoteAccount, quoteIdentifier, quoteOption } from '../engines/mysql/session/quote.ts';
 import { textOf, type SqlSession } from '../engines/sql.ts';
 import { commitLogTable, definitionLogTable } from './logs/cluster-logs.ts';
 import type { Credential } from '../trust/catalog/credentials.ts';
@@ -80,7 +80,7 @@ export class ComputeAccess {
     return this.database.define(async (session) => {
       await session.query(`CREATE USER IF NOT EXISTS ${account}`);
       await session.query(
-        `ALTER USER ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteText(password)}`,
+        `ALTER USER ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteOption(password)}`,
       );
       for (const table of [commitLogTable(clusterName), definitionLogTable(clusterName)]) {
         await session.query(`GRANT SELECT, INSERT ON ${this.on(table)} TO ${account}`);

@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findMysql, findPostgres } from '../engines/installation/installation.ts';
+import { databaseArgument } from '../engines/postgres/quote.ts';
 import type { ProgramCommand } from '../system/run-program.ts';
 import type { ServerAccess } from './connection-url.ts';
 
@@ -52,7 +53,7 @@ async function runPostgresProgram(
   const postgres = await findPostgres(directory === undefined ? {} : { directory });
   const { hostaddr, port, user, password, database = 'postgres', authority } = access;
   const verified = authority !== undefined && { PGSSLMODE: 'verify-full', PGSSLROOTCERT: authority };
-  const server = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', database];
+  const server = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', databaseArgument(database)];
   const command = postgres.command(name, [...server, ...clientArguments]);
   return runInForeground(command, { ...process.env, ...environment, PGPASSWORD: password, ...verified });
 }

@@ -2,7 +2,7 @@ import { pause, until } from '../../core/timing.ts';
 import { numberOf, type SqlSession } from '../sql.ts';
 import { activityOf, type ClonePace } from './clone-pace.ts';
 import { readCloneProgress, readCloneStatus, stopClone } from './replication/clone.ts';
-import { quoteText } from './session/quote.ts';
+import { quoteOption } from './session/quote.ts';
 import { persistedVariables } from './variables/variables.ts';
 
 /** Runs `work` in a new session on the server. Aborting closes the session. */
@@ -61,7 +61,7 @@ async function cloneInto(session: SqlSession, directory: string): Promise<void> 
   await session.query('SET GLOBAL clone_autotune_concurrency = OFF');
   await session.query(`SET GLOBAL clone_max_concurrency = ${String(threads)}`);
   await session.query(`SET GLOBAL clone_buffer_size = ${String(bufferBytes)}`);
-  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteText(directory)}`, { timeoutMs: cloneMs });
+  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteOption(directory)}`, { timeoutMs: cloneMs });
 }
 
 /** Errors are ignored: they only interrupt the reports and the changes of the limit. */

@@ -19,3 +19,7 @@ export function quoteText(text: string): string {
   if (text.includes('\0')) throw new RangeError('a PostgreSQL text cannot hold a zero byte');
   return `E'${text.replaceAll('\\', '\\\\').replaceAll("'", String.raw`\'`)}'`;
 }
+
+/** For `--dbname` of psql and pg_dump. libpq takes a name with `=` or `://` for a connection string, which could name another host. */
+export const databaseArgument = (name: string): string =>
+  `dbname='${name.replaceAll(/['\\]/g, String.raw`\$&`)}'`;

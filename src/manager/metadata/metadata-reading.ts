@@ -1,6 +1,6 @@
 import type { Credential } from '../../trust/catalog/credentials.ts';
 import { metadataDatabaseName, type MetadataDatabase } from '../../catalog/database/database.ts';
-import { quoteIdentifier, quoteText } from '../../engines/mysql/session/quote.ts';
+import { quoteIdentifier, quoteOption } from '../../engines/mysql/session/quote.ts';
 import { textOf } from '../../engines/sql.ts';
 
 /** Users of consoles mark alarms as handled, and choose who gets which alarms. */
@@ -25,7 +25,7 @@ export async function openMetadataReading(
     );
     for (const table of tables) {
       const name = `${quoteIdentifier(metadataDatabaseName)}.${quoteIdentifier(textOf(table, 'name'))}`;
-      await session.query(`GRANT SELECT ON ${name} TO ${quoteText(monitor.user)}@'%'`);
+      await session.query(`GRANT SELECT ON ${name} TO ${quoteOption(monitor.user)}@'%'`);
     }
     const granted = await session.rows(
       "SELECT Table_name AS name FROM mysql.tables_priv WHERE User = ? AND Db = ? AND FIND_IN_SET('Update', Table_priv)",
@@ -34,7 +34,7 @@ export async function openMetadataReading(
     for (const [table, privileges] of Object.entries(writable)) {
       if (granted.some((row) => textOf(row, 'name') === table)) continue;
       const name = `${quoteIdentifier(metadataDatabaseName)}.${quoteIdentifier(table)}`;
-      await session.query(`GRANT ${privileges} ON ${name} TO ${quoteText(monitor.user)}@'%'`);
+      await session.query(`GRANT ${privileges} ON ${name} TO ${quoteOption(monitor.user)}@'%'`);
     }
   }, signal);
 }

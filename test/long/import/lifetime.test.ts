@@ -11,6 +11,7 @@ import { startSourceServer } from '../../support/import/source-server.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { isSound } from '../../support/lifetime/indexes.ts';
 import { runJob } from '../../support/lifetime/jobs.ts';
+import { oddDatabase } from '../../support/lifetime/names.ts';
 import { seedsOf } from '../../support/lifetime/seeds.ts';
 import { Striker } from '../../support/lifetime/striker.ts';
 import { connect, Twins } from '../../support/lifetime/twins.ts';
@@ -37,7 +38,10 @@ async function startServers(haMode: 'rbr' | 'no_rep') {
   onTestFinished(() => installation.end());
   const probe = await CatalogProbe.open(installation.home);
   onTestFinished(() => probe.close());
-  const source = await startSourceServer(await scratchDirectory(), { hostaddr: `${network}.2` });
+  const source = await startSourceServer(await scratchDirectory(), {
+    hostaddr: `${network}.2`,
+    database: oddDatabase,
+  });
   onTestFinished(() => source.stop());
   const plain = await startPostgresServer(`${network}.3`, 5432);
   onTestFinished(() => plain.stop());
@@ -66,7 +70,7 @@ test.for(seeds)(
     const { installation, source, cluster, nodes, shards } = servers;
     const application = new Application(await connect(configOf(servers.plain.address)), [
       { side: 'source', address: configOf(source.address) },
-      ...nodes('shop').map((address) => ({ side: 'cluster' as const, address })),
+      ...nodes(oddDatabase).map((address) => ({ side: 'cluster' as const, address })),
     ]);
     onTestFinished(() => application.close());
     const trial = new Twins(application.plain, nodes('postgres').slice(0, 1));

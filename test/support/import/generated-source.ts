@@ -1,6 +1,8 @@
 import type { Client } from 'pg';
+import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { createFirstTables } from '../lifetime/definitions.ts';
+import { oddRole } from '../lifetime/names.ts';
 import { TableMaker, type Table } from '../lifetime/tables.ts';
 import { withoutShard, type Twins } from '../lifetime/twins.ts';
 import { Writer } from '../lifetime/writer.ts';
@@ -44,5 +46,8 @@ export async function generateSource({ seed, application, trial, source, shards 
     twins: { define },
     shardIds: () => Promise.resolve(shards),
   });
+  // The import must create the role.
+  for (const drop of ['DROP OWNED BY', 'DROP ROLE'])
+    await trial.node().query(`${drop} ${quoteIdentifier(oddRole)}`);
   return { writer, mirrored };
 }

@@ -20,6 +20,8 @@ export interface SourceSettings {
   readonly hostaddr?: string;
   /** Default: the one in the directory KLUSTER_TEST_SOURCE, or else the one that agents use. The extension is not loaded. */
   readonly installation?: PostgresInstallation;
+  /** Default: `shop`. */
+  readonly database?: string;
   /** As `name=value`. They replace the default `wal_level=logical`. */
   readonly parameters?: readonly string[];
   /** With a certificate for `hostaddr`, from an authority of its own. */
@@ -110,7 +112,13 @@ export async function startSourceServer(
   const parameters = ['wal_level=logical', ...(tls?.parameters ?? []), ...(settings.parameters ?? [])];
   const server = await startPostgresIn(directory, place, { installation, parameters });
   const sslmode = tls === null ? 'prefer' : 'verify-full';
-  const address: SourceAddress = { ...place, ...owner, database: 'shop', sslmode, ca: tls?.ca ?? null };
+  const address: SourceAddress = {
+    ...place,
+    ...owner,
+    database: settings.database ?? 'shop',
+    sslmode,
+    ca: tls?.ca ?? null,
+  };
   const addDatabase = async (database: string, encoding = 'UTF8'): Promise<SourceAddress> => {
     const options =
       encoding === 'UTF8' ? '' : `TEMPLATE template0 LOCALE 'C' ENCODING ${quoteText(encoding)}`;

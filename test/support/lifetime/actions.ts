@@ -1,11 +1,13 @@
 import { expect } from 'vitest';
 import type { JobJson } from '../../../src/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/core/json.ts';
+import { quotedName } from '../../../src/core/parameters/sql-name.ts';
 import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';
 import { migrateBesideWrites } from './migration.ts';
+import { oddDatabase } from './names.ts';
 import { layouts, nameOf, type Table } from './tables.ts';
 
 /** Something that happens to a cluster while the writer runs. It returns at once if it is not possible now. */
@@ -13,7 +15,8 @@ type Action = (life: Life) => Promise<void>;
 
 const mostShards = 3;
 
-const listed = ({ schema, name }: Pick<Table, 'schema' | 'name'>): string => `postgres.${schema}.${name}`;
+const listed = ({ schema, name }: Pick<Table, 'schema' | 'name'>): string =>
+  quotedName([oddDatabase, schema, name]);
 const nodesOf = ({ plan }: Life): string => (plan.haMode === 'no_rep' ? '1' : '3');
 
 /** A shard that has tables, and some of them. */

@@ -1,3 +1,6 @@
+import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
+import { oddSchema } from './names.ts';
+
 /** A column type that compute nodes accept (docs/sql.md, "Types"). */
 export interface ColumnType {
   readonly sql: string;
@@ -11,7 +14,7 @@ export interface ColumnType {
 
 /** Objects that the types and tables need. */
 export const commonObjects: readonly string[] = [
-  'CREATE SCHEMA "Other schema"',
+  `CREATE SCHEMA ${quoteIdentifier(oddSchema)}`,
   "CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy', 'größer')",
   'CREATE TYPE pair AS (n int, t text)',
   'CREATE DOMAIN positive AS int CHECK (VALUE >= 0)',

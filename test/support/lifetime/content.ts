@@ -1,10 +1,12 @@
 import type { Client } from 'pg';
+import { quoteText } from '../../../src/engines/postgres/quote.ts';
 import { lookups } from './indexes.ts';
+import { oddRole, oddSchema } from './names.ts';
 
 /** The definitions, and the rows of each table, as sorted texts. */
 export type Content = Readonly<Record<string, readonly string[]>>;
 
-const own = "relnamespace IN ('public'::regnamespace, '\"Other schema\"'::regnamespace)";
+const own = `relnamespace IN ('public'::regnamespace, quote_ident(${quoteText(oddSchema)})::regnamespace)`;
 
 /** Without what an import keeps on its source until it ends. */
 const definitions = `
@@ -15,6 +17,7 @@ const definitions = `
     WHERE indexrelid::regclass::text !~ 'kluster_import_'
   UNION ALL SELECT name || pg_get_constraintdef(c.oid) FROM own JOIN pg_constraint c ON conrelid = own.oid
     WHERE conparentid = 0
+  UNION ALL SELECT name || 'granted' FROM own WHERE has_table_privilege(${quoteText(oddRole)}, oid, 'SELECT')
   UNION ALL SELECT name || tgname FROM own JOIN pg_trigger ON tgrelid = own.oid
     WHERE NOT tgisinternal AND tgname !~ 'kluster_import_'`;
 

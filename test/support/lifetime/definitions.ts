@@ -2,6 +2,7 @@ import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.
 import { commonObjects, text } from './column-types.ts';
 import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';
+import { oddRole, oddSchema } from './names.ts';
 import { commonTables, family, layouts, nameOf, type Layout, type Table } from './tables.ts';
 
 /** What is needed to make tables. */
@@ -12,6 +13,7 @@ export type Workshop = Pick<Life, 'maker' | 'random' | 'tables' | 'writer' | 'sh
 async function createTable(life: Workshop, layout: Layout, columns: number): Promise<Table> {
   const table = life.maker.table(columns);
   await life.twins.define(life.maker.create(table, layout, await life.shardIds()));
+  await life.twins.define([`GRANT SELECT ON ${nameOf(table)} TO ${quoteIdentifier(oddRole)}`]);
   await addSome(life, table);
   life.tables.push(table);
   await life.writer.fill(table);
@@ -26,6 +28,7 @@ const columnsOfEach = 12;
 
 export async function createFirstTables(life: Workshop): Promise<void> {
   await life.twins.define([
+    `CREATE ROLE ${quoteIdentifier(oddRole)}`,
     ...commonObjects,
     ...commonTables,
     ...family(life.random.pick(await life.shardIds())),
@@ -108,7 +111,7 @@ export const changes: readonly Change[] = [
     if (await alter(life, table, `RENAME TO ${quoteIdentifier(name)}`)) table.name = name;
   },
   async (life, table) => {
-    const schema = table.schema === 'public' ? 'Other schema' : 'public';
+    const schema = table.schema === 'public' ? oddSchema : 'public';
     if (await alter(life, table, `SET SCHEMA ${quoteIdentifier(schema)}`)) table.schema = schema;
   },
 ];

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Client, ClientConfig } from 'pg';
 import { expect } from 'vitest';
+import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
 import { ProcessInstallation } from '../installation-process.ts';
@@ -12,6 +13,7 @@ import { createFirstTables } from './definitions.ts';
 import { expectRightEntries, isSound } from './indexes.ts';
 import { runJob } from './jobs.ts';
 import { Life, type Moment, type Plan } from './life.ts';
+import { oddDatabase, oddRole } from './names.ts';
 import { nameOf } from './tables.ts';
 import { connect, Twins } from './twins.ts';
 
@@ -56,13 +58,12 @@ export class Lifetimes {
 
   /** @returns the number of jobs that have changed the cluster or backed it up, and of the writer's commits */
   async live(lifetime: Lifetime): Promise<{ readonly jobs: number; readonly commits: number }> {
-    const { haMode, seed } = lifetime;
+    const { haMode } = lifetime;
     const nodes = haMode === 'no_rep' ? '1' : '3';
     const cluster = await this.#createCluster({ ha_mode: haMode, nodes, shards: '2', comps: '2' });
-    const twins = new Twins(
-      await this.#plainDatabase(`seed_${String(seed)}`),
-      await this.#addresses(cluster),
-    );
+    const addresses = await this.#addresses(cluster);
+    await administer(addresses[0] ?? expect.fail('there is no compute node'), [createDatabase]);
+    const twins = new Twins(await this.#plainDatabase(), addresses);
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
     const standby =
       lifetime.hasStandby === true
@@ -141,15 +142,30 @@ export class Lifetimes {
   async #addresses(cluster: number): Promise<readonly ClientConfig[]> {
     const account = await this.#probe.account(cluster, 'compute_superuser');
     const { comps } = await this.#probe.cluster(cluster);
-    return comps.map(({ hostaddr: host, port }) => ({ host, port, ...account, database: 'postgres' }));
+    return comps.map(({ hostaddr: host, port }) => ({ host, port, ...account, database: oddDatabase }));
   }
 
-  async #plainDatabase(database: string): Promise<Client> {
+  /** Without what an earlier lifetime has left. */
+  async #plainDatabase(): Promise<Client> {
     const { hostaddr: host, port, user, password } = this.#plain.address;
-    const first = await connect({ host, port, user, password, database: 'postgres' });
-    await first.query(`CREATE DATABASE ${first.escapeIdentifier(database)}`);
-    await first.end();
-    return connect({ host, port, user, password, database });
+    const address = { host, port, user, password, database: oddDatabase };
+    await administer(address, [
+      `DROP DATABASE IF EXISTS ${quoteIdentifier(oddDatabase)} WITH (FORCE)`,
+      `DROP ROLE IF EXISTS ${quoteIdentifier(oddRole)}`,
+      createDatabase,
+    ]);
+    return connect(address);
+  }
+}
+
+const createDatabase = `CREATE DATABASE ${quoteIdentifier(oddDatabase)}`;
+
+async function administer(server: ClientConfig, statements: readonly string[]): Promise<void> {
+  const session = await connect({ ...server, database: 'postgres' });
+  try {
+    for (const statement of statements) await session.query(statement);
+  } finally {
+    await session.end();
   }
 }
 

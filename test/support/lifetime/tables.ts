@@ -1,6 +1,7 @@
 import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
 import type { Random } from '../../chaos/support/random.ts';
 import { columnTypes, text, type ColumnType } from './column-types.ts';
+import { namePrefixes, oddSchema } from './names.ts';
 
 export interface Column {
   /** Quoted. */
@@ -74,7 +75,7 @@ export class TableMaker {
   /** A name that was not used yet. */
   name(): string {
     this.#made += 1;
-    return `${this.#random.pick(['n', 'n', 'Odd näme-', '表`$'])}${String(this.#made)}`;
+    return `${this.#random.pick(namePrefixes)}${String(this.#made)}`;
   }
 
   column(): Column {
@@ -84,7 +85,7 @@ export class TableMaker {
 
   table(columns: number): Table {
     return {
-      schema: this.#random.pick(['public', 'public', 'Other schema']),
+      schema: this.#random.pick(['public', 'public', oddSchema]),
       name: this.name(),
       key: this.#random.pick(columnTypes.filter(({ key }) => key !== null)),
       columns: Array.from({ length: columns }, () => this.column()),

@@ -131,8 +131,8 @@ describe('quoting', () => {
   });
 
   test('texts', () => {
-    expect(quoteText(String.raw`it's \ "x"`)).toBe(String.raw`'it\'s \\ "x"'`);
-    expect(quoteText('a\n\0')).toBe(String.raw`'a\n\0'`);
-    expect(quoteAccount("o'brien", '%')).toBe(String.raw`'o\'brien'@'%'`);
+    expect(quoteText(`it's "x"`)).toBe(`'it''s "x"'`);
+    expect(quoteText("\\'")).toBe("_utf8mb4 X'5c27'");
+    expect(quoteAccount("o\\'brien", '%')).toBe(String.raw`'o\\''brien'@'%'`);
   });
 });

@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox';
+import { databaseArgument } from '../../../engines/postgres/quote.ts';
 
 /** A database of a compute node. */
 export const ComputeDatabase = Type.Object({
@@ -29,7 +30,7 @@ export const connectionOptions = ({ hostaddr, port, user, database }: ComputeDat
   `--host=${hostaddr}`,
   `--port=${String(port)}`,
   `--username=${user}`,
-  `--dbname=${database}`,
+  `--dbname=${databaseArgument(database)}`,
   '--no-password',
 ];
 

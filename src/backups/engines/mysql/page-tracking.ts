@@ -8,7 +8,7 @@ import { readPart, withPlainFile } from '../../../system/plain-file.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../engines/sql.ts';
 import { getsLock } from '../../../engines/mysql/session/named-lock.ts';
-import { quoteText } from '../../../engines/mysql/session/quote.ts';
+import { quoteOption } from '../../../engines/mysql/session/quote.ts';
 
 const component = 'component_mysqlbackup';
 /** In a data directory; the server keeps the tracked pages there. */
@@ -157,7 +157,7 @@ export async function idleAt(session: SqlSession): Promise<Lsn | null> {
 }
 
 async function logPosition(session: SqlSession, status: string): Promise<Lsn> {
-  const [row] = await session.query(`SHOW GLOBAL STATUS LIKE ${quoteText(status)}`);
+  const [row] = await session.query(`SHOW GLOBAL STATUS LIKE ${quoteOption(status)}`);
   if (row === undefined) throw new TypeError(`the server has no status ${status}`);
   return BigInt(textOf(row, 'Value'));
 }

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { NamedTables } from '../../core/table-name.ts';
 import { shortenedName, tablesText } from '../../core/table-name.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
@@ -118,8 +119,13 @@ export async function renameTables(
 }
 
 /** New name of a partition, index or sequence, while its table still has the old name. */
-const partName = (part: string, former: string, table: string): string =>
-  shortenedName(part.startsWith(former) ? `${table}${part.slice(former.length)}` : `${table}_${part}`);
+function partName(part: string, former: string, table: string): string {
+  const whole = part.startsWith(former) ? `${table}${part.slice(former.length)}` : `${table}_${part}`;
+  if (shortenedName(whole) === whole) return whole;
+  // Names may differ only in what is cut off.
+  const end = `_${createHash('sha256').update(whole).digest('hex').slice(0, 8)}`;
+  return shortenedName(end + whole).slice(end.length) + end;
+}
 
 async function rename(session: SqlSession, from: TableAt, to: TableAt): Promise<void> {
   if (from.table !== to.table)

@@ -3,7 +3,7 @@ import { textOf, type SqlSession } from '../../sql.ts';
 import type { MysqlDialect } from '../dialect.ts';
 import { computeGrants } from './compute-grants.ts';
 import { proxySchema } from '../proxy-directory.ts';
-import { quoteAccount, quoteText } from '../session/quote.ts';
+import { quoteAccount, quoteOption, quoteText } from '../session/quote.ts';
 
 /** The agent's own account; it can only use the local socket. */
 export const localAccount = { user: 'kluster_agent', host: 'localhost' } as const;
@@ -102,7 +102,7 @@ const grants: Readonly<Record<AccountPurpose, (to: string, dialect: MysqlDialect
 };
 
 export function createAccount(account: string, password: string): string {
-  return `CREATE USER IF NOT EXISTS ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteText(password)}`;
+  return `CREATE USER IF NOT EXISTS ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteOption(password)}`;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { numberOf, textOf, type SqlSession } from '../../sql.ts';
-import { quoteText } from '../session/quote.ts';
+import { quoteOption } from '../session/quote.ts';
 
 export interface BinaryLog {
   readonly name: string;
@@ -19,12 +19,12 @@ export async function binaryLogs(session: SqlSession): Promise<readonly BinaryLo
  */
 export async function executedBefore(session: SqlSession, log: string): Promise<GtidSet | null> {
   // The first event describes the format; the second one has the GTIDs.
-  const events = await session.query(`SHOW BINLOG EVENTS IN ${quoteText(log)} LIMIT 2`);
+  const events = await session.query(`SHOW BINLOG EVENTS IN ${quoteOption(log)} LIMIT 2`);
   const previous = events.find((event) => textOf(event, 'Event_type') === 'Previous_gtids');
   return previous === undefined ? null : GtidSet.parse(textOf(previous, 'Info'));
 }
 
 /** Deletes the binary logs before this one, except those that a replica is reading. */
 export async function purgeBefore(session: SqlSession, log: string): Promise<void> {
-  await session.query(`PURGE BINARY LOGS TO ${quoteText(log)}`);
+  await session.query(`PURGE BINARY LOGS TO ${quoteOption(log)}`);
 }

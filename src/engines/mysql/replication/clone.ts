@@ -2,7 +2,7 @@ import { colonAddress, type HostPort } from '../../../core/model.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../sql.ts';
 import type { ReplicationAccount } from './channel.ts';
 import { authorityFile } from '../../../trust/engines/mysql/authority-file.ts';
-import { quoteAccount, quoteText } from '../session/quote.ts';
+import { quoteAccount, quoteOption } from '../session/quote.ts';
 
 export interface CloneOrder {
   readonly donor: HostPort;
@@ -78,7 +78,7 @@ export async function cloneFrom(
 }
 
 const cloneStatement = (donor: HostPort, { user, password }: ReplicationAccount): string =>
-  `CLONE INSTANCE FROM ${quoteAccount(user, donor.hostaddr)}:${String(donor.port)} IDENTIFIED BY ${quoteText(password)}`;
+  `CLONE INSTANCE FROM ${quoteAccount(user, donor.hostaddr)}:${String(donor.port)} IDENTIFIED BY ${quoteOption(password)}`;
 
 export interface CloneBeside extends Pick<CloneOrder, 'donor' | 'account'> {
   /** Must not exist yet. */
@@ -95,7 +95,7 @@ export async function cloneBeside(
 ): Promise<void> {
   await session.execute('SET GLOBAL clone_valid_donor_list = ?', [colonAddress(donor)]);
   await session.execute('SET GLOBAL clone_ssl_ca = ?', [authority]);
-  const statement = `${cloneStatement(donor, account)} DATA DIRECTORY = ${quoteText(directory)} REQUIRE SSL`;
+  const statement = `${cloneStatement(donor, account)} DATA DIRECTORY = ${quoteOption(directory)} REQUIRE SSL`;
   await session.query(statement, { timeoutMs });
 }
 

@@ -15,9 +15,9 @@ import {
   type ChannelState,
 } from './channel.ts';
 import { executedGtids, waitForGtids } from './gtid.ts';
-import { quoteText } from '../session/quote.ts';
+import { quoteOption } from '../session/quote.ts';
 
-const forChannel = `FOR CHANNEL ${quoteText(replicationChannel)}`;
+const forChannel = `FOR CHANNEL ${quoteOption(replicationChannel)}`;
 /** In seconds, between checks whether the applier has stopped. */
 const checkSeconds = 0.2;
 /** ER_ERROR_WHEN_EXECUTING_COMMAND */
@@ -61,7 +61,7 @@ async function skipInterruptedBranch(session: SqlSession): Promise<void> {
   const log = await logToContinueWith(session);
   if (log !== null) {
     await session.query(
-      `CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, RELAY_LOG_FILE = ${quoteText(log)}, RELAY_LOG_POS = 4 ${forChannel}`,
+      `CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, RELAY_LOG_FILE = ${quoteOption(log)}, RELAY_LOG_POS = 4 ${forChannel}`,
     );
   }
   // Without such a log, the error has also stopped an earlier transaction, which is applied now.
@@ -95,7 +95,7 @@ async function headOf(session: SqlSession, log: string): Promise<readonly SqlRow
   try {
     for (let count = shortestHead; ; count *= 2) {
       const events = await session.query(
-        `SHOW RELAYLOG EVENTS IN ${quoteText(log)} LIMIT ${String(count)} ${forChannel}`,
+        `SHOW RELAYLOG EVENTS IN ${quoteOption(log)} LIMIT ${String(count)} ${forChannel}`,
       );
       if (events.length < count || events.some((event) => !headEvents.has(typeOf(event)))) return events;
     }

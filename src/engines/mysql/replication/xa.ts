@@ -1,6 +1,6 @@
 import { EngineSqlError } from '../../sql-error.ts';
 import { numberOf, textOf, type SqlSession } from '../../sql.ts';
-import { quoteText } from '../session/quote.ts';
+import { quoteOption } from '../session/quote.ts';
 
 /** XAER_NOTA: the branch does not exist (any more). */
 const unknownBranch = 1397;
@@ -23,7 +23,7 @@ export async function endBranch(
 ): Promise<void> {
   const verb = decision === 'commit' ? 'COMMIT' : 'ROLLBACK';
   try {
-    await session.query(`XA ${verb} ${quoteText(name)}`);
+    await session.query(`XA ${verb} ${quoteOption(name)}`);
   } catch (error) {
     if (!(error instanceof EngineSqlError && error.errno === unknownBranch)) throw error;
   }

@@ -21,27 +21,23 @@ export function quoteTable({
   return `${quoteIdentifier(database)}.${quoteIdentifier(table)}`;
 }
 
-const escapes: Readonly<Record<string, string>> = {
-  '\0': String.raw`\0`,
-  '\b': String.raw`\b`,
-  '\t': String.raw`\t`,
-  '\n': String.raw`\n`,
-  '\r': String.raw`\r`,
-  '\x1a': String.raw`\Z`,
-  "'": String.raw`\'`,
-  '\\': '\\\\',
-};
-
 /**
- * A text in quotes (MySQL manual, "String Literals"). Sessions must not use the SQL mode
- * NO_BACKSLASH_ESCAPES.
+ * A text as a value, which is the same in every SQL mode. Sessions of compute nodes have NO_BACKSLASH_ESCAPES, and
+ * others do not, so a text with a backslash is written as bytes (MySQL manual, "Hexadecimal Literals").
  */
 export function quoteText(text: string): string {
-  // oxlint-disable-next-line no-control-regex -- these are the characters that need escaping
-  return `'${text.replaceAll(/[\0\b\t\n\r\x1A'\\]/g, (character) => escapes[character] ?? character)}'`;
+  return /[\\\0]/.test(text) ? `_utf8mb4 X'${Buffer.from(text).toString('hex')}'` : quoteOption(text);
+}
+
+/**
+ * A text where the grammar takes nothing but quotes: a password, a file, a part of an account. It ends at its last quote
+ * in every SQL mode. Only for sessions of `logIn`, because with NO_BACKSLASH_ESCAPES its backslashes count twice.
+ */
+export function quoteOption(text: string): string {
+  return `'${text.replaceAll(/['\\]/g, '$&$&')}'`;
 }
 
 /** `'user'@'host'` */
 export function quoteAccount(user: string, host: string): string {
-  return `${quoteText(user)}@${quoteText(host)}`;
+  return `${quoteOption(user)}@${quoteOption(host)}`;
 }

@@ -8,7 +8,7 @@ const settings: Readonly<Record<string, string>> = {
   autocommit: '1',
   completion_type: "'NO_CHAIN'",
   transaction_isolation: "'REPEATABLE-READ'",
-  // quote.ts relies on backslash escapes.
+  // `quoteOption` relies on backslash escapes.
   sql_mode:
     "'STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION'",
   time_zone: "'+00:00'",

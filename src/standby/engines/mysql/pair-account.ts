@@ -1,5 +1,5 @@
 import { anyHost, createAccount } from '../../../engines/mysql/accounts/accounts.ts';
-import { quoteAccount, quoteText } from '../../../engines/mysql/session/quote.ts';
+import { quoteAccount, quoteOption } from '../../../engines/mysql/session/quote.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { pairUser, type PairLogin } from '../../core/pair-account.ts';
 
@@ -9,7 +9,7 @@ const account = quoteAccount(pairUser, anyHost);
 export async function keepPairAccount(session: SqlSession, { password }: PairLogin): Promise<void> {
   await session.query(`${createAccount(account, password)} REQUIRE SSL`);
   // An earlier pair may have left it.
-  await session.query(`ALTER USER ${account} IDENTIFIED BY ${quoteText(password)}`);
+  await session.query(`ALTER USER ${account} IDENTIFIED BY ${quoteOption(password)}`);
   await session.query(
     `GRANT REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN, XA_RECOVER_ADMIN ON *.* TO ${account}`,
   );

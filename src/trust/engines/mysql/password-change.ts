@@ -2,7 +2,7 @@ import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import { anyHost } from '../../../engines/mysql/accounts/accounts.ts';
 import { withMysql } from '../../../engines/mysql/session/connection.ts';
-import { quoteAccount, quoteText } from '../../../engines/mysql/session/quote.ts';
+import { quoteAccount, quoteOption } from '../../../engines/mysql/session/quote.ts';
 import { isLoginDenied } from '../../../engines/mysql/session/session.ts';
 
 interface Login {
@@ -16,7 +16,7 @@ interface Login {
  */
 export async function addPassword(session: SqlSession, { user, password }: Login): Promise<void> {
   await session.query(
-    `ALTER USER ${quoteAccount(user, anyHost)} IDENTIFIED BY ${quoteText(password)} RETAIN CURRENT PASSWORD`,
+    `ALTER USER ${quoteAccount(user, anyHost)} IDENTIFIED BY ${quoteOption(password)} RETAIN CURRENT PASSWORD`,
   );
 }
 
@@ -28,7 +28,7 @@ export async function endOldPassword(session: SqlSession, { user }: Pick<Login, 
 /** Makes this the only password of the account. */
 export async function setOnlyPassword(session: SqlSession, login: Login): Promise<void> {
   await session.query(
-    `ALTER USER ${quoteAccount(login.user, anyHost)} IDENTIFIED BY ${quoteText(login.password)}`,
+    `ALTER USER ${quoteAccount(login.user, anyHost)} IDENTIFIED BY ${quoteOption(login.password)}`,
   );
   await endOldPassword(session, login);
 }

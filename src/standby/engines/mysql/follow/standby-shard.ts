@@ -14,7 +14,7 @@ import {
   type MysqlLink,
 } from '../../../../engines/mysql/session/connection.ts';
 import { openWithLargePackets } from '../../../../engines/mysql/session/large-packets.ts';
-import { quoteText } from '../../../../engines/mysql/session/quote.ts';
+import { quoteOption } from '../../../../engines/mysql/session/quote.ts';
 import type { SqlAddress, SqlSession } from '../../../../engines/sql.ts';
 import { trustingDefinitions } from '../../../../moves/engines/mysql/write-fence.ts';
 import type { LoggedDefinition } from '../../../core/follow/logged-definition.ts';
@@ -106,7 +106,7 @@ export class StandbyShard {
   /** @param format the format description of the row events, in base64 */
   async describeRows(format: string): Promise<void> {
     if (format === this.#format) return;
-    await this.session.query(`BINLOG ${quoteText(format)}`);
+    await this.session.query(`BINLOG ${quoteOption(format)}`);
     // That statement prepares the session for programs that give each transaction its GTID.
     await this.session.query("SET SESSION gtid_next = 'AUTOMATIC'");
     this.#format = format;
@@ -114,7 +114,7 @@ export class StandbyShard {
 
   /** Begins a branch. Its first change is that of the position, so a follower that was replaced changes no row. */
   async begin(name: string, position: Position): Promise<void> {
-    await this.session.query(`XA START ${quoteText(name)}`);
+    await this.session.query(`XA START ${quoteOption(name)}`);
     if (!(await updatePosition(this.session, position))) throw replaced(this.#place.address);
   }
 
@@ -133,7 +133,7 @@ export class StandbyShard {
   }
 
   async end(name: string, how: 'prepare' | 'commit'): Promise<void> {
-    const xid = quoteText(name);
+    const xid = quoteOption(name);
     await this.session.query(`XA END ${xid}`);
     await this.session.query(how === 'prepare' ? `XA PREPARE ${xid}` : `XA COMMIT ${xid} ONE PHASE`);
   }
