@@ -108,12 +108,13 @@ export class AlarmTargets {
       (row) => numberOf(row, 'found'),
     );
     if (users.length === 0) return [];
+    // XPanel 1.1 has a row for each user, 1.2 one for each type.
     return sql.rows(
-      `SELECT DISTINCT email FROM cluster_alarm_user AS choice
-         JOIN kunlun_dba_tools_db.kunlun_user AS user ON user.id = choice.uid
-        WHERE alarm_type = ? AND choice.status = 1 AND FIND_IN_SET('mail', alarm_to_user)
-          AND email REGEXP '^[^ @<>,]+@[^ @<>,]+$'`,
-      [alarmType],
+      `SELECT DISTINCT email FROM cluster_alarm_user AS choice, kunlun_dba_tools_db.kunlun_user AS user
+        WHERE (alarm_type = ? AND user.id = choice.uid AND choice.status = 1 AND FIND_IN_SET('mail', alarm_to_user)
+               OR choice.id = ? AND FIND_IN_SET(user.id, accept_user) AND FIND_IN_SET('mail', push_type))
+          AND email REGEXP '^[^[:space:]@<>,;:]+@[^[:space:]@<>,]+$' ORDER BY email`,
+      [alarmType, alarmType],
       (row) => textOf(row, 'email'),
     );
   }

@@ -18,5 +18,10 @@ ALTER TABLE cluster_alarm_user MODIFY id varchar(128) NOT NULL
 ALTER TABLE cluster_alarm_user MODIFY id varchar(128) NOT NULL DEFAULT (CAST(RAND() * 1e15 AS UNSIGNED))
 -- next
 -- Settings of XPanel 1.2 that got a number instead of their type. They have no effect, and XPanel would save them with this
--- number again. Without them it offers its defaults.
-DELETE FROM cluster_alarm_user WHERE alarm_type IS NULL AND label IS NOT NULL AND id REGEXP '^[0-9]+$'
+-- number again. Without them it offers its defaults. They move to another table, where their owner can look them up.
+CREATE TABLE kluster_former_alarm_settings LIKE cluster_alarm_user
+-- next
+REPLACE INTO kluster_former_alarm_settings
+  SELECT * FROM cluster_alarm_user WHERE alarm_type IS NULL AND label IS NOT NULL AND id REGEXP '^[0-9]+$'
+-- next
+DELETE FROM cluster_alarm_user WHERE id IN (SELECT id FROM kluster_former_alarm_settings)

@@ -93,6 +93,9 @@ describe('migrate', () => {
         { master: 1 },
       ]);
       expect(await session.rows('SELECT id, uid FROM cluster_alarm_user')).toEqual([{ id: '1', uid: 5 }]);
+      expect(await session.rows('SELECT label FROM kluster_former_alarm_settings')).toEqual([
+        { label: 'offline' },
+      ]);
     });
   });
 

@@ -126,7 +126,8 @@ test('mail goes to the given receivers, and to console users with this setting',
   const statements = [
     'CREATE DATABASE kunlun_dba_tools_db',
     'CREATE TABLE kunlun_dba_tools_db.kunlun_user (id INT PRIMARY KEY, email VARCHAR(128))',
-    "INSERT INTO kunlun_dba_tools_db.kunlun_user VALUES (1, 'ann@example.com'), (2, 'bob@example.com')",
+    "INSERT INTO kunlun_dba_tools_db.kunlun_user VALUES (1, 'ann@example.com'), (2, 'bob@example.com'), (3, 'cy@example.com')",
+    "INSERT INTO cluster_alarm_user (id, accept_user, push_type) VALUES ('machine_offline', '3,7', 'mail')",
     `INSERT INTO cluster_alarm_user (uid, alarm_type, alarm_to_user, status)
      VALUES (1, 'machine_offline', 'system,mail', 1), (2, 'machine_offline', 'mail', 0)`,
     "DELETE FROM kluster_alarm_targets WHERE name = 'chat'",
@@ -147,6 +148,7 @@ test('mail goes to the given receivers, and to console users with this setting',
   expect([...said.matchAll(/RCPT TO:<([^>]*)>/g)].map(([, address]) => address)).toEqual([
     'dba@example.com',
     'ann@example.com',
+    'cy@example.com',
   ]);
   expect(said).toContain('Subject: [Kluster] FATAL machine_offline e: silent');
 });
