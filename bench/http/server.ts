@@ -43,6 +43,7 @@ function clusterAttachment(): JsonObject {
 const mission: AnyMission<undefined> = defineMission<undefined>()({
   jobType: 'create_sample',
   aliases: [],
+  touches: 'named clusters',
   summary: 'A job of one step that does nothing',
   paras: Type.Object({
     shards: integer({ description: 'any number', codes: { invalid: 70_072 }, minimum: 1, maximum: 256 }),

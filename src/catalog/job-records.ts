@@ -1,6 +1,7 @@
 import { jobId, type JobId } from '../core/ids.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import type { PlanJson } from '../core/api/plan-json.ts';
+import { valuesField } from '../core/user-values.ts';
 import { dateOf, numbersOrNull, oneOf } from './database/columns.ts';
 import { numberOf, textOf, textOrNull, type SqlRow } from './database/sql.ts';
 
@@ -29,6 +30,7 @@ export interface StoredJobError {
   readonly code: number;
   readonly message: string;
   readonly hint: string;
+  readonly user_values?: readonly string[];
 }
 
 /** Data that never changes after the submission. */
@@ -119,10 +121,10 @@ function textsOf(row: SqlRow, column: string): readonly string[] {
 
 function errorOf(row: SqlRow): StoredJobError | null {
   if (textOrNull(row, 'error') === null) return null;
-  const { kind, code, message, hint } = objectOf(row, 'error');
+  const { kind, code, message, hint, user_values: values } = objectOf(row, 'error');
   const isError = typeof kind === 'string' && typeof code === 'number' && typeof message === 'string';
   if (!isError || typeof hint !== 'string') throw new TypeError('column error holds no error');
-  return { kind, code, message, hint };
+  return { kind, code, message, hint, ...valuesField(Array.isArray(values) ? values.map(String) : []) };
 }
 
 function planOf(row: SqlRow): PlanJson | null {

@@ -3,6 +3,7 @@ import { shownBackupJobs } from '../backups/core/shown-jobs.ts';
 import { jobId, type JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import type { PlanJson } from '../core/api/plan-json.ts';
+import { shownJson } from '../core/user-values.ts';
 import {
   parseEvent,
   parseJob,
@@ -103,7 +104,7 @@ export async function saveJob(sql: Sql, job: JobId, changes: JobChanges): Promis
   for (const step of changes.steps) await updateStep(sql, job, step);
   await insertEvents(sql, job, changes.events);
   if (changes.memo !== undefined) {
-    const memo = JSON.stringify(changes.memo);
+    const memo = shownJson(JSON.stringify(changes.memo), false);
     await sql.execute('UPDATE cluster_general_job_log SET memo = ? WHERE id = ?', [memo, job]);
   }
 }
@@ -290,15 +291,11 @@ export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly Jo
   );
 }
 
-/** Unfinished jobs of this type that hold the lock or wait for it. */
-export async function jobsOfTypeUnderLock(
-  sql: Sql,
-  jobType: string,
-  lock: string,
-): Promise<readonly JobId[]> {
+/** Unfinished jobs of this type that hold the lock or wait for it, except the manager's own. */
+export async function usersJobsUnderLock(sql: Sql, jobType: string, lock: string): Promise<readonly JobId[]> {
   return await sql.rows(
     `SELECT job_id FROM kluster_job_locks JOIN kluster_jobs USING (job_id)
-      WHERE lock_name = ? AND job_type = ? ORDER BY job_id`,
+      WHERE lock_name = ? AND job_type = ? AND user_name <> 'internal_user' ORDER BY job_id`,
     [lock, jobType],
     parseJobId,
   );

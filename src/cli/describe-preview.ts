@@ -1,5 +1,5 @@
 import type { PlanJson, PreviewJson } from '../core/api/rest-types.ts';
-import { printable } from './table.ts';
+import { printable } from '../core/printable.ts';
 
 /** The steps of a planned job as an indented list. */
 export function describePreview(preview: PreviewJson): string {

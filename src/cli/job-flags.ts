@@ -2,14 +2,16 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import type Type from 'typebox';
+import { decodeJson } from '../core/json-text.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
-import { KlusterError, violationsError, type Violation } from '../core/errors/kluster-error.ts';
+import { errorText, KlusterError, violationsError, type Violation } from '../core/errors/kluster-error.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
 import { withAnyIds } from '../core/parameters/names.ts';
 import { isUnit, unitExamples } from '../core/parameters/quantity.ts';
 import { idKindOf } from '../core/parameters/references.ts';
 import { savedText } from '../core/saved-text.ts';
+import { invitationIn } from '../core/wrapped-invitation.ts';
 
 /** The data of a job type that the command line needs. */
 export interface JobCommand {
@@ -114,11 +116,9 @@ function parsesJson(schema: object): boolean {
 }
 
 function jsonArgument(parameter: string, argument: string): unknown {
-  try {
-    return JSON.parse(argument);
-  } catch (error) {
-    throw new KlusterError('usage', `--${flagName(parameter)} is not JSON`, { cause: error });
-  }
+  const decoded = decodeJson(argument);
+  if ('value' in decoded) return decoded.value;
+  throw new KlusterError('usage', `--${flagName(parameter)} ${decoded.problem}`);
 }
 
 /**
@@ -137,7 +137,7 @@ export async function parasFromFlags(
     const value: unknown = option === undefined ? undefined : command.getOptionValue(option.attributeName());
     if (value === undefined) continue;
     given[parameter] =
-      isSecret(schema) && typeof value === 'string' ? await secretIn(value) : (value as Json);
+      isSecret(schema) && typeof value === 'string' ? await secretIn(long, value) : (value as Json);
   }
   const result = parseParameters(job.paras, withAnyIds(job.paras, given));
   if (!result.ok) {
@@ -148,9 +148,17 @@ export async function parasFromFlags(
 }
 
 /** Passwords have one line; keys and certificates in PEM format have several, and may follow a text (RFC 7468). */
-async function secretIn(path: string): Promise<string> {
-  const content = savedText(path === '-' ? await buffer(process.stdin) : await readFile(path));
-  return /^-----BEGIN /m.test(content) ? content : (content.split('\n')[0] ?? '');
+async function secretIn(flag: string, path: string): Promise<string> {
+  const bytes = await (path === '-' ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
+    // The error names the path, and people give the secret itself in its place.
+    const reason = errorText(error).replace(/, open '.*/s, '');
+    throw new KlusterError(
+      'usage',
+      `${flag} must name a file with the value, or be - for the standard input (${reason})`,
+    );
+  });
+  const content = savedText(bytes);
+  return /^-----BEGIN /m.test(content) ? content : (invitationIn(content) ?? content.split('\n')[0] ?? '');
 }
 
 /** `paras.storage_iplists[1]` → `--storage-iplists[1]`. */

@@ -1,25 +1,24 @@
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
+import { withValues } from '../core/user-values.ts';
 import { packageRoot } from '../system/package-root.ts';
 import { ManagerClient } from '../client/manager.ts';
 import { errorCatalogue } from '../core/errors/catalogue.ts';
 import { hasCode } from '../core/errors/has-code.ts';
-import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
+import { errorText, KlusterError, userValuesOf } from '../core/errors/kluster-error.ts';
 import type { CliContext } from './context.ts';
 import { CommandExit, exitCodeOf } from './exit.ts';
 import { jobCommands } from './job-commands.ts';
 import { createProgram } from './program.ts';
 import { trustingFetch } from '../trust/cli/trusting-fetch.ts';
 import { startAgentServer, startManagerServer } from './servers.ts';
-import { printable } from './table.ts';
 import { processTerminal, remark, type Terminal } from './terminal.ts';
 
 /** Prints the error and its hint. */
 function report(terminal: Terminal, thrown: unknown): void {
   // Commander has printed its own errors already; a command that throws CommandExit has printed everything.
   if (thrown instanceof CommanderError || thrown instanceof CommandExit) return;
-  const lines = errorText(thrown).split('\n').map(printable);
-  remark(terminal, `error: ${lines.join('\n')}`);
+  remark(terminal, `error: ${withValues(errorText(thrown), userValuesOf(thrown))}`);
   if (thrown instanceof KlusterError) remark(terminal, `hint: ${errorCatalogue[thrown.kind].hint}`);
 }
 

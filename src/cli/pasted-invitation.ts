@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline';
+import { invitationIn, longestMail } from '../core/wrapped-invitation.ts';
 import type { CliContext } from './context.ts';
 import { remark } from './terminal.ts';
 
@@ -12,8 +13,14 @@ export async function pastedInvitation(
 ): Promise<string> {
   if (process.stdin.isTTY) remark(terminal, `Paste the invitation that \`${command}\` has printed:`);
   const lines = createInterface({ input: process.stdin, signal: interrupted });
-  const line = await lines[Symbol.asyncIterator]().next();
+  let text = '';
+  for await (const line of lines) {
+    text += `${line}\n`;
+    const hasGivenUp =
+      process.stdin.isTTY && line.trim() === '' && (text.trim() === '' || text.includes('kluster-'));
+    if (hasGivenUp || text.length > longestMail || invitationIn(text) !== undefined) break;
+  }
   lines.close();
   interrupted.throwIfAborted();
-  return line.done === true ? '' : line.value.trim();
+  return invitationIn(text) ?? text.trim();
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { printableLines } from '../core/printable.ts';
 import { packageVersion } from '../system/package-version.ts';
 import { addAgentCommand } from './commands/agent.ts';
 import { addAuditCommands } from './commands/audit.ts';
@@ -63,7 +64,7 @@ ${exitCodeHelp}`,
     .exitOverride()
     .configureOutput({
       writeOut: (text) => context.terminal.stdout.write(text),
-      writeErr: (text) => context.terminal.stderr.write(text),
+      writeErr: (text) => context.terminal.stderr.write(printableLines(text)),
     })
     .showHelpAfterError('(run with --help for usage)');
 

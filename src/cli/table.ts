@@ -1,3 +1,5 @@
+import { printable } from '../core/printable.ts';
+
 export type Cell = string | number | boolean | null | undefined;
 
 export interface Column<Row> {
@@ -26,14 +28,6 @@ export function shortened(text: string, columns: number): string {
     if (width > columns) return `${text.slice(0, fitting)}…`;
   }
   return text;
-}
-
-/**
- * Removes control characters from external text, because they could control the terminal, or change the direction of the
- * rest of the line.
- */
-export function printable(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]+/gu, ' ');
 }
 
 function cellText(cell: Cell): string {

@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream';
+import { printableLines } from '../core/printable.ts';
 
 /** The terminal or program that gets the output. */
 export interface Terminal {
@@ -17,8 +18,9 @@ export const processTerminal: Terminal = {
   columns: () => process.stderr.columns || 80,
 };
 
+/** No text reaches a terminal with its escapes, wherever it has come from. */
 export function printLine(terminal: Terminal, text: string): void {
-  terminal.stdout.write(`${text}\n`);
+  terminal.stdout.write(`${printableLines(text)}\n`);
 }
 
 /** JSON.stringify escapes only the control characters below the space, but terminals obey others too. */
@@ -33,5 +35,5 @@ export function printJson(terminal: Terminal, value: unknown): void {
 
 /** Prints a note on stderr, for people; results go to stdout. */
 export function remark(terminal: Terminal, text: string): void {
-  terminal.stderr.write(`${text}\n`);
+  terminal.stderr.write(`${printableLines(text)}\n`);
 }

@@ -1,7 +1,7 @@
 import type { JobJson, StepJson } from '../core/api/rest-types.ts';
+import { printable } from '../core/printable.ts';
 import { pause } from '../core/timing.ts';
 import type { ManagerApi } from './manager-api.ts';
-import { printable } from './table.ts';
 import { remark, type Terminal } from './terminal.ts';
 
 export interface WatchOptions {

@@ -14,13 +14,13 @@ import {
 } from '../core/api/diagnostics-json.ts';
 import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
+import { printable } from '../core/printable.ts';
 import { diagnosticsRequest } from '../http/rest/diagnostics-request.ts';
 import { localDiagnostics } from '../manager/diagnostics/local-diagnostics.ts';
 import { fileInArchive } from '../system/tar-archive.ts';
 import { connectManager, homeOf, type CliContext, type GlobalOptions } from './context.ts';
 import { usageError } from './exit.ts';
 import { withCatalog } from './server-access.ts';
-import { printable } from './table.ts';
 import { printJson, printLine, remark } from './terminal.ts';
 
 export interface DiagnosticsOptions extends GlobalOptions {

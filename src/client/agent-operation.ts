@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { OperationProgress, OperationRequest, OperationView } from '../core/agent-protocol.ts';
-import { KlusterError } from '../core/errors/kluster-error.ts';
+import { fromReport, KlusterError } from '../core/errors/kluster-error.ts';
 import type { Json } from '../core/json.ts';
 import { doubledDelayMs, sleep } from '../core/timing.ts';
-import { isErrorName, type AgentClient, type CallOptions } from './agent.ts';
+import type { AgentClient, CallOptions } from './agent.ts';
 
 /** Runs operations: an agent, or the manager for its own metadata server. */
 export type OperationHost = Pick<
@@ -44,8 +44,7 @@ export async function runOperation(
     if (view.state === 'running') await sleep(Math.max(0, nextAt - performance.now()), signal);
   }
   if (view.error === null) return view.result;
-  const { kind: error, message } = view.error;
-  throw new KlusterError(isErrorName(error) ? error : 'agent_refused', message);
+  throw fromReport(view.error);
 }
 
 /**

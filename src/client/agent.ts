@@ -25,8 +25,8 @@ import type {
   StopRequest,
   Strays,
 } from '../core/agent-protocol.ts';
-import { errorCatalogue, type ErrorName } from '../core/errors/catalogue.ts';
-import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
+import type { ErrorName } from '../core/errors/catalogue.ts';
+import { errorText, isErrorName, KlusterError } from '../core/errors/kluster-error.ts';
 import type { InstanceId } from '../core/ids.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import { colonAddress, type AgentPlace, type CpuLimit, type HostPort } from '../core/model.ts';
@@ -84,9 +84,6 @@ const instancePath = (id: InstanceId, verb = ''): string => `/v1/instances/${enc
 const certificatePath = '/v1/certificate';
 
 const operationPath = (key: string): string => `/v1/operations/${encodeURIComponent(key)}`;
-
-export const isErrorName = (kind: unknown): kind is ErrorName =>
-  typeof kind === 'string' && Object.hasOwn(errorCatalogue, kind);
 
 /** The agent of one machine. Every method has a deadline and throws a KlusterError. */
 export class AgentClient {

@@ -1,10 +1,10 @@
-import { errorCatalogue, type ErrorName } from '../core/errors/catalogue.ts';
-import { KlusterError, type SqlFaultJson, type Violation } from '../core/errors/kluster-error.ts';
+import {
+  isErrorName,
+  KlusterError,
+  type SqlFaultJson,
+  type Violation,
+} from '../core/errors/kluster-error.ts';
 import { isJsonObject, type Json } from '../core/json.ts';
-
-function isErrorName(kind: unknown): kind is ErrorName {
-  return typeof kind === 'string' && Object.hasOwn(errorCatalogue, kind);
-}
 
 function violationOf(value: Json): Violation | undefined {
   if (!isJsonObject(value)) return undefined;

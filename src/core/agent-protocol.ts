@@ -1,3 +1,4 @@
+import type { ReportedError } from './errors/kluster-error.ts';
 import type { CpuLimit } from './model.ts';
 import type { InstanceId } from './ids.ts';
 import type { Json, JsonObject } from './json.ts';
@@ -260,7 +261,7 @@ export interface OperationView {
   /** The result of a finished operation. */
   readonly result: Json;
   /** The error of a failed operation; the same request starts it again. */
-  readonly error: { readonly kind: string; readonly message: string } | null;
+  readonly error: ReportedError | null;
 }
 
 export interface OperationProgress {

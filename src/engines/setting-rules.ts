@@ -1,4 +1,5 @@
 import { parseBoolean } from '../core/parameters/boolean.ts';
+import { isSecretSetting, secretMask } from '../core/parameters/secrecy.ts';
 
 /** The values of one setting with which Kluster keeps its promises. */
 export interface SettingRule {
@@ -48,7 +49,8 @@ export function harmfulValues(
 ): readonly string[] {
   const found = values.flatMap(([name, value]) => {
     const broken = brokenRule(rules, name, value);
-    return broken === undefined ? [] : [[name, `${name} is ${JSON.stringify(value)}: ${broken}`] as const];
+    const shown = isSecretSetting(name, value) ? secretMask : JSON.stringify(value);
+    return broken === undefined ? [] : [[name, `${name} is ${shown}: ${broken}`] as const];
   });
   return [...new Map(found).values()].toSorted();
 }

@@ -1,10 +1,12 @@
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { withoutQuotedValues } from './quoted-values.ts';
 
 interface SqlFault {
   readonly code: string | undefined;
   readonly errno: number | undefined;
   readonly sqlState: string | undefined;
   readonly lost: boolean;
+  readonly userValues?: readonly string[];
 }
 
 /**
@@ -24,7 +26,7 @@ export class EngineSqlError extends KlusterError {
   readonly connectionLost: boolean;
 
   constructor(message: string, fault: SqlFault, cause?: unknown) {
-    super('engine_sql', message, { cause });
+    super('engine_sql', message, { cause, userValues: fault.userValues });
     this.symbol = fault.code;
     this.errno = fault.errno;
     this.sqlState = fault.sqlState;
@@ -71,9 +73,13 @@ export function sqlError(
   const number = property(thrown, 'errno');
   const sqlState = textProperty(thrown, 'sqlState') ?? (sqlStateLike.test(code ?? '') ? code : undefined);
   const log = logged.length === 0 ? '' : ` Its log: ${logged.join(' | ')}`;
-  return new EngineSqlError(`${server}: ${doing}: ${messageOf(thrown)}${log}`, {
+  const errno = typeof number === 'number' && number > 0 ? number : undefined;
+  const routine = textProperty(thrown, 'routine');
+  const { message, userValues } = withoutQuotedValues(messageOf(thrown), { sqlState, errno, routine });
+  return new EngineSqlError(`${server}: ${doing}: ${message}${log}`, {
+    userValues,
     code,
-    errno: typeof number === 'number' && number > 0 ? number : undefined,
+    errno,
     sqlState,
     lost: sqlState === undefined || /^(08|57P0|25P0[34])/.test(sqlState) || sessionEnded.has(number),
   });

@@ -1,6 +1,7 @@
 import type { FastifyBaseLogger } from 'fastify';
 import { errorText } from '../core/errors/kluster-error.ts';
 import type { JsonObject } from '../core/json.ts';
+import { withValuesOf } from '../core/user-values.ts';
 import type { JobView } from '../jobs/mission.ts';
 import type { JobTypes } from './job-types.ts';
 
@@ -13,7 +14,8 @@ export function attachmentOf<Services>(
   logger: FastifyBaseLogger,
 ): JsonObject | null {
   try {
-    return jobTypes.mission(view.jobType)?.attachment(view) ?? null;
+    const attachment = jobTypes.mission(view.jobType)?.attachment(view) ?? null;
+    return attachment && withValuesOf(view.error, attachment);
   } catch (error) {
     logger.error({ job: view.id, reason: errorText(error) }, 'the attachment of a job could not be made');
     return null;

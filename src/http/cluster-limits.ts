@@ -71,16 +71,20 @@ export async function requireParsedClusters<Services>(
   const {
     jobType,
     paras: schema,
-    isForInstallation,
+    touches,
   } = definition.kind === 'mission' ? definition.mission : definition.job;
-  if (isForInstallation === true)
+  if (touches === 'installation')
     throw new KlusterError(
       'forbidden',
       `${limitOf(caller)}, but ${jobType} needs a token for the whole installation`,
     );
-  const concerned = await server.clustersNamed(schema, paras);
+  const concerned = await server.clustersNamed(schema, paras, touches);
   if (maySee(caller, concerned)) return;
-  if (concerned.length > 0) throw hiddenCluster(caller, `${jobType} names another one`);
+  if (concerned.length > 0)
+    throw hiddenCluster(
+      caller,
+      `${jobType} ${touches === 'pair' ? 'needs both clusters of a pair' : 'names another one'}`,
+    );
   throw new KlusterError(
     'forbidden',
     `${limitOf(caller)}, but ${jobType} without a cluster in its parameters is for the whole installation`,

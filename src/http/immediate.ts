@@ -4,7 +4,7 @@ import type { Json, JsonObject } from '../core/json.ts';
 import { parseParameters } from '../core/parameters/parse.ts';
 import type { PreviewJson } from '../core/api/rest-types.ts';
 import type { ImmediateJob } from '../jobs/immediate.ts';
-import { shownParas } from '../jobs/secrets.ts';
+import { shownParas, withoutSecretsOf } from '../jobs/secrets.ts';
 
 /** In ms; consoles wait for at most 30 s. */
 const answerDeadlineMs = 25_000;
@@ -44,6 +44,8 @@ export async function answerImmediately<Services>(
     await Promise.race([answer, anyAborted(deadline.signal)]);
     deadline.signal.throwIfAborted();
     return await answer;
+  } catch (error) {
+    throw withoutSecretsOf(job.paras, parsed.value as JsonObject, error);
   } finally {
     clearTimeout(timer);
     deadline.release();

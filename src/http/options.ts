@@ -6,6 +6,7 @@ import type Type from 'typebox';
 import type { Json } from '../core/json.ts';
 import type { AuditEntryJson, AuditVerdictJson } from '../core/api/rest-types.ts';
 import type { NamedCluster } from '../core/parameters/names.ts';
+import type { Touched } from '../core/parameters/references.ts';
 import type { ImmediateJob } from '../jobs/immediate.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
 import type { AnyMission } from '../jobs/mission.ts';
@@ -71,7 +72,11 @@ export interface ServerOptions<Services> {
    * Ids of the clusters that parameters name, with their schema. Null stands for a reference to something that belongs
    * to no cluster.
    */
-  readonly clustersNamed: (schema: Type.TObject, paras: Json) => Promise<readonly (number | null)[]>;
+  readonly clustersNamed: (
+    schema: Type.TObject,
+    paras: Json,
+    touches: Touched,
+  ) => Promise<readonly (number | null)[]>;
   /** What has a name that may stand for its id. */
   readonly namedClusters: () => Promise<readonly NamedCluster[]>;
   /** For /metrics. */

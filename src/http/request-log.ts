@@ -1,12 +1,13 @@
 import type { FastifyRequest } from 'fastify';
 import { errorText, type KlusterError } from '../core/errors/kluster-error.ts';
+import { withoutTokens } from '../core/parameters/secrecy.ts';
 import type { Caller } from './access.ts';
 import { CallerGone } from './caller-gone.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Whether the failure has been logged already. */
-    failureLogged: boolean;
+    /** Null until it has been logged. */
+    failure: KlusterError | null;
     /** Owner of the token, or the system user. Empty if no authentication is needed. */
     caller: Caller;
   }
@@ -35,10 +36,16 @@ export const logRedaction = {
  * reason, and messages never contain secrets.
  */
 export function logFailure(request: FastifyRequest, error: KlusterError): void {
-  if (request.failureLogged || error.cause instanceof CallerGone) return;
-  request.failureLogged = true;
-  const [path] = request.url.split('?', 1);
-  const line = { method: request.method, path, kind: error.kind, code: error.code, reason: errorText(error) };
+  if (request.failure !== null || error.cause instanceof CallerGone) return;
+  request.failure = error;
+  const [path] = withoutTokens(request.url).split('?', 1);
+  const line = {
+    method: request.method,
+    path,
+    kind: error.kind,
+    code: error.code,
+    reason: withoutTokens(errorText(error)),
+  };
   if (error.status === 500) request.log.error({ ...line, stack: error.stack }, 'request failed');
   else request.log.warn(line, 'request refused');
 }

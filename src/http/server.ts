@@ -15,6 +15,7 @@ import { bearerToken } from '../trust/core/bearer-tokens.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
 import { checkAccess, tokenReader, type Caller } from './access.ts';
+import { addAuditing } from './audited.ts';
 import { Emit, emitPath, sendFailure } from './emit/emit.ts';
 import { addClusterLimits } from './cluster-limits.ts';
 import { addConsole } from './console.ts';
@@ -48,6 +49,7 @@ import { addTableRoutes } from './rest/tables.ts';
 import { addTopologyRoutes } from './rest/topology.ts';
 import { Sessions, type Session } from './sessions.ts';
 import { addTypedInput } from './typed-input.ts';
+import { addUserValues } from './user-values.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -122,7 +124,7 @@ function addAccessChecks<Services>(
     config.public === true ||
     url === healthPath ||
     (config.public === 'unless tokens' && tokens.length === 0);
-  app.decorateRequest('failureLogged', false);
+  app.decorateRequest('failure', null);
   app.decorateRequest('caller');
   app.decorateRequest('rawBody', null);
   /** With `none`, everybody is an administrator. */
@@ -283,9 +285,11 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
   app.setSerializerCompiler(() => (value: unknown) => JSON.stringify(value));
   if (certificate !== undefined) addTlsCheck(app);
   addAccessChecks(app, options, callers);
-  addClusterLimits(app);
   if (options.others !== undefined)
     addPassingOn(app, { leadership: options.leadership, others: options.others });
+  addAuditing(app, options.audit);
+  addClusterLimits(app);
+  addUserValues(app);
   addErrorHandling(app);
   addJsonParser(app);
   await app.register(swagger, {
@@ -312,7 +316,7 @@ export async function createServer<Services>(options: ServerOptions<Services>): 
     );
     addHealth(scope, options);
     addConsole(scope);
-    if (pairs !== undefined) addPeerCalls(scope, pairs);
+    if (pairs !== undefined) addPeerCalls(scope, pairs, options.audit);
     addOpenApi(scope, jobTypes);
     await scope.register(async (rest) => addRestRoutes(rest, options, { jobTypes, streams, callers }), {
       prefix: '/api/v1',

@@ -3,6 +3,7 @@ import Type from 'typebox';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import { booleanRule, parseBoolean } from '../core/parameters/boolean.ts';
+import { chosenWord } from '../core/parameters/choice.ts';
 import { metadataKeyword } from '../core/parameters/fields.ts';
 import { hasNames, idCalled, isName, withIds, type NamedCluster } from '../core/parameters/names.ts';
 import { parseParameters, shownValue } from '../core/parameters/parse.ts';
@@ -71,6 +72,8 @@ async function typed(
     if (value === undefined) throw new KlusterError('bad_request', broken(booleanRule));
     return value;
   }
+  const words = schema['enum'];
+  if (Array.isArray(words)) return chosenWord(words.map(String), text) ?? text;
   if (!isName(text)) return text;
   if (isUnit(unit)) {
     const value = parseQuantity(text, unit);
@@ -87,7 +90,7 @@ async function typed(
   throw new KlusterError('cluster_not_found', broken(found.rule));
 }
 
-/** Lets the routes read booleans, units and names as job types do. */
+/** Lets the routes read booleans, choices, units and names as job types do. */
 export function addTypedInput<Services>(app: FastifyInstance, server: Server<Services>): void {
   app.addHook('preValidation', async (request) => {
     const { params, querystring, body } = request.routeOptions.schema ?? {};

@@ -1,5 +1,6 @@
 import type Type from 'typebox';
 import type { JsonObject } from '../core/json.ts';
+import type { Touched } from '../core/parameters/references.ts';
 
 /** A job type that answers at once, without a job: all queries and a few small changes. */
 export interface ImmediateJob<Services, Paras extends Type.TObject = Type.TObject> {
@@ -12,8 +13,7 @@ export interface ImmediateJob<Services, Paras extends Type.TObject = Type.TObjec
    * Whether it changes anything. Then it uses POST instead of GET in REST, and is written to the audit log.
    */
   readonly changes: boolean;
-  /** See `Mission.isForInstallation`. */
-  readonly isForInstallation?: true;
+  readonly touches: Touched;
   /**
    * The attachment of the reply.
    * @throws KlusterError if there is none

@@ -3,6 +3,7 @@ import type { JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
 import { sharedAbort } from '../core/shared-abort.ts';
 import { sleep, whenAborted } from '../core/timing.ts';
+import { valuesField } from '../core/user-values.ts';
 import { checkedPrepared, type AnyMission, type AnyParas, type JobError } from './mission.ts';
 import { runBounded } from './deadline.ts';
 import { isStaleEpoch, type JobEnvironment } from './environment.ts';
@@ -20,7 +21,8 @@ const prepareDeadlineMs = 60_000;
 const repairsPollMs = 200;
 
 export function jobErrorOf(error: KlusterError, mask: (text: string) => string): JobError {
-  return { kind: error.kind, code: error.code, message: mask(error.message), hint: error.hint };
+  const { kind, code, message, hint, userValues } = error;
+  return { kind, code, message: mask(message), hint, ...valuesField(userValues.map(mask)) };
 }
 
 /** Runs one job to its end, from its first step or from where the earlier leader left it. */

@@ -4,6 +4,7 @@ import type { PlanJson } from '../core/api/plan-json.ts';
 import { KlusterError, type Violation } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
+import type { Touched } from '../core/parameters/references.ts';
 import type { PlanNode, StepContext, StepWork } from './plan.ts';
 
 /** Job states as spelled in the API and in `cluster_general_job_log.status`. */
@@ -42,6 +43,7 @@ export interface JobError {
   readonly code: number;
   readonly message: string;
   readonly hint: string;
+  readonly user_values?: readonly string[];
 }
 
 /** The complete state of one job. */
@@ -114,8 +116,7 @@ export interface Mission<
    * locks only waits: see `StepContext.allowRepairs`.
    */
   readonly isRepair?: true;
-  /** True if tokens for certain clusters must not submit it, because it gives power over the machines that clusters share. */
-  readonly isForInstallation?: true;
+  readonly touches: Touched;
   /** Reads and decides; must not change anything. Its result is stored. */
   prepare(context: StepContext<Services>, paras: Type.Static<Paras>): Promise<Type.Static<Prepared>>;
   plan(paras: Type.Static<Paras>, prepared: Type.Static<Prepared>): PlanNode<Services>;

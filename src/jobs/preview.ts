@@ -11,7 +11,7 @@ import { placePlan } from './placed-plan.ts';
 import { plainJson } from './plain-json.ts';
 import { planJson } from './plan-walk.ts';
 import type { StepContext } from './plan.ts';
-import { secretValues, maskerOf, shownParas } from './secrets.ts';
+import { maskerOf, secretValues, shownParas, withoutSecretsOf } from './secrets.ts';
 import { admittedRequest } from './submission.ts';
 
 /** In ms; short, because a user waits for the answer. */
@@ -40,6 +40,8 @@ export async function previewJob<Services>(
     signal: stopping,
     run: (signal) =>
       mission.prepare(contextOf({ services, signal, note: (text) => notes.push(mask(text)) }), paras),
+  }).catch((error: unknown) => {
+    throw withoutSecretsOf(mission.paras, paras as JsonObject, error);
   });
   const decided = checkedPrepared(mission, plainJson(prepared, `what ${mission.jobType} prepared`));
   const known = await database.read(async (sql) => ({

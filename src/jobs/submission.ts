@@ -4,14 +4,14 @@ import { findIdempotentJob, insertJob } from '../catalog/jobs.ts';
 import type { NewJob, StoredJob } from '../catalog/job-records.ts';
 import { KlusterError, violationsError } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
-import { sortedJson, type Json } from '../core/json.ts';
+import { sortedJson, type Json, type JsonObject } from '../core/json.ts';
 import { normaliseParas, parseParameters } from '../core/parameters/parse.ts';
 import { references } from '../core/parameters/references.ts';
 import { requestSignature, seal } from '../trust/core/seal.ts';
 import type { JobSubmission } from './directory.ts';
 import { storedEvent, type JobEvent } from './job-event.ts';
 import type { AnyMission, AnyParas } from './mission.ts';
-import { shownParas, shownRequest } from './secrets.ts';
+import { shownParas, shownRequest, withoutSecretsOf } from './secrets.ts';
 
 interface SubmissionEnvironment<Services> {
   readonly database: MetadataDatabase;
@@ -40,7 +40,9 @@ async function admittedLocks<Services>(
   services: Services,
   paras: AnyParas,
 ): Promise<readonly string[]> {
-  const admission = await mission.admit(services, paras);
+  const admission = await mission.admit(services, paras).catch((error: unknown) => {
+    throw withoutSecretsOf(mission.paras, paras as JsonObject, error);
+  });
   if (!admission.admitted) throw violationsError(admission.violations);
   for (const lock of admission.locks) {
     if (lock === '' || lock.length > maximumLockLength) {

@@ -265,10 +265,10 @@ async function serve({ home, config, logger, resources }: Assembly, parts: Parts
 const clusterLookups = (source: {
   readonly catalog: Catalog;
 }): Pick<ServerOptions<Services>, 'clustersNamed' | 'namedClusters'> => ({
-  clustersNamed: (schema, paras) =>
+  clustersNamed: (schema, paras, touches) =>
     source.catalog.database.read(async (sql) => {
       const named = await clustersOf(sql, references(schema, paras));
-      if (!('rcr_id' in schema.properties)) return named;
+      if (touches !== 'pair') return named;
       // A job for a pair can close or replace both of its clusters.
       const sides = (await source.catalog.sides.list(sql)).filter(({ cluster }) => named.includes(cluster));
       return [...named, ...sides.flatMap(({ isLocal, peer }) => (isLocal ? [peer.cluster] : []))];
@@ -327,7 +327,7 @@ function newestServices(elector: LeaderElector): Services {
     get certificates() {
       return newest().certificates;
     },
-    answerPeer: (envelope, signal) => newest().answerPeer(envelope, signal),
+    answerPeer: (...call) => newest().answerPeer(...call),
     get targetsFile() {
       return newest().targetsFile;
     },

@@ -167,7 +167,7 @@ export class Term {
       apiScheme: apiScheme(options.config),
       managers: options.peers,
       certificates: this.#watches.certificates,
-      answerPeer: (envelope, signal) => answerPeer(this.services, envelope, signal),
+      answerPeer: (...call) => answerPeer(this.services, ...call),
       jobs: {
         submit: (submission) => this.jobs.submit(submission),
         waitFor: (id, signal) => this.jobs.waitFor(id, signal),

@@ -25,6 +25,7 @@ const acceptParas = Type.Object({
 export const acceptLostWrites = defineImmediateJob<Services>()({
   jobType: 'accept_lost_writes',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Allow a failover after a power failure, although the last writes may be lost',
   paras: acceptParas,
   example: { cluster_id: '1', shard_id: '1' },

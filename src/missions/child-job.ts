@@ -1,11 +1,10 @@
 import { findIdempotentJob } from '../catalog/jobs.ts';
-import { KlusterError } from '../core/errors/kluster-error.ts';
+import { fromReport, KlusterError } from '../core/errors/kluster-error.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
 import type { JobView } from '../jobs/mission.ts';
 import type { Step, StepContext } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
-import { isErrorName } from '../client/agent.ts';
 
 type Context = StepContext<Services>;
 
@@ -65,7 +64,7 @@ export async function runJob(context: Context, jobType: string, paras: JsonObjec
   const job = await context.services.jobs.waitFor(id, context.signal);
   if (job.status === 'done') return job;
   const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
-  throw new KlusterError(isErrorName(job.error?.kind) ? job.error.kind : 'agent_refused', message);
+  throw fromReport({ kind: '', ...job.error, message });
 }
 
 function ignoreEnded(error: unknown): void {

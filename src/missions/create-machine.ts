@@ -26,6 +26,7 @@ const survey = Type.Object({
 export const createMachine = defineMission<Services>()({
   jobType: 'create_machine',
   aliases: [],
+  touches: 'installation',
   summary: 'Register a machine',
   paras: createMachineParas,
   prepared: Type.Object({}),

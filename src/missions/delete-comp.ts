@@ -53,6 +53,7 @@ type DeleteCompPrepared = Type.Static<typeof deleteCompPrepared>;
 export const deleteComp = defineMission<Services>()({
   jobType: 'delete_comp',
   aliases: ['delete_comps'],
+  touches: 'named clusters',
   summary: 'Delete a compute node from a cluster',
   paras: deleteCompParas,
   prepared: deleteCompPrepared,

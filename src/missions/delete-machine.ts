@@ -34,6 +34,7 @@ type DeleteMachineParas = Type.Static<typeof deleteMachineParas>;
 export const deleteMachine = defineMission<Services>()({
   jobType: 'delete_machine',
   aliases: [],
+  touches: 'installation',
   summary: 'Remove a machine without nodes',
   paras: deleteMachineParas,
   prepared: Type.Object({}),

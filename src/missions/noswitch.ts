@@ -100,6 +100,7 @@ const setNoswitchParas = Type.Object({
 export const setNoswitch = defineImmediateJob<Services>()({
   jobType: 'set_noswitch',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Suspend automatic failover for some time',
   paras: setNoswitchParas,
   example: { type: '1', timeout: '3600', cluster_id: '1', shard_id: '1' },
@@ -120,6 +121,7 @@ export const setNoswitch = defineImmediateJob<Services>()({
 export const delNoswitch = defineImmediateJob<Services>()({
   jobType: 'del_noswitch',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Allow automatic failover again',
   paras: Type.Object(scopeParas),
   example: { cluster_id: '1', shard_id: '1' },

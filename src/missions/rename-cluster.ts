@@ -38,6 +38,7 @@ const renameClusterParas = Type.Object({
 export const renameCluster = defineImmediateJob<Services>()({
   jobType: 'rename_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Change the nick name of a cluster',
   paras: renameClusterParas,
   example: { cluster_id: '7', nick_name: 'orders' },

@@ -40,6 +40,7 @@ type SetMachinePrepared = Type.Static<typeof prepared>;
 export const setMachine = defineMission<Services>()({
   jobType: 'set_machine',
   aliases: [],
+  touches: 'installation',
   summary: 'Allow or prevent new nodes on a machine',
   paras: setMachineParas,
   prepared,

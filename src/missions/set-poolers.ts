@@ -53,6 +53,7 @@ type SetPoolersPrepared = Type.Static<typeof setPoolersPrepared>;
 export const setPoolers = defineMission<Services>()({
   jobType: 'set_poolers',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Install poolers beside the compute nodes of a cluster, or remove them',
   paras: setPoolersParas,
   prepared: setPoolersPrepared,

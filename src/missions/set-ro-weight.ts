@@ -31,6 +31,7 @@ const setRoWeightParas = Type.Object({
 export const setRoWeight = defineImmediateJob<Services>()({
   jobType: 'set_ro_weight',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set the share of reads that a storage node serves',
   paras: setRoWeightParas,
   example: { hostaddr: '192.168.0.2', port: '57001', ro_weight: '2' },

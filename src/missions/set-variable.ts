@@ -1,9 +1,10 @@
 import Type from 'typebox';
 import { setClients } from '../catalog/nodes/node-sizes.ts';
-import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
+import { errorText, KlusterError, userValuesOf } from '../core/errors/kluster-error.ts';
 import { clientsOf } from '../core/limits.ts';
 import { colonAddress, type ComputeNode } from '../core/model.ts';
 import { choice, hostAddress, port, text } from '../core/parameters/fields.ts';
+import { isPlainSetting } from '../core/parameters/secrecy.ts';
 import { alterSystem } from '../engines/postgres/settings.ts';
 import { highestConnections, readPostgresSizes } from '../engines/postgres/sizes.ts';
 import { serverSettings } from '../engines/server-settings.ts';
@@ -32,6 +33,7 @@ const setVariableParas = Type.Object({
   }),
   value: text({
     description: 'The new value.',
+    secretUnless: isPlainSetting,
     minLength: 0,
     maxLength: 65_535,
     codes,
@@ -50,6 +52,7 @@ const setVariableParas = Type.Object({
 export const setVariable = defineImmediateJob<Services>()({
   jobType: 'set_variable',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set a variable of a storage node or compute node',
   paras: setVariableParas,
   example: {
@@ -80,6 +83,7 @@ export const setVariable = defineImmediateJob<Services>()({
       const at = colonAddress(paras);
       throw new KlusterError('variable_write', `${variable} at ${at} cannot be set: ${errorText(error)}`, {
         cause: error instanceof Error ? error.cause : undefined,
+        userValues: userValuesOf(error),
       });
     }
     const isLimit = found.kind === 'compute' && variable === 'max_connections';

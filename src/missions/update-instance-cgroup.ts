@@ -58,6 +58,7 @@ type Prepared = Type.Static<typeof prepared>;
 export const updateInstanceCgroup = defineMission<Services>()({
   jobType: 'update_instance_cgroup',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Limit the processor time of a storage node or compute node',
   paras: updateInstanceCgroupParas,
   prepared,

@@ -67,6 +67,7 @@ type FormerMachine = Type.Static<typeof formerMachine>;
 export const updateMachine = defineMission<Services>()({
   jobType: 'update_machine',
   aliases: [],
+  touches: 'installation',
   summary: 'Change the settings of a machine',
   paras: updateMachineParas,
   prepared,

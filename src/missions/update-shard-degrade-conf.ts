@@ -29,6 +29,7 @@ const defaultSeconds = 25;
 export const updateShardDegradeConf = defineImmediateJob<Services>()({
   jobType: 'update_shard_degrade_conf',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set whether commits of a shard may wait for fewer replicas',
   paras: updateShardDegradeConfParas,
   example: { cluster_id: '1', shard_id: '1', conf_degrade_state: 'ON', conf_degrade_time: '25' },

@@ -45,6 +45,7 @@ const edition = { work_mode: 'enterprise' };
 export const getClusterDetail = defineImmediateJob<Services>()({
   jobType: 'get_cluster_detail',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Describe one cluster',
   paras: Type.Object({
     cluster_name: Type.Optional(

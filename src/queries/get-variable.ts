@@ -2,6 +2,8 @@ import Type from 'typebox';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../core/model.ts';
 import { hostAddress, port, text } from '../core/parameters/fields.ts';
+import { isSecretSetting } from '../core/parameters/secrecy.ts';
+import { hidden } from '../core/user-values.ts';
 import { serverSettings } from '../engines/server-settings.ts';
 import type { SqlSession } from '../engines/sql.ts';
 import { EngineSqlError } from '../engines/sql-error.ts';
@@ -25,6 +27,7 @@ async function askedNode(services: Services, at: HostPort, signal: AbortSignal):
 export const getVariable = defineImmediateJob<Services>()({
   jobType: 'get_variable',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Read a variable of a storage or compute node',
   paras: Type.Object({
     hostaddr: hostAddress({ names: 'node', description: 'address of the node', codes, example: '10.0.0.1' }),
@@ -44,6 +47,8 @@ export const getVariable = defineImmediateJob<Services>()({
     const read = (session: SqlSession) => serverSettings[engine].read(session, paras.variable);
     try {
       const value = await access[engine](paras, signal, read, timeouts);
+      if (value !== undefined && isSecretSetting(paras.variable, value))
+        return { result: 'true', value: hidden, user_values: [value] };
       if (value !== undefined) return { result: 'true', value };
     } catch (error) {
       if (!(error instanceof EngineSqlError)) throw error;

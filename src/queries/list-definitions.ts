@@ -41,6 +41,7 @@ const definitionOf = (row: SqlRow) => ({
 export const listDefinitions = defineImmediateJob<Services>()({
   jobType: 'list_definitions',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List the schema changes of a cluster with their times, newest first',
   paras: Type.Object({
     cluster_id: identifier({

@@ -23,6 +23,7 @@ const listNoswitchParas = Type.Object({
 export const listNoswitch = defineImmediateJob<Services>()({
   jobType: 'list_noswitch',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List shards without automatic failover',
   paras: listNoswitchParas,
   example: { cluster_id: 'all' },

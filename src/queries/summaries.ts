@@ -10,6 +10,7 @@ import { takesConnection } from '../system/reach.ts';
 export const getClusterSummary = defineImmediateJob<Services>()({
   jobType: 'get_cluster_summary',
   aliases: [],
+  touches: 'installation',
   summary: 'List the clusters, with the numbers of their nodes',
   paras: Type.Object({}),
   example: {},
@@ -39,6 +40,7 @@ export const getClusterSummary = defineImmediateJob<Services>()({
 export const getMachineSummary = defineImmediateJob<Services>()({
   jobType: 'get_machine_summary',
   aliases: [],
+  touches: 'installation',
   summary: 'List the machines, and whether their agents answer',
   paras: Type.Object({}),
   example: {},
@@ -61,6 +63,7 @@ const connectDeadlineMs = 1000;
 export const getMetaSummary = defineImmediateJob<Services>()({
   jobType: 'get_meta_summary',
   aliases: [],
+  touches: 'installation',
   summary: 'List the metadata servers',
   paras: Type.Object({}),
   example: {},
@@ -80,6 +83,7 @@ export const getMetaSummary = defineImmediateJob<Services>()({
 export const getMetaMode = defineImmediateJob<Services>()({
   jobType: 'get_meta_mode',
   aliases: [],
+  touches: 'installation',
   summary: 'Show the replication mode of the metadata servers',
   paras: Type.Object({}),
   example: {},

@@ -3,6 +3,7 @@ import type Type from 'typebox';
 import Value from 'typebox/value';
 import { unlessMissing } from '../core/errors/has-code.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
+import { decodeJson } from '../core/json-text.ts';
 import { savedText } from '../core/saved-text.ts';
 import { replaceFile } from './replace-file.ts';
 
@@ -32,12 +33,9 @@ export async function readJsonFile<Schema extends Type.TSchema>(
 ): Promise<Type.Static<Schema> | undefined> {
   const text = await readTextFile(path);
   if (text === undefined) return undefined;
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    throw new KlusterError('configuration', `${path} is not JSON`, { cause: error });
-  }
+  const decoded = decodeJson(text);
+  if ('problem' in decoded) throw new KlusterError('configuration', `${path} ${decoded.problem}`);
+  const value: unknown = decoded.value;
   if (Value.Check(schema, value)) return value;
   const broken = Value.Errors(schema, value)
     // Another error of the same field names the key; this one only says "schema is false".

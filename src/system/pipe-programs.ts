@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
+import { hidden } from '../core/user-values.ts';
 import type { EngineUser } from './engine-user.ts';
 import { asUser, cleanEnvironment, type ProgramCommand } from './run-program.ts';
 
@@ -63,8 +64,11 @@ async function ended(process: ChildProcess, { command }: PipedProgram): Promise<
     complaints = `${complaints}${part.toString('utf8')}`.slice(-shownOutput);
   });
   const name = command.file.split('/').at(-1) ?? command.file;
+  // psql quotes the rows that a server refuses.
   const failure = (why: string): KlusterError =>
-    new KlusterError('program_failed', `${name} failed: ${why} ${complaints.trim()}`);
+    new KlusterError('program_failed', `${name} failed: ${why} ${hidden}`, {
+      userValues: [complaints.trim()],
+    });
   return new Promise((resolve, reject) => {
     process.once('error', (error) => {
       reject(failure(errorText(error)));

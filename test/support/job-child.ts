@@ -83,6 +83,7 @@ function stubbornStep(): Step<Effects> {
 const sample = defineMission<Effects>()({
   jobType: 'sample',
   aliases: [],
+  touches: 'named clusters',
   summary: 'makes files',
   paras: Type.Object({
     ending: choice(['fails', 'forward'], { description: 'how it ends', codes: { invalid: 70_005 } }),

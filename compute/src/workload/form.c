@@ -30,6 +30,16 @@ typedef enum Bracket
 	BRACKET_ROW	  /* of VALUES */
 } Bracket;
 
+/* Where the reader is in SET name = value, value. Such a value needs no quotes. */
+typedef enum Setting
+{
+	SETTING_NONE,
+	SETTING_NAME,
+	SETTING_VALUE,
+	SETTING_END,
+	SETTING_COLUMNS /* the SET of UPDATE */
+} Setting;
+
 typedef struct Reader
 {
 	KlusterForm *form;
@@ -40,6 +50,7 @@ typedef struct Reader
 	bool follows_value; /* or a word */
 	bool is_cut;
 	bool has_made_up_names; /* drivers number their savepoints, cursors and prepared statements */
+	Setting setting;
 	int tokens;
 	int values;
 	int depth;
@@ -272,9 +283,39 @@ is_made_up_name(const Reader *reader, KlusterToken token)
 			 IS(token, "no") || IS(token, "chain"));
 }
 
+static Setting
+setting_after(const Reader *reader, KlusterToken token)
+{
+	if (is_sign(token, ';'))
+		return SETTING_NONE;
+	switch (reader->setting)
+	{
+		case SETTING_COLUMNS:
+			return SETTING_COLUMNS;
+		case SETTING_NAME:
+			if (is_sign(token, '=') || (IS(token, "to") && !is_sign(reader->previous, '.')))
+				return SETTING_VALUE;
+			return token.kind != KLUSTER_TOKEN_SIGN || is_sign(token, '.') ? SETTING_NAME : SETTING_NONE;
+		case SETTING_VALUE:
+			return SETTING_END;
+		case SETTING_END:
+			/* Also other signs than the comma, because people forget the quotes around a-b or a@b. */
+			if (token.kind == KLUSTER_TOKEN_SIGN || IS(reader->first, "set"))
+				return SETTING_VALUE;
+			break;
+		case SETTING_NONE:
+			break;
+	}
+	if (IS(token, "update") && peek(reader).kind != KLUSTER_TOKEN_SIGN)
+		return SETTING_COLUMNS;
+	return IS(token, "set") ? SETTING_NAME : SETTING_NONE;
+}
+
 static bool
 is_value(const Reader *reader, KlusterToken token)
 {
+	if (reader->setting == SETTING_VALUE || (reader->setting == SETTING_END && IS(reader->first, "set")))
+		return !IS(token, "default");
 	if (reader->has_made_up_names && is_made_up_name(reader, token))
 		return true;
 	if (reader->form->has_secret && IS(reader->previous, "password"))
@@ -367,6 +408,7 @@ kluster_read_form(KlusterForm *form, const char *text, int length, KlusterReadin
 			reader.has_made_up_names = IS(token, "savepoint") || IS(token, "release") ||
 									   IS(token, "rollback") || IS(token, "deallocate") ||
 									   IS(token, "close") || IS(token, "declare");
+		reader.setting = setting_after(&reader, token);
 		reader.previous = token;
 	}
 	/* The message of the error may quote the part that was not read. */

@@ -7,6 +7,7 @@ import { isDeadlineError, withDeadline } from '../../core/abort.ts';
 import type { OperationProgress, OperationRequest, OperationView } from '../../core/agent-protocol.ts';
 import { KlusterError, errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
 import type { Json } from '../../core/json.ts';
+import { valuesField } from '../../core/user-values.ts';
 import { resealed } from '../../trust/core/reseal.ts';
 import { SerialQueue } from '../../core/serial-queue.ts';
 import { sharedAbort } from '../../core/shared-abort.ts';
@@ -21,7 +22,14 @@ const Stored = Type.Object({
   request: Type.Unknown(),
   state: Type.Union([Type.Literal('running'), Type.Literal('done'), Type.Literal('failed')]),
   result: Type.Unknown(),
-  error: Type.Union([Type.Object({ kind: Type.String(), message: Type.String() }), Type.Null()]),
+  error: Type.Union([
+    Type.Object({
+      kind: Type.String(),
+      message: Type.String(),
+      user_values: Type.Optional(Type.Array(Type.String())),
+    }),
+    Type.Null(),
+  ]),
   /**
    * Data with which the operation continues. Absent if it has stored none, or was started by an earlier
    * version.
@@ -192,7 +200,11 @@ export class Operations {
       if (abort.signal.aborted) return;
       const error = toKlusterError(thrown);
       logger.warn({ operation: key, kind, reason: errorText(thrown) }, 'operation failed');
-      end = { state: 'failed', result: null, error: { kind: error.kind, message: error.message } };
+      end = {
+        state: 'failed',
+        result: null,
+        error: { kind: error.kind, message: error.message, ...valuesField(error.userValues) },
+      };
     }
     operation.stored = { ...stored, ...end, endedAt: Date.now() };
     if (this.#closing) return;

@@ -148,7 +148,7 @@ export class Backups {
     ]);
   }
 
-  /** Existing clusters with at least one backup. */
+  /** Existing clusters with at least one backup. One that has not ended counts as attempted now, so no second one is due. */
   scheduled(sql: Sql): Promise<readonly ScheduledCluster[]> {
     return sql.rows(
       `SELECT newest.cluster_id, newest.cluster_name, newest.series, newest.is_encrypted, newest.storage,
@@ -156,7 +156,8 @@ export class Backups {
               (SELECT MAX(good.tried_at) FROM kluster_backups AS good
                 WHERE good.cluster_id = newest.cluster_id AND JSON_VALUE(good.trial, '$.error') = '') AS verified_at,
               (SELECT MIN(coldbackup_period) FROM shards WHERE db_cluster_id = newest.cluster_id) AS period,
-              (SELECT MAX(job.submitted_at) FROM kluster_jobs AS job WHERE job.job_type = 'manual_backup_cluster'
+              (SELECT MAX(IF(job.phase = 'ended', job.submitted_at, UTC_TIMESTAMP(3)))
+                 FROM kluster_jobs AS job WHERE job.job_type = 'manual_backup_cluster'
                   AND job.locks = JSON_ARRAY(CONCAT('backup:', newest.cluster_id))) AS attempted_at,
               EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
                          AND shards.id NOT IN (SELECT shard_id FROM kluster_mirrors_only)

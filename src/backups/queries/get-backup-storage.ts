@@ -5,6 +5,7 @@ import type { Services } from '../../jobs/services.ts';
 export const getBackupStorage = defineImmediateJob<Services>()({
   jobType: 'get_backup_storage',
   aliases: [],
+  touches: 'installation',
   summary: 'List the backup storages',
   paras: Type.Object({}),
   example: {},

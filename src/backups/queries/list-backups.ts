@@ -9,6 +9,7 @@ const mebibyte = 1024 * 1024;
 export const listBackups = defineImmediateJob<Services>()({
   jobType: 'list_backups',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List the backups of clusters, also of deleted ones',
   paras: Type.Object({
     cluster_id: Type.Optional(

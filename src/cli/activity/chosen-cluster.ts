@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
+import { printable } from '../../core/printable.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
 import { usageError } from '../exit.ts';
 import type { ManagerApi } from '../manager-api.ts';
-import { printable } from '../table.ts';
 
 export interface ClusterOptions extends GlobalOptions {
   readonly cluster?: string;

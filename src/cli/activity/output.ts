@@ -1,5 +1,6 @@
 import type { ActivityJson } from '../../core/api/activity-json.ts';
-import { formatTable, printable, shortened, displayWidth, type Column } from '../table.ts';
+import { printable } from '../../core/printable.ts';
+import { formatTable, shortened, displayWidth, type Column } from '../table.ts';
 import { remark, type Terminal } from '../terminal.ts';
 
 /** In columns; on a narrow terminal a line rather wraps than shows less of its statement. */

@@ -1,6 +1,7 @@
 import { millisecondsText } from '../../core/activity/activity-text.ts';
 import type { StatementDetailJson, StatementJson, StatementListJson } from '../../core/api/activity-json.ts';
-import { printable, type Column } from '../table.ts';
+import { printable } from '../../core/printable.ts';
+import type { Column } from '../table.ts';
 import type { Terminal } from '../terminal.ts';
 import { indented, oneLine, statementTable } from './output.ts';
 

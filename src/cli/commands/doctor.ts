@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { isJsonObject, type Json } from '../../core/json.ts';
 import type { DoctorJson } from '../../core/api/rest-types.ts';
+import { printable } from '../../core/printable.ts';
 import { connectManager, userName, type CliContext, type GlobalOptions } from '../context.ts';
 import { CommandExit, exitCodeOf } from '../exit.ts';
 import type { ManagerApi } from '../manager-api.ts';
-import { printable } from '../table.ts';
-import { printJson, printLine } from '../terminal.ts';
+import { printJson, printLine, remark } from '../terminal.ts';
 import { watchJob } from '../watch-job.ts';
 
 interface DoctorOptions extends GlobalOptions {
@@ -48,7 +48,7 @@ export function addDoctorCommand(program: Command, context: CliContext): void {
 
 function couldNotCheck(context: CliContext, error: unknown): never {
   if (!(error instanceof KlusterError) || exitCodeOf(error) === doctorExit.couldNotCheck) throw error;
-  context.terminal.stderr.write(`kluster: ${error.message}\n`);
+  remark(context.terminal, `kluster: ${error.message}`);
   throw new CommandExit(doctorExit.couldNotCheck);
 }
 

@@ -1,7 +1,8 @@
 import { Option, type Command } from 'commander';
 import type { JobJson, JobLineJson, JobSummaryJson, ListedJobJson } from '../../core/api/rest-types.ts';
+import { printable } from '../../core/printable.ts';
 import { connectManager, type CliContext, type GlobalOptions } from '../context.ts';
-import { formatTable, printable, type Column } from '../table.ts';
+import { formatTable, type Column } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
 import { outcomeLine, waitingText } from '../watch-job.ts';
 import { followJob } from '../follow-job.ts';

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ClusterJson, StatusJson } from '../../core/api/rest-types.ts';
+import { printable } from '../../core/printable.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
 import { pairLine } from '../../standby/cli/pair-text.ts';
 import { readMetadataCredentials } from '../../trust/manager/secrets.ts';
 import { connectManager, homeOf, managerAddress, type CliContext, type GlobalOptions } from '../context.ts';
-import { formatTable, printable } from '../table.ts';
+import { formatTable } from '../table.ts';
 import { printJson, printLine } from '../terminal.ts';
 import { machineColumns } from './topology.ts';
 import { unlessForbidden } from '../../core/errors/has-code.ts';

@@ -1,9 +1,11 @@
+import { valuesMember } from '../user-values.ts';
+
 /** Takes the place of everything that an archive of diagnostics leaves out. */
 export const leftOut = '[removed]';
 
 /** Names of settings and members whose values may be secrets. */
 export const secretName =
-  /passw|passphrase|pwd|secret|token|credential|sealed|verifier|webhook|(?:access|private|api)_?key/i;
+  /passw|passphrase|_pass$|pwd|secret|token|credential|sealed|verifier|webhook|(?:access|private|api)_?key/i;
 
 /**
  * In order. A quoted secret can contain any character, so the rest of its text is removed. Repetitions have limits, so that a long
@@ -23,7 +25,7 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/\b(https?:\/\/[^\s/]{1,300}\/)(?!api\/v1\/|v1\/|doc\/|console)[^\s"')]+/gi, `$1${leftOut}`],
   [/\b(Bearer|Basic) [\w.~+/=-]{16,}/g, `$1 ${leftOut}`],
   [
-    /\b(?:kluster_[\w-]{43}(?![\w-])|kluster-machine-\S{20,}|whsec_\S+|SCRAM-SHA-256\$\S+|A[KS]IA[A-Z\d]{16})/g,
+    /\b(?:kluster_[\w-]{43}(?![\w-])|kluster-(?:machine-|[a-z]{1,20}[-.\d]{1,5}eyJ)\S{20,}|whsec_\S+|SCRAM-SHA-256\$\S+|A[KS]IA[A-Z\d]{16})/g,
     leftOut,
   ],
   // How MySQL and PostgreSQL quote values of rows in errors, which Kluster passes on.
@@ -41,6 +43,7 @@ export const withoutSecretForms = (text: string): string =>
 /** JSON without such forms, and without the texts of members that have the name of a secret. */
 export function jsonWithoutSecrets(value: unknown, clean = withoutSecretForms, indent = 0): string {
   const shown = (name: string, member: unknown): unknown => {
+    if (name === valuesMember) return undefined;
     if (typeof member !== 'string') return member;
     return secretName.test(name) ? leftOut : clean(member);
   };

@@ -1,4 +1,5 @@
 import { isJsonObject, type Json } from '../json.ts';
+import { isApplicationSetting } from '../parameters/secrecy.ts';
 import { leftOut, secretName, withoutSecretForms } from './secret-forms.ts';
 
 /**
@@ -13,9 +14,7 @@ const harmlessTexts =
 const harmlessValue = /^'?(?:-?[\d.]+ ?[a-z]{0,3}|on|off|true|false|)'?$/i;
 
 function shownValue(name: string, value: string): string {
-  // Applications keep their keys in settings of their own, which have a dot.
-  const isForeign = name.includes('.') && !/^(?:kluster|pg_stat_statements|auto_explain)\./.test(name);
-  if (isForeign || (secretName.test(name) && name !== 'password_encryption')) return leftOut;
+  if (isApplicationSetting(name) || (secretName.test(name) && name !== 'password_encryption')) return leftOut;
   return harmlessValue.test(value) || harmlessTexts.test(name) ? withoutSecretForms(value) : leftOut;
 }
 

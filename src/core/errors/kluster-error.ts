@@ -28,6 +28,8 @@ interface KlusterErrorOptions {
   /** Replaces the code of the catalogue entry, because the API has separate numbers for many rules. */
   readonly code?: number;
   readonly sql?: SqlFaultJson | undefined;
+  /** Default: those of the cause. */
+  readonly userValues?: readonly string[] | undefined;
 }
 
 /** The only type of error that users see: an entry of the catalogue with a message. */
@@ -38,6 +40,8 @@ export class KlusterError extends Error {
   readonly violations: readonly Violation[];
   /** What PostgreSQL has said, with the kind `statement_failed`. */
   declare readonly sql?: SqlFaultJson;
+  /** Private, so that no logger finds them. */
+  readonly #userValues: readonly string[];
 
   constructor(kind: ErrorName, message: string, options: KlusterErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -45,6 +49,12 @@ export class KlusterError extends Error {
     this.code = options.code ?? errorCatalogue[kind].code;
     this.violations = options.violations ?? [];
     if (options.sql !== undefined) this.sql = options.sql;
+    this.#userValues = options.userValues ?? userValuesOf(options.cause);
+  }
+
+  /** What the message hides (`user-values.ts`). */
+  get userValues(): readonly string[] {
+    return this.#userValues;
   }
 
   get status(): number {
@@ -55,6 +65,25 @@ export class KlusterError extends Error {
     return errorCatalogue[this.kind].hint;
   }
 }
+
+export function userValuesOf(thrown: unknown): readonly string[] {
+  if (thrown instanceof KlusterError) return thrown.userValues;
+  return thrown instanceof Error ? userValuesOf(thrown.cause) : [];
+}
+
+export const isErrorName = (kind: unknown): kind is ErrorName =>
+  typeof kind === 'string' && Object.hasOwn(errorCatalogue, kind);
+
+/** An error as an agent reports it, or as the catalog stores it. */
+export interface ReportedError {
+  readonly kind: string;
+  readonly message: string;
+  readonly user_values?: readonly string[] | undefined;
+}
+
+/** A later version may report a kind that this one does not know. */
+export const fromReport = ({ kind, message, user_values: userValues }: ReportedError): KlusterError =>
+  new KlusterError(isErrorName(kind) ? kind : 'agent_refused', message, { userValues });
 
 function describeViolation(violation: Violation): string {
   const got = violation.value === undefined ? 'is missing' : `is ${violation.value}`;
@@ -77,6 +106,9 @@ export function throwIfAny([first, ...others]: readonly Violation[]): void {
 /** The text of an error with its causes. A cause that the message already contains is not repeated. */
 export function errorText(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown);
+  // This message of JSON.parse quotes the text, which may have a secret.
+  if (thrown instanceof SyntaxError && /"(?:\.{3})? is not valid JSON$/.test(thrown.message))
+    return 'not valid JSON';
   const text = thrown.message === '' ? thrown.name : thrown.message;
   if (thrown.cause === undefined) return text;
   const cause = errorText(thrown.cause);

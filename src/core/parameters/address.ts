@@ -41,9 +41,14 @@ export interface TypedUrl extends TypedAddress {
 
 /** Unlike `URL` it keeps a port that is the default of the scheme. Queries and fragments are refused. */
 export function parseUrl(text: string): TypedUrl | undefined {
-  const [, scheme, user = '', password, authority = '', path = ''] =
-    /^([a-z][a-z\d+]*):\/\/(?:([^/:@]*)(:[^/]*)?@)?([^/?#]*)([^?#]*?)\/*$/i.exec(text.trim()) ?? [];
-  const address = parseAddress(authority);
+  // In steps, because one pattern for all parts takes cubic time on a text that does not match.
+  const [, scheme, server = '', rest = ''] = /^([a-z][a-z\d+]*):\/\/([^/]*)(.*)$/is.exec(text.trim()) ?? [];
+  const [account = '', user = '', password] = /^([^:@]*)(:.*)?@/s.exec(server) ?? [];
+  const [authority, path] = [server.slice(account.length), rest.replace(/(?<!\/)\/+$/, '')];
+  if (/[?#]/.test(authority + path)) return undefined;
+  // Only an IP address can end at an underscore: containers have names such as shop_db_1.
+  const isName = /^(?![\d.]+_\d+$)[\w.-]+$/.test(authority);
+  const address = isName ? { hostaddr: authority } : parseAddress(authority);
   if (scheme === undefined || address === undefined) return undefined;
   try {
     const decoded = { user: decodeURIComponent(user), path: decodeURIComponent(path) };
@@ -54,8 +59,12 @@ export function parseUrl(text: string): TypedUrl | undefined {
   }
 }
 
-/** For messages and records. */
-export const withoutUrlPassword = (text: string, mask: string): string =>
-  text
-    .replace(/^(\s*[a-z][a-z\d+]*:\/\/[^/:@]*:).*@/is, `$1${mask}@`)
-    .replace(/((?:^|[\s?&])password\s*=).*/is, `$1${mask}`);
+/** Whether it is empty, an address, or a URL that has no place for a password. */
+export function isPlainServer(text: string): boolean {
+  const url = parseUrl(text);
+  if (url !== undefined && (url.hasPassword || /[@;]/.test(url.path))) return false;
+  return (
+    text === '' ||
+    /^(?:[\w.-]+|[\da-f.]*(?::[\da-f.]*){2,})$/i.test((url ?? parseAddress(text))?.hostaddr ?? '')
+  );
+}

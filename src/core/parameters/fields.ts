@@ -1,4 +1,5 @@
 import Type from 'typebox';
+import type { JsonObject } from '../json.ts';
 import type { TextForm } from './forms.ts';
 import type { Unit } from './quantity.ts';
 import { timeRule } from './time.ts';
@@ -24,6 +25,8 @@ export interface FieldOptions {
   readonly example?: string | number | boolean;
   /** The value is never stored, logged or returned as plain text. */
   readonly secret?: boolean;
+  /** For a text that can hold a secret, such as a URL. It counts as one, unless this has parsed it and found none. */
+  readonly secretUnless?: (text: string, others: JsonObject) => boolean;
   /**
    * What the value identifies; not needed if the name of the parameter ends in `_id`. `cluster`: a cluster by its name.
    * `node`: a node by its address and the parameter `port`. Job types without such a parameter are refused for tokens
@@ -45,10 +48,11 @@ export interface FieldMetadata extends Omit<FieldOptions, 'description' | 'examp
 export const metadataKeyword = 'x-kluster';
 
 function annotations(options: FieldOptions): Record<string, unknown> {
-  const { codes, secret = false, names, alsoDeleted, unit, form } = options;
+  const { codes, secret = false, secretUnless, names, alsoDeleted, unit, form } = options;
   const metadata: FieldMetadata = {
     codes,
     secret,
+    ...(secretUnless !== undefined && { secretUnless }),
     ...(names !== undefined && { names }),
     ...(alsoDeleted !== undefined && { alsoDeleted }),
     ...(unit !== undefined && { unit }),

@@ -1,16 +1,19 @@
 import type Type from 'typebox';
 import type { Violation } from '../errors/kluster-error.ts';
+import { decodeJson } from '../json-text.ts';
 import { isJsonObject, type Json, type JsonObject } from '../json.ts';
-import { parseAddress, withoutUrlPassword } from './address.ts';
+import { parseAddress } from './address.ts';
 import { booleanRule, parseBoolean } from './boolean.ts';
+import { chosenWord } from './choice.ts';
 import { metadataKeyword, type FieldCodes, type FieldMetadata } from './fields.ts';
 import { addressParts, spelled } from './forms.ts';
 import { parseQuantity, unitExamples } from './quantity.ts';
+import { isSecretValue, looksSecret, secretMask } from './secrecy.ts';
 import { splitOutsideQuotes } from './sql-name.ts';
 import { brokenTimeRule, parseTime } from './time.ts';
 
 /** The keywords of JSON Schema that `fields.ts` uses. */
-interface FieldSchema {
+export interface FieldSchema {
   readonly type?: string;
   readonly enum?: readonly string[];
   readonly minimum?: number;
@@ -34,11 +37,11 @@ export type ParseResult<T> =
 
 const codeWithoutField = 70_005;
 const shownValueLength = 60;
-const hiddenValue = '********';
 
 /** The JSON of a value, shortened for error messages. */
 export function shownValue(value: unknown): string {
   const json = JSON.stringify(value) ?? String(value);
+  if (looksSecret(json)) return secretMask;
   return json.length <= shownValueLength ? json : `${json.slice(0, shownValueLength)}…`;
 }
 
@@ -70,32 +73,25 @@ function brokenForm(schema: FieldSchema, text: string): string | undefined {
   return undefined;
 }
 
-const withoutPassword = <T>(value: T): T | string =>
-  typeof value === 'string' ? withoutUrlPassword(value, hiddenValue) : value;
+/** Whether one of these parameters can hold a secret. Then so can everything else that comes with them. */
+export const takesSecrets = ({ properties = {} }: FieldSchema): boolean =>
+  Object.values(properties).some(
+    ({ [metadataKeyword]: field }) => field?.secret === true || field?.secretUnless !== undefined,
+  );
 
 class Parser {
   readonly violations: Violation[] = [];
 
-  /** Set while a secret parameter is checked, so that its value does not appear in a message. */
-  private secret = false;
+  /** The fields whose values must not appear in a message. */
+  private readonly secrets = new Set<string>();
 
   private report(field: string, value: unknown, rule: string, code: number): undefined {
-    const shown = this.secret ? hiddenValue : shownValue(withoutPassword(value));
+    const shown = this.secrets.has(field) ? secretMask : shownValue(value);
     this.violations.push({ field, value: value === undefined ? undefined : shown, rule, code });
     return undefined;
   }
 
   parse(schema: FieldSchema, value: Json, field: string): Json | undefined {
-    const outer = this.secret;
-    this.secret = outer || (schema[metadataKeyword]?.secret ?? false);
-    try {
-      return this.parseOpenly(schema, value, field);
-    } finally {
-      this.secret = outer;
-    }
-  }
-
-  private parseOpenly(schema: FieldSchema, value: Json, field: string): Json | undefined {
     const codes = codesOf(schema);
     if (schema.enum !== undefined) return this.parseChoice(schema.enum, value, field, codes);
     switch (schema.type ?? 'none') {
@@ -117,12 +113,7 @@ class Parser {
   }
 
   private parseChoice(words: readonly string[], value: Json, field: string, codes: FieldCodes) {
-    // Commands have hyphens where the API has underscores.
-    const word = isScalar(value) ? String(value).trim().toLowerCase().replaceAll('-', '_') : '';
-    const meaning = parseBoolean(word);
-    const found =
-      words.find((candidate) => candidate.toLowerCase().replaceAll('-', '_') === word) ??
-      words.find((candidate) => meaning !== undefined && parseBoolean(candidate) === meaning);
+    const found = isScalar(value) ? chosenWord(words, String(value)) : undefined;
     return found ?? this.report(field, value, `must be one of ${words.join(', ')}`, codes.invalid);
   }
 
@@ -225,7 +216,11 @@ class Parser {
   }
 
   parseObject(schema: FieldSchema, given: Json, field: string, codes: FieldCodes): JsonObject | undefined {
-    if (!isJsonObject(given)) return this.report(field, given, 'must be a JSON object', codes.invalid);
+    if (takesSecrets(schema)) this.secrets.add(field);
+    if (!isJsonObject(given)) return this.report(field, given, objectRule(given), codes.invalid);
+    for (const [key, property] of Object.entries(schema.properties ?? {}))
+      if (isSecretValue(property[metadataKeyword], given[key] ?? null, given))
+        this.secrets.add(`${field}.${key}`);
     const value = this.withAddressParts(schema, given, field);
     const required = new Set(schema.required);
     const parsed: Record<string, Json> = {};
@@ -253,6 +248,12 @@ class Parser {
   }
 }
 
+function objectRule(given: Json): string {
+  const decoded =
+    typeof given === 'string' && given.trimStart().startsWith('{') ? decodeJson(given) : undefined;
+  return `must be a JSON object${decoded !== undefined && 'problem' in decoded ? `, but ${decoded.problem}` : ''}`;
+}
+
 function rangeText({ minimum = 0, maximum, not }: FieldSchema, value: Json, field: string): string {
   const upTo = String(maximum ?? Number.MAX_SAFE_INTEGER);
   if (not !== undefined) return `from 1 to ${upTo}, or -1 for the metadata cluster`;
@@ -273,12 +274,8 @@ function isScalar(value: Json): value is string | number | boolean {
 /** Items with commas, or a JSON array as text. */
 function itemsIn(value: string): Json {
   if (!value.trimStart().startsWith('[')) return [...splitText(value)];
-  try {
-    return JSON.parse(value) as Json;
-  } catch {
-    // The message shows the text.
-    return value;
-  }
+  const decoded = decodeJson(value);
+  return 'value' in decoded ? decoded.value : value;
 }
 
 function splitText(value: string): readonly string[] {
@@ -295,12 +292,8 @@ export function normaliseParas(paras: Json | undefined): Json {
   if (paras === undefined || paras === null || paras === '') return {};
   if (Array.isArray(paras) && paras.length === 0) return {};
   if (typeof paras !== 'string') return paras;
-  try {
-    return normaliseParas(JSON.parse(paras) as Json);
-  } catch (error) {
-    if (error instanceof SyntaxError) return paras;
-    throw error;
-  }
+  const decoded = decodeJson(paras);
+  return 'value' in decoded ? normaliseParas(decoded.value) : paras;
 }
 
 /**
@@ -317,17 +310,4 @@ export function parseParameters<Schema extends Type.TObject>(
   const [first, ...rest] = parser.violations;
   if (first !== undefined) return { ok: false, violations: [first, ...rest] };
   return { ok: true, value: value as Type.Static<Schema> };
-}
-
-/** A copy of `paras` for records and logs, without the values of secret parameters. */
-export function redactSecrets(schema: Type.TObject, paras: Json | undefined): Json {
-  const normalised = normaliseParas(paras);
-  if (!isJsonObject(normalised)) return {};
-  const properties = (schema as FieldSchema).properties ?? {};
-  return Object.fromEntries(
-    Object.entries(normalised).map(([key, value]) => [
-      key,
-      properties[key]?.[metadataKeyword]?.secret === true ? hiddenValue : withoutPassword(value),
-    ]),
-  );
 }

@@ -2,6 +2,14 @@ import { isJsonObject, type Json, type JsonObject } from '../json.ts';
 import type { HostPort } from '../model.ts';
 import { metadataKeyword } from './fields.ts';
 
+/**
+ * What a job type reads or changes. A token for certain clusters must hold for all of it.
+ * - `named clusters`: those to which the references in its parameters lead. Without any, it means all clusters.
+ * - `pair`: also their standby or primary clusters in this installation.
+ * - `installation`: also what clusters share, such as machines, or what gives power over it.
+ */
+export type Touched = 'named clusters' | 'pair' | 'installation';
+
 /** An object of a cluster that a parameter identifies. */
 export type Reference =
   | { readonly kind: 'cluster' | 'shard' | 'comp'; readonly id: number }

@@ -32,7 +32,9 @@ function partsOf(given: string): Readonly<Record<string, string | undefined>> | 
 
 /** Why `parseTime` refuses the text. */
 export const brokenTimeRule = (text: string): string =>
-  partsOf(text) === undefined ? timeRule : 'must be a time that exists: there is no such date or time of day';
+  partsOf(text) === undefined
+    ? timeRule
+    : 'must be a time that exists: there is no such date or time of day, or no such offset';
 
 /** The end of a message about a time in the future, which is often a local time east of Greenwich. */
 export function zoneHint(text: string): string {
@@ -61,9 +63,14 @@ export function parseTime(given: string): number | undefined {
   const date = new Date(
     Date.UTC(Number(year), monthIndex, Number(day), hours, Number(minute), Number(second)),
   );
-  const isDay = date.getUTCMonth() === monthIndex && date.getUTCDate() === Number(day);
+  const isDay =
+    date.getUTCFullYear() === Number(year) &&
+    date.getUTCMonth() === monthIndex &&
+    date.getUTCDate() === Number(day);
   if (!isDay || hours > 23 || Number(minute) > 59 || Number(second) > 59) return undefined;
-  return (date.getTime() - offsetMs(offset)) * 1000 + Number(fraction.slice(0, 6).padEnd(6, '0'));
+  const ahead = offsetMs(offset);
+  if (ahead === undefined) return undefined;
+  return (date.getTime() - ahead) * 1000 + Number(fraction.slice(0, 6).padEnd(6, '0'));
 }
 
 function hourOfDay(hour: number, half: string | undefined): number {
@@ -71,8 +78,10 @@ function hourOfDay(hour: number, half: string | undefined): number {
   return hour > 12 ? Number.NaN : (hour % 12) + (half.toLowerCase() === 'pm' ? 12 : 0);
 }
 
-function offsetMs(zoneText: string): number {
+/** Undefined beyond 15:59, as in PostgreSQL. */
+function offsetMs(zoneText: string): number | undefined {
   const [, sign, hours = '0', minutes = '0'] = /([+-])(\d{1,2})(?::?(\d{2}))?$/.exec(zoneText) ?? [];
+  if (Number(hours) > 15 || Number(minutes) > 59) return undefined;
   return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 

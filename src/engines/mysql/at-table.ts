@@ -8,6 +8,10 @@ export async function atTable<T>({ database, table }: TableName, work: () => Pro
   } catch (error) {
     if (!(error instanceof EngineSqlError)) throw error;
     const { symbol: code, errno, sqlState, connectionLost: lost } = error;
-    throw new EngineSqlError(`table ${database}.${table}: ${error.message}`, { code, errno, sqlState, lost });
+    throw new EngineSqlError(
+      `table ${database}.${table}: ${error.message}`,
+      { code, errno, sqlState, lost },
+      error,
+    );
   }
 }

@@ -19,6 +19,9 @@ interface Configured {
 }
 
 function section(name: string, options: Readonly<Record<string, string>>): string {
+  const broken = Object.values(options).find((value) => /[\0\n\r]/.test(value));
+  if (broken !== undefined)
+    throw new RangeError(`not a value of MySQL Router's file: ${JSON.stringify(broken)}`);
   const lines = Object.entries(options).map(([option, value]) => `${option}=${value}\n`);
   return `[${name}]\n${lines.join('')}\n`;
 }

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { KlusterError, toKlusterError } from '../../core/errors/kluster-error.ts';
-import { auditedJob } from '../audited.ts';
+import { askedJobType, auditedJob } from '../audited.ts';
 import { answerImmediately } from '../immediate.ts';
 import { callerGone } from '../caller-gone.ts';
 import { parseJsonBody } from '../json-body.ts';
@@ -65,8 +65,11 @@ export class Emit<Services> {
   }
 
   private async answer(envelope: Envelope, request: FastifyRequest, reply: FastifyReply): Promise<string> {
-    if (envelope.jobType === 'get_status') return this.statusReplies.reply(envelope.jobId, request.caller);
-    const definition = this.jobTypes.find(envelope.jobType);
+    if (envelope.jobType === 'get_status') {
+      request.isAuditDue = false;
+      return this.statusReplies.reply(envelope.jobId, request.caller);
+    }
+    const definition = askedJobType(request, this.jobTypes, envelope.jobType);
     const { paras, userName } = envelope;
     return auditedJob({ request, audit: this.options.audit }, { definition, paras, userName }, (became) =>
       this.done({ envelope, definition, became }, request, reply),

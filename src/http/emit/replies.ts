@@ -1,5 +1,6 @@
 import { sortedJson, type JsonObject } from '../../core/json.ts';
 import type { KlusterError } from '../../core/errors/kluster-error.ts';
+import { valuesMember } from '../../core/user-values.ts';
 
 /**
  * Replies are one line of JSON with the keys in alphabetical order, because shell clients cut out fields by
@@ -12,6 +13,8 @@ export interface Reply {
   /** Decimal digits; "0" means no error. */
   readonly errorCode: string;
   readonly errorInfo: string;
+  /** What `errorInfo` hides. `addUserValues` removes their key before the reply is sent. */
+  readonly userValues?: readonly string[] | undefined;
   readonly jobId: string;
   readonly jobType: string;
   readonly status: ReplyStatus;
@@ -24,10 +27,12 @@ export function acceptReply(jobId: string): string {
 
 /** For all other replies: exactly seven keys. */
 export function fullReply(reply: Reply): string {
+  const { userValues = [] } = reply;
+  const values = userValues.length === 0 ? '' : `"${valuesMember}":${JSON.stringify(userValues)},`;
   return (
     `{"attachment":${sortedJson(reply.attachment)},"error_code":${JSON.stringify(reply.errorCode)},` +
     `"error_info":${JSON.stringify(reply.errorInfo)},"job_id":${JSON.stringify(reply.jobId)},` +
-    `"job_type":${JSON.stringify(reply.jobType)},"status":"${reply.status}","version":"1.0"}\n`
+    `"job_type":${JSON.stringify(reply.jobType)},"status":"${reply.status}",${values}"version":"1.0"}\n`
   );
 }
 
@@ -47,6 +52,7 @@ export function failedReply(error: KlusterError, context: ReplyContext): string 
     attachment: null,
     errorCode: String(error.code),
     errorInfo: errorInfo(error.message, error.hint),
+    userValues: error.userValues,
     ...context,
     status: 'failed',
   });

@@ -79,6 +79,7 @@ export class StatusReplies<Services> {
     return fullReply({
       ...outcome(view, mission?.doneText ?? 'OK'),
       attachment: mission?.attachmentIsWhole === true ? attachment : withProgress(attachment, view),
+      userValues: view.error?.user_values,
       jobId: String(view.id),
       jobType: view.jobType,
     });

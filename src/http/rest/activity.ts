@@ -9,7 +9,6 @@ import type {
   StatementJson,
   StatementListJson,
 } from '../../core/api/activity-json.ts';
-import { includesRole } from '../../core/api/roles.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { maskedStatement } from '../../core/masked-statement.ts';
 import { shownValue } from '../../core/parameters/parse.ts';
@@ -20,6 +19,7 @@ import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import { requireLeader } from '../leadership.ts';
 import type { ServerOptions } from '../options.ts';
 import { requireRole } from '../roles.ts';
+import { seesValues } from '../user-values.ts';
 import * as schemas from './activity-schemas.ts';
 import { periodOf } from './moment.ts';
 import { errorResponses as errors } from './schemas.ts';
@@ -42,13 +42,10 @@ interface Sight {
 /** Also operators get no passwords from the API. */
 const withoutPasswords = (text: string): string => (/password/i.test(text) ? maskedStatement(text) : text);
 
-/**
- * Values are for callers who can read the data anyway, with the SQL console.
- * @throws KlusterError cluster_not_found for a token of other clusters
- */
+/** @throws KlusterError cluster_not_found for a token of other clusters */
 function sightOf({ caller }: FastifyRequest, cluster: number): Sight {
   if (!maySee(caller, [cluster])) throw hiddenCluster(caller, `there is no other cluster ${String(cluster)}`);
-  const isHidden = !includesRole(caller.role, 'operator');
+  const isHidden = !seesValues(caller);
   return { isHidden, shown: (text) => (isHidden || text === null ? null : withoutPasswords(text)) };
 }
 

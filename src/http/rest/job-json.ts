@@ -7,6 +7,7 @@ import type {
   StepJson,
 } from '../../core/api/rest-types.ts';
 import { idKindOf } from '../../core/parameters/references.ts';
+import { withValuesOf } from '../../core/user-values.ts';
 import type { JobEventBase, JobPreview } from '../../jobs/directory.ts';
 import type { JobView, StepView } from '../../jobs/mission.ts';
 import type { StepWork } from '../../jobs/plan.ts';
@@ -95,7 +96,10 @@ export function jobJson(view: JobView, attachment: JsonObject | null): JobJson {
     cancel_requested: view.cancelRequested,
     cancellable: view.cancellable,
     waiting_for: waitingJson(view.waitingFor),
-    steps: view.steps.map(stepJson),
+    steps: view.steps.map((step) => ({
+      ...withValuesOf(view.error, { reason: step.reason }),
+      ...stepJson(step),
+    })),
     notes: view.notes,
     retry_of: view.retryOf,
     attachment,

@@ -11,9 +11,11 @@ import type {
   JobLogJson,
   PreviewJson,
 } from '../../core/api/rest-types.ts';
+import { shownJson } from '../../core/user-values.ts';
 import type { JobView } from '../../jobs/mission.ts';
+import type { Caller } from '../access.ts';
 import { attachmentOf } from '../attachment.ts';
-import { audited, auditedJob } from '../audited.ts';
+import { askedJobType, audited, auditedJob } from '../audited.ts';
 import { callerGone } from '../caller-gone.ts';
 import { maySee, requireParsedClusters } from '../cluster-limits.ts';
 import { checkedUserName } from '../emit/envelope.ts';
@@ -25,6 +27,7 @@ import type { AuditLog, ServerOptions } from '../options.ts';
 import { requestOrigin } from '../request-origin.ts';
 import { requireRole, requireRoleFor } from '../roles.ts';
 import { permittedParas } from '../typed-input.ts';
+import { seesValues } from '../user-values.ts';
 import { streamEvents, type OpenStreams, type ServerSentEvent } from './event-stream.ts';
 import { clustersOfJob, jobEventJson, jobJson, jobSummaryJson, previewJson } from './job-json.ts';
 import { restError } from './problem.ts';
@@ -74,13 +77,16 @@ class JobRoutes<Services> {
     throw new KlusterError('job_not_found', `There is no job ${String(id)}`);
   }
 
-  private json(view: JobView): JobJson {
-    return jobJson(view, attachmentOf(view, this.jobTypes, this.server.logger));
+  /** What steps pass on to each other can have any value, so it is only for callers who see values. */
+  private json(view: JobView, caller: Caller): JobJson {
+    const job = jobJson(view, attachmentOf(view, this.jobTypes, this.server.logger));
+    if (seesValues(caller)) return job;
+    return { ...job, prepared: null, steps: job.steps.map((step) => ({ ...step, output: null })) };
   }
 
   private async accepted(id: JobId, reply: FastifyReply): Promise<JobJson> {
     reply.code(202).header('location', `/api/v1/jobs/${String(id)}`);
-    return this.json(await this.view(id));
+    return this.json(await this.view(id), reply.request.caller);
   }
 
   private async preview(definition: JobDefinition<Services>, paras: Json | undefined): Promise<PreviewJson> {
@@ -92,8 +98,9 @@ class JobRoutes<Services> {
   async submit(request: SubmitRequest, reply: FastifyReply): Promise<JobJson | AnswerJson | PreviewJson> {
     // Fastify has already parsed the body.
     const { paras } = request.body as { readonly paras?: Json };
-    const definition = this.jobTypes.find(request.body.job_type);
+    const definition = askedJobType(request, this.jobTypes, request.body.job_type);
     if (request.query.preview) {
+      request.isAuditDue = false;
       requireRoleFor(request, definition);
       const permitted = await permittedParas(request, definition, { paras, server: this.server });
       requireLeaderFor(definition, this.server.leadership);
@@ -183,7 +190,7 @@ class JobRoutes<Services> {
   }
 
   async one(request: FastifyRequest<{ Params: IdParams }>): Promise<JobJson> {
-    return this.json(await this.visible(request, jobId(request.params.id)));
+    return this.json(await this.visible(request, jobId(request.params.id)), request.caller);
   }
 
   async log(request: FastifyRequest<LogRoute>): Promise<JobLogJson> {
@@ -201,7 +208,10 @@ class JobRoutes<Services> {
     const id = jobId(request.params.id);
     await audited(this.asked(request), { action: 'cancel a job', paras: { job_id: id } }, async () => {
       requireRole(request, 'operator', 'cancel a job');
-      await this.visible(request, id);
+      const { jobType, paras } = await this.visible(request, id);
+      // The job names only one cluster of its pair.
+      if (this.jobTypes.mission(jobType)?.touches === 'pair')
+        await requireParsedClusters(request, this.jobTypes.find(jobType), { paras, server: this.server });
       requireLeader(this.server.leadership, 'cancel a job');
       await this.server.jobs.cancel(id);
     });
@@ -225,18 +235,24 @@ class JobRoutes<Services> {
   }
 
   /** The last event, `end`, contains the whole job, so the client needs no further request. */
-  private async *sse(id: JobId, after: number, signal: AbortSignal): AsyncGenerator<ServerSentEvent> {
+  private async *sse(
+    id: JobId,
+    after: number,
+    caller: Caller,
+    signal: AbortSignal,
+  ): AsyncGenerator<ServerSentEvent> {
+    const shown = (data: object): string => shownJson(JSON.stringify(data), seesValues(caller));
     let last = after;
     for await (const event of this.server.jobs.events(id, { after, signal })) {
       last = event.sequence;
-      yield { id: last, event: event.type, data: JSON.stringify(jobEventJson(event)) };
+      yield { id: last, event: event.type, data: shown(jobEventJson(event)) };
     }
     if (signal.aborted) return;
     const view = await this.view(id);
     // The next leader continues the job, and the client requests the stream again from its last event on.
     if (view.phase !== 'ended') return;
-    const job = this.json(view);
-    const data = JSON.stringify({ sequence: last, at: job.ended_at, type: 'end', job });
+    const job = this.json(view, caller);
+    const data = shown({ sequence: last, at: job.ended_at, type: 'end', job });
     yield { id: last, event: 'end', data };
   }
 
@@ -248,7 +264,7 @@ class JobRoutes<Services> {
     reply.hijack();
     try {
       const signal = this.streams.signalFor(request, reply.raw);
-      await streamEvents(reply.raw, this.sse(id, after, signal), signal);
+      await streamEvents(reply.raw, this.sse(id, after, request.caller, signal), signal);
     } catch (thrown) {
       logFailure(request, restError(thrown));
     }

@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { errorCatalogue } from '../../core/errors/catalogue.ts';
 import { KlusterError, toKlusterError, type Violation } from '../../core/errors/kluster-error.ts';
 import type { ProblemJson } from '../../core/api/rest-types.ts';
+import { valuesField } from '../../core/user-values.ts';
 import { bodyLimit } from '../json-body.ts';
 import { logFailure } from '../request-log.ts';
 
@@ -59,6 +60,7 @@ function problemOf(error: KlusterError, requestId: string): ProblemJson {
     title: errorCatalogue[error.kind].meaning,
     status: error.status,
     detail: error.message,
+    ...valuesField(error.userValues),
     kind: error.kind,
     code: error.code,
     violations: error.violations.map(({ field, value, rule, code }) => ({

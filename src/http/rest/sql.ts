@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import Type from 'typebox';
 import { maskedStatement } from '../../core/masked-statement.ts';
 import type { StatementResultJson } from '../../core/api/sql-json.ts';
+import { shownParas } from '../../jobs/secrets.ts';
 import { audited } from '../audited.ts';
 import { callerGone } from '../caller-gone.ts';
 import { hiddenCluster, maySee } from '../cluster-limits.ts';
@@ -79,7 +80,11 @@ export function addSqlRoutes<Services>(
     },
     async (request, reply): Promise<StatementResultJson> => {
       const { body, params } = request;
-      const paras = { cluster_id: params.id, ...body, statement: maskedStatement(body.statement) };
+      const paras = {
+        ...shownParas(statementRequest, body),
+        cluster_id: params.id,
+        statement: maskedStatement(body.statement),
+      };
       return audited({ request, audit }, { action: 'run an SQL statement', paras }, async () => {
         check(request);
         if (!maySee(request.caller, [params.id]))

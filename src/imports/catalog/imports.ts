@@ -40,6 +40,7 @@ const WorkSeen = Type.Object({
   comparedRows: Type.Number(),
   lagMs: orNull(Type.Number()),
   problem: orNull(Type.String()),
+  problemValues: Type.Optional(Type.Array(Type.String())),
 });
 export type WorkSeen = Static<typeof WorkSeen>;
 
@@ -56,6 +57,7 @@ interface Changeable {
   readonly phase: ImportPhase;
   readonly failure: string | null;
   readonly failureKind: string | null;
+  readonly failureValues: readonly string[];
   readonly hasSlot: boolean;
   /** Whether the cluster has the definitions that had to wait for the cut-over. */
   readonly isActivated: boolean;
@@ -104,6 +106,7 @@ const columns: Readonly<Record<keyof Changeable, string>> = {
   phase: 'phase',
   failure: 'failure',
   failureKind: 'failure_kind',
+  failureValues: 'failure_values',
   hasSlot: 'has_slot',
   isActivated: 'is_activated',
   sourceEnd: 'source_end',
@@ -147,6 +150,7 @@ function parseImport(row: SqlRow): ImportRecord {
     phase: oneOf(row, 'phase', importPhases),
     failure: textOrNull(row, 'failure'),
     failureKind: textOrNull(row, 'failure_kind'),
+    failureValues: json('failure_values', orNull(Type.Array(Type.String()))) ?? [],
     hasSlot: numberOf(row, 'has_slot') === 1,
     isActivated: numberOf(row, 'is_activated') === 1,
     sourceEnd: oneOf(row, 'source_end', sourceEnds),

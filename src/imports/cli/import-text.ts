@@ -1,4 +1,5 @@
-import { formatTable, printable } from '../../cli/table.ts';
+import { formatTable } from '../../cli/table.ts';
+import { printable } from '../../core/printable.ts';
 import type { CheckReport } from '../core/findings.ts';
 import type { ImportPhase, ImportStatus } from '../core/import-status.ts';
 import { sizeText } from '../../core/size-text.ts';

@@ -10,6 +10,8 @@ export const Finding = Type.Object({
   object: Type.String(),
   problem: Type.String(),
   advice: Type.String(),
+  /** What `problem` hides. */
+  user_values: Type.Optional(Type.Array(Type.String())),
 });
 export type Finding = Static<typeof Finding>;
 
@@ -57,5 +59,8 @@ export function throwIfObstacles(findings: readonly Finding[]): void {
   if (errors.length > shownErrors)
     lines.push(`--dry-run lists ${String(errors.length - shownErrors)} more obstacles.`);
   const isTarget = errors.every(({ topic }) => topic === 'target');
-  throw new KlusterError(isTarget ? 'import_target_not_empty' : 'import_obstacles', lines.join('\n'));
+  const userValues = errors.slice(0, shownErrors).flatMap(({ user_values: values = [] }) => values);
+  throw new KlusterError(isTarget ? 'import_target_not_empty' : 'import_obstacles', lines.join('\n'), {
+    userValues,
+  });
 }

@@ -40,9 +40,12 @@ const ignoredOptions = ['application_name', 'connect_timeout', 'channel_binding'
 const knownOptions = new Set(['sslmode', 'sslrootcert', 'user', 'dbname', 'port', ...ignoredOptions]);
 
 function brokenOption(options: URLSearchParams): string | undefined {
-  const unknown = [...options.keys()].find((name) => !knownOptions.has(name));
-  if (unknown !== undefined)
-    return `has the option ${unknown}, but an import knows only sslmode, sslrootcert, user, dbname and port`;
+  const [unknown, value] = [...options].find(([name]) => !knownOptions.has(name)) ?? [];
+  if (unknown !== undefined) {
+    // Otherwise it may be a piece of a password.
+    const what = /^[a-z_]+$/iu.test(unknown) && value !== '' ? `the option ${unknown}` : 'an unknown option';
+    return `has ${what}, but an import knows only sslmode, sslrootcert, user, dbname and port`;
+  }
   if ((options.get('sslrootcert') ?? 'system') !== 'system')
     return 'must not name a file in sslrootcert. Name it with --ssl-ca-file (in the API: the parameter ssl_ca)';
   return undefined;
@@ -50,10 +53,12 @@ function brokenOption(options: URLSearchParams): string | undefined {
 
 /** Reads a URL as libpq does, but with one host, and without a password. */
 export function parseSourceUrl(text: string): SourcePlace | { readonly rule: string } {
-  if (/^[^/]*\/\/[^/:@]*:.*@|(?:^|[\s?&])password\s*=/isu.test(text)) return { rule: passwordRule };
+  if (/^[^/]*\/\/[^/:@]*:.*@|(?:passw(?:or)?d|pwd)\s*=/isu.test(text)) return { rule: passwordRule };
   const [, base = '', query = ''] = /^([^?]*)\??(.*)$/su.exec(text.trim()) ?? [];
   const url = parseUrl(base);
   if (url === undefined || !/^postgres(?:ql)?$/u.test(url.scheme)) return { rule: urlRule };
+  // Other drivers separate their options in this way. Such a sign in a name is written as %3B or %20.
+  if (/[;&\s][\w ]{1,40}=/u.test(base)) return { rule: `${urlRule}; options follow a question mark` };
   if (!/^[\w.:-]+$/u.test(url.hostaddr)) return { rule: `${urlRule}, with one host name or IP address` };
   if (url.hostaddr.includes(':') && !base.includes('[')) return { rule: `${urlRule}; the port is a number` };
   return withOptions(url, new URLSearchParams(query));

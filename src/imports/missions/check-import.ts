@@ -107,13 +107,13 @@ export async function undoCheck(scope: Scope, place: Place): Promise<void> {
 export const checkImport = defineMission<Services>()({
   jobType: 'check_import',
   aliases: [],
+  touches: 'installation',
   summary: 'Check whether a PostgreSQL database can be imported, and what will differ',
   paras: Type.Object({ ...checkParas.properties, pv_limit: limitFields.pv_limit }),
   prepared: checkPrepared,
   example: exampleParas,
   doneText: 'OK',
   // Functions of the source run as the superuser of a compute node, as they would in pg_restore.
-  isForInstallation: true,
   async admit(services, paras) {
     await requireValid(services, paras, AbortSignal.timeout(admitMs));
     return { admitted: true, locks: [] };

@@ -146,6 +146,7 @@ const endStep = (id: number, phase: 'cancelling' | 'finishing', paras: EndParas)
 
 const common = {
   aliases: [],
+  touches: 'named clusters' as const,
   prepared: namedImport,
   example: { cluster_id: '1' },
   doneText: 'OK',

@@ -86,6 +86,7 @@ const rule: PhaseRule = {
 export const compareImport = defineMission<Services>()({
   jobType: 'compare_import',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Compare all rows of an import with its source again',
   paras: Type.Object(importFields),
   prepared: namedImport,

@@ -163,12 +163,12 @@ const orderCutOver = ({ cluster, database }: Place, cutover: string): Step<Servi
 export const importDatabase = defineMission<Services>()({
   jobType: 'import_database',
   aliases: [],
+  touches: 'installation',
   summary: 'Copy a running PostgreSQL database into a cluster, and keep following its changes',
   paras: importParas,
   prepared: checkPrepared,
   example: exampleParas,
   doneText: 'OK',
-  isForInstallation: true,
   async admit(services, paras) {
     await requireValid(services, paras, AbortSignal.timeout(admitMs));
     return { admitted: true, locks: [importLock(paras.cluster_id, databaseOf(paras))] };

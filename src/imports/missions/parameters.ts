@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import { violationsError, type KlusterError } from '../../core/errors/kluster-error.ts';
-import { withoutUrlPassword } from '../../core/parameters/address.ts';
 import { identifier, integer, text } from '../../core/parameters/fields.ts';
+import { secretMask } from '../../core/parameters/secrecy.ts';
 import { splitOutsideQuotes } from '../../core/parameters/sql-name.ts';
 import { parasError } from '../../core/parameters/violation.ts';
 import type { ImportChoices } from '../core/findings.ts';
@@ -30,6 +30,7 @@ export const from = (description: string) =>
     description,
     codes,
     maxLength: 2000,
+    secretUnless: (url) => !('rule' in parseSourceUrl(url)),
     example: 'postgres://owner@db.example.com/shop?sslmode=require',
   });
 
@@ -121,7 +122,8 @@ function certificatesIn(pem: string): string {
 /** @throws KlusterError invalid_parameters */
 export function sourceOf(paras: Pick<CheckParas, 'from' | 'password' | 'ssl_ca'>): SourceAddress {
   const place = parseSourceUrl(paras.from);
-  if ('rule' in place) throw parasError('from', withoutUrlPassword(paras.from, '********'), place.rule, code);
+  if ('rule' in place)
+    throw violationsError([{ field: 'paras.from', value: secretMask, rule: place.rule, code }]);
   const ca = paras.ssl_ca === undefined ? null : certificatesIn(paras.ssl_ca);
   // Everybody can get a certificate of a public CA for some other name.
   if (place.sslmode === 'verify-ca' && ca === null) throw caError(undefined, 'sslmode=verify-ca needs a CA');

@@ -221,6 +221,7 @@ const wayBackStep = (id: number): Step<Services> => ({
 
 const common = {
   aliases: [],
+  touches: 'named clusters' as const,
   prepared: namedImport,
   example: { cluster_id: '1' },
   doneText: 'OK',

@@ -55,11 +55,11 @@ async function changedSource(
 export const updateImport = defineImmediateJob<Services>()({
   jobType: 'update_import',
   aliases: [],
+  touches: 'installation',
   summary: 'Change the address or the password of the source of an import, or its limits',
   paras: updateParas,
   example: { cluster_id: '1', slot_limit: '20480' },
   changes: true,
-  isForInstallation: true,
   async answer(services, paras, signal) {
     const { catalog } = services;
     const { pv_limit: rate, slot_limit: limit } = paras;

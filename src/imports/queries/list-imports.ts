@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { identifier, text } from '../../core/parameters/fields.ts';
 import { parasError } from '../../core/parameters/violation.ts';
 import { clusterId } from '../../core/ids.ts';
+import { valuesField } from '../../core/user-values.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { ImportRecord } from '../catalog/imports.ts';
@@ -36,6 +37,12 @@ function problemOf({ phase, failure, endedAt, workSeen, watchErrors }: ImportRec
   const [ofWatch = null] = Object.values(watchErrors);
   if (phase === 'returned' || phase === 'cancelling' || phase === 'finishing') return ofWatch;
   return failure ?? workSeen?.problem ?? ofWatch;
+}
+
+function problemValues(one: ImportRecord): readonly string[] | undefined {
+  const problem = problemOf(one);
+  if (problem === one.failure) return one.failureValues;
+  return problem === one.workSeen?.problem ? one.workSeen.problemValues : [];
 }
 
 export function importStatus(one: ImportRecord): ImportStatus {
@@ -79,6 +86,7 @@ export function troubledImports(
 export const listImports = defineImmediateJob<Services>()({
   jobType: 'list_imports',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List imports of databases with their phase, progress and lag',
   paras: Type.Object({
     cluster_id: Type.Optional(
@@ -102,6 +110,6 @@ export const listImports = defineImmediateJob<Services>()({
       return catalog.imports.list(sql, cluster);
     }, signal);
     const named = all.filter((one) => database === undefined || one.database === database);
-    return { imports: named.map((one) => importStatus(one)) };
+    return { imports: named.map((one) => ({ ...importStatus(one), ...valuesField(problemValues(one)) })) };
   },
 });

@@ -14,6 +14,7 @@ import { addCompsPrepared, recordedComps, stepPaths } from './prepared.ts';
 export const addComps = defineMission<Services>()({
   jobType: 'add_comps',
   aliases: ['add_comp'],
+  touches: 'named clusters',
   summary: 'Add compute nodes to a cluster',
   paras: addCompsParas,
   prepared: addCompsPrepared,

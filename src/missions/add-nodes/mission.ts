@@ -17,6 +17,7 @@ import { addNodesPrepared, recordedNodes, stepPaths } from './prepared.ts';
 export const addNodes = defineMission<Services>()({
   jobType: 'add_nodes',
   aliases: ['add_node'],
+  touches: 'named clusters',
   summary: 'Add storage nodes to one shard, to all shards of a cluster, or to the metadata cluster',
   paras: addNodesParas,
   prepared: addNodesPrepared,

@@ -15,6 +15,7 @@ import { addShardsPrepared, recordedShards, stepPaths } from './prepared.ts';
 export const addShards = defineMission<Services>()({
   jobType: 'add_shards',
   aliases: ['add_shard'],
+  touches: 'named clusters',
   summary: 'Add shards to a cluster',
   paras: addShardsParas,
   prepared: addShardsPrepared,

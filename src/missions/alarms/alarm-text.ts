@@ -1,8 +1,9 @@
 import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
+import { printable } from '../../core/printable.ts';
 
 const textIn = (message: AlarmMessage, key: string): string => {
   const value = message.info[key];
-  return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+  return typeof value === 'string' || typeof value === 'number' ? printable(String(value)) : '';
 };
 
 /** One line for people, such as `ERROR storage_node_exception 10.0.0.1:57001: the node is inactive`. */

@@ -56,7 +56,7 @@ export const setAlarmTargetParas = Type.Object({
     text({
       description: 'Address of the sender. Required with `mail_server`.',
       maxLength: 320,
-      pattern: '^[^\\s@<>,]+@[^\\s@<>,]+$',
+      pattern: '^[^\\s@<>,;:]+@[^\\s@<>,]+$',
       patternRule: 'must be a mail address',
       codes,
       example: 'kluster@example.com',
@@ -66,7 +66,7 @@ export const setAlarmTargetParas = Type.Object({
     text({
       description: 'Addresses of the receivers, separated by commas. Required with `mail_server`.',
       maxLength: 4000,
-      pattern: '^[^\\s@<>,]+@[^\\s@<>,]+(,[^\\s@<>,]+@[^\\s@<>,]+)*$',
+      pattern: '^[^\\s@<>,;:]+@[^\\s@<>,]+(,[^\\s@<>,;:]+@[^\\s@<>,]+)*$',
       patternRule: 'must be mail addresses, separated by commas',
       codes,
       example: 'dba@example.com,ops@example.com',

@@ -1,3 +1,4 @@
+import { unescape } from 'node:querystring';
 import { createTransport } from 'nodemailer';
 import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
@@ -27,7 +28,7 @@ export async function sendMail(
     // Mail servers of internal networks often have self-signed certificates. Without a password there is no secret.
     tls: { rejectUnauthorized: isSecure || username !== '' },
     ...(username !== '' && {
-      auth: { user: decodeURIComponent(username), pass: decodeURIComponent(password) },
+      auth: { user: unescape(username), pass: unescape(password) },
     }),
     connectionTimeout: timeoutMs,
     greetingTimeout: timeoutMs,

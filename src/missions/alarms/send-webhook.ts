@@ -1,4 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { unescape } from 'node:querystring';
 import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import type { AlarmAddress } from '../../core/alarm-address.ts';
 import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
@@ -25,25 +26,28 @@ export async function sendWebhook(
 ): Promise<void> {
   const { id, event, type, level, clusterId, at, info } = message;
   const data = { alarm_type: type, level, cluster_id: clusterId, ...info };
-  // Chat programs such as Slack and Mattermost show `text`.
+  // Chat programs such as Slack and Mattermost show `text`. They take <…> for a link or a mention.
   const body = JSON.stringify({
     type: `alarm.${event}`,
     timestamp: at.toISOString(),
-    text: alarmText(message),
+    text: alarmText(message).replaceAll('<', '&lt;'),
     data,
   });
   // The same for each attempt, so that receivers can ignore repetitions.
   const messageId = `kluster-alarm-${String(id)}`;
   const seconds = String(Math.floor(Date.now() / 1000));
-  const { host } = new URL(url);
+  const { host, origin, pathname, search, username, password } = new URL(url);
+  // `fetch` refuses a URL with an account, and quotes it.
+  const account = `${unescape(username)}:${unescape(password)}`;
   let status: number;
   try {
-    const reply = await fetch(url, {
+    const reply = await fetch(origin + pathname + search, {
       method: 'POST',
       // A redirect could lead to a server that only this machine reaches.
       redirect: 'manual',
       headers: {
         'content-type': 'application/json',
+        ...(account !== ':' && { authorization: `Basic ${Buffer.from(account).toString('base64')}` }),
         'webhook-id': messageId,
         'webhook-timestamp': seconds,
         'webhook-signature': signature(secret, `${messageId}.${seconds}.${body}`),

@@ -21,6 +21,9 @@ function addressOf(paras: SetAlarmTargetParas): AlarmAddress {
     return { kind: 'webhook', url: webhook, secret: secret ?? newWebhookSecret() };
   }
   if (server === undefined || !URL.canParse(server)) throw refused('mail_server', 'must be a URL');
+  // Otherwise the account would be taken for the server.
+  if (/[#?].*@/.test(server))
+    throw refused('mail_server', 'must have %23 for # and %3F for ? in its account');
   if (from === undefined) throw refused('mail_from', 'must be given with mail_server');
   if (to === undefined) throw refused('mail_to', 'must be given with mail_server');
   return { kind: 'mail', server, from, to: to.split(',') };
@@ -40,6 +43,7 @@ const trial = (name: string): AlarmMessage => ({
 export const setAlarmTarget = defineImmediateJob<Services>()({
   jobType: 'set_alarm_target',
   aliases: [],
+  touches: 'installation',
   summary: 'Send messages about alarms to a webhook or by mail',
   paras: setAlarmTargetParas,
   example: { name: 'on-call', webhook: 'https://chat.example.com/hooks/x1' },
@@ -57,6 +61,7 @@ export const setAlarmTarget = defineImmediateJob<Services>()({
 export const listAlarmTargets = defineImmediateJob<Services>()({
   jobType: 'list_alarm_targets',
   aliases: [],
+  touches: 'installation',
   summary: 'List where messages about alarms are sent, and whether they arrive',
   paras: Type.Object({}),
   example: {},
@@ -80,6 +85,7 @@ export const listAlarmTargets = defineImmediateJob<Services>()({
 export const deleteAlarmTarget = defineImmediateJob<Services>()({
   jobType: 'delete_alarm_target',
   aliases: [],
+  touches: 'installation',
   summary: 'Send no more messages about alarms to a target',
   paras: Type.Object({ name: targetName }),
   example: { name: 'on-call' },

@@ -17,6 +17,7 @@ import { controlInstancePlan } from './plan.ts';
 export const controlInstance = defineMission<Services>()({
   jobType: 'control_instance',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Start, stop or restart a storage node, compute node, proxy or pooler',
   paras: controlInstanceParas,
   prepared: controlInstancePrepared,

@@ -13,6 +13,7 @@ import { crossFieldViolations } from './rules.ts';
 export const createCluster = defineMission<Services>()({
   jobType: 'create_cluster',
   aliases: [],
+  touches: 'installation',
   summary: 'Create a cluster with shards and compute nodes',
   paras: createClusterParas,
   prepared: createClusterPrepared,

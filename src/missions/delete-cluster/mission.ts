@@ -39,6 +39,7 @@ type DeleteClusterParas = Type.Static<typeof deleteClusterParas>;
 export const deleteCluster = defineMission<Services>()({
   jobType: 'delete_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Delete a cluster with all its data',
   paras: deleteClusterParas,
   prepared: deleteClusterPrepared,

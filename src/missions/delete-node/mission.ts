@@ -14,6 +14,7 @@ import { deleteNodePrepared } from './prepared.ts';
 export const deleteNode = defineMission<Services>()({
   jobType: 'delete_node',
   aliases: ['delete_nodes'],
+  touches: 'named clusters',
   summary: 'Delete a replica from a shard',
   paras: deleteNodeParas,
   prepared: deleteNodePrepared,
@@ -35,7 +36,10 @@ export const deleteNode = defineMission<Services>()({
 /** The keys that consoles read. */
 function deleteNodeAttachment(job: JobView): JsonObject | null {
   const { prepared } = job;
-  if (!Check(deleteNodePrepared, prepared)) return null;
+  if (!Check(deleteNodePrepared, prepared)) {
+    // XPanel shows the reason of a refusal only if there is an attachment.
+    return job.status === 'failed' ? { storage_state: 'failed', storage_hosts: '', shard_id: '' } : null;
+  }
   const part = jobPart(job, () => true);
   return {
     cluster_id: String(prepared.clusterId),

@@ -12,6 +12,7 @@ import { deleteShardPrepared } from './prepared.ts';
 export const deleteShard = defineMission<Services>()({
   jobType: 'delete_shard',
   aliases: ['delete_shards'],
+  touches: 'named clusters',
   summary: 'Delete a shard without tables from a cluster',
   paras: deleteShardParas,
   prepared: deleteShardPrepared,

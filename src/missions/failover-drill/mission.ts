@@ -32,6 +32,7 @@ type DrillParas = Type.Static<typeof drillParas>;
 export const failoverDrill = defineMission<Services>()({
   jobType: 'failover_drill',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Test the failover of a shard: kill its primary while rows are written',
   paras: drillParas,
   prepared: drillPrepared,

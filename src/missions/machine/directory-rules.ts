@@ -48,7 +48,9 @@ function givenDirectories(paras: DirectoryParas): readonly GivenDirectory[] {
 /** Violations in the paths of the requested directories. */
 export function directoryViolations(paras: DirectoryParas): readonly Violation[] {
   return givenDirectories(paras).flatMap(({ field, path, code }) => {
-    const rule = brokenRule(path);
+    // The temporary files are there, and MySQL reads `tmpdir` as a list.
+    const rule =
+      field === 'paras.datadir' && path.includes(':') ? 'must not contain a colon' : brokenRule(path);
     return rule === undefined ? [] : [{ field, value: shownValue(path), rule, code }];
   });
 }

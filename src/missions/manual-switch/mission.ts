@@ -11,6 +11,7 @@ import { manualSwitchPlan, switchSteps } from './plan.ts';
 export const manualSwitch = defineMission<Services>()({
   jobType: 'manual_switch',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Move the primary of a shard to a replica',
   paras: manualSwitchParas,
   prepared: manualSwitchPrepared,

@@ -20,6 +20,7 @@ function exporterJob({ jobType, engine, title, port: example }: ExporterJob) {
   return defineImmediateJob<Services>()({
     jobType,
     aliases: [],
+    touches: 'named clusters',
     summary: `Restart the metrics endpoint of a ${title}, and check it`,
     paras: Type.Object({
       hostaddr: hostAddress({

@@ -17,6 +17,7 @@ const readableByAll = 0o644;
 export const updatePrometheus = defineImmediateJob<Services>()({
   jobType: 'update_prometheus',
   aliases: [],
+  touches: 'installation',
   summary: 'Write the addresses of all metrics endpoints into a file for Prometheus',
   paras: Type.Object({}),
   example: {},

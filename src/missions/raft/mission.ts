@@ -65,6 +65,7 @@ const manager = Type.Object({
 export const raftMission = defineMission<Services>()({
   jobType: 'raft_mission',
   aliases: [],
+  touches: 'installation',
   summary: 'Change the leader of the managers, or add or remove a manager',
   paras: raftParas,
   prepared: Type.Object({ manager }),

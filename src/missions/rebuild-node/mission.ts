@@ -25,6 +25,7 @@ import { parasViolation } from '../../core/parameters/violation.ts';
 export const rebuildNode = defineMission<Services>()({
   jobType: 'rebuild_node',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Replace the data of replicas by a copy of another node',
   paras: rebuildNodeParas,
   prepared: rebuildNodePrepared,

@@ -11,6 +11,7 @@ import { changedNodes, resizePrepared } from './prepared.ts';
 export const resizeCluster = defineMission<Services>()({
   jobType: 'resize_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Change the memory, connections or processor cores of the nodes of a running cluster',
   paras: resizeClusterParas,
   prepared: resizePrepared,

@@ -9,6 +9,7 @@ import { prepareSetClusterVariable, setClusterVariableRules } from './prepare.ts
 export const setClusterVariable = defineMission<Services>()({
   jobType: 'set_cluster_variable',
   aliases: ['set_variables'],
+  touches: 'named clusters',
   summary: 'Set a variable on all storage nodes or all compute nodes of a cluster',
   paras: setClusterVariableParas,
   prepared: setClusterVariablePrepared,

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { choice, identifier, text } from '../../core/parameters/fields.ts';
+import { isPlainSetting } from '../../core/parameters/secrecy.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
 import { resizePrepared } from '../resize-cluster/prepared.ts';
 import { restartedNode } from '../restarts/restart.ts';
@@ -31,7 +32,14 @@ export const setClusterVariableParas = Type.Object({
     codes,
     example: 'innodb_log_buffer_size',
   }),
-  value: text({ description: 'The new value.', minLength: 0, maxLength: 65_535, codes, example: '8388608' }),
+  value: text({
+    description: 'The new value.',
+    secretUnless: isPlainSetting,
+    minLength: 0,
+    maxLength: 65_535,
+    codes,
+    example: '8388608',
+  }),
   type: Type.Optional(
     choice(['integer', 'int', 'string'], {
       description: 'Type of the value. Default: the type of the variable.',

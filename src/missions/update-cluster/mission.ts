@@ -14,6 +14,7 @@ import { updateClusterPrepared } from './prepared.ts';
 export const updateCluster = defineMission<Services>()({
   jobType: 'update_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Update MySQL and PostgreSQL of a cluster, node by node',
   paras: updateClusterParas,
   prepared: updateClusterPrepared,

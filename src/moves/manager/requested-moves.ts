@@ -1,3 +1,4 @@
+import { withValues } from '../../core/user-values.ts';
 import { ownJob } from '../../jobs/directory.ts';
 import {
   beginRequestedMove,
@@ -79,6 +80,9 @@ async function endIfDone(
 ): Promise<void> {
   const [job] = await catalog.database.read((sql) => loadJobs(sql, [request.job]), signal);
   if (job !== undefined && job.phase !== 'ended') return;
-  const failure = job === undefined ? 'its job was deleted' : (job.error?.message ?? null);
+  const failure =
+    job === undefined
+      ? 'its job was deleted'
+      : job.error && withValues(job.error.message, job.error.user_values);
   await catalog.database.write((sql) => endMoveRequest(sql, request, failure), signal);
 }

@@ -18,6 +18,7 @@ const policies = ['top_size', 'top_hit'] as const;
 export const getExpandTableList = defineImmediateJob<Services>()({
   jobType: 'get_expand_table_list',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List the tables of a shard that are the best to move to another shard',
   paras: Type.Object({
     cluster_id: identifier({ description: 'The cluster.', codes: { invalid: 70_503 } }),

@@ -44,6 +44,7 @@ async function examine(
 export const doctor = defineImmediateJob<Services>()({
   jobType: 'doctor',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Compare the catalog with reality, and list the differences',
   paras: Type.Object({
     cluster_id: Type.Optional(

@@ -1,5 +1,6 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { StatementRequestJson, StatementResultJson } from '../../core/api/sql-json.ts';
+import { hidden } from '../../core/user-values.ts';
 import { bounded } from '../../engines/bounded.ts';
 import { closePostgres, openPostgres, type PostgresLink } from '../../engines/postgres/connection.ts';
 import { deadlineError, sqlError } from '../../engines/sql-error.ts';
@@ -116,9 +117,8 @@ function statementError(thrown: unknown): KlusterError | undefined {
   const [detail, hint, at] = [field('detail'), field('hint'), field('position')];
   const more = (label: string, value: string | null): string => (value === null ? '' : ` ${label}: ${value}`);
   const [sqlstate, { message }] = [String(thrown.code), thrown];
-  return new KlusterError(
-    'statement_failed',
-    `${sqlstate}: ${message}.${more('Detail', detail)}${more('Hint', hint)}${more('At character', at)}`,
-    { sql: { sqlstate, message, detail, hint, position: at === null ? null : Number(at) } },
-  );
+  return new KlusterError('statement_failed', `${sqlstate}: ${hidden}`, {
+    userValues: [`${message}.${more('Detail', detail)}${more('Hint', hint)}${more('At character', at)}`],
+    sql: { sqlstate, message, detail, hint, position: at === null ? null : Number(at) },
+  });
 }

@@ -233,6 +233,11 @@ export class Sides {
     await this.setNote(sql, cluster, keysWantedNote, true);
   }
 
+  /** An invitation opens all rows of its cluster, and may have been made with stolen secrets. */
+  async endInvitations(sql: Sql): Promise<void> {
+    await sql.execute('DELETE FROM kluster_pair_invitations');
+  }
+
   async setKeys(sql: Sql, cluster: ClusterId, keys: SideKeys): Promise<void> {
     await sql.execute('UPDATE kluster_sides SET sealed_keys = ? WHERE cluster_id = ?', [
       seal(this.#key, 'pair-keys', JSON.stringify(keys)),

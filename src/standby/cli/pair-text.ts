@@ -1,4 +1,4 @@
-import { printable } from '../../cli/table.ts';
+import { printable } from '../../core/printable.ts';
 import { sizeText } from '../../core/size-text.ts';
 import type { PairStatus } from '../core/pair-status.ts';
 

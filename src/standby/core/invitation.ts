@@ -1,4 +1,5 @@
 import Value from 'typebox/value';
+import { invitationIn } from '../../core/wrapped-invitation.ts';
 import { PeerAccess } from './peer.ts';
 
 /** Stands in place of the name of a pair in the calls of a cluster that is not in the pair yet. */
@@ -11,13 +12,8 @@ export const invitationText = (access: PeerAccess): string =>
 
 /** Undefined if the text is no invitation. Mails and terminals may have broken it into lines. */
 export function parseInvitation(text: string): PeerAccess | undefined {
-  const whole = text.replaceAll(/\s/g, '');
-  if (!whole.startsWith(prefix)) return undefined;
-  try {
-    const access: unknown = JSON.parse(Buffer.from(whole.slice(prefix.length), 'base64url').toString());
-    return Value.Check(PeerAccess, access) && access.pair === invited ? access : undefined;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  const whole = invitationIn(text);
+  if (whole?.startsWith(prefix) !== true) return undefined;
+  const access: unknown = JSON.parse(Buffer.from(whole.slice(prefix.length), 'base64url').toString());
+  return Value.Check(PeerAccess, access) && access.pair === invited ? access : undefined;
 }

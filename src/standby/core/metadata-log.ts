@@ -94,6 +94,7 @@ export type MetadataBatch = Static<typeof MetadataBatch>;
 /** Does not wait for new transactions. It is cheap if `from` is the position of the last answer. */
 export const readMetadataLog = definePeerCall({
   name: 'read-metadata-log',
+  change: null,
   request: Type.Object({ from: MetadataPosition }),
   answer: MetadataBatch,
   deadlineMs: 60_000,

@@ -1,8 +1,8 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import Value from 'typebox/value';
 import { withDeadline, isDeadlineError } from '../../core/abort.ts';
-import { errorCatalogue, type ErrorName } from '../../core/errors/catalogue.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
+import type { ErrorName } from '../../core/errors/catalogue.ts';
+import { isErrorName, KlusterError } from '../../core/errors/kluster-error.ts';
 import { Address } from './side.ts';
 
 /**
@@ -11,6 +11,8 @@ import { Address } from './side.ts';
  */
 export interface PeerCall<Request extends TSchema = TSchema, Answer extends TSchema = TSchema> {
   readonly name: string;
+  /** What it changes at the side that is called, for the audit log; null: nothing but figures. */
+  readonly change: string | null;
   readonly request: Request;
   readonly answer: Answer;
   /** For the whole call, on both sides. */
@@ -64,10 +66,24 @@ export const CallReply = Type.Union([
 ]);
 export type CallReply = Static<typeof CallReply>;
 
-/** Takes a call to the side that it names. */
-export type Carrier = (envelope: CallEnvelope, signal: AbortSignal) => Promise<CallReply>;
+/** Takes a call to the side that it names. That side calls `admitted` when it has accepted the secret. */
+export type Carrier = (
+  envelope: CallEnvelope,
+  signal: AbortSignal,
+  admitted?: (call: PeerCall) => void,
+) => Promise<CallReply>;
 
-const isKnown = (kind: string): kind is ErrorName => Object.hasOwn(errorCatalogue, kind);
+/** These would be taken for errors of this installation: a leader steps down after `stale_epoch`. */
+const ownKinds: ReadonlySet<ErrorName> = new Set(['stale_epoch', 'not_leader', 'unauthorized', 'forbidden']);
+/** In characters; logs and the catalog store it. */
+const longestMessage = 4000;
+
+/** The other site is trusted with one cluster, and what it says must not harm the rest of the installation. */
+export const peerError = (kind: string, message: string): KlusterError =>
+  new KlusterError(
+    isErrorName(kind) && !ownKinds.has(kind) ? kind : 'internal',
+    message.slice(0, longestMessage),
+  );
 
 export function peerThrough(
   { pair, cluster, secret }: Pick<PeerAccess, 'pair' | 'cluster' | 'secret'>,
@@ -86,7 +102,7 @@ export function peerThrough(
       });
       if ('error' in reply) {
         const { kind, message } = reply.error;
-        throw new KlusterError(isKnown(kind) ? kind : 'internal', `the other side says: ${message}`);
+        throw peerError(kind, `the other side says: ${message}`);
       }
       if (Value.Check(answer, reply.answer)) return reply.answer;
       throw new KlusterError(

@@ -75,13 +75,16 @@ export const ClusterView = Type.Object({
 });
 export type ClusterView = Static<typeof ClusterView>;
 
+/** In ms since 1970, within what a `Date` can be. */
+const Time = Type.Number({ minimum: -1e15, maximum: 1e15 });
+
 /** How far the standby has come. Times are in ms since 1970. */
 export const FollowingSeen = Type.Object({
   /** When the figures were taken, by the clock of the standby's manager. */
-  at: Type.Number(),
+  at: Time,
   /** By the clocks of the primary cluster. */
-  receivedUntil: orNull(Type.Number()),
-  appliedUntil: orNull(Type.Number()),
+  receivedUntil: orNull(Time),
+  appliedUntil: orNull(Time),
   /** It includes the deliberate delay. */
   lagMs: orNull(Type.Number()),
   spoolBytes: Type.Number(),

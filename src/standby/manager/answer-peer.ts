@@ -14,6 +14,8 @@ import { invitedHandlers } from '../missions/pair/joining.ts';
 import { peekSides, type Scope } from '../missions/pair/sides.ts';
 import { peerHandlers } from './peer-handlers.ts';
 
+type Admitted = (call: PeerCall) => void;
+
 const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
 
 /** All refusals are equal, so that a stranger learns nothing about the clusters. */
@@ -40,20 +42,26 @@ function handlerFor<Handler extends { readonly call: PeerCall }>(
   );
 }
 
-async function answerInvited({ services, signal }: Scope, envelope: CallEnvelope): Promise<unknown> {
+async function answerInvited(
+  { services, signal }: Scope,
+  envelope: CallEnvelope,
+  admitted: Admitted,
+): Promise<unknown> {
   const { cluster, secret, request } = envelope;
   if (!(await services.catalog.database.read((sql) => pairInvitations.isValid(sql, cluster, secret), signal)))
     throw new KlusterError('pair_invitation_refused', 'the invitation was used or replaced, or has expired');
   const handler = handlerFor(invitedHandlers, envelope);
+  admitted(handler.call);
   return withDeadline(handler.call.deadlineMs, signal, (bounded) =>
     handler.answer({ services, signal: bounded }, clusterId(cluster), request),
   );
 }
 
-async function answer(scope: Scope, envelope: CallEnvelope): Promise<unknown> {
-  if (envelope.pair === invited) return answerInvited(scope, envelope);
+async function answer(scope: Scope, envelope: CallEnvelope, admitted: Admitted): Promise<unknown> {
+  if (envelope.pair === invited) return answerInvited(scope, envelope, admitted);
   const side = await calledSide(scope, envelope);
   const handler = handlerFor(peerHandlers, envelope);
+  admitted(handler.call);
   return withDeadline(handler.call.deadlineMs, scope.signal, (signal) =>
     handler.answer({ services: scope.services, signal, side }, envelope.request),
   );
@@ -64,9 +72,10 @@ export async function answerPeer(
   services: Services,
   envelope: CallEnvelope,
   signal: AbortSignal,
+  admitted: Admitted = () => undefined,
 ): Promise<CallReply> {
   try {
-    return { answer: (await answer({ services, signal }, envelope)) ?? null };
+    return { answer: (await answer({ services, signal }, envelope, admitted)) ?? null };
   } catch (error) {
     signal.throwIfAborted();
     // The caller must not take a lost term of this manager for its own.

@@ -23,6 +23,7 @@ export async function readPairs(catalog: Catalog, sql: Sql): Promise<readonly Pa
 export const listPairs = defineImmediateJob<Services>()({
   jobType: 'list_rcr',
   aliases: [],
+  touches: 'named clusters',
   summary: 'List primary and standby clusters with their state and lag',
   paras: Type.Object({
     cluster_id: Type.Optional(

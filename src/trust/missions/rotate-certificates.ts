@@ -9,6 +9,7 @@ import { namesOf, refuseServing } from '../../missions/nodes/silent-machines.ts'
 export const rotateCertificates = defineMission<Services>()({
   jobType: 'rotate_certificates',
   aliases: [],
+  touches: 'installation',
   summary: 'Replace the certificates of all database servers, and the CA that signs them',
   paras: Type.Object({}),
   /** `former`: id of the authority to replace. */

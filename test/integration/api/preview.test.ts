@@ -1,5 +1,6 @@
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { includesRole, roles } from '../../../src/core/api/roles.ts';
 import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../src/core/model.ts';
 import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/core/api/rest-types.ts';
@@ -13,6 +14,7 @@ import {
   requestFor,
   type KnownCluster,
 } from '../../support/api/foreign-requests.ts';
+import { anyBody, pathFor, roleFor } from '../../support/api/rights.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -141,10 +143,10 @@ describe('a token for one cluster', () => {
     limited = new ManagerClient({ url: installation.url, token });
   });
 
-  const call = (method: string, path: string, body?: object): Promise<Response> =>
+  const call = (method: string, path: string, body?: object, by = token): Promise<Response> =>
     fetch(installation.url + path, {
       method,
-      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      headers: { authorization: `Bearer ${by}`, 'content-type': 'application/json' },
       ...(body !== undefined && { body: JSON.stringify(body) }),
     });
 
@@ -217,6 +219,57 @@ describe('a token for one cluster', () => {
       }
     });
   }, 60_000);
+
+  it.each([...roles, 'operator of another cluster'] as const)(
+    'every job type and route checks the rights of the %s, and audits each change',
+    async (who) => {
+      const isLimited = who === 'operator of another cluster';
+      const role = isLimited ? 'operator' : who;
+      const by = isLimited ? token : (await installation.client.createToken({ name: role, role })).token;
+      const newest = async () => (await installation.client.auditEntries(1))[0]?.id ?? 0;
+      let last = await newest();
+      const outcomeOf = async (method: string, path: string, body?: object) => {
+        const before = last;
+        const answer = await call(method, path, body, by);
+        await answer.body?.cancel();
+        const isRefused = answer.status === 403 || (isLimited && answer.status === 404);
+        last = await newest();
+        return { isRefused, entries: last - before };
+      };
+      for (const type of [...missions, ...immediateJobs]) {
+        const changes = !('changes' in type) || type.changes;
+        const isRefused = isLimited || (changes && role === 'viewer');
+        const request = { job_type: type.jobType, paras: requestFor(type, () => foreign) };
+        // What is allowed must not start.
+        const body = isRefused ? request : { ...request, paras: 'none' };
+        expect(await outcomeOf('POST', '/api/v1/jobs', body), type.jobType).toEqual({
+          isRefused,
+          entries: Number(changes),
+        });
+        if (role === 'viewer')
+          expect(await outcomeOf('POST', '/api/v1/jobs?preview=true', body), type.jobType).toMatchObject({
+            isRefused,
+          });
+        expect(await outcomeOf('POST', '/HttpService/Emit', body), type.jobType).toMatchObject({
+          entries: Number(changes),
+        });
+      }
+      for (const [method, template] of operationsOf(await (await call('GET', '/api/openapi.json')).json())) {
+        if (method === 'POST' && ['/api/v1/jobs', '/HttpService/Emit'].includes(template)) continue;
+        const needed = roleFor(method, template);
+        // The lists that such a token may read have their own test.
+        if (isLimited && needed === 'viewer' && !template.includes('{')) continue;
+        const path = pathFor(template, foreign.cluster_id);
+        expect
+          .soft(await outcomeOf(method, path, method === 'GET' ? undefined : anyBody), path)
+          .toMatchObject({
+            isRefused: isLimited || !includesRole(role, needed),
+            ...(method !== 'GET' && { entries: 1 }),
+          });
+      }
+    },
+    400_000,
+  );
 
   it('shows the figures of its nodes and their machines, and of no others', async () => {
     const addresses = ({ comps }: KnownCluster) => comps.map(colonAddress);

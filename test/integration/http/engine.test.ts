@@ -37,6 +37,7 @@ const codes = { invalid: 70_072 };
 const mission: AnyMission<Gates> = defineMission<Gates>()({
   jobType: 'create_cluster',
   aliases: [],
+  touches: 'installation',
   summary: 'Create nothing, but as slowly as the test likes',
   paras: Type.Object({
     shards: integer({ description: 'shards', codes, minimum: 1, maximum: 256 }),

@@ -8,6 +8,7 @@ const id = identifier({ description: 'An id.', codes: { invalid: 70_005 } });
 const echo = defineImmediateJob<unknown>()({
   jobType: 'echo',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Return the parameters',
   paras: Type.Object({ cluster_id: id, shard_id: id }),
   example: {},

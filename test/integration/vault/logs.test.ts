@@ -162,7 +162,8 @@ test('logs of one node after the other lead to any moment, with branches as they
   await run('image', ...unlogged, 'INSERT INTO app.t VALUES (6)');
   await expect(replay(null)).rejects.toMatchObject({
     kind: 'log_replay_failed',
-    message: expect.stringMatching(/Duplicate entry '6'/) as string,
+    message: expect.stringContaining('Duplicate entry [hidden]') as string,
+    userValues: [expect.stringMatching(/^'6'/)],
   });
   expect(await image()).toMatchObject(nothing);
   await run('image', ...unlogged, 'DELETE FROM app.t WHERE id = 6');

@@ -119,7 +119,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       }
       if (refused > 0)
         expected[`column public.odd.c${String(place)}`] = has(
-          new RegExp(`^${String(refused)} rows? cannot be stored, such as \\(id\\) = \\(\\d+\\) with `, 'u'),
+          new RegExp(`^${String(refused)} rows? cannot be stored, such as \\[hidden\\]`, 'u'),
         );
     }
     expect(Object.keys(expected)).toHaveLength(9);

@@ -27,7 +27,13 @@ afterAll(async () => {
   for (const manager of managers) await manager.end();
 });
 
-const call = definePeerCall({ name: 'greet', request: Type.Null(), answer: Type.Null(), deadlineMs: 10_000 });
+const call = definePeerCall({
+  name: 'greet',
+  change: null,
+  request: Type.Null(),
+  answer: Type.Null(),
+  deadlineMs: 10_000,
+});
 
 /** @returns a function that calls, and gives the kind of the error */
 async function caller(asked: readonly ManagerOfSeveral[]): Promise<() => Promise<unknown>> {

@@ -54,6 +54,7 @@ describe('a pair of two installations', { timeout: 300_000 }, () => {
     const access = parseInvitation(invitation) ?? expect.fail('it cannot be read');
     const other = definePeerCall({
       name: 'application-account',
+      change: null,
       request: Type.Object({}),
       answer: Type.Unknown(),
       deadlineMs: 20_000,

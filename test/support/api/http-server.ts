@@ -22,6 +22,7 @@ const field = (description: string, invalid: number) => ({ description, codes: {
 export const sampleMission: AnyMission<unknown> = defineMission<unknown>()({
   jobType: 'create_sample',
   aliases: ['sample_create'],
+  touches: 'named clusters',
   summary: 'Create a sample',
   paras: Type.Object({
     shards: integer({ ...field('number of shards', 70_072), minimum: 1, maximum: 256 }),
@@ -46,6 +47,7 @@ export const sampleMission: AnyMission<unknown> = defineMission<unknown>()({
 export const sampleQuery: ImmediateJob<unknown> = defineImmediateJob<unknown>()({
   jobType: 'get_sample',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Tell about a sample',
   paras: Type.Object({ name: Type.Optional(text({ ...field('name', 70_097), maxLength: 20 })) }),
   example: { name: 'one' },

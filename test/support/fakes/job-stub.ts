@@ -1,7 +1,6 @@
 import { KlusterError, violationsError } from '../../../src/core/errors/kluster-error.ts';
 import { jobId, type JobId } from '../../../src/core/ids.ts';
-import { isJsonObject } from '../../../src/core/json.ts';
-import { parseParameters, redactSecrets } from '../../../src/core/parameters/parse.ts';
+import { parseParameters } from '../../../src/core/parameters/parse.ts';
 import type {
   JobDirectory,
   JobEventBase,
@@ -11,6 +10,7 @@ import type {
 } from '../../../src/jobs/directory.ts';
 import type { JobLine } from '../../../src/jobs/job-log.ts';
 import type { AnyMission, JobView } from '../../../src/jobs/mission.ts';
+import { shownParas } from '../../../src/jobs/secrets.ts';
 
 interface Watched {
   view: JobView;
@@ -42,9 +42,9 @@ export class JobStub implements JobDirectory {
     if (!parsed.ok) throw violationsError(parsed.violations);
     this.submissions.push(submission);
     const id = jobId(this.jobs.size + 1);
-    const paras = redactSecrets(mission.paras, submission.paras);
+    const paras = shownParas(mission.paras, submission.paras);
     this.jobs.set(id, {
-      view: queuedJob(id, submission, isJsonObject(paras) ? paras : {}),
+      view: queuedJob(id, submission, paras),
       events: [],
       wake: new Set(),
     });

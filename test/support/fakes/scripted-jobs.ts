@@ -48,6 +48,7 @@ function scriptedMission(scripts: Readonly<Record<string, Script>>) {
   return defineMission<ScriptServices>()({
     jobType: 'scripted',
     aliases: ['scripted_alias'],
+    touches: 'named clusters',
     summary: 'does what a test says',
     paras,
     prepared: Type.Object({ script: Type.String(), more: Type.Optional(Type.Unknown()) }),

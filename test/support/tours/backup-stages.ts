@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import { ownJob } from '../../../src/jobs/directory.ts';
 import { expectTransfers } from '../standby/transfers.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';
 import { answerText } from './record-stages.ts';
@@ -55,7 +56,12 @@ export const backupStages: readonly Stage[] = [
       const taken = (await tour.ask('take_backup_key'))['backup_encrypt_key'];
       key = typeof taken === 'string' ? taken : expect.fail('the answer has no key');
       await tour.ask('update_backup_retention', { cluster_id: tour.id, days: '30' });
-      await tour.change('manual_backup_cluster', { urgent: '1' });
+      // A user's backup waits for one that the manager has started, but not for that of another user.
+      const request = { job_type: 'manual_backup_cluster', paras: { cluster_id: tour.id, urgent: '1' } };
+      await tour.client.submit({ ...request, user_name: ownJob(request.job_type, {}).userName });
+      const queued = await tour.submit(request.job_type, request.paras);
+      await expect(tour.client.submit(request)).rejects.toMatchObject({ code: 70_522 });
+      await tour.succeeded(queued);
       expect(Number((await tour.change('verify_backup')).attachment?.['tables'])).toBeGreaterThan(2);
       expect(await answerText(tour, 'list_backups')).toContain((await tour.cluster()).cluster_name);
     },

@@ -1,4 +1,6 @@
 import { expect } from 'vitest';
+import { ManagerClient } from '../../../src/client/manager.ts';
+import { missions } from '../../../src/manager/job-types.ts';
 import { loginAt, one, patiently, sqlAt, type Stage, type Tour } from './tour.ts';
 
 const otherCluster = async ({ client, id }: Tour) =>
@@ -38,6 +40,26 @@ export const standbyStages: readonly Stage[] = [
       await tour.done('copy_standby_shards', { cluster_id: id, shard_id: one(shards[1]).shard_id });
       await untilFollowing(tour);
       await tour.change('rcr_drill', { ...pause, confirm: (await tour.cluster()).nick_name });
+    },
+  },
+  {
+    name: 'a token for one cluster of the pair starts no job of the pair',
+    jobTypes: [],
+    async run(tour) {
+      for (const id of [tour.id, String((await otherCluster(tour)).cluster_id)]) {
+        const { token } = await tour.client.createToken({
+          name: `only-${id}`,
+          role: 'operator',
+          clusters: [id],
+        });
+        const client = new ManagerClient({ url: tour.client.url, token });
+        for (const { jobType } of missions.filter((mission) => mission.jobType.includes('rcr'))) {
+          const paras = { cluster_id: id, confirm: 'name', work_mode: 'stop_rcr' };
+          await expect(client.preview({ job_type: jobType, paras }), jobType).rejects.toThrow(
+            'is only for cluster',
+          );
+        }
+      }
     },
   },
   {

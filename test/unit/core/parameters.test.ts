@@ -10,7 +10,8 @@ import {
   integer,
   text,
 } from '../../../src/core/parameters/fields.ts';
-import { normaliseParas, parseParameters, redactSecrets } from '../../../src/core/parameters/parse.ts';
+import { normaliseParas, parseParameters } from '../../../src/core/parameters/parse.ts';
+import { shownParas } from '../../../src/jobs/secrets.ts';
 
 const schema = Type.Object({
   shards: integer({
@@ -190,10 +191,14 @@ describe('any input', () => {
 });
 
 describe('records', () => {
-  it('keep everything but the secrets', () => {
+  it('have no secret, also under a misspelt name', () => {
     const paras = { shards: '1', password: 'hunter2-hunter2', other: [1] };
-    expect(redactSecrets(schema, paras)).toEqual({ ...paras, password: '********' });
-    expect(redactSecrets(schema, JSON.stringify(paras))).toEqual({ ...paras, password: '********' });
-    expect(redactSecrets(schema, '[]')).toEqual({});
+    expect(shownParas(schema, paras)).toEqual({ ...paras, password: '********', other: '********' });
+    expect(shownParas(schema, JSON.stringify(paras))).toEqual({
+      ...paras,
+      password: '********',
+      other: '********',
+    });
+    expect(shownParas(schema, '[]')).toEqual({});
   });
 });

@@ -9,6 +9,7 @@ test('a query that misses its deadline is reported before clients give up on the
   const job = defineImmediateJob<null>()({
     jobType: 'slow_query',
     aliases: [],
+    touches: 'named clusters',
     summary: 'Ignores its signal',
     paras: Type.Object({}),
     example: {},

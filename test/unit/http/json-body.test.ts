@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nestsDeeperThan, parseJsonBody } from '../../../src/http/json-body.ts';
+import { nestsDeeperThan } from '../../../src/core/json-text.ts';
+import { parseJsonBody } from '../../../src/http/json-body.ts';
 import { nearNames } from '../../../src/core/near-names.ts';
 
 function depthOf(value: unknown): number {
@@ -31,7 +32,7 @@ describe('nesting', () => {
 describe('syntax errors', () => {
   it('contain the position, but no text of the body, which may contain a password', () => {
     const body = Buffer.from('{"computer_password":"hunter2" oops}');
-    expect(() => parseJsonBody(body)).toThrow(/not JSON \(at position 31\)/);
+    expect(() => parseJsonBody(body)).toThrow(/not JSON \(at position 31, in line 1\)/);
     expect(() => parseJsonBody(body)).not.toThrow(/hunter2|oops/);
   });
 });

@@ -110,7 +110,7 @@ describe('config.json', () => {
     await writeFile(home.configFile, '{ "bind": ');
     await expect(readHomeConfig(home)).rejects.toMatchObject({
       kind: 'configuration',
-      message: `${home.configFile} is not JSON`,
+      message: expect.stringContaining(`${home.configFile} is not JSON`),
     });
   });
 

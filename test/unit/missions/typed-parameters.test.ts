@@ -2,7 +2,8 @@ import Type from 'typebox';
 import { describe, expect, test } from 'vitest';
 import { isJsonObject, type Json, type JsonObject } from '../../../src/core/json.ts';
 import { withIds, type NamedCluster } from '../../../src/core/parameters/names.ts';
-import { parseParameters, redactSecrets } from '../../../src/core/parameters/parse.ts';
+import { parseParameters } from '../../../src/core/parameters/parse.ts';
+import { shownParas } from '../../../src/jobs/secrets.ts';
 import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
 
 /** Each kind of parameter is recognised by its name and description, so a new one that lacks its parser fails here. */
@@ -168,7 +169,7 @@ describe('a backup storage as a URL', () => {
     const paras = { hostaddr: 'sftp://ann:hunter2@h/x' };
     const schema = allOptional(siblings);
     expect(parsed(siblings, paras)).toContain('give it as passwd');
-    expect(JSON.stringify([parseParameters(schema, paras), redactSecrets(schema, paras)])).not.toContain(
+    expect(JSON.stringify([parseParameters(schema, paras), shownParas(schema, paras)])).not.toContain(
       'hunter2',
     );
   });

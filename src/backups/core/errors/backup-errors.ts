@@ -99,7 +99,7 @@ export const backupErrors = {
   backup_under_way: {
     code: 70522,
     status: 409,
-    meaning: 'A backup of the cluster is already running.',
+    meaning: 'A backup that a user has requested is already running.',
     hint: 'Wait for the job that the message names, or cancel it.',
   },
   log_replay_failed: {

@@ -3,12 +3,13 @@ import { closingLog, formatBytes } from '../../../core/binary-log/closing-log.ts
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { sleep } from '../../../core/timing.ts';
+import { withoutAppliedValues } from '../../../engines/quoted-values.ts';
 import { inDirectory } from '../../../system/held-directory.ts';
 import { readPart, withPlainFile } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
 import { textOf, type SqlRow, type SqlSession } from '../../../engines/sql.ts';
 import { dropForeignChannels } from '../../../engines/mysql/replication/channel.ts';
-import { quoteText } from '../../../engines/mysql/session/quote.ts';
+import { quoteOption } from '../../../engines/mysql/session/quote.ts';
 
 export interface LogsToReplay {
   /**
@@ -52,7 +53,7 @@ export async function replayLogs(
   await session.query(`SET GLOBAL replica_parallel_workers = ${String(workers)}`);
   await session.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive',
-       RELAY_LOG_FILE = ${quoteText(join(directory, first))}, RELAY_LOG_POS = 4`,
+       RELAY_LOG_FILE = ${quoteOption(join(directory, first))}, RELAY_LOG_POS = 4`,
   );
   await session.query('START REPLICA SQL_THREAD');
   try {
@@ -122,5 +123,9 @@ async function reasonOf(session: SqlSession, status: SqlRow): Promise<string> {
   return worker === undefined ? textOf(status, 'Last_SQL_Error') : textOf(worker, 'message');
 }
 
-const failure = (why: string): KlusterError =>
-  new KlusterError('log_replay_failed', `stored binary logs cannot be executed: ${why}`);
+function failure(why: string): KlusterError {
+  const { message, userValues } = withoutAppliedValues(why);
+  return new KlusterError('log_replay_failed', `stored binary logs cannot be executed: ${message}`, {
+    userValues,
+  });
+}

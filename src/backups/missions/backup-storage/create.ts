@@ -19,6 +19,7 @@ async function requireNew({ catalog }: Services, name: string): Promise<void> {
 export const createBackupStorage = defineMission<Services>()({
   jobType: 'create_backup_storage',
   aliases: [],
+  touches: 'installation',
   summary: 'Register a backup storage',
   paras: backupStorageParas,
   prepared: Type.Object({}),

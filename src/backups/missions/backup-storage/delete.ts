@@ -12,6 +12,7 @@ import { catalogStep } from '../../../missions/catalog-step.ts';
 export const deleteBackupStorage = defineMission<Services>()({
   jobType: 'delete_backup_storage',
   aliases: [],
+  touches: 'installation',
   summary: 'Remove a backup storage from the list. Its files stay',
   paras: Type.Object({ name: storageName }),
   prepared: Type.Object({}),

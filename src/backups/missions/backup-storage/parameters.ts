@@ -1,4 +1,5 @@
 import Type from 'typebox';
+import { isPlainServer } from '../../../core/parameters/address.ts';
 import { choice, flag, hostAddress, port, text } from '../../../core/parameters/fields.ts';
 import { storageTypes } from '../../vault/address.ts';
 import { storageKinds } from '../../vault/registry.ts';
@@ -26,6 +27,7 @@ export const backupStorageParas = Type.Object({
       description:
         'The server: host, host:port, or a URL such as https://host:port/bucket/path. Not for directories.',
       form: 'storage server',
+      secretUnless: isPlainServer,
       codes,
       example: '192.168.0.135',
     }),
@@ -39,6 +41,7 @@ export const backupStorageParas = Type.Object({
   standby_hostaddr: Type.Optional(
     hostAddress({
       form: 'standby server',
+      secretUnless: isPlainServer,
       description: 'For HDFS with two NameNodes: address of the other one.',
       codes,
       example: '192.168.0.136',

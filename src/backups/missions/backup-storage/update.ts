@@ -26,6 +26,7 @@ export async function requireStorage({ catalog }: Services, name: string): Promi
 export const updateBackupStorage = defineMission<Services>()({
   jobType: 'update_backup_storage',
   aliases: [],
+  touches: 'installation',
   summary: 'Change the address or the account of a backup storage',
   paras: backupStorageParas,
   prepared: Type.Object({}),

@@ -37,6 +37,7 @@ export async function findBackups(
 export const findBackupsJob = defineImmediateJob<Services>()({
   jobType: 'find_backups',
   aliases: [],
+  touches: 'installation',
   summary: 'List all backups in a backup storage, also those of other installations',
   paras: Type.Object(findParas),
   example: { storage: 'backups' },

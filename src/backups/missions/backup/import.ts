@@ -39,6 +39,7 @@ const imported = Type.Object({
 export const importBackups = defineMission<Services>()({
   jobType: 'import_backups',
   aliases: [],
+  touches: 'installation',
   summary: 'Import the list of backups of another installation, so that they can be restored here',
   paras: importParas,
   prepared: Type.Object({}),

@@ -36,6 +36,7 @@ const untakenKeyText = (cluster: ClusterId): string =>
 export const takeBackupKey = defineImmediateJob<Services>()({
   jobType: 'take_backup_key',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Show the random key for the backups of a cluster. It is shown only once',
   paras: Type.Object({
     cluster_id: identifier({

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { Backup } from '../../catalog/backups.ts';
-import { jobsOfTypeUnderLock } from '../../../catalog/jobs.ts';
+import { usersJobsUnderLock } from '../../../catalog/jobs.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { JobId } from '../../../core/ids.ts';
 import { flag, identifierOrMetadata } from '../../../core/parameters/fields.ts';
@@ -22,6 +22,7 @@ const metadataOnly = -1;
 export const manualBackupCluster = defineMission<Services>()({
   jobType: 'manual_backup_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Back up a cluster',
   paras: Type.Object({
     cluster_id: identifierOrMetadata({
@@ -51,8 +52,8 @@ export const manualBackupCluster = defineMission<Services>()({
         paras.cluster_id === metadataOnly
           ? 'the metadata server'
           : (await requireCluster(catalog, sql, paras.cluster_id)).name;
-      // Moves have this lock too. The backup waits for them in the queue.
-      const [job] = await jobsOfTypeUnderLock(sql, 'manual_backup_cluster', lock);
+      // Moves and the manager's own backups have this lock too. The backup waits for them in the queue.
+      const [job] = await usersJobsUnderLock(sql, 'manual_backup_cluster', lock);
       if (job !== undefined)
         throw new KlusterError('backup_under_way', `job ${String(job)} is backing up ${name}`);
     });

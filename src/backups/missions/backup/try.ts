@@ -62,6 +62,7 @@ const tryRetry: RetryPolicy = {
 export const tryBackup = defineMission<Services>()({
   jobType: 'verify_backup',
   aliases: [],
+  touches: 'named clusters',
   summary:
     'Test the newest backup of a cluster: restore it with all logs after it, check every table, and delete the copy',
   paras: Type.Object({

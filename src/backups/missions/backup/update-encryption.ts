@@ -30,6 +30,7 @@ type UpdateEncryptionParas = Type.Static<typeof updateEncryptionParas>;
 export const updateBackupEncrypt = defineMission<Services>()({
   jobType: 'update_backup_encrypt',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Turn encryption of the backups of a cluster on or off, or change the key',
   paras: updateEncryptionParas,
   prepared: Type.Object({}),

@@ -12,6 +12,7 @@ import { parasError } from '../../../core/parameters/violation.ts';
 export const updateColdbackPeriod = defineMission<Services>()({
   jobType: 'update_cluster_coldback_time_period',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set the time of the daily backup of a cluster',
   paras: Type.Object({
     cluster_id: identifier({

@@ -12,6 +12,7 @@ const code = 70_503;
 export const updateBackupRetention = defineImmediateJob<Services>()({
   jobType: 'update_backup_retention',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set how long the backups of a cluster are kept',
   paras: Type.Object({
     cluster_id: identifier({ description: 'The cluster.', codes: { missing: code, invalid: code } }),

@@ -1,8 +1,9 @@
 import { Parse } from 'typebox/value';
+import { valuesField } from '../../../core/user-values.ts';
 import { CopiedTables } from '../../core/operations.ts';
 import { shownTables, tablesText, type NamedTables } from '../../core/table-name.ts';
 import { runOperation, type OperationHost } from '../../../client/agent-operation.ts';
-import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { errorText, KlusterError, userValuesOf } from '../../../core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../core/model.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
@@ -46,21 +47,21 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
       const comp = await servingComputeNode(context, target);
       const host = colonAddress(comp);
       try {
-        await copy(context, copying, comp);
-        return { host, error: null };
+        return { host, error: null, complaints: await copy(context, copying, comp) };
       } catch (error) {
         context.signal.throwIfAborted();
-        return { host, error: errorText(error) };
+        return { host, error: errorText(error), ...valuesField(userValuesOf(error)) };
       }
     },
   };
 }
 
+/** @returns what psql has said about definitions, with their statements and the rows that violate them */
 async function copy(
   context: Context,
   { prepared, past, pastShards, item }: Copying,
   to: ComputeNode,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { services, signal } = context;
   const { from: name, to: wanted } = item;
   const restored = past(context);
@@ -99,7 +100,10 @@ async function copy(
     await onTarget((session) => requireThere(session, wanted, tables));
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
-      await context.note(`${tablesText(wanted)} may lack definitions: ${complaints.join('; ')}`);
+      await context.note(
+        `${tablesText(wanted)} may lack definitions: the output of the step ${context.path} has the errors`,
+      );
+    return complaints;
   } catch (error) {
     signal.throwIfAborted();
     await host.removeOperation(key, { signal });

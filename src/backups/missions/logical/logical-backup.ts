@@ -23,6 +23,7 @@ export const tableCopiesLock = (cluster: number): string => `tables:${String(clu
 export const logicalBackup = defineMission<Services>()({
   jobType: 'logical_backup',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Store copies of tables as SQL text, once or every day',
   paras: logicalBackupParas,
   prepared: logicalBackupPrepared,

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
+import { valuesField } from '../../../core/user-values.ts';
 import { shardImages } from '../../core/description.ts';
 import { parseTables, tablesRule, tablesText } from '../../core/table-name.ts';
 import { restoreTimeText } from '../../core/restore-time.ts';
@@ -45,6 +46,7 @@ const restoreMs = 48 * 3_600_000;
 export const logicalRestore = defineMission<Services>()({
   jobType: 'logical_restore',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Restore tables, schemas or databases as they were at a given time',
   paras: logicalRestoreParas,
   prepared: logicalRestorePrepared,
@@ -223,7 +225,9 @@ function failures(
       const path = `logical_restore/${groupKey(moment + 1)}/${copyKey(index)}`;
       const output: unknown = job.steps.find((step) => step.path === path)?.output;
       if (!Check(copiedItem, output) || output.error === null) return [];
-      return [failure(tablesText(from), output.error, output.host)];
+      return [
+        { ...failure(tablesText(from), output.error, output.host), ...valuesField(output.user_values) },
+      ];
     }),
   );
 }
@@ -238,12 +242,16 @@ function judge({ moments }: LogicalRestorePrepared): Step<Services> {
       const errors = moments.flatMap(({ items }, moment) =>
         items.flatMap(({ from }, index) => {
           const path = `logical_restore/${groupKey(moment + 1)}/${copyKey(index)}`;
-          const { error } = context.outputOf(path, copiedItem);
-          return error === null ? [] : [`${tablesText(from)}: ${error}`];
+          const { error, user_values: values = [] } = context.outputOf(path, copiedItem);
+          return error === null ? [] : [{ text: `${tablesText(from)}: ${error}`, values }];
         }),
       );
       if (errors.length === 0) return Promise.resolve(null);
-      return Promise.reject(new KlusterError('program_failed', errors.join('; ')));
+      const [message, userValues] = [
+        errors.map(({ text }) => text).join('; '),
+        errors.flatMap(({ values }) => values),
+      ];
+      return Promise.reject(new KlusterError('program_failed', message, { userValues }));
     },
   };
 }

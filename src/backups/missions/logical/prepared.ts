@@ -26,4 +26,5 @@ export const copiedItem = Type.Object({
   host: Type.String(),
   /** Why the table was not restored; null if it was. */
   error: Type.Union([Type.String(), Type.Null()]),
+  user_values: Type.Optional(Type.Array(Type.String())),
 });

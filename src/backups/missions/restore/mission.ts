@@ -58,6 +58,7 @@ type ClusterRestoreParas = Type.Static<typeof clusterRestoreParas>;
 export const clusterRestore = defineMission<Services>()({
   jobType: 'cluster_restore',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Restore a cluster as it was at a given time, into an empty cluster',
   paras: clusterRestoreParas,
   prepared: restorePrepared,

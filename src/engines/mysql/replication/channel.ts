@@ -1,8 +1,9 @@
 import type { HostPort } from '../../../core/model.ts';
+import { withoutAppliedValues } from '../../quoted-values.ts';
 import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession, type TlsOf } from '../../sql.ts';
 import { authorityFile } from '../../../trust/engines/mysql/authority-file.ts';
 import { freshHeartbeatMs, type ContactReport, type SourceContact } from './source-contact.ts';
-import { quoteText } from '../session/quote.ts';
+import { quoteOption, quoteText } from '../session/quote.ts';
 
 /** The replication channel of every rbr shard. Compute nodes and consoles expect this name. */
 export const replicationChannel = 'kunlun_repl';
@@ -78,7 +79,8 @@ export function parseChannel(row: SqlRow): ChannelState | null {
   if (textOrNull(row, 'hostaddr') === null || textOrNull(row, 'receiver') === null) return null;
   if (textOrNull(row, 'applier') === null) return null;
   const applierErrors = [textOf(row, 'worker_error'), textOf(row, 'coordinator_error')];
-  const applierError = applierErrors.find((message) => message !== '') ?? null;
+  const said = applierErrors.find((message) => message !== '');
+  const applierError = said === undefined ? null : withoutAppliedValues(said).message;
   const receiverError = textOf(row, 'receiver_error');
   return {
     source: { hostaddr: textOf(row, 'hostaddr'), port: numberOf(row, 'port') },
@@ -163,16 +165,16 @@ async function pointChannel(
   const authority = await authorityFile(session, account.tlsOf, [source]);
   await session.query(
     `CHANGE REPLICATION SOURCE TO
-       SOURCE_HOST = ${quoteText(source.hostaddr)}, SOURCE_PORT = ${String(source.port)},
+       SOURCE_HOST = ${quoteOption(source.hostaddr)}, SOURCE_PORT = ${String(source.port)},
        ${sourceLogin(account)},
        SOURCE_AUTO_POSITION = 1, ${sourceTls(authority)}, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 86400,
-       SOURCE_HEARTBEAT_PERIOD = 0.5 FOR CHANNEL ${quoteText(replicationChannel)}`,
+       SOURCE_HEARTBEAT_PERIOD = 0.5 FOR CHANNEL ${quoteOption(replicationChannel)}`,
   );
 }
 
 /** Also replaces the options of a former source. With a file, MySQL always verifies the source. */
 const sourceTls = (authority: string | null): string =>
-  `SOURCE_SSL = 1, SOURCE_SSL_CA = ${quoteText(authority ?? '')},
+  `SOURCE_SSL = 1, SOURCE_SSL_CA = ${quoteOption(authority ?? '')},
    SOURCE_SSL_VERIFY_SERVER_CERT = ${authority === null ? '0' : '1'}`;
 
 /**
@@ -192,7 +194,7 @@ export async function verifySource(session: SqlSession, { tlsOf }: ReplicationAc
   await stopReceiver(session);
   try {
     await session.query(
-      `CHANGE REPLICATION SOURCE TO ${sourceTls(authority)} FOR CHANNEL ${quoteText(replicationChannel)}`,
+      `CHANGE REPLICATION SOURCE TO ${sourceTls(authority)} FOR CHANNEL ${quoteOption(replicationChannel)}`,
     );
   } finally {
     await startReceiver(session);
@@ -211,7 +213,7 @@ export async function logInToSourceAs(session: SqlSession, account: ReplicationA
   await stopReceiver(session);
   try {
     await session.query(
-      `CHANGE REPLICATION SOURCE TO ${sourceLogin(account)} FOR CHANNEL ${quoteText(replicationChannel)}`,
+      `CHANGE REPLICATION SOURCE TO ${sourceLogin(account)} FOR CHANNEL ${quoteOption(replicationChannel)}`,
     );
   } finally {
     await startReceiver(session);
@@ -221,10 +223,10 @@ export async function logInToSourceAs(session: SqlSession, account: ReplicationA
 
 /** A part of CHANGE REPLICATION SOURCE TO. */
 export const sourceLogin = ({ user, password }: ReplicationAccount): string =>
-  `SOURCE_USER = ${quoteText(user)}, SOURCE_PASSWORD = ${quoteText(password)}`;
+  `SOURCE_USER = ${quoteOption(user)}, SOURCE_PASSWORD = ${quoteOption(password)}`;
 
 async function startReceiver(session: SqlSession): Promise<void> {
-  await session.query(`START REPLICA IO_THREAD FOR CHANNEL ${quoteText(replicationChannel)}`);
+  await session.query(`START REPLICA IO_THREAD FOR CHANNEL ${quoteOption(replicationChannel)}`);
 }
 
 /** A receiver that is connecting to a hung source stops only after `replica_net_timeout` (10 s). */
@@ -232,22 +234,22 @@ const stopLimits = { timeoutMs: 15_000 };
 
 /** Stops the receiver. From now on the replica receives and acknowledges nothing. */
 export async function stopReceiver(session: SqlSession): Promise<void> {
-  await session.query(`STOP REPLICA IO_THREAD FOR CHANNEL ${quoteText(replicationChannel)}`, stopLimits);
+  await session.query(`STOP REPLICA IO_THREAD FOR CHANNEL ${quoteOption(replicationChannel)}`, stopLimits);
 }
 
 /** Applies what was received, without receiving more. */
 export async function startApplier(session: SqlSession): Promise<void> {
-  await session.query(`START REPLICA SQL_THREAD FOR CHANNEL ${quoteText(replicationChannel)}`);
+  await session.query(`START REPLICA SQL_THREAD FOR CHANNEL ${quoteOption(replicationChannel)}`);
 }
 
 /** Stops applying between two transactions; the replica still receives. */
 export async function stopApplier(session: SqlSession): Promise<void> {
-  await session.query(`STOP REPLICA SQL_THREAD FOR CHANNEL ${quoteText(replicationChannel)}`);
+  await session.query(`STOP REPLICA SQL_THREAD FOR CHANNEL ${quoteOption(replicationChannel)}`);
 }
 
 /** Stops the channel, but keeps the received transactions. */
 export async function stopChannel(session: SqlSession): Promise<void> {
-  await session.query(`STOP REPLICA FOR CHANNEL ${quoteText(replicationChannel)}`, stopLimits);
+  await session.query(`STOP REPLICA FOR CHANNEL ${quoteOption(replicationChannel)}`, stopLimits);
 }
 
 /**
@@ -256,7 +258,7 @@ export async function stopChannel(session: SqlSession): Promise<void> {
  */
 export async function removeChannel(session: SqlSession): Promise<void> {
   await stopChannel(session);
-  await session.query(`RESET REPLICA ALL FOR CHANNEL ${quoteText(replicationChannel)}`);
+  await session.query(`RESET REPLICA ALL FOR CHANNEL ${quoteOption(replicationChannel)}`);
 }
 
 /** The replicas that are connected to this server now, by the addresses that they report. */
@@ -272,5 +274,5 @@ export async function dropForeignChannels(session: SqlSession): Promise<void> {
 }
 
 export async function startChannel(session: SqlSession): Promise<void> {
-  await session.query(`START REPLICA FOR CHANNEL ${quoteText(replicationChannel)}`);
+  await session.query(`START REPLICA FOR CHANNEL ${quoteOption(replicationChannel)}`);
 }

@@ -27,6 +27,8 @@ const variables: Readonly<Record<string, string>> = {
   replica_net_timeout: replication,
   persisted_globals_load: replication,
   partial_revokes: 'the accounts of the cluster depend on it',
+  mandatory_roles: "every account would get these rights, also the application's",
+  innodb_buffer_pool_filename: files,
   init_connect: programs,
   init_replica: programs,
   secure_file_priv: files,

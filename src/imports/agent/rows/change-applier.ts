@@ -1,4 +1,4 @@
-import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { errorText, KlusterError, userValuesOf } from '../../../core/errors/kluster-error.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { ChangeTarget } from '../../../moves/core/pipeline/follow.ts';
 import { isWhole, KeyedChanges, KeylessChanges } from '../../core/rows/net-changes.ts';
@@ -20,7 +20,7 @@ export class RefusedChange extends KlusterError {
   readonly oid: number;
 
   constructor(table: TargetTable, error: EngineSqlError) {
-    super('import_value_refused', errorText(targetFault(error, table)));
+    super('import_value_refused', errorText(targetFault(error, table)), { userValues: userValuesOf(error) });
     this.oid = table.source.oid;
   }
 }

@@ -1,5 +1,6 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { sleep } from '../../../core/timing.ts';
+import { hidden } from '../../../core/user-values.ts';
 import { EngineSqlError } from '../../../engines/sql-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import { shownName } from '../../core/plan.ts';
@@ -120,7 +121,8 @@ class Comparison {
     const key = await differentKey(sides, table.source, bucket);
     throw new KlusterError(
       'import_rows_differ',
-      `${shownName(table.source)} has ${String(rowsIn(original))} rows on the source and ${String(rowsIn(copy))} in the cluster, and they are not the same${key === undefined ? '' : `, such as the row with the key ${key}`}`,
+      `${shownName(table.source)} has ${String(rowsIn(original))} rows on the source and ${String(rowsIn(copy))} in the cluster, and they are not the same${key === undefined ? '' : `, such as the row with the key ${hidden}`}`,
+      { userValues: key === undefined ? [] : [key] },
     );
   }
 }

@@ -19,8 +19,7 @@ import {
 import { outcomeLine, watchJob } from '../../../cli/watch-job.ts';
 import { KlusterError, violationsError } from '../../../core/errors/kluster-error.ts';
 import type { Json } from '../../../core/json.ts';
-import { withoutUrlPassword } from '../../../core/parameters/address.ts';
-import { shownValue } from '../../../core/parameters/parse.ts';
+import { secretMask } from '../../../core/parameters/secrecy.ts';
 import { CheckReport } from '../../core/findings.ts';
 import { ImportList, type ImportStatus } from '../../core/import-status.ts';
 import { parseSourceUrl } from '../../core/source-address.ts';
@@ -76,8 +75,7 @@ function requireUrl(url: Json | undefined): void {
   if (typeof url !== 'string') return;
   const place = parseSourceUrl(url);
   if (!('rule' in place)) return;
-  const value = shownValue(withoutUrlPassword(url, '********'));
-  throw violationsError([{ field: '--from', value, rule: place.rule, code: 70_027 }]);
+  throw violationsError([{ field: '--from', value: secretMask, rule: place.rule, code: 70_027 }]);
 }
 
 async function importsOf({

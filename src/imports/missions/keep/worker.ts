@@ -1,8 +1,7 @@
 import Value from 'typebox/value';
-import { isErrorName } from '../../../client/agent.ts';
 import { withDeadline } from '../../../core/abort.ts';
 import type { OperationView } from '../../../core/agent-protocol.ts';
-import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { errorText, fromReport, KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ComputeNode } from '../../../core/model.ts';
 import { isStaleEpoch } from '../../../jobs/environment.ts';
 import { KeyedMutex } from '../../../jobs/keyed-mutex.ts';
@@ -47,15 +46,18 @@ const keyOf = ({ name }: ImportRecord, { turn }: Worker): string => `${name}-${S
 /** Ends an import that has not been cut over. The watch then removes its slot. */
 export async function stopImport(scope: Scope, id: number, error: KlusterError): Promise<void> {
   scope.services.logger.error({ import: id, reason: error.message }, 'an import has stopped');
-  await changeImport(scope, id, { failure: error.message, failureKind: error.kind }, [
-    ...beforeCutOver,
-    'cutting_over',
-  ]);
+  await changeImport(
+    scope,
+    id,
+    { failure: error.message, failureKind: error.kind, failureValues: error.userValues },
+    [...beforeCutOver, 'cutting_over'],
+  );
 }
 
 /** @throws KlusterError why the import has stopped */
-export function throwIfStopped({ failure, failureKind: kind }: ImportRecord): void {
-  if (failure !== null) throw new KlusterError(isErrorName(kind) ? kind : 'agent_refused', failure);
+export function throwIfStopped({ failure, failureKind, failureValues }: ImportRecord): void {
+  if (failure !== null)
+    throw fromReport({ kind: failureKind ?? '', message: failure, user_values: failureValues });
 }
 
 /**
@@ -206,10 +208,10 @@ async function judgeFailure(
   const isFinal = kind.startsWith('import_') || (isInJob && failures >= mostFailures);
   // The way back continues when somebody has mended what it has stumbled over.
   if (worker.kind === rowsKind && isFinal && !isAway) {
-    await stopImport(scope, one.id, new KlusterError(isErrorName(kind) ? kind : 'agent_refused', message));
+    await stopImport(scope, one.id, fromReport(error));
     return null;
   }
-  await see(scope, one, { lagMs: null, problem: message });
+  await see(scope, one, { lagMs: null, problem: message, problemValues: [...(error.user_values ?? [])] });
   return failures;
 }
 
@@ -300,7 +302,8 @@ const longestProblem = 1000;
 
 async function see(scope: Scope, { id, workSeen }: ImportRecord, news: Partial<WorkSeen>): Promise<void> {
   const before = workSeen ?? { at: 0, copiedRows: 0, comparedRows: 0, lagMs: null, problem: null };
-  const now = { ...before, ...news };
+  const isNew = news.problem !== undefined && news.problem !== before.problem;
+  const now = { ...before, ...(isNew && { problemValues: [] }), ...news };
   now.problem = now.problem?.slice(0, longestProblem) ?? null;
   if (Value.Equal(now, before) && Math.abs(Date.now() - before.at) < storeMs) return;
   await changeImport(scope, id, { workSeen: { ...now, at: Date.now() } });

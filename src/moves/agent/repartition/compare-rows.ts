@@ -1,4 +1,5 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { hidden } from '../../../core/user-values.ts';
 import { keyText, type RowKey } from '../../core/binary-log/changed-keys.ts';
 import { firstDifferences } from '../../core/pipeline/compare.ts';
 import type { CopiedRow, SourcePart } from './source-part.ts';
@@ -49,6 +50,7 @@ export async function compareRows({ part, target, follow, compared }: Comparison
   const keys = different.slice(0, shown).map((key) => `(${key.join(', ')})`);
   throw new KlusterError(
     'copied_rows_differ',
-    `${String(different.length)} rows of ${database}.${table} are different in the new table, such as the keys ${keys.join(', ')}`,
+    `${String(different.length)} rows of ${database}.${table} are different in the new table, such as the keys ${hidden}`,
+    { userValues: [keys.join(', ')] },
   );
 }

@@ -1,6 +1,7 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { sleep } from '../../../core/timing.ts';
+import { hidden } from '../../../core/user-values.ts';
 import { withAll, type Opener } from '../../../core/worker-pool.ts';
 import type { SqlAddress, SqlSession } from '../../../engines/sql.ts';
 import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
@@ -176,7 +177,8 @@ class TableRewrite {
     const keys = different.slice(0, shownKeys).join(', ');
     throw new KlusterError(
       'copied_rows_differ',
-      `rows of ${part.database}.${part.table} are different in the copy, such as the keys ${keys}`,
+      `rows of ${part.database}.${part.table} are different in the copy, such as the keys ${hidden}`,
+      { userValues: [keys] },
     );
   }
 

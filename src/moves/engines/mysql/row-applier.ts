@@ -1,5 +1,6 @@
 import { GtidRuns } from '../../../core/binary-log/gtid-runs.ts';
 import type { GtidEvent } from '../../../core/binary-log/gtid-events.ts';
+import { hidden } from '../../../core/user-values.ts';
 import type { ChangedRows } from '../../core/binary-log/change-queue.ts';
 import { checksumBytesOf } from '../../../core/binary-log/log-events.ts';
 import { changesFor } from '../../core/binary-log/row-changes.ts';
@@ -128,7 +129,8 @@ export class RowApplier implements ChangeTarget<ChangedRows<AppliedTable>, reado
       if (defined === undefined) continue;
       throw new KlusterError(
         'moving_table_defined',
-        `${defined.database}.${defined.table} was changed by DDL: ${statement.text.slice(0, 200)}`,
+        `${defined.database}.${defined.table} was changed by DDL: ${hidden}`,
+        { userValues: [statement.text.slice(0, 200)] },
       );
     }
     // It was within the limit of a group for transactions, but may exceed it together with others.

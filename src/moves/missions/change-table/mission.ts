@@ -26,6 +26,7 @@ const paras = Type.Object({
 export const changeTable = defineMission<Services>()({
   jobType: 'change_table',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Follow a long ALTER TABLE or CREATE INDEX; the manager starts this job by itself',
   paras,
   prepared: ChangePrepared,

@@ -1,5 +1,6 @@
 import { runOperation } from '../../../client/agent-operation.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { hidden } from '../../../core/user-values.ts';
 import { atTable } from '../../../engines/mysql/at-table.ts';
 import { executedGtids } from '../../../engines/mysql/replication/gtid.ts';
 import { readColumns, within, type Key } from '../../../engines/mysql/key-ranges.ts';
@@ -90,7 +91,8 @@ async function compare(move: Move, old: SqlSession, fresh: SqlSession): Promise<
     if (there === here) continue;
     throw new KlusterError(
       'moved_rows_differ',
-      `${tableText(table)} has ${there} at the old shard, and its copy ${here}; ${await firstDifference(old, fresh, table)}`,
+      `${tableText(table)} has ${there} at the old shard, and its copy ${here}; ${hidden}`,
+      { userValues: [await firstDifference(old, fresh, table)] },
     );
   }
 }

@@ -2,8 +2,7 @@ import Type, { type Static } from 'typebox';
 import { Check } from 'typebox/value';
 import type { OperationView } from '../../../core/agent-protocol.ts';
 import type { Operation } from '../../../client/agent-operation.ts';
-import { isErrorName } from '../../../client/agent.ts';
-import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
+import { errorText, fromReport, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
 import { isInUse, type HostPort } from '../../../core/model.ts';
 import { sleep } from '../../../core/timing.ts';
@@ -106,7 +105,7 @@ export async function follow(
     if (error instanceof KlusterError && error.kind === 'operation_not_found') return null;
     throw error;
   });
-  const failure = former === null || former.error === null ? null : errorOf(former.error);
+  const failure = former === null || former.error === null ? null : fromReport(former.error);
   if (failure !== null && isFinalFailure(failure)) throw failure;
   // After a failover, the former primary may still have the operation.
   if (former === null) await unfollowFormer(context, following);
@@ -174,13 +173,9 @@ export async function followFacts(
   following: Following,
 ): Promise<FollowFacts | null> {
   const view = await services.agents.of(following.from.primary).operation(following.operation, { signal });
-  if (view.error !== null) throw errorOf(view.error);
+  if (view.error !== null) throw fromReport(view.error);
   const facts = view.progress?.facts;
   return Check(Facts, facts) ? facts : null;
-}
-
-function errorOf({ kind, message }: { readonly kind: string; readonly message: string }): KlusterError {
-  return new KlusterError(isErrorName(kind) ? kind : 'agent_refused', message);
 }
 
 export const isFinalFailure = (error: unknown): boolean =>

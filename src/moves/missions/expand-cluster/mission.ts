@@ -23,6 +23,7 @@ const admitMs = 20_000;
 export const expandCluster = defineMission<Services>()({
   jobType: 'expand_cluster',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Move tables to another shard of their cluster while they are read and written',
   paras: expandParas,
   prepared: expandPrepared,

@@ -5,6 +5,7 @@ import { requireRunningMove, runningMoveFields } from './running-move.ts';
 
 const common = {
   aliases: [],
+  touches: 'named clusters' as const,
   paras: Type.Object(runningMoveFields),
   example: { cluster_id: '1', move_id: '35' },
   changes: true,

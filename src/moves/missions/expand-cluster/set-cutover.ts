@@ -9,6 +9,7 @@ import { identifier, identifierOrMetadata } from '../../../core/parameters/field
 export const setCutover = defineImmediateJob<Services>()({
   jobType: 'set_cutover',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Set when a running move or update switches applications',
   paras: Type.Object({
     cluster_id: identifierOrMetadata({ description: 'The cluster. -1: the metadata cluster.', codes }),

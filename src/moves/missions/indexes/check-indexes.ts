@@ -44,6 +44,7 @@ type Differences = Static<typeof Differences>;
 export const checkIndexesMission = defineMission<Services>()({
   jobType: 'check_indexes',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Compare indexes with the rows of their tables, and repair them',
   paras,
   prepared: ChosenTables,

@@ -34,6 +34,7 @@ const MovedTables = Type.Object({ tables: Type.Array(MovingTable) });
 export const rebuildIndexesMission = defineMission<Services>()({
   jobType: 'rebuild_indexes',
   aliases: [],
+  touches: 'named clusters',
   summary:
     'Rebuild the indexes of an earlier version of Kluster or ICU; the manager starts this job by itself',
   paras: Type.Object(indexParas),

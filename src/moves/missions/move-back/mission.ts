@@ -42,6 +42,7 @@ type Paras = Type.Static<typeof paras>;
 export const moveBack = defineMission<Services>()({
   jobType: 'move_back',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Move tables back to the shard that they were on before, while they are read and written',
   paras,
   prepared: expandPrepared,

@@ -16,6 +16,7 @@ const deadlineMs = 7 * 24 * 3_600_000;
 export const rebalance = defineMission<Services>()({
   jobType: 'rebalance',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Move tables between the shards of a cluster to balance them, or to empty one',
   paras: rebalanceParas,
   prepared: rebalancePrepared,

@@ -37,6 +37,7 @@ const paras = Type.Object({
 export const deleteSourceTables = defineMission<Services>()({
   jobType: 'del_table_partition_source_table',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Drop the old tables of a repartition_tables job',
   paras,
   prepared,

@@ -20,6 +20,7 @@ const lookMs = 30_000;
 export const repartitionTables = defineMission<Services>()({
   jobType: 'repartition_tables',
   aliases: ['table_repartition'],
+  touches: 'named clusters',
   summary: 'Copy tables into tables with other partitions, while applications use them',
   paras: repartitionParas,
   prepared: repartitionPrepared,

@@ -23,6 +23,7 @@ const admitMs = 20_000;
 export const splitShard = defineMission<Services>()({
   jobType: 'split_shard',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Divide a shard that is too large into two while it is read and written',
   paras: splitParas,
   prepared: splitPrepared,

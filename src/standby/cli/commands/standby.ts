@@ -18,6 +18,7 @@ import {
 } from '../../../cli/waiting-command.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../core/json.ts';
+import { looksSecret } from '../../../core/parameters/secrecy.ts';
 import { PairList, type PairStatus } from '../../core/pair-status.ts';
 import { pairText } from '../pair-text.ts';
 
@@ -116,6 +117,8 @@ async function withPrimary(call: Call, primary: string | undefined): Promise<Cal
   const { api, context, paras } = call;
   if (primary !== undefined) {
     if ('invitation' in paras) throw usageError('Give either --primary or --invitation-file');
+    if (looksSecret(primary))
+      throw usageError('--primary takes a cluster. Paste an invitation, or use --invitation-file');
     const { cluster_id: id } = await api.cluster(primary).catch((error: unknown) => {
       if (!(error instanceof KlusterError && error.kind === 'cluster_not_found')) throw error;
       throw usageError(

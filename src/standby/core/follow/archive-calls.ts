@@ -46,6 +46,7 @@ export type PortionAnswer = Static<typeof PortionAnswer>;
 
 export const openArchive = definePeerCall({
   name: 'open-archive',
+  change: null,
   request: Type.Object({
     ...Wish.properties,
     shard: Type.Integer(),
@@ -59,6 +60,7 @@ export const openArchive = definePeerCall({
 
 export const readArchive = definePeerCall({
   name: 'read-archive',
+  change: null,
   request: Type.Object({ ...PortionRequest.properties, shard: Type.Integer(), node: Type.Integer() }),
   answer: PortionAnswer,
   deadlineMs: 120_000,

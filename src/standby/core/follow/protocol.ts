@@ -143,6 +143,7 @@ export type Primaries = Static<typeof Primaries>;
 /** Only a primary cluster answers. */
 export const readPrimaries = definePeerCall({
   name: 'read-primaries',
+  change: null,
   request: Type.Object({}),
   answer: Primaries,
   deadlineMs: 5000,

@@ -19,6 +19,7 @@ const deadlineMs = 60_000;
 /** Prepares a shard of the primary cluster for a clone, and chooses the server. */
 export const chooseDonor = definePeerCall({
   name: 'choose-donor',
+  change: null,
   request: Type.Object({ shard: Type.Integer() }),
   answer: Donor,
   deadlineMs,
@@ -27,6 +28,7 @@ export const chooseDonor = definePeerCall({
 /** Whether the shard has all transactions of a copy. A failover during the clone may have lost some. */
 export const confirmCopy = definePeerCall({
   name: 'confirm-copy',
+  change: null,
   request: Type.Object({ shard: Type.Integer(), gtids: Type.String() }),
   answer: Type.Boolean(),
   deadlineMs,

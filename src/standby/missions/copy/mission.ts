@@ -34,6 +34,7 @@ const deadlineMs = 120_000;
 export const copyStandbyShards = defineMission<Services>()({
   jobType: copyShardsJob,
   aliases: [],
+  touches: 'named clusters',
   summary: 'Give a standby cluster the shards of its primary cluster: add, copy again and delete shards',
   paras: copyShardsParas,
   prepared: copyShardsPrepared,

@@ -77,13 +77,13 @@ function attachment(job: JobView): JsonObject | null {
 export const createRcr = defineMission<Services>()({
   jobType: 'create_rcr',
   aliases: [],
+  touches: 'installation',
   summary: 'Make an empty cluster the standby of another cluster, in this installation or in another one',
   paras: createParas,
   prepared: CreatePrepared,
   example: { cluster_id: '2', master_info: { cluster_id: '1' } },
   doneText: 'OK',
   // The servers of the standby start on files of the primary cluster, and execute what it sends.
-  isForInstallation: true,
   async admit(services, paras) {
     await prepareCreate({ services, signal: AbortSignal.timeout(admitMs) }, paras);
     // The primary cluster is not locked: its repairs and backups must not wait for a copy that takes hours.

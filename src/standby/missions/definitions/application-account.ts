@@ -18,6 +18,7 @@ import { emptyDefinitions, peerRetry } from './remake.ts';
 
 const applicationCall = definePeerCall({
   name: 'application-account',
+  change: null,
   request: Type.Object({}),
   answer: Type.Object({ user: Type.String(), password: Type.String() }),
   deadlineMs: 10_000,

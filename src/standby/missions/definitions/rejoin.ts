@@ -18,6 +18,7 @@ import { emptyDefinitions, isEmptying, peerRetry, surveyNodes } from './remake.t
 /** Which of these transactions the DDL log has. */
 const definitionCall = definePeerCall({
   name: 'known-definitions',
+  change: null,
   request: Type.Object({ tokens: Type.Array(Digits) }),
   answer: Type.Object({ tokens: Type.Array(Digits) }),
   deadlineMs: 60_000,
@@ -68,7 +69,7 @@ function statementsOf(context: Context, id: ClusterId, lost: ReadonlySet<string>
       length += text.length;
       if (length > savedLength) return { statements, is_complete: false };
       // Statements about roles and user mappings have passwords.
-      const sql = /\bpassword\s+'/i.test(text) ? maskedStatement(text) : text;
+      const sql = /\bpassword\b[\s"]*(?:[=$]|(?:E|U&)?'|\/\*|--)/i.test(text) ? maskedStatement(text) : text;
       statements.push({ database: entry.db_name, role: entry.role_name, sql });
     }
     return { statements, is_complete: lost.size < comparedTransactions };

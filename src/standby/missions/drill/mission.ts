@@ -68,6 +68,7 @@ async function drillableSide(scope: Scope, paras: Static<typeof drillParas>): Pr
 export const rcrDrill = defineMission<Services>()({
   jobType: 'rcr_drill',
   aliases: [],
+  touches: 'pair',
   summary: 'Test a standby cluster: switch to it and back while rows are written',
   paras: drillParas,
   prepared: Type.Object({ cluster: Type.Integer(), shards: Type.Integer() }),

@@ -66,6 +66,7 @@ export async function drillRows(
 
 export const drillRowsCall = definePeerCall({
   name: 'drill-rows',
+  change: 'write or check the rows of a drill',
   request: Order,
   answer: Answer,
   deadlineMs: 30_000,

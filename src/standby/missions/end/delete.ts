@@ -135,6 +135,7 @@ function attachment({ prepared, status, steps }: JobView): JsonObject | null {
 export const deleteRcr = defineMission<Services>()({
   jobType: deleteJob,
   aliases: [],
+  touches: 'pair',
   summary: 'End a pair: the standby becomes an independent cluster',
   paras: deleteParas,
   prepared: DeletePrepared,

@@ -56,6 +56,7 @@ const askedJobNote = defineSideNote(
 /** `waits`: a job ends this side. `left`: it has ended, or a job of a user ends it, which may wait for the caller. */
 const leaveCall = definePeerCall({
   name: 'leave',
+  change: 'end a pair',
   request: Type.Object({ isForced: Type.Boolean() }),
   answer: Type.Enum(['waits', 'left']),
   deadlineMs: 30_000,

@@ -82,6 +82,7 @@ async function setOnStandby(
 
 const modifyCall = definePeerCall({
   name: 'modify',
+  change: 'change the settings of a pair',
   request: Settings,
   answer: Type.Boolean(),
   deadlineMs: 20_000,
@@ -101,6 +102,7 @@ async function runningSide(scope: Scope, paras: ModifyParas): Promise<Side> {
 export const modifyRcr = defineMission<Services>()({
   jobType: 'modify_rcr',
   aliases: [],
+  touches: 'pair',
   summary: 'Stop or start a standby cluster, or set its delay',
   paras: modifyParas,
   prepared: Type.Object({ cluster: Type.Integer() }),

@@ -22,15 +22,23 @@ const nextCallNote = defineSideNote('keys-call', Type.Enum(['offer', 'confirm'])
 const oldAccountNote = defineSideNote('keys-account', Type.Boolean());
 
 const deadlineMs = 10_000;
-const wantCall = definePeerCall({ name: 'want-keys', request: Type.Null(), answer: Type.Null(), deadlineMs });
+const wantCall = definePeerCall({
+  name: 'want-keys',
+  change: 'ask for new keys of a pair',
+  request: Type.Null(),
+  answer: Type.Null(),
+  deadlineMs,
+});
 const confirmCall = definePeerCall({
   name: 'confirm-keys',
+  change: 'end the old keys of a pair',
   request: Type.Null(),
   answer: Type.Null(),
   deadlineMs,
 });
 const offerCall = definePeerCall({
   name: 'offer-keys',
+  change: 'give a pair new keys',
   request: Type.Object({ secret: Type.String({ minLength: 32 }), channel: ChannelKey }),
   answer: ChannelKey,
   deadlineMs,

@@ -6,7 +6,13 @@ import { definePeerHandler } from './peer-handler.ts';
 import { peerOf, sideNow, writeSides, type Scope } from './sides.ts';
 import { sideView } from './views.ts';
 
-const greeting = definePeerCall({ name: 'greet', request: SideView, answer: SideView, deadlineMs: 5000 });
+const greeting = definePeerCall({
+  name: 'greet',
+  change: null,
+  request: SideView,
+  answer: SideView,
+  deadlineMs: 5000,
+});
 
 /** In ms; a view that has not changed is stored this often, so that readers can tell its age. */
 const storeMs = 5000;

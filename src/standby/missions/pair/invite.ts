@@ -14,6 +14,7 @@ export const newSecret = (): string => randomBytes(32).toString('base64url');
 export const inviteRcr = defineImmediateJob<Services>()({
   jobType: 'invite_rcr',
   aliases: [],
+  touches: 'installation',
   summary: 'Invite a cluster of another installation to become the standby of this cluster',
   paras: Type.Object({
     cluster_id: identifier({ description: 'The primary cluster.', codes: clusterCodes }),
@@ -21,7 +22,6 @@ export const inviteRcr = defineImmediateJob<Services>()({
   example: { cluster_id: '1' },
   changes: true,
   // After a switch the servers of this cluster execute what the other installation sends.
-  isForInstallation: true,
   async answer(services, paras, signal) {
     const { catalog } = services;
     const { id } = await catalog.database.read(

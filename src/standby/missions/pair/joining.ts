@@ -96,11 +96,18 @@ async function acceptStandby(
 
 const describe = definePeerCall({
   name: 'describe',
+  change: null,
   request: Type.Null(),
   answer: ClusterView,
   deadlineMs: 15_000,
 });
-const join = definePeerCall({ name: 'join', request: JoinRequest, answer: JoinAnswer, deadlineMs: 15_000 });
+const join = definePeerCall({
+  name: 'join',
+  change: 'accept an invitation for a standby',
+  request: JoinRequest,
+  answer: JoinAnswer,
+  deadlineMs: 15_000,
+});
 
 export interface InvitedHandler {
   readonly call: PeerCall;

@@ -52,6 +52,7 @@ export async function depose(scope: Scope, cluster: ClusterId, isDue = isOvertak
 /** The standby is being promoted for this term, and cannot go back. */
 export const deposeCall = definePeerCall({
   name: 'depose',
+  change: 'depose the primary cluster',
   request: Type.Object({ term: Type.Integer() }),
   answer: Type.Null(),
   deadlineMs: 2500,

@@ -2,16 +2,15 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { findIdempotentJob } from '../../../catalog/jobs.ts';
-import { isErrorName } from '../../../client/agent.ts';
 import { isDeadlineError, withDeadline } from '../../../core/abort.ts';
-import { KlusterError } from '../../../core/errors/kluster-error.ts';
+import { isErrorName, KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId, JobId } from '../../../core/ids.ts';
 import { ownJob } from '../../../jobs/directory.ts';
 import type { JobView } from '../../../jobs/mission.ts';
 import type { RetryPolicy, Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
-import { definePeerCall } from '../../core/peer.ts';
+import { definePeerCall, peerError } from '../../core/peer.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { peerOf, sideNow, type Scope } from '../pair/sides.ts';
 
@@ -34,6 +33,7 @@ const Ended = Type.Object({
 
 const jobCall = definePeerCall({
   name: 'run-job',
+  change: 'run a switch or a return',
   request: Type.Object({ askingJob: Type.Integer(), order: Order, isCancelled: Type.Boolean() }),
   /** `runs`: ask again. `none`: it was cancelled before it was submitted. */
   answer: Type.Union([Ended, Type.Enum(['runs', 'none'])]),
@@ -130,7 +130,7 @@ export function peerJobStep(cluster: ClusterId, order: Order, title: string): St
       // Not a kind for which this step is repeated.
       const own =
         isErrorName(kind) && !isUnreachable(new KlusterError(kind, message)) ? kind : 'pair_wrong_state';
-      throw new KlusterError(own, `job ${String(job.id)} at the other site: ${message}`);
+      throw peerError(own, `job ${String(job.id)} at the other site: ${message}`);
     },
     async undo(context) {
       const job = await endOf(context, cluster, { order, isCancelled: true }).catch(

@@ -5,6 +5,7 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, shardId, type ClusterId } from '../../../core/ids.ts';
 import { flag } from '../../../core/parameters/fields.ts';
 import { sleep } from '../../../core/timing.ts';
+import { hidden } from '../../../core/user-values.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { pointOfNoReturn, serial, type PlanNode, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -43,6 +44,7 @@ const pollMs = 200;
 
 const arrivedCall = definePeerCall({
   name: 'arrived',
+  change: null,
   request: Type.Null(),
   answer: Arrived.properties.shards,
   deadlineMs: 10_000,
@@ -244,6 +246,7 @@ function ownSteps(cluster: ClusterId, own: Own, discardUnsaved: boolean): readon
 export const returnRcr = defineMission<Services>()({
   jobType: 'return_rcr',
   aliases: [],
+  touches: 'pair',
   summary:
     'Make a former primary cluster the standby after a promotion; its transactions that never arrived are saved',
   paras: returnParas,
@@ -282,7 +285,15 @@ export const returnRcr = defineMission<Services>()({
         : [],
     );
     const lost = workOutputs(job)[lostDefinitionsKey];
-    if (Value.Check(LostDefinitions, lost)) return { saved, [lostDefinitionsKey]: lost };
+    if (Value.Check(LostDefinitions, lost)) {
+      const statements = lost.statements.map(({ database, role, sql }) => ({
+        database,
+        role,
+        sql: hidden,
+        user_values: [sql],
+      }));
+      return { saved, [lostDefinitionsKey]: { ...lost, statements } };
+    }
     return saved.length === 0 ? null : { saved };
   },
 });

@@ -218,6 +218,7 @@ function attachment(job: JobView) {
 export const manualswRcr = defineMission<Services>()({
   jobType: 'manualsw_rcr',
   aliases: [],
+  touches: 'pair',
   summary: 'Exchange the roles of a primary cluster and its standby, without losing a write',
   paras: switchParas,
   prepared: Prepared,

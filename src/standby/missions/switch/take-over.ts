@@ -33,6 +33,7 @@ const Progress = Type.Object({
 /** The standby follows without its delay, until the switch has ended. */
 export const hurryCall = definePeerCall({
   name: 'hurry',
+  change: null,
   /** With at most this lag it also checks its compute nodes. */
   request: Type.Object({ term: Type.Integer(), nearMs: Type.Number() }),
   answer: Progress,
@@ -42,6 +43,7 @@ export const hurryCall = definePeerCall({
 /** The standby applies all that its primary had committed when the first call with this id came. */
 export const catchUpCall = definePeerCall({
   name: 'catch-up',
+  change: 'prepare the standby for a switch',
   request: Type.Object({ term: Type.Integer(), id: Type.String() }),
   /** Null: not yet. */
   answer: Type.Object({ ...Progress.properties, caughtUp: Type.Union([CaughtUp, Type.Null()]) }),
@@ -169,6 +171,7 @@ export async function takeOver(scope: Scope, cluster: ClusterId, term: number): 
 
 export const takeOverCall = definePeerCall({
   name: 'take-over',
+  change: 'make the standby the primary cluster',
   request: Type.Object({ term: Type.Integer() }),
   answer: Type.Null(),
   deadlineMs: 20_000,

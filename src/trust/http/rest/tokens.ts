@@ -1,9 +1,10 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import Type from 'typebox';
+import { shownParas } from '../../../jobs/secrets.ts';
 import type { Token } from '../../catalog/tokens.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import type { JsonObject } from '../../../core/json.ts';
+import { isJsonObject } from '../../../core/json.ts';
 import type { NewTokenJson, TokenJson } from '../../../core/api/rest-types.ts';
 import { audited } from '../../../http/audited.ts';
 import { callerGone } from '../../../http/caller-gone.ts';
@@ -44,7 +45,7 @@ export function addTokenRoutes<Services>(app: FastifyInstance, server: ServerOpt
   const { tokens, leadership, config, audit, topology } = server;
   const change = <T>(request: FastifyRequest, action: string, work: () => Promise<T>): Promise<T> => {
     const { body, params } = request;
-    const paras = { ...(params as JsonObject), ...(body as JsonObject | undefined) };
+    const paras = shownParas({}, { ...(isJsonObject(body) && body), ...(isJsonObject(params) && params) });
     return audited({ request, audit }, { action, paras }, async () => {
       requireRole(request, 'admin', manage);
       requireLeader(leadership, manage);

@@ -27,6 +27,7 @@ import { storeOnMachines } from './store-on-machines.ts';
 export const rotatePasswords = defineMission<Services>()({
   jobType: 'rotate_passwords',
   aliases: [],
+  touches: 'named clusters',
   summary: 'Give new passwords to the accounts with which the servers of a cluster work together',
   paras: rotatePasswordsParas,
   prepared: rotatePasswordsPrepared,

@@ -15,6 +15,7 @@ const childMs = 1_800_000;
 export const rotateSecrets = defineMission<Services>()({
   jobType: 'rotate_secrets',
   aliases: [],
+  touches: 'installation',
   summary: 'Replace the secrets of the installation, for example after a theft',
   paras: Type.Object({}),
   prepared: Type.Object({
@@ -76,14 +77,15 @@ const changePasswords = (
     ),
   );
 
-/** Only people know who uses them. */
+/** Only people know who uses the tokens. */
 const nameTokens: Step<Services> = {
   kind: 'step',
   key: 'tokens',
-  title: 'find tokens that must be replaced or checked by hand',
+  title: 'end invitations for standbys, and find tokens that must be replaced or checked by hand',
   deadlineMs: 10_000,
   async run(context) {
     const { catalog, readableTokens } = context.services;
+    await catalog.database.write((sql) => catalog.sides.endInvitations(sql), context.signal);
     if (readableTokens.length > 0)
       await context.note(
         `A stolen config.json contains tokens of administrators: ${readableTokens.join(', ')}. Replace them in this file on all machines with a manager, and start the managers again`,

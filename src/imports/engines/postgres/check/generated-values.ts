@@ -1,4 +1,5 @@
 import { quotedName } from '../../../../core/parameters/sql-name.ts';
+import { hidden } from '../../../../core/user-values.ts';
 import { textArray } from '../../../../engines/postgres/text-array.ts';
 import { textOrNull, type SqlSession } from '../../../../engines/sql.ts';
 import type { Finding } from '../../../core/findings.ts';
@@ -103,12 +104,13 @@ export async function generatedFindings(sides: Sides, context: Context): Promise
       const effect =
         example === undefined
           ? 'All present rows get the same values, but later ones may not.'
-          : `This generated column would get other values: ${example}.`;
+          : `This generated column would get other values: ${hidden}.`;
       findings.push({
         severity: example === undefined ? 'warning' : 'error',
         topic: 'value',
         object: `column ${quotedName([schema, name, columns[place]?.name ?? ''])}`,
         problem: `${risk.cause} ${effect}`,
+        ...(example !== undefined && { user_values: [example] }),
         advice: risk.advice,
       });
     }

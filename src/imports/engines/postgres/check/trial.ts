@@ -1,3 +1,4 @@
+import { valuesField } from '../../../../core/user-values.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
@@ -19,13 +20,13 @@ export interface Trial {
   readonly seconds: number;
 }
 
-type Refusal = Pick<Finding, 'problem' | 'advice'>;
+type Refusal = Pick<Finding, 'problem' | 'advice' | 'user_values'>;
 
 /** They say nothing about the cluster. */
 const usualNotices = /already exists, skipping|^Merging |^Moving and merging |^Text search configuration /u;
 
 function refusalFinding(definition: Definition, refusal: Refusal, followers: readonly Definition[]): Finding {
-  const common = { topic: 'definition', object: definition.name } as const;
+  const common = { ...refusal, topic: 'definition', object: definition.name } as const;
   const needing = followers
     .filter(({ isOptional, ids }) => isOptional !== true && ids.length > 0)
     .map(({ name }) => name);
@@ -34,7 +35,6 @@ function refusalFinding(definition: Definition, refusal: Refusal, followers: rea
       ...common,
       severity: 'warning',
       problem: `${refusal.problem} It is left out.`,
-      advice: refusal.advice,
     };
   const others = needing.length === 0 ? '' : ` These need it, and were not tried: ${someNames(needing)}.`;
   return {
@@ -45,20 +45,25 @@ function refusalFinding(definition: Definition, refusal: Refusal, followers: rea
   };
 }
 
-function refusalOf({ name, isOptional }: Definition, { problem, hint }: Remark): Refusal {
+function refusalOf({ name, isOptional }: Definition, { problem, hint, userValues }: Remark): Refusal {
   const usual = isOptional === true ? 'Check whether applications need it.' : 'Change it on the source.';
   const advice = name.startsWith('extension ')
     ? 'If you need it, install its package on the machines of all compute nodes.'
     : hint;
-  return { problem: `The cluster refuses it: ${problem}`, advice: advice ?? usual };
+  return {
+    problem: `The cluster refuses it: ${problem}`,
+    advice: advice ?? usual,
+    ...valuesField(userValues),
+  };
 }
 
-const warningOf = (object: string, { problem, hint }: Remark, usual: string): Finding => ({
+const warningOf = (object: string, { problem, hint, userValues }: Remark, usual: string): Finding => ({
   severity: 'warning',
   topic: 'definition',
   object,
   problem,
   advice: hint ?? usual,
+  ...valuesField(userValues),
 });
 
 function noticeFindings(object: string, notices: readonly Remark[]): readonly Finding[] {

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { quotedName } from '../../../../core/parameters/sql-name.ts';
+import { hidden, valuesField } from '../../../../core/user-values.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { EngineSqlError } from '../../../../engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../engines/sql.ts';
@@ -165,16 +166,23 @@ function rowsOf(table: PlannedTable, ordered: readonly string[], collation: stri
   return `(SELECT ${['ctid', 'tableoid', ...columns].join(', ')} FROM ONLY ${quoteIdentifier(table.schema)}.${name}) AS ${name}`;
 }
 
-async function example(source: SqlSession, table: PlannedTable, rows: string, test: Test): Promise<string> {
+async function example(
+  source: SqlSession,
+  table: PlannedTable,
+  rows: string,
+  test: Test,
+): Promise<readonly string[]> {
   const key = table.rowKey ?? table.primaryKey;
   const [row] = await source.query(
     `SELECT left(${key === null ? 'ctid' : `ROW(${key.map(quoteIdentifier).join(', ')})`}::text, 200) AS key,
             (${test.value})::text AS value FROM ${rows} WHERE ${test.condition} LIMIT 1`,
     { timeoutMs: scanMs },
   );
-  if (row === undefined) return '';
+  if (row === undefined) return [];
   const value = textOrNull(row, 'value');
-  return `, such as ${key === null ? 'ctid' : `(${key.join(', ')})`} = ${textOf(row, 'key')}${value === null ? '' : ` with ${value}`}`;
+  return [
+    `${key === null ? 'ctid' : `(${key.join(', ')})`} = ${textOf(row, 'key')}${value === null ? '' : ` with ${value}`}`,
+  ];
 }
 
 async function textFindings(source: SqlSession, table: PlannedTable): Promise<readonly Finding[]> {
@@ -193,6 +201,7 @@ async function textFindings(source: SqlSession, table: PlannedTable): Promise<re
         topic: 'value',
         object: `table ${shownName(table)}`,
         problem,
+        ...valuesField(error.userValues),
         advice: 'Correct the text on the source.',
       },
     ];
@@ -237,12 +246,14 @@ export async function valueFindings(
   for (const [place, test] of tests.entries()) {
     const count = numberOf(counted, String(place));
     if (count === 0) continue;
-    const found = `${String(count)} ${count === 1 ? 'row' : 'rows'} cannot be stored${await example(source, table, rows, test)}.`;
+    const values = await example(source, table, rows, test);
+    const found = `${String(count)} ${count === 1 ? 'row' : 'rows'} cannot be stored${values.length === 0 ? '' : `, such as ${hidden}`}.`;
     findings.push({
       severity: 'error',
       topic: 'value',
       object: test.object,
       problem: `${found} ${test.problem}.`,
+      ...valuesField(values),
       advice: test.advice,
     });
   }

@@ -19,7 +19,9 @@ export async function mustRun(
   const refusal = await session.attempt(statements, searchPath);
   if (refusal === null) return;
   const text = [refusal.problem, refusal.hint].filter((part) => part !== undefined).join(' ');
-  throw new KlusterError('import_definition_refused', `the cluster refuses ${object}: ${text}`);
+  throw new KlusterError('import_definition_refused', `the cluster refuses ${object}: ${text}`, {
+    userValues: refusal.userValues,
+  });
 }
 
 export interface RoleRequest {

@@ -1,4 +1,5 @@
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
+import { maskedStatement } from '../../../../core/masked-statement.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
 import { someNames } from '../../../core/definitions.ts';
 import { keptDefinitions } from '../../../core/left-out.ts';
@@ -176,7 +177,7 @@ export function activateTarget(target: PlannedTarget): Promise<readonly string[]
       const refusal = await session.attempt([statement], target.plan.searchPath);
       if (refusal !== null)
         warnings.push(
-          `A check stays NOT VALID, and holds only for new rows. ${statement}: ${refusal.problem}`,
+          `A check stays NOT VALID, and holds only for new rows. ${maskedStatement(statement)}: ${refusal.problem}`,
         );
     }
     await session.query(endStatement(target));

@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import { DatabaseError } from 'pg';
 import Type from 'typebox';
 import { KlusterError } from '../../../../core/errors/kluster-error.ts';
+import { hidden } from '../../../../core/user-values.ts';
 import { bounded } from '../../../../engines/bounded.ts';
 import {
   closePostgres,
@@ -10,6 +11,7 @@ import {
   type PostgresLink,
 } from '../../../../engines/postgres/connection.ts';
 import { quoteIdentifier } from '../../../../engines/postgres/quote.ts';
+import { hideFrom, withoutQuotedValues } from '../../../../engines/quoted-values.ts';
 import { deadlineError, EngineSqlError, sqlError } from '../../../../engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../../engines/sql.ts';
 import { serverVersion, typedRows } from '../definitions/catalog-query.ts';
@@ -45,20 +47,28 @@ const sentence = (text: string): string =>
 /** What a compute node says about a definition, in sentences. */
 export interface Remark {
   readonly problem: string;
+  /** What `problem` hides. */
+  readonly userValues: readonly string[];
   readonly hint: string | undefined;
   readonly sqlState: string;
 }
 
-const remarkOf = (
-  said: Partial<Record<'message' | 'detail' | 'hint' | 'code', string | undefined>>,
-): Remark => ({
-  problem: [said.message, said.detail]
-    .filter((text) => text !== undefined)
-    .map(sentence)
-    .join(' '),
-  hint: said.hint,
-  sqlState: said.code ?? '',
-});
+function remarkOf(
+  said: Partial<Record<'message' | 'detail' | 'hint' | 'code' | 'routine', string | undefined>>,
+): Remark {
+  const { message = '', detail, hint, code: sqlState = '', routine } = said;
+  const head = sentence(message);
+  const whole = detail === undefined ? head : `${head} ${sentence(detail)}`;
+  let split = withoutQuotedValues(whole, { sqlState, routine });
+  // The detail of a violated constraint has the row.
+  if (split.userValues.length === 0 && sqlState.startsWith('23')) split = hideFrom(whole, head.length + 1);
+  return {
+    problem: split.message,
+    userValues: split.userValues,
+    hint: split.message === hidden ? undefined : hint,
+    sqlState,
+  };
+}
 
 /** A session of a compute node that creates definitions. */
 export class TargetSession extends PostgresSession {

@@ -100,9 +100,12 @@ export async function turnToTable(session: SqlSession, table: SourceTable): Prom
 /** Gives the errors that a retry cannot solve their meaning for the import. */
 export function sourceFault(error: unknown, table?: TableName): unknown {
   if (!(error instanceof EngineSqlError)) return error;
-  const { sqlState = '' } = error;
+  const { sqlState = '', userValues } = error;
   const message = table === undefined ? error.message : `${shownName(table)}: ${error.message}`;
-  if (/^(?:42P01|42703|3F000)$/u.test(sqlState)) return new KlusterError('import_source_changed', message);
-  if (sqlState.startsWith('22')) return new KlusterError('import_value_refused', message);
-  return /^(?:42|0A|54)/u.test(sqlState) ? new KlusterError('import_rows_unreadable', message) : error;
+  if (/^(?:42P01|42703|3F000)$/u.test(sqlState))
+    return new KlusterError('import_source_changed', message, { userValues });
+  if (sqlState.startsWith('22')) return new KlusterError('import_value_refused', message, { userValues });
+  return /^(?:42|0A|54)/u.test(sqlState)
+    ? new KlusterError('import_rows_unreadable', message, { userValues })
+    : error;
 }

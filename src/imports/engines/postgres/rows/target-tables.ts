@@ -116,5 +116,7 @@ export async function readTargetTables(
 /** Gives the errors of a write that a retry cannot solve their meaning for the import. */
 export function targetFault(error: unknown, table: TargetTable): unknown {
   if (!(error instanceof EngineSqlError) || !/^(?:0A|22|23|54|P0)/u.test(error.sqlState ?? '')) return error;
-  return new KlusterError('import_value_refused', `a row of ${shownName(table.source)}: ${error.message}`);
+  return new KlusterError('import_value_refused', `a row of ${shownName(table.source)}: ${error.message}`, {
+    userValues: error.userValues,
+  });
 }
