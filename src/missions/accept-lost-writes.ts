@@ -37,7 +37,11 @@ export const acceptLostWrites = defineImmediateJob<Services>()({
     }, signal);
     const { access, cluster, shard, nodes } = await readShardContext(catalog, id, signal);
     const present = answered(
-      await Promise.all(nodes.filter(isInUse).map((node) => observeNode(access, node, cluster, signal))),
+      await Promise.all(
+        nodes
+          .filter(isInUse)
+          .map((node) => observeNode(access, node, { ...cluster, isPlanned: true }, signal)),
+      ),
     );
     const primary = present.find(({ node }) => node.memberState === 'source');
     if (primary !== undefined) {

@@ -69,6 +69,8 @@ export async function startServer(
     return new ServerProcess(
       spawn(file, args, {
         stdio: ['pipe', log.fd, log.fd],
+        // As `kluster up` starts it. Linux divides busy processors among sessions, and each database server has its own.
+        detached: true,
         env: { ...process.env, ...(clock !== undefined && { [clockVariable]: clock }) },
       }),
     );

@@ -62,7 +62,7 @@ export async function gatherShard(
   const access = new NodeAccess(accounts);
   const found = new Map<string, NodeDetails>();
   const observe = async (node: StorageNode): Promise<NodeSeen> => {
-    const observed = await observeNode(access, node, cluster, signal);
+    const observed = await observeNode(access, node, { ...cluster, isPlanned: true }, signal);
     if (observed.answer === null) return observed;
     try {
       found.set(

@@ -18,6 +18,9 @@ export async function servingComputeNode(
   throw new KlusterError('program_failed', `cluster ${String(cluster)} has no active compute node`);
 }
 
+/** In ms; a job must not fail because a compute node is busy for a moment. */
+const connectTimeoutMs = 10_000;
+
 /** Runs `work` as the superuser of the compute node. */
 export async function onCompute<T>(
   { services, signal }: Asking,
@@ -26,7 +29,7 @@ export async function onCompute<T>(
   work: (session: SqlSession) => Promise<T>,
 ): Promise<T> {
   const access = await services.catalog.nodeAccess(comp.clusterId, signal);
-  return access.postgres(comp, signal, work, { database });
+  return access.postgres(comp, signal, work, { database, connectTimeoutMs });
 }
 
 /** A database of a compute node, as operations of agents expect it. The password is sent separately. */
