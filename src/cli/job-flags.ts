@@ -151,7 +151,10 @@ export async function parasFromFlags(
 async function secretIn(flag: string, path: string): Promise<string> {
   const bytes = await (path === '-' ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
     // The error names the path, and people give the secret itself in its place.
-    const reason = errorText(error).replace(/, open '.*/s, '');
+    const reason =
+      /^[./~]|\.[a-z]{2,4}$/.test(path) && !/[:@]/.test(path)
+        ? errorText(error)
+        : errorText(error).replace(/, open '.*/s, '');
     throw new KlusterError(
       'usage',
       `${flag} must name a file with the value, or be - for the standard input (${reason})`,

@@ -20,7 +20,8 @@ import type { RecordedShard } from './gather-catalog.ts';
 /** The accounts of a cluster by purpose. */
 export type Accounts = ReadonlyMap<string, Credential>;
 
-const timeouts = { connectTimeoutMs: 2000, statementTimeoutMs: 4000 };
+/** All nodes are asked at once, and one that is only busy is no finding. */
+const timeouts = { connectTimeoutMs: 6000, statementTimeoutMs: 4000 };
 
 /** Accounts that agents create on storage nodes. */
 const storagePurposes = ['management', 'replication', 'compute', 'monitor'] as const;

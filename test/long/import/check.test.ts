@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { unpackedNewerPostgres } from '../../../scripts/setup/newer-postgres.ts';
+import { withValues } from '../../../src/core/user-values.ts';
 import type { Finding } from '../../../src/imports/core/findings.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
@@ -30,7 +31,12 @@ async function importOf(database: string, sql: string, encoding?: string): Promi
 
 const asSuperuser = (database: string, sql: string) => run({ ...source.superuser, database }, sql);
 const texts = (findings: readonly Finding[]): Record<string, string> =>
-  Object.fromEntries(findings.map(({ object, problem, advice }) => [object, `${problem} ${advice}`]));
+  Object.fromEntries(
+    findings.map(({ object, problem, advice, user_values: values }) => [
+      object,
+      `${withValues(problem, values)} ${advice}`,
+    ]),
+  );
 const has = (text: string | RegExp): unknown =>
   typeof text === 'string' ? expect.stringContaining(text) : expect.stringMatching(text);
 
@@ -119,7 +125,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       }
       if (refused > 0)
         expected[`column public.odd.c${String(place)}`] = has(
-          new RegExp(`^${String(refused)} rows? cannot be stored, such as \\[hidden\\]`, 'u'),
+          new RegExp(`^${String(refused)} rows? cannot be stored, such as \\(id\\) = \\(\\d+\\) with `, 'u'),
         );
     }
     expect(Object.keys(expected)).toHaveLength(9);

@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { errorText, userValuesOf } from '../../../src/core/errors/kluster-error.ts';
+import { withValues } from '../../../src/core/user-values.ts';
 import { startComputeEngines, type ComputeEngines } from '../../support/compute-engines.ts';
 import { ImportedRows } from '../../support/import/imported-rows.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
@@ -227,10 +229,12 @@ describe('the rows of an import', () => {
     expect(first.facts.comparison).toEqual({ tables: 2, rows: 903, isDone: true });
     await first.stop();
     await rows.onCluster(planted);
-    expect(await rows.start({ comparison: 2 }).failure).toMatchObject({
+    const failure = await rows.start({ comparison: 2 }).failure;
+    expect(failure).toMatchObject({
       kind: 'import_rows_differ',
-      message: expect.stringMatching(message),
+      message: expect.not.stringContaining('key ('),
     });
+    expect(withValues(errorText(failure), userValuesOf(failure))).toMatch(message);
   });
 
   test.each([
