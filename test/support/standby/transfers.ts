@@ -53,9 +53,12 @@ export class Transfers {
   readonly #writers: readonly Promise<void>[];
 
   readonly #pauseMs: number;
+  readonly #yields: boolean;
 
-  constructor(clusters: readonly SqlAddress[], pauseMs = 25) {
+  /** @param yields the pause grows with the time that a transfer takes, so a slow machine gets fewer of them */
+  constructor(clusters: readonly SqlAddress[], pauseMs = 25, yields = false) {
     this.#pauseMs = pauseMs;
+    this.#yields = yields;
     this.#writers = clusters.flatMap((address, cluster) => [1, 2].map(() => this.#write(address, cluster)));
   }
 
@@ -76,7 +79,8 @@ export class Transfers {
         if (!(await isRolledBack(client))) client = null;
         await sleep(this.#pauseMs);
       }
-      await sleep(this.#pauseMs);
+      const yieldedMs = this.#yields ? Math.min(5 * (performance.now() - begunAt), 1500) : 0;
+      await sleep(Math.max(this.#pauseMs, yieldedMs));
     }
     await client?.end();
   }

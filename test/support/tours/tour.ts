@@ -172,7 +172,7 @@ export class Tour {
   async pass(stage: Stage): Promise<void> {
     await stage.prepare?.(this);
     const servers = [...this.writable, ...this.followers];
-    const transfers = new Transfers(servers, writerPauseMs);
+    const transfers = new Transfers(servers, writerPauseMs, true);
     const flow = () =>
       Promise.all(this.writable.map((address) => transfers.flowAt(servers.indexOf(address))));
     try {
