@@ -82,6 +82,17 @@ beforeAll(async () => {
   third = await startSecondComputeNode(node, 3, 15_753, parameters);
 });
 
+test('DDL does not wait for an applier that waits for it by way of another session', async () => {
+  const [last, between, there] = [await node.session(), await node.session(), await other.session()];
+  await last.query('BEGIN; LOCK pg_cast IN SHARE MODE');
+  await between.query('BEGIN; LOCK pg_enum IN SHARE MODE');
+  await there.query("SET kluster.ddl_follow_timeout = '1s'; CREATE TYPE chained AS ENUM ('a')");
+  const ended = between.query('LOCK pg_cast IN EXCLUSIVE MODE; COMMIT');
+  await expect.soft(last.query('CREATE TABLE behind (id int)')).rejects.toMatchObject({ code: '40001' });
+  await last.query('ROLLBACK');
+  await ended;
+});
+
 test('random DDL of many sessions gives all compute nodes the same', { timeout: 900_000 }, async () => {
   const [one, two] = [await node.session(), await other.session()];
   const sessions = [one, two, await node.session(), await third.session()];

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "nodes/pg_list.h"
 #include "pgstat.h"
 #include "storage/condition_variable.h"
 #include "storage/latch.h"
@@ -145,19 +146,31 @@ kluster_ddl_register_applier(void)
 	shared->applier = MyProcPid;
 }
 
+/* Also by way of other processes that wait for locks. */
+static bool
+waits_for_this_process(int waiter)
+{
+	List *reached = list_make1_int(waiter);
+
+	for (int next = 0; next < list_length(reached); next++)
+	{
+		ArrayType *blockers = DatumGetArrayTypeP(
+			DirectFunctionCall1(pg_blocking_pids, Int32GetDatum(list_nth_int(reached, next))));
+
+		for (int i = 0; i < ArrayGetNItems(ARR_NDIM(blockers), ARR_DIMS(blockers)); i++)
+			reached = list_append_unique_int(reached, ((int32 *) ARR_DATA_PTR(blockers))[i]);
+	}
+	return waiter != MyProcPid && list_member_int(reached, MyProcPid);
+}
+
 void
 kluster_require_free_applier(void)
 {
-	ArrayType *blockers =
-		DatumGetArrayTypeP(DirectFunctionCall1(pg_blocking_pids, Int32GetDatum(shared->applier)));
-
-	for (int i = 0; i < ArrayGetNItems(ARR_NDIM(blockers), ARR_DIMS(blockers)); i++)
-		if (((int32 *) ARR_DATA_PTR(blockers))[i] == MyProcPid)
-			ereport(ERROR,
-					(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					 errmsg("could not serialize access due to concurrent DDL on another compute node"),
-					 errdetail("It has changed an object that this transaction uses."),
-					 errhint("Run the transaction again.")));
+	if (waits_for_this_process(shared->applier))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access due to concurrent DDL on another compute node"),
+						errdetail("It has changed an object that this transaction uses."),
+						errhint("Run the transaction again.")));
 }
 
 void
