@@ -91,6 +91,8 @@ export interface SqlSession {
 }
 
 export const defaultConnectTimeoutMs = 2000;
+/** For long work, which must not fail because a server is busy for a moment. */
+export const patientLogin = { connectTimeoutMs: 10_000 } as const;
 export const defaultStatementTimeoutMs = 10_000;
 
 /** A parameter in a form that both drivers accept. */

@@ -1,4 +1,4 @@
-import type { SqlAddress, SqlSession } from '../sql.ts';
+import { patientLogin, type SqlAddress, type SqlSession } from '../sql.ts';
 import { withPostgres } from './connection.ts';
 
 /**
@@ -26,7 +26,7 @@ export async function withTextSession<T>(
   signal: AbortSignal,
   work: (session: SqlSession) => Promise<T>,
 ): Promise<T> {
-  return withPostgres({ ...address, statementTimeoutMs }, signal, async (session) => {
+  return withPostgres({ ...patientLogin, ...address, statementTimeoutMs }, signal, async (session) => {
     for (const [name, value] of Object.entries(settings))
       await session.rows('SELECT set_config($1, $2, false)', [name, value]);
     return work(session);

@@ -3,7 +3,7 @@ import { generatePassword } from '../../../trust/core/seal.ts';
 import { withPostgres } from '../../../engines/postgres/connection.ts';
 import { quoteIdentifier, quoteText } from '../../../engines/postgres/quote.ts';
 import { scramVerifier } from '../../../trust/engines/postgres/scram.ts';
-import { textOf, type SqlAddress, type SqlSession } from '../../../engines/sql.ts';
+import { patientLogin, textOf, type SqlAddress, type SqlSession } from '../../../engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
 
 interface Loading {
@@ -27,7 +27,7 @@ export async function withLoadingRole<T>(
   const password = generatePassword();
   const asSuperuser = (run: (session: SqlSession) => Promise<void>): Promise<void> =>
     // Also after an abort, so that no role is left.
-    withPostgres(superuser, AbortSignal.timeout(cleanUpMs), async (session) => {
+    withPostgres({ ...patientLogin, ...superuser }, AbortSignal.timeout(cleanUpMs), async (session) => {
       await session.query('SET kluster.local_ddl = on');
       await run(session);
     });

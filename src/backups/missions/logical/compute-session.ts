@@ -1,7 +1,7 @@
 import type { ClusterId } from '../../../core/ids.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ComputeNode } from '../../../core/model.ts';
-import type { SqlSession } from '../../../engines/sql.ts';
+import { patientLogin, type SqlSession } from '../../../engines/sql.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 
 type Asking = Pick<Context, 'services' | 'signal'>;
@@ -18,9 +18,6 @@ export async function servingComputeNode(
   throw new KlusterError('program_failed', `cluster ${String(cluster)} has no active compute node`);
 }
 
-/** In ms; a job must not fail because a compute node is busy for a moment. */
-const connectTimeoutMs = 10_000;
-
 /** Runs `work` as the superuser of the compute node. */
 export async function onCompute<T>(
   { services, signal }: Asking,
@@ -29,7 +26,7 @@ export async function onCompute<T>(
   work: (session: SqlSession) => Promise<T>,
 ): Promise<T> {
   const access = await services.catalog.nodeAccess(comp.clusterId, signal);
-  return access.postgres(comp, signal, work, { database, connectTimeoutMs });
+  return access.postgres(comp, signal, work, { database, ...patientLogin });
 }
 
 /** A database of a compute node, as operations of agents expect it. The password is sent separately. */
