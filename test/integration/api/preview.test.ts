@@ -263,7 +263,8 @@ describe('a token for one cluster', () => {
         expect
           .soft(await outcomeOf(method, path, method === 'GET' ? undefined : anyBody), path)
           .toMatchObject({
-            isRefused: isLimited || !includesRole(role, needed),
+            // A transaction belongs to the caller who has begun it, not to a cluster.
+            isRefused: (isLimited && !path.includes('/transactions/')) || !includesRole(role, needed),
             ...(method !== 'GET' && { entries: 1 }),
           });
       }

@@ -32,6 +32,7 @@ export const pathFor = (template: string, cluster: number): string =>
   template
     .replace(/(?<=\/clusters\/)\{\w+\}/, String(cluster))
     .replace('{transaction}', '00000000-0000-4000-8000-000000000000')
+    .replace(/\/table$/, '/table?database=postgres&schema=public&name=t')
     .replace('{session}', '4711-hq3k0c9x2b')
     .replaceAll(/\{\w+\}/g, '987654');
 
