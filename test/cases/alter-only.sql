@@ -120,3 +120,8 @@ create table t (id int, n int); create table c () inherits (t)
 B: begin; lock c
 alter table only t alter n set not null -- at once
 B: commit
+
+-- case: only-primary-key-above-partition-that-is-not-null
+create table t (id int, n int) partition by list (id); create table c partition of t (id not null) default
+alter table only t add primary key (id)
+B: select attrelid::regclass::text, attnotnull from pg_attribute where attrelid in ('t'::regclass, 'c'::regclass) and attname = 'id'

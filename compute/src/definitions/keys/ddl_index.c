@@ -387,6 +387,30 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 	}
 }
 
+#if PG_VERSION_NUM >= 180000
+/* Since version 18, the children must have the constraint before ONLY their parent gets a primary key. */
+static void
+require_not_null_children(Oid relid, const IndexStmt *statement)
+{
+	ListCell *child;
+	ListCell *cell;
+
+	foreach(child, find_inheritance_children(relid, AccessExclusiveLock))
+		foreach(cell, statement->indexParams)
+		{
+			const char *name = lfirst_node(IndexElem, cell)->name;
+			HeapTuple tuple = SearchSysCacheCopyAttName(lfirst_oid(child), name);
+
+			/* PostgreSQL has an SQLSTATE for this only with USING INDEX. */
+			if (HeapTupleIsValid(tuple) && !((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull)
+				ereport(ERROR, (errcode(statement->transformed ? ERRCODE_INVALID_TABLE_DEFINITION
+															   : ERRCODE_INTERNAL_ERROR),
+								errmsg("column \"%s\" of table \"%s\" is not marked NOT NULL", name,
+									   get_rel_name(lfirst_oid(child)))));
+		}
+}
+#endif
+
 static void
 set_not_null(Oid relid, const IndexStmt *statement)
 {
@@ -413,6 +437,13 @@ set_not_null(Oid relid, const IndexStmt *statement)
 	{
 		bool is_only = statement->relation != NULL && !statement->relation->inh;
 
+#if PG_VERSION_NUM >= 180000
+		if (is_only && !kluster_replaying())
+			require_not_null_children(relid, statement);
+
+		/* An entry of an earlier PostgreSQL may have left a child that is no partition without the constraint. */
+		is_only = is_only && kluster_replaying() && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE;
+#endif
 		AlterTableInternal(relid, commands,
 						   !(is_only && kluster_follows_new_rule("only this table", has_subclass(relid))));
 		CommandCounterIncrement();
