@@ -416,6 +416,9 @@ kluster_not_null_constraints(const CreateStmt *statement)
 /* Is the name of an inherited foreign key made from that of its parent, instead of from its columns? */
 #define KLUSTER_NUMBERS_INHERITED_KEYS (PG_VERSION_NUM >= 180000)
 
+/* Must the children be NOT NULL before ONLY their parent gets a primary key? */
+#define KLUSTER_KEY_NEEDS_NOT_NULL_CHILDREN (PG_VERSION_NUM >= 180000)
+
 /* Does a deferred trigger run as the role that has changed the row, instead of the role that commits? */
 #define KLUSTER_TRIGGER_KEEPS_ROLE (PG_VERSION_NUM >= 180000)
 

@@ -255,7 +255,7 @@ describe('a token for one cluster', () => {
         });
       }
       for (const [method, template] of operationsOf(await (await call('GET', '/api/openapi.json')).json())) {
-        if (method === 'POST' && ['/api/v1/jobs', '/HttpService/Emit'].includes(template)) continue;
+        if (['POST /api/v1/jobs', 'POST /HttpService/Emit'].includes(`${method} ${template}`)) continue;
         const needed = roleFor(method, template);
         // The lists that such a token may read have their own test.
         if (isLimited && needed === 'viewer' && !template.includes('{')) continue;

@@ -387,8 +387,6 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 	}
 }
 
-#if PG_VERSION_NUM >= 180000
-/* Since version 18, the children must have the constraint before ONLY their parent gets a primary key. */
 static void
 require_not_null_children(Oid relid, const IndexStmt *statement)
 {
@@ -409,7 +407,6 @@ require_not_null_children(Oid relid, const IndexStmt *statement)
 									   get_rel_name(lfirst_oid(child)))));
 		}
 }
-#endif
 
 static void
 set_not_null(Oid relid, const IndexStmt *statement)
@@ -437,13 +434,14 @@ set_not_null(Oid relid, const IndexStmt *statement)
 	{
 		bool is_only = statement->relation != NULL && !statement->relation->inh;
 
-#if PG_VERSION_NUM >= 180000
-		if (is_only && !kluster_replaying())
-			require_not_null_children(relid, statement);
+		if (KLUSTER_KEY_NEEDS_NOT_NULL_CHILDREN && is_only)
+		{
+			if (!kluster_replaying())
+				require_not_null_children(relid, statement);
 
-		/* An entry of an earlier PostgreSQL may have left a child that is no partition without the constraint. */
-		is_only = is_only && kluster_replaying() && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE;
-#endif
+			/* An entry of an earlier PostgreSQL may have left a child that is no partition without the constraint. */
+			is_only = kluster_replaying() && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE;
+		}
 		AlterTableInternal(relid, commands,
 						   !(is_only && kluster_follows_new_rule("only this table", has_subclass(relid))));
 		CommandCounterIncrement();
