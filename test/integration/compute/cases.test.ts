@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
@@ -11,9 +11,10 @@ import { parseCases, readCases } from '../../support/sql-cases/case-file.ts';
 import { compareCase, type CaseServers } from '../../support/sql-cases/compare-case.ts';
 import { usualPatience } from '../../support/sql-cases/play-case.ts';
 
-const directory = join(import.meta.dirname, '../../cases');
+const chosen = process.env['KLUSTER_TEST_CASES'] ?? join(import.meta.dirname, '../../cases');
+const directory = chosen.endsWith('.sql') ? dirname(chosen) : chosen;
 const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
-  name.endsWith('.sql'),
+  directory === chosen ? name.endsWith('.sql') : name === basename(chosen),
 );
 const port = 29_730;
 const role = { user: 'application', password: 'Application-1' };
