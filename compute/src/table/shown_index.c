@@ -20,7 +20,9 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "table/part.h"
 #include "table/shown_index.h"
+#include "table/shown_list.h"
 #include "table/table_shape.h"
 
 static bool
@@ -42,7 +44,8 @@ kluster_shown_index(PG_FUNCTION_ARGS)
 	char *before;
 	char *found;
 
-	if (!is_sharded(index))
+	if (!is_sharded(index) &&
+		(kluster_shows_parts() || !kluster_is_distributed(IndexGetRelation(index, true))))
 		PG_RETURN_TEXT_P(cstring_to_text(definition));
 	before = psprintf("INDEX %s ON ", quote_identifier(get_rel_name(index)));
 	found = strstr(definition, psprintf("%s%s", before, word));

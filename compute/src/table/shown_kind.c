@@ -32,6 +32,7 @@
 #include "table/shown_event.h"
 #include "table/shown_index.h"
 #include "table/shown_kind.h"
+#include "table/shown_list.h"
 #include "table/table_shape.h"
 
 PG_FUNCTION_INFO_V1(kluster_shown_kind);
@@ -180,6 +181,7 @@ kluster_show_ordinary_tables(Query *query)
 	replacement.triggers_function = find_function("shown_triggers", BOOLOID);
 	if (!kluster_shows_foreign_tables())
 	{
+		kluster_list_whole_tables(query, find_function("listed_kind", CHAROID));
 		replacement.kind_function = find_function("shown_kind", CHAROID);
 		replacement.replaces_calls = true;
 	}

@@ -89,7 +89,7 @@ test('a filled table keeps all that belongs to it, or depends on it', async () =
     right(tableoid::regclass::text, 1)::int, id)`;
   expect(await outcome(two, misplaced)).toEqual([[0]]);
   expect(await rowsAt(node, 2, 'SELECT id FROM `postgres_$$_rich`.kind')).toHaveLength(2);
-  expect(await outcome(two, 'SET LOCAL ROLE reader; TABLE item_p0')).toBe('42501');
+  expect(await outcome(two, 'SET LOCAL ROLE reader; TABLE item_p0')).toEqual([]);
   await two.query("SELECT setval('item_id_seq', 2100), setval('item_number_seq', 2100)");
   for (const use of usesOfRichTable)
     expect.soft(await outcome(two, use), use).toEqual(await outcome(plain, use));
@@ -133,7 +133,7 @@ test('later row level security and a new owner reach the partitions that the use
     ALTER TABLE late DETACH PARTITION late_p1; ALTER TABLE late ATTACH PARTITION late_p1 FOR VALUES WITH (MODULUS 2, REMAINDER 1)`);
   await one.query('INSERT INTO late SELECT generate_series(1, 20)');
   await one.query(
-    'GRANT SELECT ON late_p0 TO reader; ALTER TABLE late ENABLE ROW LEVEL SECURITY, OWNER TO heir',
+    'GRANT SELECT ON late TO reader; ALTER TABLE late ENABLE ROW LEVEL SECURITY, OWNER TO heir',
   );
   const two = await other.session();
   const state = `SELECT relname::text, relrowsecurity, relowner = 'heir'::regrole FROM pg_class WHERE relname ~ '^late_p' ORDER BY 1`;

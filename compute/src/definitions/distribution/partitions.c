@@ -1,55 +1,51 @@
 /*
- * partitions.c: the names, the owner and the privileges of the partitions that `distribute_by` creates.
+ * partitions.c: the names and the schema of the parts of a distributed table (table/part.h).
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
-#include "catalog/indexing.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_depend.h"
 #include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "storage/lmgr.h"
-#include "utils/acl.h"
-#include "utils/fmgroids.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "base/relation_facts.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/tables/ddl_policy.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/part.h"
 
 static char *
-name_of(Oid parent, int series, int remainder)
+name_of(const char *table, int series, int remainder)
 {
-	return makeObjectName(get_rel_name(parent), series == 0 ? NULL : psprintf("%d", series),
-						  psprintf("p%d", remainder));
+	return makeObjectName(table, series == 0 ? NULL : psprintf("%d", series), psprintf("p%d", remainder));
 }
 
 /* A table needs its name for its row type too. */
 static bool
+is_taken(const char *name, Oid schema)
+{
+	return OidIsValid(get_relname_relid(name, schema)) ||
+		   SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(name), ObjectIdGetDatum(schema));
+}
+
+static bool
 is_free(Oid parent, int series, int count)
 {
-	Oid schema = get_rel_namespace(parent);
-
 	for (int remainder = 0; remainder < count; remainder++)
-	{
-		char *name = name_of(parent, series, remainder);
-
-		if (OidIsValid(get_relname_relid(name, schema)) ||
-			SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(name), ObjectIdGetDatum(schema)))
+		if (is_taken(name_of(get_rel_name(parent), series, remainder), get_rel_namespace(parent)))
 			return false;
-	}
 	return true;
 }
 
@@ -83,7 +79,7 @@ kluster_partition_statements(Oid parent, int count)
 	{
 		CreateStmt *statement = makeNode(CreateStmt);
 
-		statement->relation = makeRangeVar(schema, name_of(parent, series, remainder), -1);
+		statement->relation = makeRangeVar(schema, name_of(get_rel_name(parent), series, remainder), -1);
 		statement->inhRelations = list_make1(makeRangeVar(schema, get_rel_name(parent), -1));
 		statement->partbound = makeNode(PartitionBoundSpec);
 		statement->partbound->strategy = PARTITION_STRATEGY_HASH;
@@ -95,125 +91,142 @@ kluster_partition_statements(Oid parent, int count)
 	return statements;
 }
 
-static void
-remove_grants(Oid relid)
+bool
+kluster_covers_parts(Oid relid)
 {
-	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
-	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
-	int column = Anum_pg_class_relacl;
-	bool is_null;
-	Datum grants = heap_getattr(row, column, RelationGetDescr(catalog), &is_null);
-
-	if (!is_null)
-	{
-		Oid *roles;
-		int count = aclmembers(DatumGetAclPCopy(grants), &roles);
-
-		updateAclDependencies(RelationRelationId, relid, 0, ((Form_pg_class) GETSTRUCT(row))->relowner, count,
-							  roles, 0, NULL);
-		is_null = true;
-		row = heap_modify_tuple_by_cols(row, RelationGetDescr(catalog), 1, &column, &grants, &is_null);
-		CatalogTupleUpdate(catalog, &row->t_self, row);
-	}
-	table_close(catalog, RowExclusiveLock);
-	CommandCounterIncrement();
+	return kluster_is_distributed(relid) && kluster_follows_new_rule("whole tables", true);
 }
 
-/*
- * The mark is a second dependency on the table, beside the one that every partition has. PostgreSQL removes both when the partition
- * is detached, and writes neither into a dump.
- */
-static void
-mark_as_generated(Oid parent, Oid partition)
+static int
+remainder_of(Oid part)
 {
-	ObjectAddress table;
-	ObjectAddress part;
+	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(part));
+	bool is_null;
+	Datum bound = SysCacheGetAttr(RELOID, row, Anum_pg_class_relpartbound, &is_null);
 
-	ObjectAddressSet(table, RelationRelationId, parent);
-	ObjectAddressSet(part, RelationRelationId, partition);
-	recordDependencyOn(&part, &table, DEPENDENCY_AUTO);
+	KLUSTER_ASSERT(!is_null);
+	return castNode(PartitionBoundSpec, stringToNode(TextDatumGetCString(bound)))->remainder;
 }
 
 static bool
-is_generated(Oid parent, Oid partition)
+is_named_after(Oid part, const char *table)
 {
-	Relation catalog = table_open(DependRelationId, AccessShareLock);
-	ScanKeyData keys[2];
-	SysScanDesc scan;
-	HeapTuple row;
-	int count = 0;
+	const char *name = get_rel_name(part);
+	int remainder = remainder_of(part);
 
-	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(RelationRelationId));
-	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(partition));
-	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, lengthof(keys), keys);
-	while (HeapTupleIsValid(row = systable_getnext(scan)))
-	{
-		Form_pg_depend dependency = (Form_pg_depend) GETSTRUCT(row);
-
-		count += dependency->refclassid == RelationRelationId && dependency->refobjid == parent &&
-				 dependency->deptype == DEPENDENCY_AUTO;
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return count > 1;
+	/* Any number in the name may be the series. */
+	for (const char *rest = name; (rest = strchr(rest, '_')) != NULL; rest++)
+		if (strcmp(name, name_of(table, (int) strtol(rest + 1, NULL, 10), remainder)) == 0)
+			return true;
+	return false;
 }
 
-/* The partition gets no policies, so it shows no rows to those whom the policies of the table concern. */
-static void
-take_row_security(Oid parent, Oid partition)
+/* A relation is renamed in its present schema, so the name must be free there too. */
+static bool
+can_have_name(Oid relid, const char *name, Oid schema)
 {
-	Relation table = table_open(parent, NoLock);
-	bool has_row_security = table->rd_rel->relrowsecurity;
+	Oid present = get_rel_namespace(relid);
 
-	table_close(table, NoLock);
-	kluster_set_row_security(partition, has_row_security ? AT_EnableRowSecurity : AT_DisableRowSecurity);
-	CommandCounterIncrement();
+	return (get_relname_relid(name, present) == relid || !is_taken(name, present)) &&
+		   (schema == present || !is_taken(name, schema));
 }
 
-static void
-take_owner(Oid parent, Oid partition)
+static bool
+can_have_series(Oid table, const List *parts, int series)
 {
-	ATExecChangeOwner(partition, kluster_owner_of(parent), true, AccessExclusiveLock);
-	CommandCounterIncrement();
-}
-
-void
-kluster_adopt_partition(Oid parent, Oid partition)
-{
-	mark_as_generated(parent, partition);
-	take_row_security(parent, partition);
-	remove_grants(partition);
-	take_owner(parent, partition);
-}
-
-void
-kluster_pass_on_protection(Oid relid, const List *commands)
-{
-	bool has_owner = false;
-	bool has_row_security = false;
 	const ListCell *cell;
 
-	foreach(cell, commands)
-	{
-		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
+	foreach(cell, parts)
+		if (!can_have_name(lfirst_oid(cell),
+						   name_of(get_rel_name(table), series, remainder_of(lfirst_oid(cell))),
+						   get_rel_namespace(table)))
+			return false;
+	return true;
+}
 
-		has_owner |= kind == AT_ChangeOwner;
-		has_row_security |= kind == AT_EnableRowSecurity || kind == AT_DisableRowSecurity;
-	}
-	if (!has_owner && !has_row_security)
-		return;
-	foreach(cell, find_inheritance_children(relid, NoLock))
-	{
-		Oid partition = lfirst_oid(cell);
+static void
+give_name(Oid relid, const char *name)
+{
+	if (strcmp(get_rel_name(relid), name) != 0)
+		RenameRelationInternal(relid, name, true, get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX);
+	CommandCounterIncrement();
+}
 
-		if (!is_generated(relid, partition))
-			continue;
-		LockRelationOid(partition, AccessExclusiveLock);
-		if (has_row_security)
-			take_row_security(relid, partition);
-		if (has_owner)
-			take_owner(relid, partition);
-		kluster_pass_on_protection(partition, commands);
+static void
+name_after_table(Oid table, const List *parts)
+{
+	char *decision = psprintf("series of %s: ", kluster_quoted_name(table));
+	const char *decided = kluster_replaying() ? kluster_decision_after(decision) : NULL;
+	int series = decided == NULL ? 0 : atoi(decided);
+	const ListCell *cell;
+
+	while (!kluster_replaying() && !can_have_series(table, parts, series))
+		series++;
+	if (!kluster_replaying())
+		kluster_decide(psprintf("%s%d", decision, series));
+	foreach(cell, parts)
+		give_name(lfirst_oid(cell), name_of(get_rel_name(table), series, remainder_of(lfirst_oid(cell))));
+}
+
+/* Locks and tracks them. NIL if the statement leaves them alone. */
+static List *
+parts_to_change(Oid relid)
+{
+	CommandCounterIncrement();
+	if (!kluster_covers_parts(relid))
+		return NIL;
+	(void) find_inheritance_children(relid, AccessExclusiveLock);
+	kluster_track_change_of_all(relid, AccessExclusiveLock);
+	return kluster_table_parts(relid);
+}
+
+void
+kluster_rename_parts(Oid relid, const char *former)
+{
+	List *renamed = NIL;
+	ListCell *cell;
+
+	foreach(cell, parts_to_change(relid))
+		if (get_rel_namespace(lfirst_oid(cell)) == get_rel_namespace(relid) &&
+			is_named_after(lfirst_oid(cell), former))
+			renamed = lappend_oid(renamed, lfirst_oid(cell));
+	if (renamed != NIL)
+		name_after_table(relid, renamed);
+}
+
+static void
+move_part(Oid relid, Oid schema)
+{
+	Relation part = table_open(relid, NoLock);
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(part))
+	{
+		Oid index = lfirst_oid(cell);
+		char *name = get_rel_name(index);
+
+		for (int number = 1; !can_have_name(index, name, schema); number++)
+			name = makeObjectName(get_rel_name(index), NULL, psprintf("%d", number));
+		give_name(index, name);
 	}
+	AlterTableNamespaceInternal(part, RelationGetNamespace(part), schema, new_object_addresses());
+	table_close(part, NoLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_gather_parts(Oid relid)
+{
+	List *parts = parts_to_change(relid);
+	Oid schema = get_rel_namespace(relid);
+	bool keep_names = true;
+	ListCell *cell;
+
+	foreach(cell, parts)
+		keep_names = keep_names && can_have_name(lfirst_oid(cell), get_rel_name(lfirst_oid(cell)), schema);
+	if (kluster_follows_new_rule("other names of parts", !keep_names) && parts != NIL)
+		name_after_table(relid, parts);
+	foreach(cell, parts)
+		if (get_rel_namespace(lfirst_oid(cell)) != schema)
+			move_part(lfirst_oid(cell), schema);
 }

@@ -1,5 +1,5 @@
 /*
- * partitions.h: the names, the owner and the privileges of the partitions that `distribute_by` creates.
+ * partitions.h: the names and the schema of the parts of a distributed table (table/part.h).
  */
 #ifndef KLUSTER_PARTITIONS_H
 #define KLUSTER_PARTITIONS_H
@@ -14,13 +14,13 @@
  */
 extern List *kluster_partition_statements(Oid parent, int count);
 
-/*
- * Gives a new partition to the owner of its table, and takes default privileges away. Those would let others read rows that the
- * grants and policies of the table keep from them.
- */
-extern void kluster_adopt_partition(Oid parent, Oid partition);
+/* Is it a distributed table, and does the running statement reach its parts? It did not before version 1.9. */
+extern bool kluster_covers_parts(Oid relid);
 
-/* Call it after these commands of ALTER TABLE: a new owner and row level security also hold for the partitions that were adopted. */
-extern void kluster_pass_on_protection(Oid relid, const List *commands);
+/* Call it after a relation has got another name. Parts that the user has renamed keep their names. */
+extern void kluster_rename_parts(Oid relid, const char *former);
+
+/* Brings the parts of a relation into its schema. Their names, and those of their indexes, give way to the names there. */
+extern void kluster_gather_parts(Oid relid);
 
 #endif

@@ -37,7 +37,8 @@
 
 #include "base/compat.h"
 #include "base/index_parts.h"
-#include "definitions/distribution/partitions.h"
+#include "definitions/distribution/protection.h"
+#include "definitions/distribution/whole_table.h"
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
@@ -682,6 +683,17 @@ finish(const Alteration *alteration)
 }
 
 static bool
+has_command(const AlterTableStmt *statement, AlterTableType kind)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == kind)
+			return true;
+	return false;
+}
+
+static bool
 drops_foreign_key(Oid relid, const AlterTableCmd *command)
 {
 	return command->subtype == AT_DropConstraint &&
@@ -739,15 +751,8 @@ take_later_defaults(AlterTableStmt *statement)
 static LOCKMODE
 lock_for(const AlterTableStmt *statement)
 {
-	ListCell *cell;
-
-	foreach(cell, statement->cmds)
-	{
-		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
-
-		if (kind == AT_AttachPartition || kind == AT_DetachPartition)
-			return AccessExclusiveLock;
-	}
+	if (has_command(statement, AT_AttachPartition) || has_command(statement, AT_DetachPartition))
+		return AccessExclusiveLock;
 	return AlterTableGetLockLevel(statement->cmds);
 }
 
@@ -805,6 +810,7 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
 	LockRelationOid(relid, lock_for(statement));
+	kluster_name_whole_table(relid, statement->relation, has_command(statement, AT_AddConstraint));
 	alteration.tables = track_altered(relid, statement);
 	alteration.known = kluster_known_of_tables(alteration.tables);
 	drop_foreign_keys_first(relid, statement, execute);

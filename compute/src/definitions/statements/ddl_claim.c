@@ -22,6 +22,7 @@
 #include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_scope.h"
 #include "definitions/tables/ddl_moving.h"
+#include "table/part.h"
 
 /* A dump in one transaction would fill PostgreSQL's table of locks. Without them, two equal names give an error. */
 #define MOST_NEW_NAMES 256
@@ -89,7 +90,8 @@ claim_table(Claim *claim, const RangeVar *name, LOCKMODE mode, bool inherits, Ac
 		claim_new_relation(claim, name);
 	if (!OidIsValid(relid) || !may_lock(relid, privilege))
 		return;
-	foreach(cell, inherits && name->inh ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
+	inherits = inherits && (name->inh || kluster_is_distributed(relid));
+	foreach(cell, inherits ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
 		claim_one(claim, lfirst_oid(cell), mode);
 }
 
@@ -269,7 +271,8 @@ claim_rename(Claim *claim, const RenameStmt *statement)
 	if (OidIsValid(table) && may_lock(table, ACL_NO_RIGHTS))
 		claim_one(claim, table, NoLock);
 	else
-		claim_own(claim, statement->relation, AccessExclusiveLock, !is_relation(statement->renameType));
+		claim_own(claim, statement->relation, AccessExclusiveLock,
+				  !is_relation(statement->renameType) || kluster_is_distributed(relid));
 	if (OidIsValid(relid) && is_relation(statement->renameType))
 		claim_new_name(claim, kluster_relation_name_lock(get_rel_namespace(relid), statement->newname));
 }

@@ -19,7 +19,10 @@
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "definitions/distribution/partitions.h"
+#include "definitions/distribution/protection.h"
 #include "definitions/distribution/request.h"
+#include "definitions/distribution/whole_table.h"
 #include "definitions/indexes/index_change.h"
 #include "definitions/indexes/index_enum.h"
 #include "definitions/indexes/reindex.h"
@@ -107,12 +110,28 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
 		(void) kluster_track_tables_of_type(relid, (const Node *) statement);
+	if (is_own(relid))
+		kluster_name_whole_table(relid, statement->relation, false);
 	if (is_own(relid) && renames_in_children(statement))
 		kluster_track_change_of_all(relid, AccessExclusiveLock);
 	else if (is_own(relid))
 		kluster_track_change(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);
 	kluster_pass_on(call);
+	/* ALTER INDEX can rename a table too. */
+	if (OidIsValid(relid) && (statement->renameType == OBJECT_TABLE || statement->renameType == OBJECT_INDEX))
+		kluster_rename_parts(relid, statement->relation->relname);
+}
+
+static void
+change_schema(const KlusterCall *call, const AlterObjectSchemaStmt *statement)
+{
+	Oid relid = kluster_named_relation(statement->relation);
+
+	if (is_own(relid))
+		kluster_track_change(relid);
+	kluster_pass_on(call);
+	kluster_gather_parts(relid);
 }
 
 /* PostgreSQL checks this only in the statements that it executes itself. */
@@ -136,6 +155,7 @@ define_sharded_index(Oid relid, Node *statement)
 
 	if (kluster_is_online())
 		kluster_forget_decisions();
+	kluster_name_whole_table(relid, castNode(IndexStmt, statement)->relation, true);
 	kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
 	if (kluster_is_online())
 		kluster_rewrite_tables(known);
@@ -606,10 +626,11 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 			rename_object(call, castNode(RenameStmt, statement));
 			break;
 		case T_AlterObjectSchemaStmt:
-			if (is_own(kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation)))
-				kluster_track_change(
-					kluster_named_relation(castNode(AlterObjectSchemaStmt, statement)->relation));
+			change_schema(call, castNode(AlterObjectSchemaStmt, statement));
+			break;
+		case T_GrantStmt:
 			kluster_pass_on(call);
+			kluster_pass_on_privileges(castNode(GrantStmt, statement));
 			break;
 		case T_CommentStmt:
 		case T_SecLabelStmt:

@@ -6,6 +6,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "postmaster/autovacuum.h"
 #include "storage/lmgr.h"
@@ -17,8 +18,10 @@
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"
 #include "definitions/distribution/partitions.h"
+#include "definitions/distribution/protection.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/placement/chosen_shard.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
@@ -33,6 +36,7 @@
 #include "read/statistics/tally.h"
 #include "table/foreign_key.h"
 #include "table/options.h"
+#include "table/part.h"
 
 /* A key of a shard would tie partitions to the other table, so that no move could spread them. */
 static void
@@ -136,6 +140,33 @@ begin_change(Oid relid, const KlusterDistribution *distribution)
 	return kluster_shape_at_shards(relid);
 }
 
+/* A dump has the parts as ordinary partitions. SET (partitions = <their number>) makes them parts again. */
+static bool
+adopt_partitions(Oid relid, const KlusterDistribution *distribution)
+{
+	List *partitions;
+	ListCell *cell;
+
+	if (distribution->columns != NIL || !kluster_has_hash_key(relid))
+		return false;
+	partitions = find_inheritance_children(relid, AccessExclusiveLock);
+	foreach(cell, partitions)
+		if (!kluster_is_managed(lfirst_oid(cell)))
+			return false;
+	if (list_length(partitions) != distribution->partitions || !kluster_follows_new_rule("adopted", true))
+		return false;
+	foreach(cell, partitions)
+	{
+		Oid partition = lfirst_oid(cell);
+
+		if (!kluster_replaying() && !object_ownercheck(RelationRelationId, partition, GetUserId()))
+			aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(partition));
+		kluster_adopt_partition(relid, partition);
+	}
+	kluster_gather_parts(relid);
+	return true;
+}
+
 void
 kluster_distribute_table(Oid relid, const AlterTableStmt *statement)
 {
@@ -149,6 +180,8 @@ kluster_distribute_table(Oid relid, const AlterTableStmt *statement)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
 	distribution = kluster_read_distribution(statement);
 	LockRelationOid(relid, AccessExclusiveLock);
+	if (adopt_partitions(relid, distribution))
+		return;
 	before = begin_change(relid, distribution);
 	take_over_foreign_keys(relid);
 	tables = distribution->partitions == 0 ? mirror_table(relid) : partition_table(relid, distribution);

@@ -17,6 +17,7 @@
 #include "cluster/locks/table_locks.h"
 #include "constraints/deferred_key.h"
 #include "definitions/distribution/request.h"
+#include "definitions/distribution/whole_table.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -64,6 +65,7 @@ check_rights(const KlusterCall *call)
 	kluster_check_server_access(call->planned->utilityStmt);
 	kluster_check_role_rights(call->planned->utilityStmt);
 	kluster_check_remote_rights(call->planned->utilityStmt);
+	kluster_check_named_parts(call->planned->utilityStmt);
 }
 
 /* Other compute nodes do not compute the rows of a table, so they would not run the functions that do it. */
@@ -283,6 +285,7 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 	if (IsA(planned->utilityStmt, ReindexStmt) && kluster_is_in_cluster())
 		kluster_repair_many_indexes(castNode(ReindexStmt, planned->utilityStmt),
 									context == PROCESS_UTILITY_TOPLEVEL);
+	call.planned = kluster_with_whole_tables(call.planned);
 	if (kluster_handle_rows(&call))
 		return;
 	if (!concerns_cluster(planned->utilityStmt))

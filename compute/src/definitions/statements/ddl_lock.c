@@ -21,6 +21,7 @@
 #include "cluster/members/members.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/statements/ddl_lock.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 #include "topology/closure.h"
 #include "topology/topology.h"
@@ -111,6 +112,8 @@ lock_tables_in(Node *node, void *locking)
 			lock_view(entry->relid, locking);
 		else if (entry->relkind == RELKIND_FOREIGN_TABLE && kluster_is_sharded(entry->relid))
 			lock_table(entry->relid, entry->inh, locking);
+		else if (kluster_is_distributed(entry->relid))
+			lock_table(entry->relid, true, locking);
 	}
 	return query_tree_walker(castNode(Query, node), lock_tables_in, locking, QTW_IGNORE_JOINALIASES);
 }

@@ -19,8 +19,10 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_storage.h"
 #include "table/dump.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 static bool
@@ -95,6 +97,7 @@ kluster_is_storage_statement(Node *statement)
 			   is_in_shard(castNode(ClusterStmt, statement)->relation);
 	if (IsA(statement, CopyStmt) && !castNode(CopyStmt, statement)->is_from)
 		return is_one_sharded(castNode(CopyStmt, statement)->relation) ||
+			   kluster_is_distributed(kluster_named_relation(castNode(CopyStmt, statement)->relation)) ||
 			   dumped_table(castNode(CopyStmt, statement)) != NULL;
 	if (IsA(statement, CopyStmt))
 		return has_option(castNode(CopyStmt, statement)->options, "freeze") &&
@@ -179,7 +182,7 @@ copy_query(CopyStmt *copy)
 		target->location = -1;
 		query->targetList = lappend(query->targetList, target);
 	}
-	copy->relation->inh = false;
+	copy->relation->inh = kluster_is_distributed(relid);
 	query->fromClause = list_make1(copy->relation);
 	copy->query = (Node *) query;
 	copy->relation = NULL;

@@ -9,6 +9,7 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/index.h"
+#include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
@@ -17,8 +18,10 @@
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/rls.h"
 #include "utils/syscache.h"
 
 #include "definitions/log/ddl_applied.h"
@@ -33,6 +36,7 @@
 #include "definitions/sequences/sequence_store.h"
 #include "remote/statements/progress.h"
 #include "table/compute_key.h"
+#include "table/part.h"
 #include "table/shape_foreign_key.h"
 #include "table/shown_event.h"
 #include "table/table_shape.h"
@@ -340,6 +344,36 @@ track_loss(Oid relid)
 }
 
 static void
+require_dropped(Oid table)
+{
+	if (get_rel_name(table) != NULL)
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+			 errmsg("cannot drop a partition of distributed table \"%s\" without the table",
+					get_rel_name(table)),
+			 errhint(
+				 "Drop the table, or detach the partition. ALTER TABLE ... SET SCHEMA brings all partitions into the schema of the table.")));
+}
+
+/* These settings begin the script of pg_dump. With --clean it drops the partitions one by one, and then their table. */
+static bool
+restores_dump(void)
+{
+	return namespace_search_path[0] == '\0' && !check_function_bodies && !row_security;
+}
+
+static void
+note_table_drop(Oid relid)
+{
+	Oid table = kluster_table_of_part(relid);
+
+	if (OidIsValid(table) && !kluster_manages_parts() && !restores_dump())
+		kluster_check_when_settled(require_dropped, table);
+	kluster_drop_at_shards(kluster_read_place(relid));
+}
+
+static void
 note_drop(Oid relid, int column)
 {
 	char relkind = get_rel_relkind(relid);
@@ -351,7 +385,7 @@ note_drop(Oid relid, int column)
 	else if (column != 0)
 		track_loss(relid);
 	else
-		kluster_drop_at_shards(kluster_read_place(relid));
+		note_table_drop(relid);
 }
 
 /* A foreign key may be dropped together with the referenced table, column or key. */

@@ -16,6 +16,7 @@ import {
   selectionOptions,
   type SelectedTable,
 } from '../table-rows/dump-program.ts';
+import { distributeAgain, distributionsOf } from '../table-rows/distributed-tables.ts';
 import { withLoadingRole } from '../table-rows/loading-role.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { defineOperation, type OperationContext } from '../../../agent/operations/operation.ts';
@@ -77,6 +78,12 @@ export const copyTablesOperation = defineOperation({
     });
     await define('post-data');
     await withTextSession(superuser, signal, (session) => secureTables(session, tables, security));
+    const distributions = await withTextSession(source, signal, (session) =>
+      distributionsOf(session, tables),
+    );
+    complaints.push(
+      ...(await withTextSession(superuser, signal, (session) => distributeAgain(session, distributions))),
+    );
     return { complaints } satisfies Static<typeof CopiedTables>;
   },
 });

@@ -1,0 +1,141 @@
+/*
+ * whole_table.c: keeps utility statements from separating a distributed table and its parts.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "base/ddl_settings.h"
+#include "definitions/distribution/partitions.h"
+#include "definitions/distribution/whole_table.h"
+#include "definitions/log/ddl_applied.h"
+#include "table/part.h"
+
+void
+kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key)
+{
+	if (name->inh || !kluster_is_distributed(relid))
+		return;
+	name->inh = kluster_covers_parts(relid);
+	if (!name->inh && adds_key && !kluster_replaying())
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("cannot use ONLY for distributed table \"%s\" yet", name->relname),
+						errdetail("A compute node of the cluster has an extension before 1.9."),
+						errhint("Leave ONLY out.")));
+}
+
+static List *
+names_in(Node *statement)
+{
+	if (IsA(statement, TruncateStmt))
+		return castNode(TruncateStmt, statement)->relations;
+	return IsA(statement, LockStmt) ? castNode(LockStmt, statement)->relations : NIL;
+}
+
+PlannedStmt *
+kluster_with_whole_tables(PlannedStmt *planned)
+{
+	ListCell *cell;
+
+	if (names_in(planned->utilityStmt) != NIL)
+		planned = copyObject(planned);
+	foreach(cell, names_in(planned->utilityStmt))
+	{
+		RangeVar *name = lfirst_node(RangeVar, cell);
+
+		name->inh = name->inh || kluster_is_distributed(RangeVarGetRelid(name, NoLock, true));
+	}
+	return planned;
+}
+
+/* NULL if the name is not that of a part. */
+static Form_pg_class
+table_of(const RangeVar *name)
+{
+	Oid relid = name == NULL ? InvalidOid : kluster_table_of_part(RangeVarGetRelid(name, NoLock, true));
+	HeapTuple row = OidIsValid(relid) ? SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid)) : NULL;
+
+	return row == NULL ? NULL : (Form_pg_class) GETSTRUCT(row);
+}
+
+static void
+refuse(const RangeVar *name, Form_pg_class table, const char *what)
+{
+	ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+					errmsg("partition \"%s\" cannot have its own %s", name->relname, what),
+					errdetail("It is a part of distributed table \"%s\".", NameStr(table->relname)),
+					errhint("Name the table in the statement.")));
+}
+
+static void
+check_alteration(const AlterTableStmt *statement)
+{
+	Form_pg_class table = table_of(statement->relation);
+	ListCell *cell;
+
+	foreach(cell, table == NULL ? NIL : statement->cmds)
+	{
+		const AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
+
+		if (command->subtype == AT_ChangeOwner &&
+			get_rolespec_oid(command->newowner, false) != table->relowner)
+			refuse(statement->relation, table, "owner");
+		if ((command->subtype == AT_DisableRowSecurity && table->relrowsecurity) ||
+			(command->subtype == AT_NoForceRowSecurity && table->relforcerowsecurity))
+			refuse(statement->relation, table, "row level security");
+	}
+}
+
+static void
+check_schema(const AlterObjectSchemaStmt *statement)
+{
+	Form_pg_class table = table_of(statement->relation);
+
+	if (table != NULL && get_namespace_oid(statement->newschema, false) != table->relnamespace)
+		refuse(statement->relation, table, "schema");
+}
+
+static void
+check_policy(const CreatePolicyStmt *statement)
+{
+	Form_pg_class table = table_of(statement->table);
+
+	if (table != NULL)
+		refuse(statement->table, table, "policies");
+}
+
+/* Versions before 1.9 have left privileges on the parts that were revoked on the table. */
+static void
+check_privilege(const RangeVar *name, AclMode any)
+{
+	Form_pg_class table = table_of(name);
+
+	if (table != NULL && pg_class_aclcheck(table->oid, GetUserId(), any) != ACLCHECK_OK)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, NameStr(table->relname));
+}
+
+void
+kluster_check_named_parts(Node *statement)
+{
+	ListCell *cell;
+
+	if (!IsTransactionState() || kluster_replaying() || kluster_local_ddl || kluster_manages_parts())
+		return;
+	if (IsA(statement, AlterTableStmt))
+		check_alteration(castNode(AlterTableStmt, statement));
+	else if (IsA(statement, AlterObjectSchemaStmt))
+		check_schema(castNode(AlterObjectSchemaStmt, statement));
+	else if (IsA(statement, CreatePolicyStmt))
+		check_policy(castNode(CreatePolicyStmt, statement));
+	else if (IsA(statement, CreateTrigStmt))
+		check_privilege(castNode(CreateTrigStmt, statement)->relation, ACL_TRIGGER);
+	foreach(cell, names_in(statement))
+		check_privilege(lfirst(cell), IsA(statement, TruncateStmt) ? ACL_TRUNCATE : ACL_ALL_RIGHTS_RELATION);
+}

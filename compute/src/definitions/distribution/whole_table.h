@@ -1,0 +1,21 @@
+/*
+ * whole_table.h: keeps utility statements from separating a distributed table and its parts.
+ */
+#ifndef KLUSTER_WHOLE_TABLE_H
+#define KLUSTER_WHOLE_TABLE_H
+
+#include "postgres.h"
+
+#include "nodes/plannodes.h"
+#include "nodes/primnodes.h"
+
+/* For DDL: removes ONLY from the name of a distributed table. `adds_key`: the statement would be wrong otherwise. */
+extern void kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key);
+
+/* The same for TRUNCATE and LOCK. Returns a changed copy, or the statement itself. */
+extern PlannedStmt *kluster_with_whole_tables(PlannedStmt *planned);
+
+/* Refuses a statement on a part that would get around the schema, the owner, the privileges or the policies of its table. */
+extern void kluster_check_named_parts(Node *statement);
+
+#endif
