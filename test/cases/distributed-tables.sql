@@ -53,9 +53,39 @@ B: insert into seat values (1, 2)
 K: set kluster.small_table_rows = 0
 alter table only seat add foreign key (hall) references hall, add check (n > 0), add note text default 'x', alter n type bigint
 create unique index on only seat (id, lower(note))
+create index by_hall on only seat (hall)
+K: create index own on seat_p0 (hall); alter index by_hall attach partition own
 alter table only seat rename n to number
 B: insert into seat values (2, 2, 2)
 B: select pg_get_indexdef(indexrelid), indisvalid from pg_index where indrelid = 'seat'::regclass
 B: table seat
 begin; lock only seat; truncate only seat; commit
 B: table seat
+
+-- case: distributed-set-schema-then-drop-old-schema
+create schema staging; create schema live; create table staging.receipt(id int primary key, cents int); insert into staging.receipt select g, g from generate_series(1, 50) g
+K: alter table staging.receipt set (distribute_by = id, partitions = 4)
+alter table staging.receipt set schema live
+drop schema staging cascade
+select count(*) from live.receipt
+insert into live.receipt values (51, 1)
+
+-- case: distributed-revoke-leaves-partitions-readable
+drop role if exists ddl_analyst
+create role ddl_analyst; grant ddl_analyst to current_user
+create table payslip(id int primary key, cents int); insert into payslip select g, g from generate_series(1, 50) g
+K: alter table payslip set (distribute_by = id, partitions = 2)
+create function rows_seen(t text) returns bigint language plpgsql as $$ declare n bigint; begin execute format('select count(*) from %I', t) into n; return n; exception when undefined_table or insufficient_privilege then return 0; end $$
+grant select on all tables in schema public to ddl_analyst; revoke select on payslip from ddl_analyst
+set role ddl_analyst
+select rows_seen('payslip'), rows_seen('payslip_p0') + rows_seen('payslip_p1')
+reset role
+drop owned by ddl_analyst; drop role ddl_analyst
+
+-- case: distributed-alter-table-only
+create table seat(id int not null, n int)
+K: alter table seat set (distribute_by = id, partitions = 2)
+alter table only seat add constraint seat_pkey primary key (id)
+insert into seat values (1, 1)
+insert into seat values (1, 2)
+select count(*) from seat

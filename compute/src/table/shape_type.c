@@ -82,7 +82,9 @@ has_unknown_limit(const KlusterColumnShape *from, const KlusterColumnShape *to)
 static bool
 converts(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
-	if (has_unknown_limit(from, to))
+	/* An int and an oid keep their bits, and not their value. */
+	if (has_unknown_limit(from, to) || (from->base_type == OIDOID && to->base_type == INT4OID) ||
+		(to->base_type == OIDOID && (from->base_type == INT2OID || from->base_type == INT4OID)))
 		return false;
 	if (strcmp(from->type, to->type) == 0 && from->form == to->form)
 		return keeps(from, to);

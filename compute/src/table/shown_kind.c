@@ -15,8 +15,13 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "fmgr.h"
@@ -24,7 +29,11 @@
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_func.h"
 #include "parser/parsetree.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
+#include "utils/typcache.h"
 
 #include "base/sibling_column.h"
 #include "table/dump.h"
@@ -134,6 +143,66 @@ shown(Var *column, Oid function)
 								 InvalidOid, COERCE_EXPLICIT_CALL);
 }
 
+static bool
+is_in_catalog(const Var *column, AttrNumber number, const Replacement *replacement)
+{
+	const RangeTblEntry *source = source_of(column, replacement);
+
+	return column->varattno == number && source != NULL && is_catalog(source);
+}
+
+/* CASE WHEN oid IS NOT NULL THEN ROW(oid, relname, ...) END, because an outer join may find no row. */
+static Node *
+row_of_columns(const Var *whole)
+{
+	TupleDesc columns = lookup_rowtype_tupdesc_copy(whole->vartype, -1);
+	RowExpr *row = makeNode(RowExpr);
+	NullTest *exists = makeNode(NullTest);
+	CaseWhen *when = makeNode(CaseWhen);
+	CaseExpr *choice = makeNode(CaseExpr);
+
+	for (int i = 0; i < columns->natts; i++)
+	{
+		Var *column = kluster_sibling_oid(whole, (AttrNumber) (i + 1));
+
+		column->vartype = TupleDescAttr(columns, i)->atttypid;
+		column->varcollid = TupleDescAttr(columns, i)->attcollation;
+		row->args = lappend(row->args, column);
+	}
+	row->row_typeid = choice->casetype = whole->vartype;
+	exists->arg = (Expr *) kluster_sibling_oid(whole, Anum_pg_class_oid);
+	exists->nulltesttype = IS_NOT_NULL;
+	when->expr = (Expr *) exists;
+	when->result = (Expr *) row;
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) makeNullConst(whole->vartype, -1, InvalidOid);
+	return (Node *) choice;
+}
+
+static Expr *
+letter_constant(char letter)
+{
+	return (Expr *) makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(letter), false, true);
+}
+
+/* CASE WHEN relkind = 'f' THEN 'p' ELSE relpersistence END, because there is no CREATE UNLOGGED FOREIGN TABLE. */
+static Node *
+dumped_persistence(Var *column)
+{
+	Var *kind = kluster_sibling_oid(column, Anum_pg_class_relkind);
+	CaseWhen *when = makeNode(CaseWhen);
+	CaseExpr *choice = makeNode(CaseExpr);
+
+	kind->vartype = choice->casetype = CHAROID;
+	when->expr =
+		(Expr *) makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, letter_constant(RELKIND_FOREIGN_TABLE)),
+							  InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+	when->result = letter_constant(RELPERSISTENCE_PERMANENT);
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) column;
+	return (Node *) choice;
+}
+
 static Node *
 replace_columns(Node *node, void *context)
 {
@@ -142,6 +211,11 @@ replace_columns(Node *node, void *context)
 
 	if (node == NULL)
 		return NULL;
+	if (IsA(node, Var) && is_in_catalog((Var *) node, InvalidAttrNumber, replacement))
+		return replace_columns(row_of_columns((Var *) node), context);
+	if (IsA(node, Var) && is_in_catalog((Var *) node, Anum_pg_class_relpersistence, replacement) &&
+		kluster_dumps_foreign_tables())
+		return dumped_persistence((Var *) node);
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))
 		return shown((Var *) node, function);
@@ -186,4 +260,47 @@ kluster_show_ordinary_tables(Query *query)
 		replacement.replaces_calls = true;
 	}
 	return castNode(Query, replace_columns((Node *) query, &replacement));
+}
+
+/* NULL unless a user has written the function in SQL. */
+static char *
+body_of(Oid function)
+{
+	HeapTuple row = function < FirstNormalObjectId || !IsTransactionState()
+						? NULL
+						: SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	char *body = NULL;
+	bool is_null;
+
+	if (row == NULL)
+		return NULL;
+	if (((Form_pg_proc) GETSTRUCT(row))->prolang == SQLlanguageId)
+	{
+		Datum tree = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosqlbody, &is_null);
+
+		body = TextDatumGetCString(is_null ? SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosrc, &is_null)
+										   : tree);
+	}
+	ReleaseSysCache(row);
+	return body;
+}
+
+bool
+kluster_names_shown_catalog(Oid function)
+{
+	/* An analysed body has the names of the columns of its tables, but no schemas. */
+	static const char *const words[] = {"pg_class",			  "relkind",	   "pg_tables",
+										"pg_indexes",		  "tablename",	   "pg_stat",
+										"information_schema", "table_catalog", "pg_get_indexdef"};
+	char *body = body_of(function);
+	bool found = false;
+
+	if (body == NULL)
+		return false;
+	for (char *letter = body; *letter != '\0'; letter++)
+		*letter = (char) pg_ascii_tolower((unsigned char) *letter);
+	for (size_t i = 0; !found && i < lengthof(words); i++)
+		found = strstr(body, words[i]) != NULL;
+	pfree(body);
+	return found;
 }

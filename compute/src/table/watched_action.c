@@ -47,6 +47,7 @@ typedef struct Walk
 	CmdType command; /* of the first change */
 	List *tables;
 	List *harmless; /* of Change: followed to their ends already */
+	List *levels;	/* at which each of `harmless` was reached */
 } Walk;
 
 /* Every UPDATE and DELETE asks. An answer depends on many tables, so any invalidation ends all of them. */
@@ -132,7 +133,7 @@ copies_stand_in(const Walk *walk, const KlusterForeignKeyEntry *key)
 }
 
 static bool
-is_harmless(const Walk *walk, Change change)
+is_harmless(const Walk *walk, Change change, int level)
 {
 	ListCell *cell;
 
@@ -140,7 +141,8 @@ is_harmless(const Walk *walk, Change change)
 	{
 		const Change *known = lfirst(cell);
 
-		if (known->relid == change.relid && known->command == change.command)
+		if (known->relid == change.relid && known->command == change.command &&
+			level <= list_nth_int(walk->levels, foreach_current_index(cell)))
 			return true;
 	}
 	return false;
@@ -154,7 +156,7 @@ leads_to_watcher(Walk *walk, Change change, int level)
 
 	if (level > MOST_LEVELS)
 		return true;
-	if (is_harmless(walk, change))
+	if (is_harmless(walk, change, level))
 		return false;
 	foreach(cell, kluster_foreign_keys_of(change.relid, 0))
 	{
@@ -169,6 +171,7 @@ leads_to_watcher(Walk *walk, Change change, int level)
 			copies_stand_in(walk, key) || leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
+	walk->levels = lappend_int(walk->levels, level);
 	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));
 	return false;
 }

@@ -283,9 +283,9 @@ test('single tables return, also beside the existing ones', async () => {
     source,
     'CREATE ROLE auditor',
     'CREATE TABLE spread (id int) PARTITION BY LIST (id) WITH (shard = 2)',
-    'CREATE TABLE spread_1 PARTITION OF spread DEFAULT',
+    'CREATE TABLE spread_1 PARTITION OF spread DEFAULT WITH (distribute_by = id, partitions = 2)',
     ...['secured', 'audited'].flatMap((table) => [
-      `CREATE TABLE ${table} (id int PRIMARY KEY, v text)`,
+      `CREATE UNLOGGED TABLE ${table} (id int PRIMARY KEY, v text)`,
       `INSERT INTO ${table} VALUES (1, 'hidden'), (2, 'visible')`,
       `CREATE POLICY one ON ${table} TO ${table === 'audited' ? 'auditor' : 'PUBLIC'} USING (id > 1)`,
       `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`,
@@ -321,6 +321,7 @@ test('single tables return, also beside the existing ones', async () => {
   expect(await query(source, "SELECT reloptions[1] AS v FROM pg_class WHERE relname = 'spread'")).toEqual([
     'shard=2',
   ]);
+  await expect(query(source, 'DROP TABLE spread_1_p0')).rejects.toThrow('partition of distributed table');
   expect(await query(source, 'SELECT v FROM copies')).toEqual(['one']);
   expect(await query(source, 'SELECT v FROM secured')).toEqual(['visible']);
   expect(await query(source, "SELECT to_regclass('audited') IS NULL AS v")).toEqual(['true']);

@@ -3,9 +3,16 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_constraint.h"
 #include "miscadmin.h"
+#include "utils/fmgroids.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 
+#include "base/assertion.h"
 #include "base/quote.h"
 #include "definitions/atomic/changed_keys.h"
 #include "remote/connections/failure.h"
@@ -370,6 +377,8 @@ follow_action(const KlusterBranchChanges *changes, const KlusterChangedTable *ch
 	ListCell *referenced;
 	uint64 added;
 
+	KLUSTER_ASSERT(parent != NULL && child->keys != NULL);
+	KLUSTER_ASSERT(list_length(link->columns) == list_length(link->referenced));
 	initStringInfo(&sql);
 	appendStringInfo(
 		&sql,
@@ -383,6 +392,43 @@ follow_action(const KlusterBranchChanges *changes, const KlusterChangedTable *ch
 		appendStringInfo(&sql, "; INSERT IGNORE INTO %s SELECT * FROM %s", child->keys, target);
 	kluster_execute(kluster_ddl_connection(changes->shard), sql.data, &added);
 	return added > 0;
+}
+
+/* Also former versions count, because this transaction may have validated or dropped the key. */
+static bool
+has_unchecked_foreign_keys(void)
+{
+	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	bool found;
+
+	ScanKeyInit(&keys[0], Anum_pg_constraint_contype, BTEqualStrategyNumber, F_CHAREQ,
+				CharGetDatum(CONSTRAINT_FOREIGN));
+	ScanKeyInit(&keys[1], Anum_pg_constraint_convalidated, BTEqualStrategyNumber, F_BOOLEQ,
+				BoolGetDatum(false));
+	scan = systable_beginscan(catalog, InvalidOid, false, SnapshotAny, lengthof(keys), keys);
+	found = HeapTupleIsValid(systable_getnext(scan));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+/* Under a key that is NOT VALID, a row can get its parent from this branch. No former row of the parent leads to it. */
+static bool
+may_act_on_orphans(const KlusterBranchChanges *changes, const KlusterChangedTable *child)
+{
+	ListCell *cell;
+
+	foreach(cell, child->causes)
+	{
+		const KlusterLink *link = lfirst(cell);
+		const KlusterChangedTable *parent = kluster_changed_table(changes, link->parent);
+
+		if (parent->inserts || kluster_assigns(parent, link->referenced))
+			return has_unchecked_foreign_keys();
+	}
+	return false;
 }
 
 void
@@ -400,6 +446,8 @@ kluster_find_changed_keys(const KlusterBranchChanges *changes)
 			continue;
 		table->keys = kluster_scratch_table(changes->shard, table, true);
 		search_table(changes->shard, table);
+		if (may_act_on_orphans(changes, table))
+			add_locked_rows(changes->shard, table, "", "TRUE");
 	}
 	while (has_added)
 	{

@@ -25,7 +25,9 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "definitions/distribution/conversion.h"
+#include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
 #include "table/foreign_key.h"
 
@@ -186,6 +188,8 @@ kluster_make_partitioned(Oid relid, const List *columns)
 {
 	Relation table = table_open(relid, NoLock);
 
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
+	KLUSTER_ASSERT(list_length(columns) <= PARTITION_MAX_KEYS);
 	remove_column_options(table);
 	convert_indexes(table);
 	let_foreign_keys_be_inherited(relid);

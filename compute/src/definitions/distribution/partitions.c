@@ -200,6 +200,7 @@ move_part(Oid relid, Oid schema)
 	Relation part = table_open(relid, NoLock);
 	ListCell *cell;
 
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
 	foreach(cell, RelationGetIndexList(part))
 	{
 		Oid index = lfirst_oid(cell);

@@ -23,6 +23,7 @@
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_policy.h"
 #include "table/part.h"
 #include "table/table_shape.h"
@@ -145,6 +146,7 @@ take_owner(Oid table, Oid part)
 {
 	ATExecChangeOwner(part, kluster_owner_of(table), true, AccessExclusiveLock);
 	CommandCounterIncrement();
+	kluster_keep_owner_of_indexes(part);
 }
 
 void

@@ -3,10 +3,16 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/table.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/index.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
+#include "commands/defrem.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -29,6 +35,33 @@ kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key)
 						errmsg("cannot use ONLY for distributed table \"%s\" yet", name->relname),
 						errdetail("A compute node of the cluster has an extension before 1.9."),
 						errhint("Leave ONLY out.")));
+}
+
+void
+kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
+{
+	Oid table = IndexGetRelation(parent, true);
+	Oid attached;
+	Relation part;
+	Relation index;
+	ObjectAddress former;
+
+	if (command->subtype != AT_AttachPartition || OidIsValid(get_index_constraint(parent)) ||
+		!kluster_covers_parts(table))
+		return;
+	attached = RangeVarGetRelid(castNode(PartitionCmd, command->def)->name, NoLock, false);
+	if (kluster_table_of_part(IndexGetRelation(attached, true)) != table)
+		return;
+	part = table_open(IndexGetRelation(attached, false), AccessExclusiveLock);
+	ObjectAddressSet(former, RelationRelationId, index_get_partition(part, parent));
+	table_close(part, NoLock);
+	if (!OidIsValid(former.objectId) || former.objectId == attached)
+		return;
+	index = index_open(former.objectId, AccessExclusiveLock);
+	IndexSetParentIndex(index, InvalidOid);
+	index_close(index, NoLock);
+	performDeletion(&former, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	CommandCounterIncrement();
 }
 
 static List *

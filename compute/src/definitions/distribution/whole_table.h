@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "nodes/parsenodes.h"
 #include "nodes/plannodes.h"
 #include "nodes/primnodes.h"
 
@@ -14,6 +15,12 @@ extern void kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key);
 
 /* The same for TRUNCATE and LOCK. Returns a changed copy, or the statement itself. */
 extern PlannedStmt *kluster_with_whole_tables(PlannedStmt *planned);
+
+/*
+ * Call it before ALTER INDEX. Scripts for partitioned tables create an index ON ONLY the table, and attach one for each partition.
+ * This index replaces the one that the part has got already.
+ */
+extern void kluster_make_way_for_index(Oid parent, const AlterTableCmd *command);
 
 /* Refuses a statement on a part that would get around the schema, the owner, the privileges or the policies of its table. */
 extern void kluster_check_named_parts(Node *statement);

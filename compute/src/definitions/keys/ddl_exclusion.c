@@ -83,10 +83,19 @@ kluster_index_for_exclusion(const Constraint *constraint)
 
 /* A column or expression of the index, without its operator class. */
 static char *
-part_text(Oid index, int position)
+part_text(Relation index, int position)
 {
-	return TextDatumGetCString(DirectFunctionCall3(pg_get_indexdef_ext, ObjectIdGetDatum(index),
-												   Int32GetDatum(position + 1), BoolGetDatum(false)));
+	Form_pg_index form = index->rd_index;
+	int earlier = 0;
+	bool is_null;
+	Datum expressions = SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indexprs, &is_null);
+
+	if (form->indkey.values[position] != 0)
+		return pstrdup(quote_identifier(get_attname(form->indrelid, form->indkey.values[position], false)));
+	for (int i = 0; i < position; i++)
+		earlier += form->indkey.values[i] == 0;
+	return kluster_expression_text(form->indrelid,
+								   list_nth(stringToNode(TextDatumGetCString(expressions)), earlier));
 }
 
 char *
@@ -114,8 +123,8 @@ condition_text(Relation index)
 	Datum condition = SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indpred, &is_null);
 
 	return is_null ? "true"
-				   : TextDatumGetCString(DirectFunctionCall2(pg_get_expr, condition,
-															 ObjectIdGetDatum(index->rd_index->indrelid)));
+				   : kluster_expression_text(index->rd_index->indrelid,
+											 stringToNode(TextDatumGetCString(condition)));
 }
 
 char *
@@ -126,7 +135,7 @@ kluster_numbered_rows_text(Relation index)
 	initStringInfo(&rows);
 	appendStringInfoString(&rows, "WITH numbered AS (SELECT row_number() OVER () AS n, r.* FROM (SELECT ");
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		appendStringInfo(&rows, "%s%s AS v%d", i == 0 ? "" : ", ", part_text(RelationGetRelid(index), i), i);
+		appendStringInfo(&rows, "%s%s AS v%d", i == 0 ? "" : ", ", part_text(index, i), i);
 	appendStringInfo(&rows, " FROM ONLY %s WHERE %s", kluster_quoted_name(index->rd_index->indrelid),
 					 condition_text(index));
 	return rows.data;

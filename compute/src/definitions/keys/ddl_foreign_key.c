@@ -247,7 +247,8 @@ find_key(Making *making)
 		{
 			if (!index->rd_index->indimmediate)
 				only_deferrable = true;
-			else if (!OidIsValid(making->entry.index) || index->rd_index->indisprimary)
+			else if (!OidIsValid(making->entry.index) ||
+					 (index->rd_index->indisprimary && !kluster_follows_postgres()))
 				making->entry.index = lfirst_oid(cell);
 		}
 		index_close(index, AccessShareLock);

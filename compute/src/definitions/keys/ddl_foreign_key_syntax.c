@@ -12,6 +12,7 @@
 
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/log/ddl_applied.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/table_shape.h"
@@ -45,6 +46,8 @@ void
 kluster_take_timing(const List *constraints, Constraint *constraint)
 {
 	bool is_behind = false;
+	bool is_not_deferrable = false;
+	bool is_immediate = false;
 	const ListCell *cell;
 
 	foreach(cell, constraints)
@@ -57,8 +60,13 @@ kluster_take_timing(const List *constraints, Constraint *constraint)
 			constraint->deferrable = true;
 		if (is_behind && other->contype == CONSTR_ATTR_DEFERRED)
 			constraint->initdeferred = true;
+		is_not_deferrable |= is_behind && other->contype == CONSTR_ATTR_NOT_DEFERRABLE;
+		is_immediate |= is_behind && other->contype == CONSTR_ATTR_IMMEDIATE;
 		is_behind = is_behind || other == constraint;
 	}
+	if (((is_not_deferrable && constraint->deferrable) || (is_immediate && constraint->initdeferred)) &&
+		!kluster_replaying())
+		ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR), errmsg("conflicting constraint properties")));
 }
 
 static bool

@@ -11,6 +11,7 @@
 #include "access/sysattr.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/index.h"
 #include "catalog/indexing.h"
 #include "catalog/namespace.h"
@@ -40,6 +41,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
@@ -67,6 +69,13 @@ kluster_has_own_indexes(Oid relid)
 	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
 		return get_rel_persistence(relid) != RELPERSISTENCE_TEMP;
 	return kluster_is_sharded(relid);
+}
+
+void
+kluster_check_index_schema(Oid relid)
+{
+	if (!kluster_replaying())
+		(void) LookupCreationNamespace(get_namespace_name(get_rel_namespace(relid)));
 }
 
 static const char *
@@ -169,6 +178,7 @@ typedef struct IndexColumns
 	Oid collations[INDEX_MAX_KEYS];
 	Oid classes[INDEX_MAX_KEYS];
 	int16 options[INDEX_MAX_KEYS];
+	bool is_copy; /* of another index, whose form it keeps */
 } IndexColumns;
 
 static Form_pg_attribute
@@ -200,13 +210,22 @@ read_expression(Relation relation, const IndexElem *element, IndexColumns *colum
 {
 	Node *value = element->expr;
 
-	/* The index has the collation itself. A column alone stays an expression, because the shape of its table depends on that. */
+	columns->collations[position] = exprCollation(element->expr);
+	while (IsA(value, CollateExpr))
+		value = (Node *) castNode(CollateExpr, value)->arg;
+	if (IsA(value, Var) && castNode(Var, value)->varattno > 0 && !columns->is_copy &&
+		kluster_follows_postgres())
+	{
+		columns->info->ii_IndexAttrNumbers[position] = castNode(Var, value)->varattno;
+		return;
+	}
+	/* The index has the collation itself. In earlier indexes a column alone is an expression, and the shape of its table depends on that. */
+	value = element->expr;
 	while (IsA(value, CollateExpr) && !IsA(castNode(CollateExpr, value)->arg, Var))
 		value = (Node *) castNode(CollateExpr, value)->arg;
 	require_immutable(relation, value, "expression");
 	columns->info->ii_IndexAttrNumbers[position] = 0;
 	columns->info->ii_Expressions = lappend(columns->info->ii_Expressions, value);
-	columns->collations[position] = exprCollation(element->expr);
 }
 
 /* Returns the type of the column. */
@@ -229,6 +248,15 @@ read_collation(const IndexElem *element, Oid type, IndexColumns *columns, int po
 						errmsg("collations are not supported by type %s", format_type_be(type))));
 	if (element->collation != NIL)
 		columns->collations[position] = get_collation_oid(element->collation, false);
+	if (type_is_collatable(type) && !OidIsValid(columns->collations[position]) && !kluster_replaying())
+		ereport(ERROR, (errcode(ERRCODE_INDETERMINATE_COLLATION),
+						errmsg("could not determine which collation to use for index expression")));
+}
+
+static bool
+has_order(const IndexElem *element)
+{
+	return element->ordering != SORTBY_DEFAULT || element->nulls_ordering != SORTBY_NULLS_DEFAULT;
 }
 
 /* `excluding`: the operator of an exclusion constraint; otherwise NIL. */
@@ -250,6 +278,9 @@ read_column(Relation relation, const IndexElem *element, List *excluding, IndexC
 	columns->options[position] = 0;
 	if (excluding != NIL)
 		kluster_read_exclusion(excluding, type, columns->classes[position], columns->info, position);
+	if (has_order(element) && !kluster_replaying() && !GetIndexAmRoutineByAmId(method, false)->amcanorder)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("access method \"%s\" does not support an order", get_am_name(method))));
 	if (method != BTREE_AM_OID)
 		return;
 	if (element->ordering == SORTBY_DESC)
@@ -266,6 +297,9 @@ read_included(Relation relation, const IndexElem *element, IndexColumns *columns
 	if (element->expr != NULL)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("expressions are not supported in included columns")));
+	if ((has_order(element) || element->collation != NIL || element->opclass != NIL) && !kluster_replaying())
+		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+						errmsg("an included column cannot have an order, a collation or an operator class")));
 	(void) read_attribute(relation, element, columns, position);
 	columns->collations[position] = InvalidOid;
 	columns->classes[position] = InvalidOid;
@@ -343,6 +377,19 @@ read_columns(Relation relation, const IndexStmt *statement, IndexColumns *column
 	check_system_columns(relation, columns->info);
 }
 
+/* Are values that are equal for column `k` of the index also equal for column `i` of the key? */
+static bool
+has_same_equality(PartitionKey key, int i, const IndexColumns *columns, int k)
+{
+	Oid type = get_opclass_input_type(columns->classes[k]);
+
+	return columns->collations[k] == key->partcollation[i] &&
+		   get_opfamily_member(get_opclass_family(columns->classes[k]), type, type, BTEqualStrategyNumber) ==
+			   get_opfamily_member(key->partopfamily[i], key->partopcintype[i], key->partopcintype[i],
+								   key->strategy == PARTITION_STRATEGY_HASH ? HTEqualStrategyNumber
+																			: BTEqualStrategyNumber);
+}
+
 /*
  * A key must contain all columns of the partition key: otherwise equal rows could be in different partitions.
  */
@@ -370,7 +417,8 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 					 errdetail("%s constraints cannot be used when partition keys include expressions.",
 							   kind)));
 		for (int k = 0; k < columns->info->ii_NumIndexKeyAttrs; k++)
-			found = found || columns->info->ii_IndexAttrNumbers[k] == key->partattrs[i];
+			found = found || (columns->info->ii_IndexAttrNumbers[k] == key->partattrs[i] &&
+							  (kluster_replaying() || has_same_equality(key, i, columns, k)));
 		if (!found)
 			ereport(
 				ERROR,
@@ -411,6 +459,9 @@ require_not_null_children(Oid relid, const IndexStmt *statement)
 static void
 set_not_null(Oid relid, const IndexStmt *statement)
 {
+	/* Unlike partitions, they can lack the NOT NULL of the table. */
+	bool has_heirs = kluster_is_sharded(relid) && find_inheritance_children(relid, NoLock) != NIL &&
+					 statement->relation != NULL && statement->relation->inh;
 	List *commands = NIL;
 	ListCell *cell;
 
@@ -423,7 +474,7 @@ set_not_null(Oid relid, const IndexStmt *statement)
 
 		if (HeapTupleIsValid(tuple))
 			ReleaseSysCache(tuple);
-		if (already)
+		if (already && !(has_heirs && kluster_follows_postgres()))
 			continue;
 		command = makeNode(AlterTableCmd);
 		command->subtype = AT_SetNotNull;
@@ -513,10 +564,11 @@ is_for_partitions(const IndexStmt *statement)
 }
 
 static Oid
-create_entry(Relation relation, const IndexStmt *statement, Oid parent_index, Oid parent_constraint,
-			 Oid *constraint)
+create_entry(Relation relation, IndexStmt *written, Oid parent_index, Oid parent_constraint, Oid *constraint)
 {
-	IndexColumns columns;
+	/* Copied, because each partition needs the statement as it was written: its columns have other numbers. */
+	const IndexStmt *statement = transformIndexStmt(RelationGetRelid(relation), copyObject(written), NULL);
+	IndexColumns columns = {.is_copy = written->transformed};
 	bits16 flags = INDEX_CREATE_SKIP_BUILD | INDEX_CREATE_PARTITIONED;
 	char *name = statement->idxname != NULL ? statement->idxname : choose_name(relation, statement);
 	Oid index;
@@ -554,7 +606,7 @@ lock_for(const IndexStmt *statement)
 
 static Oid define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint);
 
-static Oid matching_index(Relation partition, const IndexStmt *wanted, Oid parent);
+static Oid matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool must_be_valid);
 static void adopt_index(Oid partition, Oid child, Oid parent);
 
 /* An index that the partition has already, and that can become a part of the new one; InvalidOid if there is none. */
@@ -562,7 +614,7 @@ static Oid
 existing_index(Oid partition, const IndexStmt *statement, Oid parent)
 {
 	Relation relation = relation_open(partition, NoLock);
-	Oid found = matching_index(relation, statement, parent);
+	Oid found = matching_index(relation, statement, parent, false);
 
 	relation_close(relation, NoLock);
 	return !statement->isconstraint || OidIsValid(get_relation_idx_constraint_oid(partition, found))
@@ -581,11 +633,33 @@ invalidate_above(Oid index)
 	CommandCounterIncrement();
 }
 
-/* The same for a partition, in which columns may have other numbers; their names are the same. */
+/* Analysed expressions have the numbers of the columns, which may be others in a partition. */
+static IndexStmt *
+statement_for_partition(Oid partition, IndexStmt *statement, Oid parent)
+{
+	Relation from;
+	Relation to;
+	Relation index;
+
+	if (!statement->transformed || (statement->whereClause == NULL && !has_expressions(statement)) ||
+		!kluster_follows_postgres())
+		return copyObject(statement);
+	index = index_open(parent, NoLock);
+	from = relation_open(index->rd_index->indrelid, NoLock);
+	to = relation_open(partition, NoLock);
+	statement =
+		generateClonedIndexStmt(NULL, index,
+								kluster_map_columns(RelationGetDescr(to), RelationGetDescr(from)), NULL);
+	relation_close(to, NoLock);
+	relation_close(from, NoLock);
+	index_close(index, NoLock);
+	return statement;
+}
+
 static void
 define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constraint)
 {
-	IndexStmt *copy = copyObject(statement);
+	IndexStmt *copy = statement_for_partition(partition, statement, index);
 	Oid existing = existing_index(partition, statement, index);
 
 	if (OidIsValid(existing))
@@ -614,14 +688,16 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 		set_not_null(relid, statement);
 	relation = relation_open(relid, lock_for(statement));
 	check_allowed(relation, statement);
-	/* Copied, because each partition needs the statement as it was written: its columns have other numbers. */
-	index = create_entry(relation, transformIndexStmt(relid, copyObject(statement), NULL), parent_index,
-						 parent_constraint, &constraint);
+	index = create_entry(relation, statement, parent_index, parent_constraint, &constraint);
 	partitions = relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && is_for_partitions(statement)
 					 ? find_inheritance_children(relid, lock_for(statement))
 					 : NIL;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
+	foreach(cell, statement->indexParams)
+		if (lfirst_node(IndexElem, cell)->opclassopts != NIL && kluster_follows_postgres())
+			kluster_keep_class_parameters(index, (AttrNumber) (foreach_current_index(cell) + 1),
+										  lfirst_node(IndexElem, cell)->opclassopts);
 	kluster_choose_index_columns(index);
 	foreach(cell, partitions)
 		define_for_partition(lfirst_oid(cell), statement, index, constraint);
@@ -706,7 +782,7 @@ matches_index(Relation partition, Relation index, Oid parent_oid)
 
 /* An index of the partition that can be attached to `parent`, which `wanted` describes; InvalidOid if there is none. */
 static Oid
-matching_index(Relation partition, const IndexStmt *wanted, Oid parent)
+matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool must_be_valid)
 {
 	ListCell *cell;
 
@@ -714,12 +790,17 @@ matching_index(Relation partition, const IndexStmt *wanted, Oid parent)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
-		bool same = form->indisprimary == wanted->primary && !form->indisexclusion &&
+		bool same = (form->indisprimary || !wanted->primary) && !form->indisexclusion &&
 					form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
 					(kluster_is_earlier_index(parent) && kluster_is_earlier_index(lfirst_oid(cell))
 						 ? matches_earlier_index(partition, index, wanted)
 						 : matches_index(partition, index, parent));
 
+		if (same && form->indisprimary != wanted->primary)
+			same = kluster_follows_postgres();
+		if (same && ((must_be_valid && !form->indisvalid) ||
+					 (wanted->isconstraint && !OidIsValid(get_index_constraint(lfirst_oid(cell))))))
+			same = !kluster_follows_postgres();
 		index_close(index, AccessShareLock);
 		if (same)
 			return lfirst_oid(cell);
@@ -734,6 +815,7 @@ adopt_index(Oid partition, Oid child, Oid parent)
 	Oid child_constraint = get_relation_idx_constraint_oid(partition, child);
 	Oid parent_constraint = get_relation_idx_constraint_oid(IndexGetRelation(parent, false), parent);
 
+	KLUSTER_ASSERT(index->rd_index->indrelid == partition && !index->rd_rel->relispartition);
 	IndexSetParentIndex(index, parent);
 	if (OidIsValid(child_constraint) && OidIsValid(parent_constraint))
 		ConstraintSetParentConstraint(child_constraint, parent_constraint, partition);
@@ -754,7 +836,7 @@ kluster_inherit_indexes(Oid parent, Oid partition)
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		IndexStmt *statement = generateClonedIndexStmt(NULL, index, map, NULL);
 		Oid constraint = get_relation_idx_constraint_oid(parent, lfirst_oid(cell));
-		Oid matching = matching_index(to, statement, lfirst_oid(cell));
+		Oid matching = matching_index(to, statement, lfirst_oid(cell), true);
 
 		index_close(index, NoLock);
 		if (OidIsValid(matching))

@@ -30,4 +30,7 @@ extern void kluster_inherit_indexes(Oid parent, Oid partition);
 extern List *kluster_hide_indexes(Oid parent);
 extern void kluster_show_indexes(List *hidden);
 
+/* A new index needs the privilege CREATE on the schema of its table. */
+extern void kluster_check_index_schema(Oid relid);
+
 #endif

@@ -35,6 +35,9 @@ extern bool kluster_is_decided(const char *decision);
  */
 extern bool kluster_follows_new_rule(const char *decision, bool is_wanted);
 
+/* Call it only where the catalogs would differ from those of PostgreSQL otherwise, as they did before version 1.9. */
+#define kluster_follows_postgres() kluster_follows_new_rule("as in PostgreSQL", true)
+
 /* The rest of its first decision with this beginning; NULL if it has none. */
 extern const char *kluster_decision_after(const char *beginning);
 

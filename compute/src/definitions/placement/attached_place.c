@@ -12,6 +12,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "base/relation_facts.h"
 #include "cluster/locks/table_locks.h"
@@ -116,6 +117,7 @@ relocate(Oid relid, uint32 shard)
 	KlusterTableShape *shape;
 	MemoryContext caller;
 
+	KLUSTER_ASSERT(!kluster_replaying() && kluster_has_exclusive_lock(relid));
 	target.shard = shard;
 	if (shard == 0 || shard == place->shard || !kluster_can_free_for_ddl(&target))
 		return;

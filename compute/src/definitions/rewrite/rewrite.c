@@ -8,8 +8,10 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "base/assertion.h"
 #include "constraints/violation.h"
 #include "definitions/keys/ddl_overflow.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_attempt.h"
@@ -105,6 +107,7 @@ fill_copy(const KlusterRewrite *rewrite, KlusterPace *pace)
 	MemoryContext former = NULL;
 	const List *after = NIL;
 
+	KLUSTER_ASSERT(!rewrite->keeps_unique);
 	do
 	{
 		/* The end of a range is needed until the next one is done. */
@@ -168,6 +171,8 @@ put_aside(KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(rewrite->after->relid));
+	KLUSTER_ASSERT(rewrite->shards != NIL);
 	rewrite->aside = kluster_passing_table("kluster_dropped");
 	foreach(cell, rewrite->shards)
 		kluster_put_aside(rewrite->before, (uint32) lfirst_int(cell), &rewrite->aside, is_linked(rewrite));
@@ -179,6 +184,7 @@ put_in_place(const KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(rewrite->aside.table != NULL && rewrite->source == rewrite->aside.table);
 	if (rewrite->copies != NIL)
 	{
 		kluster_put_copies_in_place(rewrite);
@@ -205,6 +211,7 @@ replace_tables(const List *rewrites)
 	KlusterPace *pace = kluster_begin_pace();
 	ListCell *cell;
 
+	KLUSTER_ASSERT(!kluster_replaying() && !kluster_is_rehearsal());
 	foreach(cell, rewrites)
 		lock_tables(lfirst(cell));
 	if (!kluster_is_online())

@@ -5,6 +5,7 @@
 
 #include "miscadmin.h"
 
+#include "base/assertion.h"
 #include "base/quote.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite_copy.h"
@@ -207,6 +208,7 @@ kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 	char separator = '(';
 	ListCell *cell;
 
+	KLUSTER_ASSERT(list_length(rewrite->targets) == rewrite->after->column_count);
 	initStringInfo(sql);
 	appendStringInfo(sql, "%s INTO %s ", rewrite->keeps_unique ? "REPLACE" : "INSERT",
 					 kluster_table_text(rewrite->after->database, rewrite->copy.table));

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/relation.h"
 #include "access/sysattr.h"
@@ -11,6 +12,7 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
+#include "commands/sequence.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -57,6 +59,10 @@ need_of_column(Relation relation, const KlusterTableShape *after, const KlusterC
 				   : KLUSTER_NEVER;
 	if (retyping != NULL && (!retyping->is_cast || !kluster_shard_converts(from, to)))
 		return KLUSTER_ALWAYS;
+	/* MySQL cuts, rounds and checks values by other rules, and a rollback could not bring them back. */
+	if (retyping != NULL && !kluster_only_relabels(retyping) &&
+		(!kluster_keeps_values(retyping) || IsA(retyping->conversion, CoerceToDomain)))
+		return KLUSTER_IF_ROWS;
 	if ((kluster_rewrites_column(from, to) && !kluster_fits_layer(after, from, to)) ||
 		(retyping != NULL && !kluster_only_relabels(retyping)))
 		return KLUSTER_IF_LARGE;
@@ -193,7 +199,8 @@ plan_key(KlusterRewrite *rewrite)
 		rewrite->key = lappend(rewrite->key, field_of(rewrite, primary->columns[i], true));
 		rewrite->keeps_key = rewrite->keeps_key && keeps_literals(rewrite, primary->columns[i]);
 	}
-	rewrite->keeps_unique = true;
+	/* Under a lock no comparison would notice that one row has replaced another. */
+	rewrite->keeps_unique = kluster_is_online();
 	for (int i = 0; i < after->key_count; i++)
 	{
 		/* An index with a converted column is created again, and so has another OID. */
@@ -227,6 +234,20 @@ own_sequence(Oid relid, const char *column, Node *value)
 			   : InvalidOid;
 }
 
+/* A new sequence can have RESTART WITH. */
+static int64
+first_value(Oid sequence)
+{
+	Relation relation = relation_open(sequence, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(relation, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple row = systable_getnext(scan);
+	int64 value = ((Form_pg_sequence_data) GETSTRUCT(row))->last_value;
+
+	systable_endscan(scan);
+	relation_close(relation, NoLock);
+	return value;
+}
+
 static KlusterCounter *
 counter_for(Oid sequence, List **counters)
 {
@@ -248,7 +269,7 @@ counter_for(Oid sequence, List **counters)
 	counter = palloc(sizeof(KlusterCounter));
 	*counter = (KlusterCounter){.namespace = get_rel_namespace(sequence),
 								.name = get_rel_name(sequence),
-								.start = form->seqstart,
+								.start = first_value(sequence),
 								.increment = form->seqincrement,
 								.minimum = form->seqmin,
 								.maximum = form->seqmax,
@@ -385,6 +406,28 @@ plan_index_columns(KlusterRewrite *rewrite)
 	}
 }
 
+/* A counter does not move its sequence until the end, so nextval() would repeat its numbers. */
+static bool
+refuse_counted_sequences(Node *node, void *counters)
+{
+	const Const *value = (const Const *) node;
+	ListCell *cell;
+
+	if (node == NULL || !IsA(node, Const) || value->consttype != REGCLASSOID || value->constisnull)
+		return expression_tree_walker(node, refuse_counted_sequences, counters);
+	foreach(cell, (List *) counters)
+	{
+		const KlusterCounter *counter = lfirst(cell);
+
+		if (get_relname_relid(counter->name, counter->namespace) == DatumGetObjectId(value->constvalue))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("new sequence \"%s\" cannot fill two columns in one statement", counter->name),
+					 errhint("Add the columns one after the other.")));
+	}
+	return false;
+}
+
 static void
 plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known, List **counters)
 {
@@ -400,6 +443,8 @@ plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known,
 	foreach(cell, rewrite->targets)
 		if (((KlusterTarget *) lfirst(cell))->is_generated)
 			(void) note_sources(rewrite, ((KlusterTarget *) lfirst(cell))->value);
+	foreach(cell, rewrite->targets)
+		(void) refuse_counted_sequences((Node *) ((KlusterTarget *) lfirst(cell))->value, *counters);
 	plan_index_columns(rewrite);
 	foreach(cell, kluster_valid_checks(RelationGetRelid(relation), InvalidOid))
 		if (!list_member_oid(known->checks, lfirst_oid(cell)))
@@ -413,6 +458,7 @@ kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const 
 	Relation relation = relation_open(after->relid, NoLock);
 	KlusterRewrite *rewrite = palloc0(sizeof(KlusterRewrite));
 
+	KLUSTER_ASSERT(before->relid == after->relid && known->relid == after->relid);
 	rewrite->need = need_of(relation, before, after);
 	rewrite->before = before;
 	rewrite->after = after;

@@ -35,10 +35,13 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "base/index_parts.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/distribution/whole_table.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/statements/alter_order.h"
 #include "definitions/statements/ddl_alter.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/keys/ddl_exclusion.h"
@@ -68,22 +71,27 @@ typedef struct Key
 	IndexStmt *index;
 	Oid exclusion;	   /* the index of an exclusion constraint, after its definition; otherwise InvalidOid */
 	bool is_clustered; /* as the index that it replaces */
+	bool is_identity;  /* the same for REPLICA IDENTITY */
+	bool is_former;	   /* it replaces an index */
 	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
 } Key;
 
 /* Work before and after PostgreSQL's part of the statement. */
 typedef struct Alteration
 {
-	Oid relid;			/* InvalidOid for ALTER TYPE, which has no `name` either */
-	RangeVar *name;		/* says whether partitions and other tables that inherit are meant as well */
-	List *tables;		/* that it can change; all are locked */
-	List *keys;			/* of Key */
-	List *foreign_keys; /* of Constraint, to define after these */
-	List *aside;		/* foreign keys of columns that get another type */
-	Oid attached;		/* a table that becomes a partition */
-	List *hidden;		/* indexes, ... */
-	List *hidden_keys;	/* ... and foreign keys */
-	List *known;		/* of the rows, before the statement */
+	Oid relid;			   /* InvalidOid for ALTER TYPE, which has no `name` either */
+	RangeVar *name;		   /* says whether partitions and other tables that inherit are meant as well */
+	List *tables;		   /* that it can change; all are locked */
+	List *keys;			   /* of Key */
+	List *foreign_keys;	   /* of Constraint, to define after these */
+	List *aside;		   /* foreign keys of columns that get another type */
+	Oid attached;		   /* a table that becomes a partition */
+	List *hidden;		   /* indexes, ... */
+	List *hidden_keys;	   /* ... and foreign keys */
+	List *known;		   /* of the rows, before the statement */
+	List *added;		   /* of String: the names of new columns */
+	AlterTableStmt *marks; /* see alter_order.h; NULL for ALTER TYPE */
+	KlusterExecute execute;
 } Alteration;
 
 static void
@@ -156,16 +164,45 @@ check_constraint(Oid relid, const Constraint *constraint)
 {
 	const char *unsupported = kluster_unsupported_demand(constraint);
 
+	if (is_key(constraint) && constraint->indexname == NULL)
+		kluster_check_index_schema(relid);
+	if (is_key(constraint) && !kluster_replaying() &&
+		list_length(list_union(NIL, constraint->keys)) < list_length(constraint->keys))
+		ereport(ERROR, (errcode(ERRCODE_DUPLICATE_COLUMN),
+						errmsg("a column appears twice in a key of table \"%s\"", get_rel_name(relid))));
 	if (unsupported != NULL)
 		refuse(relid, unsupported);
 	if (constraint->contype == CONSTR_EXCLUSION && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
 		refuse(relid, "exclusion constraints are not supported on partitioned tables");
 }
 
+/* Equal keys in the definition of a column become one. Its keys begin at position `first`. */
+static void
+add_column_key(Alteration *alteration, int first, IndexStmt *index)
+{
+	ListCell *cell;
+
+	for_each_from(cell, alteration->keys, first)
+	{
+		IndexStmt *other = ((Key *) lfirst(cell))->index;
+
+		if (other->deferrable != index->deferrable || other->initdeferred != index->initdeferred ||
+			other->nulls_not_distinct != index->nulls_not_distinct || (other->primary && index->primary) ||
+			!kluster_follows_postgres())
+			continue;
+		if (other->idxname == NULL || (index->primary && index->idxname != NULL))
+			other->idxname = index->idxname;
+		other->primary = other->primary || index->primary;
+		return;
+	}
+	(void) add_key(alteration, alteration->relid, index);
+}
+
 static void
 take_column_keys(Alteration *alteration, ColumnDef *column)
 {
 	List *rest = NIL;
+	int first = list_length(alteration->keys);
 	bool follows_key = false;
 	ListCell *cell;
 
@@ -182,12 +219,25 @@ take_column_keys(Alteration *alteration, ColumnDef *column)
 			continue;
 		kluster_take_timing(column->constraints, constraint);
 		if (is_key(constraint))
-			(void) add_key(alteration, alteration->relid, index_for(constraint, column->colname));
+			add_column_key(alteration, first, index_for(constraint, column->colname));
 		else
 			alteration->foreign_keys =
 				lappend(alteration->foreign_keys, kluster_column_foreign_key(constraint, column->colname));
 	}
 	column->constraints = rest;
+}
+
+static void
+prepare_column(Alteration *alteration, const AlterTableCmd *command)
+{
+	ColumnDef *column = castNode(ColumnDef, command->def);
+	String *name = makeString(column->colname);
+
+	if (command->missing_ok && (get_attnum(alteration->relid, column->colname) != InvalidAttrNumber ||
+								(list_member(alteration->added, name) && kluster_follows_postgres())))
+		return;
+	alteration->added = lappend(alteration->added, name);
+	take_column_keys(alteration, column);
 }
 
 static bool
@@ -310,6 +360,17 @@ definition_of(Relation relation, Relation index, Oid *constraint)
 		same->attnums[i] = (AttrNumber) (i + 1);
 	statement = generateClonedIndexStmt(NULL, index, same, constraint);
 	statement->idxname = pstrdup(RelationGetRelationName(index));
+	/* The collation of the column changes together with its type. */
+	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+	{
+		IndexElem *element = list_nth(statement->indexParams, i);
+		Form_pg_attribute column =
+			TupleDescAttr(RelationGetDescr(relation), index->rd_index->indkey.values[i] - 1);
+
+		if (element->collation != NIL && index->rd_indcollation[i] == column->attcollation &&
+			kluster_follows_postgres())
+			element->collation = NIL;
+	}
 	return statement;
 }
 
@@ -344,7 +405,7 @@ uses_column(Relation index, AttrNumber column)
 }
 
 /* Removes an index, which is created again later with its comments. */
-static void
+static Key *
 add_again(Alteration *alteration, Relation relation, Relation index)
 {
 	Oid constraint = get_index_constraint(RelationGetRelid(index));
@@ -352,11 +413,15 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 	char *constraint_comment =
 		OidIsValid(constraint) ? GetComment(constraint, ConstraintRelationId, 0) : NULL;
 	bool is_clustered = index->rd_index->indisclustered;
+	bool is_identity = index->rd_index->indisreplident && kluster_follows_postgres();
 	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
 
 	key->index->idxcomment = comment;
 	key->is_clustered = is_clustered;
+	key->is_identity = is_identity;
+	key->is_former = true;
 	key->constraint_comment = constraint_comment;
+	return key;
 }
 
 /*
@@ -375,7 +440,7 @@ set_keys_aside(Alteration *alteration, Oid relid, const char *column)
 
 		/* The index of a partition goes and comes with the index of its parent. */
 		if (uses_column(index, get_attnum(relid, column)) && !index->rd_rel->relispartition)
-			add_again(alteration, relation, index);
+			(void) add_again(alteration, relation, index);
 		else
 			index_close(index, NoLock);
 	}
@@ -383,15 +448,21 @@ set_keys_aside(Alteration *alteration, Oid relid, const char *column)
 	CommandCounterIncrement();
 }
 
-/* Prepares the table, and the tables that inherit the column. */
-static void
-prepare_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *command)
+/* The table, and the tables that inherit its columns. */
+static List *
+retyped_tables(const Alteration *alteration, Oid relid)
 {
-	List *tables = alteration->name == NULL || alteration->name->inh
-					   ? find_all_inheritors(relid, AccessExclusiveLock, NULL)
-					   : list_make1_oid(relid);
+	return alteration->name == NULL || alteration->name->inh
+			   ? find_all_inheritors(relid, AccessExclusiveLock, NULL)
+			   : list_make1_oid(relid);
+}
+
+/* Before all other commands, because USING can read a column that they drop. */
+static void
+plan_type_change(const Alteration *alteration, Oid relid, const AlterTableCmd *command)
+{
+	List *tables = retyped_tables(alteration, relid);
 	ColumnDef *definition = castNode(ColumnDef, command->def);
-	ListCell *cell;
 
 	/* Entries of the log were checked when they were defined. */
 	if (!kluster_replaying() &&
@@ -400,6 +471,15 @@ prepare_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *comm
 	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
 		require_direct_cast(relid, command);
 	definition->raw_default = NULL;
+}
+
+static void
+prepare_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *command)
+{
+	List *tables = retyped_tables(alteration, relid);
+	ListCell *cell;
+
+	KLUSTER_ASSERT(castNode(ColumnDef, command->def)->raw_default == NULL);
 	foreach(cell, tables)
 		alteration->aside =
 			list_concat(alteration->aside, kluster_set_foreign_keys_aside(lfirst_oid(cell), command->name));
@@ -451,9 +531,10 @@ check_usable(Relation relation, Relation index)
 }
 
 /* The key of a constraint USING INDEX. It replaces the index, with the name of the constraint. */
-static IndexStmt *
-key_from_index(Oid relid, const Constraint *constraint)
+static void
+add_key_from_index(Alteration *alteration, const Constraint *constraint)
 {
+	Oid relid = alteration->relid;
 	Relation relation = relation_open(relid, AccessExclusiveLock);
 	Oid found = get_relname_relid(constraint->indexname, RelationGetNamespace(relation));
 	Relation index;
@@ -466,7 +547,9 @@ key_from_index(Oid relid, const Constraint *constraint)
 		refuse(relid, "ADD CONSTRAINT USING INDEX is not supported on partitioned tables");
 	index = index_open(found, AccessExclusiveLock);
 	check_usable(relation, index);
-	key = take_index(relation, index);
+	key = (kluster_follows_postgres() ? add_again(alteration, relation, index)
+									  : add_key(alteration, relid, take_index(relation, index)))
+			  ->index;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
 	key->isconstraint = true;
@@ -475,7 +558,6 @@ key_from_index(Oid relid, const Constraint *constraint)
 	key->initdeferred = constraint->initdeferred;
 	if (constraint->conname != NULL)
 		key->idxname = constraint->conname;
-	return key;
 }
 
 /* CLUSTER has no effect in a shard, but the catalogs and dumps show the chosen index. `name`: NULL for none. */
@@ -488,8 +570,11 @@ mark_clustered(Oid relid, const char *name)
 	if (name != NULL && (!OidIsValid(index) || !list_member_oid(RelationGetIndexList(relation), index)))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
 						errmsg("index \"%s\" for table \"%s\" does not exist", name, get_rel_name(relid))));
+	if (name != NULL && !kluster_replaying())
+		check_index_is_clusterable(relation, index, AccessShareLock);
 	mark_index_clustered(relation, index, false);
 	relation_close(relation, NoLock);
+	CommandCounterIncrement();
 }
 
 static void
@@ -523,10 +608,7 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 	switch (command->subtype)
 	{
 		case AT_AddColumn:
-			if (!command->missing_ok ||
-				get_attnum(alteration->relid, castNode(ColumnDef, command->def)->colname) ==
-					InvalidAttrNumber)
-				take_column_keys(alteration, castNode(ColumnDef, command->def));
+			prepare_column(alteration, command);
 			return true;
 		case AT_AddConstraint:
 		{
@@ -538,16 +620,13 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 				alteration->foreign_keys = lappend(alteration->foreign_keys, constraint);
 				return false;
 			}
-			if (is_key(constraint))
-			{
-				(void) add_key(alteration, alteration->relid,
-							   constraint->contype == CONSTR_EXCLUSION
-								   ? kluster_index_for_exclusion(constraint)
-							   : constraint->indexname != NULL ? key_from_index(alteration->relid, constraint)
-															   : index_for(constraint, NULL));
-				return false;
-			}
-			return true;
+			if (constraint->contype == CONSTR_EXCLUSION)
+				(void) add_key(alteration, alteration->relid, kluster_index_for_exclusion(constraint));
+			else if (is_key(constraint) && constraint->indexname != NULL)
+				add_key_from_index(alteration, constraint);
+			else if (is_key(constraint))
+				(void) add_key(alteration, alteration->relid, index_for(constraint, NULL));
+			return !is_key(constraint);
 		}
 		case AT_AlterConstraint:
 			return !kluster_alter_foreign_key(alteration->relid, command);
@@ -594,14 +673,50 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 					 errhint(
 						 "Use DISABLE TRIGGER USER. Make the keys DEFERRABLE, or drop them for the time.")));
 			return true;
-		case AT_SetLogged:
-		case AT_SetUnLogged:
-			/* Concerns the storage of PostgreSQL, which sharded tables do not have. */
-			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE;
 		default:
 			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE ||
 				   !kluster_keep_definition(alteration->relid, command);
 	}
+}
+
+/* Leaves only the commands in the statement that PostgreSQL has executed. */
+static void
+execute_commands(Alteration *alteration, AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+		if (!prepare_command(alteration, lfirst_node(AlterTableCmd, cell)))
+			statement->cmds = foreach_delete_current(statement->cmds, cell);
+	if (statement->cmds != NIL)
+		alteration->execute((Node *) statement);
+	CommandCounterIncrement();
+}
+
+/* A new key must not take the name of one that is set aside. */
+static List *
+former_keys_first(List *keys)
+{
+	List *former = NIL;
+	ListCell *cell;
+
+	foreach(cell, keys)
+		if (((const Key *) lfirst(cell))->is_former)
+			former = lappend(former, lfirst(cell));
+	return former != NIL && list_length(former) < list_length(keys) && kluster_follows_postgres()
+			   ? list_union_ptr(former, keys)
+			   : keys;
+}
+
+static void
+check_added_columns(const Alteration *alteration)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	foreach(table, kluster_replaying() ? NIL : alteration->tables)
+		foreach(cell, alteration->added)
+			kluster_check_added_column(lfirst_oid(table), strVal(lfirst(cell)));
 }
 
 static void
@@ -630,7 +745,7 @@ is_logged_attachment(void)
 }
 
 static void
-finish(const Alteration *alteration)
+finish(Alteration *alteration)
 {
 	List *references = NIL;
 	ListCell *cell;
@@ -644,7 +759,7 @@ finish(const Alteration *alteration)
 		kluster_inherit_indexes(alteration->relid, alteration->attached);
 		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
 	}
-	foreach(cell, alteration->keys)
+	foreach(cell, former_keys_first(alteration->keys))
 	{
 		Key *key = lfirst(cell);
 		bool excludes = key->index->excludeOpNames != NIL;
@@ -655,6 +770,8 @@ finish(const Alteration *alteration)
 		key->exclusion = excludes ? index : InvalidOid;
 		if (key->is_clustered)
 			mark_clustered(key->relid, get_rel_name(index));
+		if (key->is_identity)
+			kluster_keep_identity_index(index);
 		if (key->constraint_comment != NULL)
 			CreateComments(get_index_constraint(index), ConstraintRelationId, 0, key->constraint_comment);
 	}
@@ -663,6 +780,8 @@ finish(const Alteration *alteration)
 		references = list_concat(references,
 								 kluster_define_foreign_key(alteration->relid, lfirst_node(Constraint, cell),
 															alteration->name->inh));
+	if (alteration->marks != NULL)
+		execute_commands(alteration, alteration->marks);
 	foreach(cell, alteration->tables)
 		kluster_review_keys(lfirst_oid(cell));
 	foreach(cell,
@@ -682,76 +801,12 @@ finish(const Alteration *alteration)
 	kluster_check_references(references);
 }
 
-static bool
-has_command(const AlterTableStmt *statement, AlterTableType kind)
-{
-	ListCell *cell;
-
-	foreach(cell, statement->cmds)
-		if (lfirst_node(AlterTableCmd, cell)->subtype == kind)
-			return true;
-	return false;
-}
-
-static bool
-drops_foreign_key(Oid relid, const AlterTableCmd *command)
-{
-	return command->subtype == AT_DropConstraint &&
-		   list_member_oid(kluster_foreign_keys_of(relid, 0),
-						   get_relation_constraint_oid(relid, command->name, true));
-}
-
-/* Otherwise the change of a column's type would set these keys aside, and bring them back. */
-static void
-drop_foreign_keys_first(Oid relid, AlterTableStmt *statement, KlusterExecute execute)
-{
-	AlterTableStmt *first = copyObject(statement);
-	ListCell *cell;
-
-	first->cmds = NIL;
-	foreach(cell, statement->cmds)
-		if (drops_foreign_key(relid, lfirst_node(AlterTableCmd, cell)))
-		{
-			first->cmds = lappend(first->cmds, lfirst(cell));
-			statement->cmds = foreach_delete_current(statement->cmds, cell);
-		}
-	if (first->cmds == NIL)
-		return;
-	execute((Node *) first);
-	CommandCounterIncrement();
-}
-
-/* Removes SET DEFAULT for new columns, and returns a statement with them. Existing rows get the default of ADD COLUMN. */
-static AlterTableStmt *
-take_later_defaults(AlterTableStmt *statement)
-{
-	AlterTableStmt *later = copyObject(statement);
-	List *added = NIL;
-	ListCell *cell;
-
-	later->cmds = NIL;
-	foreach(cell, statement->cmds)
-		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddColumn)
-			added = lappend(added,
-							makeString(castNode(ColumnDef, lfirst_node(AlterTableCmd, cell)->def)->colname));
-	foreach(cell, statement->cmds)
-	{
-		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
-
-		if (command->subtype != AT_ColumnDefault || command->def == NULL ||
-			!list_member(added, makeString(command->name)))
-			continue;
-		later->cmds = lappend(later->cmds, command);
-		statement->cmds = foreach_delete_current(statement->cmds, cell);
-	}
-	return later;
-}
-
 /* As in PostgreSQL, except for partitions: their keys and indexes change in one transaction. */
 static LOCKMODE
 lock_for(const AlterTableStmt *statement)
 {
-	if (has_command(statement, AT_AttachPartition) || has_command(statement, AT_DetachPartition))
+	if (kluster_has_command(statement->cmds, AT_AttachPartition) ||
+		kluster_has_command(statement->cmds, AT_DetachPartition))
 		return AccessExclusiveLock;
 	return AlterTableGetLockLevel(statement->cmds);
 }
@@ -801,32 +856,29 @@ track_altered(Oid relid, const AlterTableStmt *statement)
 void
 kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, KlusterExecute execute)
 {
-	Alteration alteration = {.relid = relid, .name = statement->relation};
+	Alteration alteration = {.relid = relid, .name = statement->relation, .execute = execute};
 	AlterTableStmt *later;
-	List *commands = NIL;
 	ListCell *cell;
 
 	/* Checked before the lock, because a waiting lock request already blocks others. */
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), get_rel_name(relid));
 	LockRelationOid(relid, lock_for(statement));
-	kluster_name_whole_table(relid, statement->relation, has_command(statement, AT_AddConstraint));
+	kluster_name_whole_table(relid, statement->relation,
+							 kluster_has_command(statement->cmds, AT_AddConstraint));
 	alteration.tables = track_altered(relid, statement);
 	alteration.known = kluster_known_of_tables(alteration.tables);
-	drop_foreign_keys_first(relid, statement, execute);
-	later = take_later_defaults(statement);
 	foreach(cell, statement->cmds)
-	{
-		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
-
-		if (prepare_command(&alteration, command))
-			commands = lappend(commands, command);
-	}
-	statement->cmds = commands;
-	if (commands != NIL)
-		execute((Node *) statement);
-	CommandCounterIncrement();
-	kluster_pass_on_protection(relid, commands);
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType)
+			plan_type_change(&alteration, relid, lfirst(cell));
+	execute_commands(&alteration, kluster_take_drops(relid, statement));
+	alteration.marks = kluster_take_marks(statement);
+	later = kluster_take_later_defaults(statement);
+	execute_commands(&alteration, statement);
+	check_added_columns(&alteration);
+	if (kluster_has_command(statement->cmds, AT_ChangeOwner))
+		kluster_keep_owner_of_indexes(relid);
+	kluster_pass_on_protection(relid, statement->cmds);
 	finish(&alteration);
 	if (later->cmds != NIL)
 		execute((Node *) later);
@@ -850,7 +902,10 @@ kluster_alter_typed_tables(const List *typed, const KlusterCall *call, const Lis
 		kluster_check_row_type(lfirst_oid(table), commands);
 	foreach(cell, commands)
 		foreach(table, lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType ? typed : NIL)
+		{
+			plan_type_change(&alteration, lfirst_oid(table), lfirst(cell));
 			prepare_type_change(&alteration, lfirst_oid(table), lfirst(cell));
+		}
 	kluster_pass_on(call);
 	CommandCounterIncrement();
 	finish(&alteration);

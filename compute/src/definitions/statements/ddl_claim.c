@@ -20,6 +20,7 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/statements/ddl_claim.h"
+#include "definitions/statements/ddl_create.h"
 #include "definitions/statements/ddl_scope.h"
 #include "definitions/tables/ddl_moving.h"
 #include "table/part.h"
@@ -122,7 +123,7 @@ claim_creation(Claim *claim, const CreateStmt *statement)
 	ListCell *cell;
 
 	claim_new_relation(claim, statement->relation);
-	if (statement->if_not_exists && OidIsValid(RangeVarGetRelid(statement->relation, NoLock, true)))
+	if (OidIsValid(RangeVarGetRelid(statement->relation, NoLock, true)) && kluster_skips_existing(statement))
 		return;
 	foreach(cell, statement->inhRelations)
 		claim_own(claim, lfirst(cell),

@@ -383,6 +383,16 @@ expand_like(RangeVar *table, const TableLikeClause *like)
 	return parts;
 }
 
+bool
+kluster_skips_existing(const CreateStmt *statement)
+{
+	const RangeVar *name = statement->relation;
+
+	/* Only the schema for the new table counts, and not the whole search_path. */
+	return statement->if_not_exists &&
+		   OidIsValid(get_relname_relid(name->relname, RangeVarGetCreationNamespace(name)));
+}
+
 uint32
 kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, KlusterExecute execute)
 {
@@ -392,8 +402,9 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 
 	check_statement(statement);
 	if (statement->partbound != NULL)
-		creation.parent = RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations),
-										   ShareUpdateExclusiveLock, false);
+		creation.parent =
+			RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), ShareUpdateExclusiveLock,
+							 kluster_skips_existing(statement) && kluster_follows_postgres());
 	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
 	if (named != NULL && !kluster_replaying())

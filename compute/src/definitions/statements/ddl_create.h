@@ -28,4 +28,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 extern uint32 kluster_create_table_as(CreateTableAsStmt *statement, const char *source,
 									  KlusterExecute execute, char **definition, uint64 *rows);
 
+/* Does IF NOT EXISTS find a relation? */
+extern bool kluster_skips_existing(const CreateStmt *statement);
+
 #endif

@@ -25,6 +25,7 @@
 
 #include "base/compat.h"
 #include "definitions/log/ddl_text.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_create.h"
 #include "definitions/tables/ddl_track.h"
 
@@ -104,6 +105,36 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 	return out.data;
 }
 
+/* `depth`: the number of queries around the node. */
+static bool
+refer_one_level_up(Node *node, void *depth)
+{
+	RangeTblEntry *entry = (RangeTblEntry *) node;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, refer_one_level_up, &(Index){*(Index *) depth + 1},
+								 QTW_EXAMINE_RTES_BEFORE);
+	if (!IsA(node, RangeTblEntry))
+		return expression_tree_walker(node, refer_one_level_up, depth);
+	if (entry->rtekind == RTE_CTE && entry->ctelevelsup + 1 == *(Index *) depth)
+		entry->ctelevelsup++;
+	return false;
+}
+
+/* PostgreSQL applies defaults and rules to a change in WITH, and completes it, only at the top of a statement. */
+static void
+lift_with(Query *insert, Query *query)
+{
+	insert->cteList = query->cteList;
+	insert->hasRecursive = query->hasRecursive;
+	insert->hasModifyingCTE = true;
+	query->cteList = NIL;
+	query->hasRecursive = query->hasModifyingCTE = false;
+	(void) refer_one_level_up((Node *) query, &(Index){0});
+}
+
 /* INSERT INTO the table <query>. */
 static Query *
 insert_of(Oid relid, Query *query)
@@ -142,6 +173,8 @@ insert_of(Oid relid, Query *query)
 										TupleDescAttr(RelationGetDescr(relation), position - 1)->attname)),
 									false));
 	}
+	if (query->hasModifyingCTE)
+		lift_with(insert, query);
 	kluster_take_tables(insert, state);
 	insert->jointree = makeFromExpr(list_make1(reference), NULL);
 	table_close(relation, NoLock);
@@ -149,19 +182,22 @@ insert_of(Oid relid, Query *query)
 	return insert;
 }
 
+/* `command`: the one before the table was created, because the query must not find it in the catalogs. */
 static uint64
-execute_insert(Query *insert, const char *source)
+execute_insert(Query *insert, const char *source, CommandId command)
 {
+	const KlusterCall *call = kluster_defining.current;
 	PlannedStmt *plan;
 	QueryDesc *description;
 	uint64 rows;
 
 	AcquireRewriteLocks(insert, true, false);
-	plan = pg_plan_query(linitial_node(Query, QueryRewrite(insert)), source, CURSOR_OPT_PARALLEL_OK, NULL);
+	plan = pg_plan_query(linitial_node(Query, QueryRewrite(insert)), source, CURSOR_OPT_PARALLEL_OK,
+						 call->parameters);
 	PushCopiedSnapshot(GetActiveSnapshot());
-	UpdateActiveSnapshotCommandId();
-	description =
-		CreateQueryDesc(plan, source, GetActiveSnapshot(), InvalidSnapshot, None_Receiver, NULL, NULL, 0);
+	GetActiveSnapshot()->curcid = command;
+	description = CreateQueryDesc(plan, source, GetActiveSnapshot(), InvalidSnapshot, None_Receiver,
+								  call->parameters, call->environment, 0);
 	ExecutorStart(description, 0);
 	kluster_run_to_end(description);
 	ExecutorFinish(description);
@@ -177,12 +213,13 @@ kluster_create_table_as(CreateTableAsStmt *statement, const char *source, Kluste
 						char **definition, uint64 *rows)
 {
 	Query *query = castNode(Query, statement->query);
+	CommandId command = GetCurrentCommandId(false);
 	CreateStmt *create;
 	uint32 shard;
 	Oid relid;
 
 	create = table_for(statement, query);
-	if (create->if_not_exists && OidIsValid(RangeVarGetRelid(create->relation, NoLock, true)))
+	if (kluster_skips_existing(create))
 	{
 		ereport(NOTICE, (errcode(ERRCODE_DUPLICATE_TABLE),
 						 errmsg("relation \"%s\" already exists, skipping", create->relation->relname)));
@@ -193,6 +230,6 @@ kluster_create_table_as(CreateTableAsStmt *statement, const char *source, Kluste
 	*definition = definition_of(relid, shard, shard == 0);
 	kluster_track_settle();
 	if (!statement->into->skipData)
-		*rows = execute_insert(insert_of(relid, copyObject(query)), source);
+		*rows = execute_insert(insert_of(relid, copyObject(query)), source, command);
 	return shard;
 }

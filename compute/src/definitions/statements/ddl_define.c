@@ -17,6 +17,7 @@
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "definitions/distribution/partitions.h"
@@ -95,7 +96,8 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 {
 	Oid relid = kluster_named_relation(statement->relation);
 
-	if (statement->renameType == OBJECT_POLICY)
+	if (statement->renameType == OBJECT_POLICY ||
+		(statement->renameType == OBJECT_RULE && kluster_follows_postgres()))
 	{
 		define_policy(call, statement->relation);
 		return;
@@ -190,6 +192,8 @@ define_index(const KlusterCall *call, IndexStmt *statement)
 	if (statement->concurrent && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CREATE INDEX CONCURRENTLY");
 	require_unused(relid, "CREATE INDEX");
+	if (is_own(relid))
+		kluster_check_index_schema(relid);
 	kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
 						 define_sharded_index);
 	kluster_complete_call(call, CMDTAG_CREATE_INDEX, 0);
@@ -283,6 +287,8 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 		return;
 	if (OidIsValid(relid) && statement->cmds != NIL)
 		detach_at_once(call, relid, statement);
+	if (statement->objtype == OBJECT_INDEX && is_own(relid))
+		kluster_make_way_for_index(relid, linitial(statement->cmds));
 
 	if (statement->objtype == OBJECT_TYPE && is_own(relid))
 		foreach(cell, kluster_track_tables_of_type(relid, (const Node *) statement))
@@ -382,7 +388,7 @@ pass_on_as_ordinary(const KlusterCall *call, Oid relid, LOCKMODE lock)
 	table_close(relation, NoLock);
 }
 
-/* CREATE, ALTER or RENAME of a policy. */
+/* CREATE, ALTER or RENAME of a policy, and RENAME of a rule. */
 static void
 define_policy(const KlusterCall *call, const RangeVar *table)
 {
@@ -533,9 +539,14 @@ name_kind(Node *statement)
 static void
 create_foreign_table(const KlusterCall *call, CreateForeignTableStmt *statement)
 {
+	const RangeVar *name = statement->base.relation;
+	Oid schema = RangeVarGetCreationNamespace(name);
+	bool is_new = !OidIsValid(get_relname_relid(name->relname, schema));
+
 	kluster_pass_on(call);
 	CommandCounterIncrement();
-	kluster_track_creation(RangeVarGetRelid(statement->base.relation, NoLock, true));
+	if (is_new)
+		kluster_track_creation(get_relname_relid(name->relname, schema));
 }
 
 static void
@@ -562,11 +573,24 @@ create_table_as(const KlusterCall *call, CreateTableAsStmt *statement, KlusterLo
 		kluster_complete_call(call, CMDTAG_SELECT, rows);
 }
 
+static void
+reassign_owned(const KlusterCall *call)
+{
+	ListCell *cell;
+
+	kluster_pass_on(call);
+	CommandCounterIncrement();
+	foreach(cell, kluster_foreign_tables())
+		if (kluster_has_exclusive_lock(lfirst_oid(cell)))
+			kluster_keep_owner_of_indexes(lfirst_oid(cell));
+}
+
 void
 kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 {
 	Node *statement = call->planned->utilityStmt;
 
+	KLUSTER_ASSERT(kluster_defining.depth > 0 && kluster_defining.current == call);
 	if (kluster_was_permitted(call) && kluster_apply_to_materialized_view(statement, kluster_execute_instead))
 		return;
 	kluster_note_events(entry);
@@ -627,6 +651,9 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 			break;
 		case T_AlterObjectSchemaStmt:
 			change_schema(call, castNode(AlterObjectSchemaStmt, statement));
+			break;
+		case T_ReassignOwnedStmt:
+			reassign_owned(call);
 			break;
 		case T_GrantStmt:
 			kluster_pass_on(call);

@@ -22,12 +22,12 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
 #include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/tables/ddl_rows.h"
+#include "definitions/tables/owner_query.h"
 #include "table/table_shape.h"
 
 static bool
@@ -132,8 +132,7 @@ condition_of(Oid constraint, KlusterTypeUser *user)
 	Node *expression = with_column(stringToNode(TextDatumGetCString(stored)), user);
 
 	ReleaseSysCache(tuple);
-	return deparse_expression(expression, deparse_context_for(get_rel_name(user->relid), user->relid), false,
-							  false);
+	return kluster_expression_text(user->relid, expression);
 }
 
 static void
@@ -148,7 +147,7 @@ check_user(KlusterTypeUser *user, const KlusterDomain *before, const KlusterDoma
 							   get_attname(user->relid, user->column, false))));
 	if (after->not_null && !before->not_null &&
 		kluster_violates(user->relid,
-						 psprintf("%s IS NOT NULL",
+						 psprintf("%s IS DISTINCT FROM NULL",
 								  quote_identifier(get_attname(user->relid, user->column, false)))))
 		refuse_rows(user, ERRCODE_NOT_NULL_VIOLATION, "null values");
 	foreach(cell, after->checks)

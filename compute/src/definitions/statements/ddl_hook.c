@@ -7,6 +7,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "commands/defrem.h"
+#include "commands/prepare.h"
 #include "miscadmin.h"
 #include "nodes/plannodes.h"
 #include "storage/lmgr.h"
@@ -68,14 +69,24 @@ check_rights(const KlusterCall *call)
 	kluster_check_named_parts(call->planned->utilityStmt);
 }
 
+static bool
+computes_here_only(Node *statement)
+{
+	if (IsA(statement, CreateTableAsStmt) || IsA(statement, AlterTableStmt))
+		return kluster_fires_own_events(statement);
+	return IsA(statement, AlterDomainStmt) ||
+		   (IsA(statement, CreateStmt) && castNode(CreateStmt, statement)->partbound != NULL);
+}
+
 /* Other compute nodes do not compute the rows of a table, so they would not run the functions that do it. */
 static void
 check_nesting(const KlusterCall *call)
 {
 	if (kluster_defining.depth > 0 && call->context == PROCESS_UTILITY_QUERY && computes_rows)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("a function cannot run DDL while CREATE TABLE AS or ALTER TABLE calls it"),
-						errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("a function cannot run DDL while CREATE TABLE, ALTER TABLE or ALTER DOMAIN calls it"),
+				 errhint("Create the table or the column first, and fill it with INSERT or UPDATE.")));
 }
 
 static void
@@ -136,8 +147,7 @@ define_and_log(const KlusterCall *call)
 
 		kluster_defining.created_at = 0;
 		kluster_defining.claims_late = log && may_go_online(call);
-		computes_rows = log && (IsA(statement, CreateTableAsStmt) || IsA(statement, AlterTableStmt)) &&
-						kluster_fires_own_events(statement);
+		computes_rows = log && computes_here_only(statement);
 	}
 	if (log)
 	{
@@ -249,6 +259,10 @@ check_explain(const ExplainStmt *statement)
 	foreach(cell, statement->options)
 		if (strcmp(lfirst_node(DefElem, cell)->defname, "analyze") == 0)
 			executes = defGetBoolean(lfirst(cell));
+	if (executes && explained != NULL && IsA(explained, ExecuteStmt))
+		foreach(cell,
+				FetchPreparedStatement(castNode(ExecuteStmt, explained)->name, true)->plansource->query_list)
+			explained = lfirst_node(Query, cell)->utilityStmt;
 	if (executes && explained != NULL && IsA(explained, CreateTableAsStmt) && concerns_cluster(explained))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("EXPLAIN ANALYZE cannot create a permanent table or a materialized view"),

@@ -7,28 +7,22 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
+#include "optimizer/optimizer.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/typcache.h"
 
 #include "base/assertion.h"
+#include "definitions/statements/alter_order.h"
 #include "definitions/statements/ddl_domain.h"
 #include "definitions/statements/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/ddl_value.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
-
-static bool
-has_command(const List *commands, AlterTableType type)
-{
-	const ListCell *cell;
-
-	foreach(cell, commands)
-		if (lfirst_node(AlterTableCmd, cell)->subtype == type)
-			return true;
-	return false;
-}
 
 /* Is the column part of a unique key whose entries depend on the texts of complete values? */
 static bool
@@ -98,18 +92,41 @@ void
 kluster_check_row_type(Oid relid, const List *commands)
 {
 	Oid type = get_rel_type_id(relid);
-	bool changes_type = has_command(commands, AT_AlterColumnType);
+	bool changes_type = kluster_has_command(commands, AT_AlterColumnType);
 	const KlusterTypeUser *user;
 	List *users;
 
-	if (!OidIsValid(type) ||
-		!(changes_type || has_command(commands, AT_AddColumn) || has_command(commands, AT_DropColumn)))
+	if (!OidIsValid(type) || !(changes_type || kluster_has_command(commands, AT_AddColumn) ||
+							   kluster_has_command(commands, AT_DropColumn)))
 		return;
 	users = kluster_users_of_type(type, true);
 	user = changes_type && users != NIL ? linitial(users) : user_with_text_key(users);
 	if (user != NULL)
 		refuse(relid, psprintf(changes_type ? "column \"%s.%s\"" : "a unique key on column \"%s.%s\"",
 							   get_rel_name(user->relid), get_attname(user->relid, user->column, false)));
+}
+
+void
+kluster_check_added_column(Oid relid, const char *name)
+{
+	Relation table = table_open(relid, NoLock);
+	AttrNumber number = get_attnum(relid, name);
+	Node *value = kluster_column_default(table, number);
+	List *users = value != NULL || DomainHasConstraints(get_atttype(relid, number))
+					  ? kluster_users_of_type(table->rd_rel->reltype, true)
+					  : NIL;
+
+	if (users != NIL)
+	{
+		const KlusterTypeUser *user = linitial(users);
+
+		refuse(relid, psprintf("column \"%s.%s\"", get_rel_name(user->relid),
+							   get_attname(user->relid, user->column, false)));
+	}
+	if (value != NULL && kluster_is_sharded(relid) && !kluster_differs_by_row(table, number))
+		(void) evaluate_expr(expression_planner((Expr *) value), exprType(value), exprTypmod(value),
+							 exprCollation(value));
+	table_close(table, NoLock);
 }
 
 static bool

@@ -18,4 +18,10 @@ extern void kluster_check_row_type(Oid relid, const List *commands);
 /* Records the state of the tables OF this composite type, if the statement changes them by CASCADE. Returns them. */
 extern List *kluster_track_tables_of_type(Oid relid, const Node *statement);
 
+/*
+ * PostgreSQL's errors for the default of a column that the table has just got: stored values of its row type would lack it, or it
+ * cannot be computed. They do not depend on rows.
+ */
+extern void kluster_check_added_column(Oid relid, const char *name);
+
 #endif

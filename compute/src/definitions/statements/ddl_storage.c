@@ -5,21 +5,26 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_foreign_table.h"
 #include "catalog/pg_inherits.h"
 #include "commands/cluster.h"
+#include "commands/copy.h"
 #include "commands/defrem.h"
+#include "executor/spi.h"
 #include "miscadmin.h"
-#include "postmaster/bgworker_internals.h"
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "base/relation_facts.h"
 #include "definitions/statements/ddl_call.h"
+#include "definitions/statements/ddl_event.h"
 #include "definitions/statements/ddl_storage.h"
 #include "table/dump.h"
 #include "table/part.h"
@@ -88,13 +93,20 @@ is_in_shard(const RangeVar *name)
 	return OidIsValid(relid) && kluster_is_sharded(relid);
 }
 
+static bool
+clusters_view(Node *statement)
+{
+	return get_rel_relkind(kluster_named_relation(castNode(ClusterStmt, statement)->relation)) ==
+		   RELKIND_MATVIEW;
+}
+
 bool
 kluster_is_storage_statement(Node *statement)
 {
 	/* Without a table, PostgreSQL would try to rewrite all tables with a marked index, also the sharded ones. */
 	if (IsA(statement, ClusterStmt))
 		return castNode(ClusterStmt, statement)->relation == NULL ||
-			   is_in_shard(castNode(ClusterStmt, statement)->relation);
+			   is_in_shard(castNode(ClusterStmt, statement)->relation) || clusters_view(statement);
 	if (IsA(statement, CopyStmt) && !castNode(CopyStmt, statement)->is_from)
 		return is_one_sharded(castNode(CopyStmt, statement)->relation) ||
 			   kluster_is_distributed(kluster_named_relation(castNode(CopyStmt, statement)->relation)) ||
@@ -123,38 +135,18 @@ take_freeze(CopyStmt *copy)
 			copy->options = foreach_delete_current(copy->options, cell);
 }
 
-/* The columns that COPY writes if none are named. */
+/* The names of the columns that COPY writes, with its errors for `named`. */
 static List *
-copied_columns(Oid relid)
+copied_columns(Oid relid, List *named)
 {
-	Relation relation = table_open(relid, AccessShareLock);
+	Relation relation = table_open(relid, NoLock);
 	List *names = NIL;
+	ListCell *cell;
 
-	for (int i = 0; i < RelationGetDescr(relation)->natts; i++)
-	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), i);
-
-		if (!column->attisdropped && column->attgenerated == '\0')
-			names = lappend(names, makeString(pstrdup(NameStr(column->attname))));
-	}
+	foreach(cell, CopyGetAttnums(RelationGetDescr(relation), relation, named))
+		names = lappend(names, makeString(get_attname(relid, (AttrNumber) lfirst_int(cell), false)));
 	table_close(relation, NoLock);
 	return names;
-}
-
-static void
-refuse_generated_columns(Oid relid, const List *names)
-{
-	const ListCell *cell;
-
-	foreach(cell, names)
-	{
-		AttrNumber column = get_attnum(relid, strVal(lfirst(cell)));
-
-		if (column > 0 && get_attgenerated(relid, column) != '\0')
-			ereport(ERROR, (errcode(ERRCODE_INVALID_COLUMN_REFERENCE),
-							errmsg("column \"%s\" is a generated column", strVal(lfirst(cell))),
-							errdetail("Generated columns cannot be used in COPY.")));
-	}
 }
 
 /*
@@ -166,10 +158,8 @@ copy_query(CopyStmt *copy)
 {
 	SelectStmt *query = makeNode(SelectStmt);
 	Oid relid = RangeVarGetRelid(copy->relation, AccessShareLock, false);
-	List *names = copy->attlist != NIL ? copy->attlist : copied_columns(relid);
+	List *names = copied_columns(relid, copy->attlist);
 	ListCell *cell;
-
-	refuse_generated_columns(relid, copy->attlist);
 
 	foreach(cell, names)
 	{
@@ -189,46 +179,18 @@ copy_query(CopyStmt *copy)
 	copy->attlist = NIL;
 }
 
-/* PostgreSQL does not see the options if there is nothing to do. */
+/*
+ * VACUUM has nothing to do for sharded tables, but PostgreSQL must check the statement. So they get the OID of something else, which
+ * it takes for a table that was dropped meanwhile.
+ */
 static void
-check_vacuum(const VacuumStmt *vacuum)
-{
-	bool full = false;
-	bool toast = true;
-	int workers = 0;
-	ListCell *cell;
-
-	foreach(cell, vacuum->options)
-	{
-		DefElem *option = lfirst_node(DefElem, cell);
-
-		if (strcmp(option->defname, "full") == 0)
-			full = defGetBoolean(option);
-		else if (strcmp(option->defname, "process_toast") == 0)
-			toast = defGetBoolean(option);
-		else if (strcmp(option->defname, "parallel") == 0)
-			workers = option->arg == NULL ? -1 : defGetInt32(option);
-	}
-	if (workers < 0 || workers > MAX_PARALLEL_WORKER_LIMIT)
-		ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR),
-						errmsg("VACUUM needs a number of parallel workers between 0 and %d",
-							   MAX_PARALLEL_WORKER_LIMIT)));
-	if (full && (workers > 0 || !toast))
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("VACUUM FULL cannot run in parallel or without TOAST tables")));
-}
-
-/* VACUUM has nothing to do for sharded tables. Returns false if the list has no others. */
-static bool
 adapt_vacuum(VacuumStmt *vacuum)
 {
 	ListCell *cell;
 
-	check_vacuum(vacuum);
 	foreach(cell, vacuum->rels)
 		if (is_sharded(lfirst_node(VacuumRelation, cell)->relation))
-			vacuum->rels = foreach_delete_current(vacuum->rels, cell);
-	return vacuum->rels != NIL;
+			lfirst(cell) = makeVacuumRelation(NULL, VOIDOID, lfirst_node(VacuumRelation, cell)->va_cols);
 }
 
 static List *
@@ -282,6 +244,21 @@ check_owner(const RangeVar *name)
 		aclcheck_error(ACLCHECK_NOT_OWNER, get_relkind_objtype(get_rel_relkind(relid)), name->relname);
 }
 
+static Oid clustered_index;
+
+/* As a statement, so that the other compute nodes get the mark too. */
+static void
+mark_clustered_index(void)
+{
+	SPI_connect();
+	if (SPI_execute(psprintf("ALTER TABLE ONLY %s CLUSTER ON %s",
+							 kluster_quoted_name(IndexGetRelation(clustered_index, false)),
+							 quote_identifier(get_rel_name(clustered_index))),
+					false, 0) != SPI_OK_UTILITY)
+		elog(ERROR, "cannot mark index %u", clustered_index);
+	SPI_finish();
+}
+
 /* The rows stay as they are. The index is marked, so that the next CLUSTER need not name it. */
 static void
 cluster_table(const ClusterStmt *cluster)
@@ -291,14 +268,15 @@ cluster_table(const ClusterStmt *cluster)
 	ListCell *cell;
 
 	check_owner(cluster->relation);
-	table = table_openrv(cluster->relation, ShareUpdateExclusiveLock);
+	table = table_openrv(cluster->relation, AccessShareLock);
 	foreach(cell, RelationGetIndexList(table))
 		if (cluster->indexname == NULL ? get_index_isclustered(lfirst_oid(cell))
 									   : strcmp(get_rel_name(lfirst_oid(cell)), cluster->indexname) == 0)
 			found = lfirst_oid(cell);
-	if (OidIsValid(found))
-		mark_index_clustered(table, found, false);
-	table_close(table, NoLock);
+	table_close(table, AccessShareLock);
+	clustered_index = found;
+	if (OidIsValid(found) && !get_index_isclustered(found))
+		kluster_without_events(mark_clustered_index);
 	if (!OidIsValid(found))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
 						cluster->indexname == NULL
@@ -327,7 +305,8 @@ kluster_adapt_storage_statement(Node *statement)
 	{
 		if (castNode(ClusterStmt, statement)->relation != NULL)
 			cluster_table(castNode(ClusterStmt, statement));
-		return false;
+		return clusters_view(statement);
 	}
-	return adapt_vacuum(castNode(VacuumStmt, statement));
+	adapt_vacuum(castNode(VacuumStmt, statement));
+	return true;
 }

@@ -11,10 +11,12 @@
 #include "access/table.h"
 #include "access/toast_compression.h"
 #include "access/xact.h"
+#include "catalog/index.h"
 #include "catalog/indexing.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_index.h"
+#include "commands/tablecmds.h"
 #include "rewrite/rewriteDefine.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -23,9 +25,12 @@
 
 #include "base/compat.h"
 #include "base/index_parts.h"
+#include "base/relation_facts.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_typed_table.h"
+#include "table/table_shape.h"
 
 static void
 refuse_identity(int code, const char *index, const char *reason)
@@ -100,13 +105,56 @@ keep_identity(Relation relation, const ReplicaIdentityStmt *statement)
 	if (statement->identity_type == REPLICA_IDENTITY_INDEX)
 	{
 		/* Version 1.1 ignored the statement, also with an unusable index. */
-		if (kluster_replaying())
+		if (!kluster_follows_postgres() && kluster_replaying())
 			return;
 		index = get_relname_relid(statement->name, RelationGetNamespace(relation));
 		check_identity(relation, index, statement->name);
 	}
 	store_identity(RelationGetRelid(relation), statement->identity_type);
 	mark_identity(relation, index);
+}
+
+void
+kluster_keep_identity_index(Oid index)
+{
+	Relation table = relation_open(IndexGetRelation(index, false), NoLock);
+
+	mark_identity(table, index);
+	relation_close(table, NoLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_keep_owner_of_indexes(Oid relid)
+{
+	Relation table = kluster_is_sharded(relid) ? relation_open(relid, NoLock) : NULL;
+	ListCell *cell;
+
+	if (table == NULL)
+		return;
+	foreach(cell, RelationGetIndexList(table))
+		if (kluster_owner_of(lfirst_oid(cell)) != table->rd_rel->relowner && kluster_follows_postgres())
+			ATExecChangeOwner(lfirst_oid(cell), table->rd_rel->relowner, true, AccessExclusiveLock);
+	relation_close(table, NoLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_keep_class_parameters(Oid index, AttrNumber number, List *parameters)
+{
+	Relation catalog = table_open(AttributeRelationId, RowExclusiveLock);
+	Relation opened = index_open(index, NoLock);
+	Datum stored = transformRelOptions((Datum) 0, parameters, NULL, NULL, false, false);
+	int column = Anum_pg_attribute_attoptions;
+	bool is_null = false;
+	HeapTuple row = heap_modify_tuple_by_cols(SearchSysCacheCopyAttNum(index, number),
+											  RelationGetDescr(catalog), 1, &column, &stored, &is_null);
+
+	(void) index_opclass_options(opened, number, stored, true);
+	index_close(opened, NoLock);
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
 }
 
 void
@@ -138,12 +186,30 @@ keep_compression(Relation relation, const char *column, const char *method)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_COLUMN), errmsg("column \"%s\" of relation \"%s\" does not exist",
 														   column, RelationGetRelationName(relation))));
-	if (!TypeIsToastable(form->atttypid))
+	if (!TypeIsToastable(form->atttypid) && !(strcmp(method, "default") == 0 && kluster_follows_postgres()))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("the type of column \"%s\" does not support compression", column)));
 	form->attcompression = compression_named(method);
 	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
 	heap_freetuple(tuple);
+	table_close(catalog, RowExclusiveLock);
+}
+
+static void
+keep_persistence(Relation relation, char persistence)
+{
+	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
+	ListCell *cell;
+
+	foreach(cell, kluster_follows_postgres()
+					  ? lcons_oid(RelationGetRelid(relation), RelationGetIndexList(relation))
+					  : NIL)
+	{
+		HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		((Form_pg_class) GETSTRUCT(row))->relpersistence = persistence;
+		CatalogTupleUpdate(catalog, &row->t_self, row);
+	}
 	table_close(catalog, RowExclusiveLock);
 }
 
@@ -160,6 +226,12 @@ kluster_keep_definition(Oid relid, const AlterTableCmd *command)
 			break;
 		case AT_SetCompression:
 			keep_compression(relation, command->name, strVal(command->def));
+			break;
+		case AT_SetLogged:
+			keep_persistence(relation, RELPERSISTENCE_PERMANENT);
+			break;
+		case AT_SetUnLogged:
+			keep_persistence(relation, RELPERSISTENCE_UNLOGGED);
 			break;
 		case AT_AddOf:
 			kluster_set_type_of_table(relation, castNode(TypeName, command->def));

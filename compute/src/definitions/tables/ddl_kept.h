@@ -23,4 +23,13 @@ extern Datum kluster_index_parameters(Oid method, Datum former, List *parameters
 /* ALTER INDEX ... SET and RESET. */
 extern void kluster_keep_index_parameters(Oid index, List *parameters, bool reset);
 
+/* Checks and stores the parameters of the operator class for a column of a new index. */
+extern void kluster_keep_class_parameters(Oid index, AttrNumber number, List *parameters);
+
+/* For an index that takes the place of the replica identity. */
+extern void kluster_keep_identity_index(Oid index);
+
+/* Call it when a locked table has got another owner. PostgreSQL expects no indexes on foreign tables. */
+extern void kluster_keep_owner_of_indexes(Oid relid);
+
 #endif

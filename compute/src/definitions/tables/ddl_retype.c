@@ -19,7 +19,11 @@
 #include "utils/rel.h"
 #include "utils/typcache.h"
 
+#include "base/assertion.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_track.h"
+#include "table/foreign_key_entry.h"
 #include "table/table_shape.h"
 
 static List *retypings = NIL;
@@ -51,19 +55,25 @@ kluster_refuse_conversion(const AlterTableCmd *command, Oid type, int32 modifier
 								 quote_identifier(command->name), format_type_with_typemod(type, modifier))));
 }
 
-/* As PostgreSQL does for its own tables. */
+/* As PostgreSQL does for its own tables. `named`: the table in the statement. */
 static Expr *
-conversion_of(Relation relation, AttrNumber number, const AlterTableCmd *command)
+conversion_of(Oid named, Relation relation, AttrNumber number, const AlterTableCmd *command)
 {
 	const ColumnDef *definition = castNode(ColumnDef, command->def);
 	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), number - 1);
 	ParseState *state = make_parsestate(NULL);
-	ParseNamespaceItem *item =
-		addRangeTableEntryForRelation(state, relation, AccessShareLock, NULL, false, true);
+	ParseNamespaceItem *item = addRangeTableEntryForRelation(state, relation, AccessShareLock,
+															 named == RelationGetRelid(relation)
+																 ? NULL
+																 : makeAlias(get_rel_name(named), NIL),
+															 false, true);
 	Node *value;
 	Oid type;
 	int32 modifier;
 
+	if (column->attgenerated != '\0' && definition->raw_default != NULL)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_COLUMN_DEFINITION),
+						errmsg("cannot specify USING when altering type of generated column")));
 	addNSItemToQuery(state, item, false, true, true);
 	typenameTypeIdAndMod(NULL, definition->typeName, &type, &modifier);
 	value = definition->raw_default != NULL
@@ -91,19 +101,22 @@ check_sources(const KlusterRetyping *retyping)
 }
 
 static void
-plan_table(Oid relid, const AlterTableCmd *command, bool is_cast)
+plan_table(Oid named, Oid relid, const AlterTableCmd *command, bool is_cast)
 {
 	Relation relation = relation_open(relid, NoLock);
 	KlusterRetyping *retyping = palloc0(sizeof(KlusterRetyping));
 
+	KLUSTER_ASSERT(!kluster_replaying());
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
 	retyping->relid = relid;
 	retyping->column = get_attnum(relid, command->name);
 	retyping->is_cast = is_cast;
 	retyping->before = CreateTupleDescCopy(RelationGetDescr(relation));
-	retyping->conversion = conversion_of(relation, retyping->column, command);
+	retyping->conversion = conversion_of(named, relation, retyping->column, command);
 	relation_close(relation, NoLock);
 	check_sources(retyping);
-	retypings = lappend(retypings, retyping);
+	/* The last conversion of a column counts. */
+	retypings = lcons(retyping, retypings);
 }
 
 /* For the errors: USING may name only columns of the table in the statement, and a partitioned table can be empty. */
@@ -112,7 +125,7 @@ check_conversion(Oid relid, const AlterTableCmd *command)
 {
 	Relation relation = relation_open(relid, NoLock);
 
-	(void) conversion_of(relation, get_attnum(relid, command->name), command);
+	(void) conversion_of(relid, relation, get_attnum(relid, command->name), command);
 	relation_close(relation, NoLock);
 }
 
@@ -129,7 +142,7 @@ kluster_plan_retyping(const List *tables, const AlterTableCmd *command, bool is_
 	check_conversion(linitial_oid(tables), command);
 	foreach(cell, tables)
 		if (kluster_is_managed(lfirst_oid(cell)))
-			plan_table(lfirst_oid(cell), command, is_cast);
+			plan_table(linitial_oid(tables), lfirst_oid(cell), command, is_cast);
 	return true;
 }
 
@@ -183,10 +196,21 @@ is_integer(Oid type)
 	return base == INT2OID || base == INT4OID || base == INT8OID;
 }
 
+static bool
+keeps_equality(const KlusterRetyping *retyping)
+{
+	Form_pg_attribute column = TupleDescAttr(retyping->before, retyping->column - 1);
+
+	return lookup_type_cache(column->atttypid, TYPECACHE_BTREE_OPFAMILY)->btree_opf ==
+			   lookup_type_cache(exprType((Node *) retyping->conversion), TYPECACHE_BTREE_OPFAMILY)
+				   ->btree_opf &&
+		   (!OidIsValid(column->attcollation) || get_collation_isdeterministic(column->attcollation));
+}
+
 bool
 kluster_keeps_values(const KlusterRetyping *retyping)
 {
-	return kluster_only_relabels(retyping) ||
+	return (kluster_only_relabels(retyping) && keeps_equality(retyping)) ||
 		   (retyping->is_cast &&
 			is_integer(TupleDescAttr(retyping->before, retyping->column - 1)->atttypid) &&
 			is_integer(exprType((Node *) retyping->conversion)));
@@ -200,8 +224,10 @@ kluster_note_restored_keys(const List *constraints)
 	foreach(cell, retypings)
 		if (!kluster_keeps_values(lfirst(cell)))
 			return;
-	if (retypings != NIL)
-		kept_keys = list_concat(kept_keys, constraints);
+	/* The statement may go on to validate a key. */
+	foreach(cell, retypings != NIL ? constraints : NIL)
+		if (!kluster_read_foreign_key_entry(lfirst_oid(cell))->not_valid)
+			kept_keys = lappend_oid(kept_keys, lfirst_oid(cell));
 }
 
 bool

@@ -16,6 +16,7 @@
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
@@ -156,8 +157,7 @@ condition_of(Oid relid, Oid constraint)
 	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
 	bool is_null;
 	Datum expression = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &is_null);
-	char *condition =
-		TextDatumGetCString(DirectFunctionCall2(pg_get_expr, expression, ObjectIdGetDatum(relid)));
+	char *condition = kluster_expression_text(relid, stringToNode(TextDatumGetCString(expression)));
 
 	ReleaseSysCache(tuple);
 	return condition;
@@ -257,10 +257,11 @@ kluster_check_rows(const List *known)
 static bool
 belongs(Oid partition)
 {
-	char *condition = pg_get_partconstrdef_string(partition, get_rel_name(partition));
+	Expr *condition = get_partition_qual_relid(partition);
 
 	/* If the default partition is the only one, it accepts everything. */
-	return condition == NULL || condition[0] == '\0' || !kluster_violates(partition, condition);
+	return condition == NULL ||
+		   !kluster_violates(partition, kluster_expression_text(partition, (Node *) condition));
 }
 
 /*

@@ -10,7 +10,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "base/caught.h"
+#include "definitions/log/ddl_applied.h"
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/script.h"
@@ -80,6 +82,7 @@ kluster_lock_writers_out(const KlusterTableShape *place)
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(!kluster_replaying());
 	foreach(cell, kluster_shards_of(place))
 		kluster_run_script((uint32) lfirst_int(cell),
 						   psprintf("LOCK TABLES %s READ", kluster_table_text(place->database, place->table)),
@@ -146,6 +149,7 @@ kluster_create_at_shards(const KlusterTableShape *shape)
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(!kluster_replaying());
 	kluster_work_begin();
 	kluster_refuse_if_moving(NULL, shape);
 	foreach(cell, kluster_shards_of(shape))
@@ -162,6 +166,7 @@ kluster_drop_at_shards(const KlusterTableShape *place)
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(!kluster_replaying());
 	kluster_refuse_if_moving(place, NULL);
 	kluster_remember_place(place);
 	foreach(cell, kluster_shards_of(place))
@@ -441,6 +446,8 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 {
 	ListCell *cell;
 
+	KLUSTER_ASSERT(!kluster_replaying());
+	KLUSTER_ASSERT(before->relid == after->relid);
 	kluster_check_type_changes(before, after);
 	foreach(cell, kluster_shards_of(before))
 	{

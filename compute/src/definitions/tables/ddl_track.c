@@ -24,6 +24,7 @@
 #include "utils/rls.h"
 #include "utils/syscache.h"
 
+#include "base/assertion.h"
 #include "definitions/log/ddl_applied.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
@@ -98,6 +99,15 @@ entry_of(Oid relid)
 		if (((Tracked *) lfirst(cell))->relid == relid)
 			return lfirst(cell);
 	return NULL;
+}
+
+bool
+kluster_has_exclusive_lock(Oid relid)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
+	return kluster_holds_tag(&tag, AccessExclusiveLock);
 }
 
 /* Takes `mode` unless this transaction keeps other DDL away already. Returns false if the table is no managed one, or is gone. */
@@ -267,6 +277,7 @@ kluster_shape_at_shards(Oid relid)
 void
 kluster_track_replacement(KlusterTableShape *shape)
 {
+	KLUSTER_ASSERT(entry_of(shape->relid) != NULL);
 	entry_of(shape->relid)->before = shape;
 }
 
@@ -304,6 +315,7 @@ kluster_check_when_settled(void (*run)(Oid object), Oid object)
 	MemoryContext caller = MemoryContextSwitchTo(context);
 	Check *check = palloc(sizeof(Check));
 
+	KLUSTER_ASSERT(context != NULL);
 	*check = (Check){run, object};
 	checks = lappend(checks, check);
 	MemoryContextSwitchTo(caller);
@@ -323,6 +335,7 @@ run_checks(void)
 void
 kluster_track_end(bool failed)
 {
+	KLUSTER_ASSERT(depth > 0 && context != NULL);
 	if (--depth > 0)
 		return;
 	if (!failed)
@@ -368,6 +381,7 @@ note_table_drop(Oid relid)
 {
 	Oid table = kluster_table_of_part(relid);
 
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
 	if (OidIsValid(table) && !kluster_manages_parts() && !restores_dump())
 		kluster_check_when_settled(require_dropped, table);
 	kluster_drop_at_shards(kluster_read_place(relid));

@@ -72,4 +72,7 @@ extern void kluster_track_access(ObjectAccessType access, Oid class, Oid object,
 /* Calls `run` at the end of the statement, when the shards have all its changes. */
 extern void kluster_check_when_settled(void (*run)(Oid object), Oid object);
 
+/* Has this session locked the table in ACCESS EXCLUSIVE mode? */
+extern bool kluster_has_exclusive_lock(Oid relid);
+
 #endif

@@ -3,19 +3,27 @@
  */
 #include "postgres.h"
 
-#include "executor/spi.h"
+#include "access/xact.h"
+#include "executor/executor.h"
+#include "executor/tstoreReceiver.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/planner.h"
+#include "tcop/tcopprot.h"
 #include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
+#include "base/assertion.h"
+#include "base/compat.h"
 #include "base/relation_facts.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/owner_query.h"
 
 /*
  * Continues as the owner of the table if a superuser changes it, because constraints may call functions of
  * other users. The restricted operation prevents them from becoming superuser again. An error ends it too.
- *
- * Row level security must not hide rows, also not from an owner for whom it is forced.
  */
 void
 kluster_become_owner(Oid relid)
@@ -29,51 +37,101 @@ kluster_become_owner(Oid relid)
 		user = kluster_owner_of(relid);
 		context |= SECURITY_RESTRICTED_OPERATION;
 	}
-	SetUserIdAndSecContext(user, context | SECURITY_NOFORCE_RLS);
+	SetUserIdAndSecContext(user, context);
 }
 
-static uint64
-run(Oid relid, const char *sql, TupleTableSlot *row)
+static bool
+waive_privileges(Node *node, void *relid)
 {
-	SPIPlanPtr plan;
-	uint64 found;
-	Oid user;
-	int context;
+	ListCell *cell;
 
-	PushActiveSnapshot(GetTransactionSnapshot());
-	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(relid);
-	SPI_connect();
-	plan = SPI_prepare(sql, 0, NULL);
-	if (plan == NULL || SPI_execute_plan(plan, NULL, NULL, false, 1) != SPI_OK_SELECT)
-		elog(ERROR, "cannot execute: %s", sql);
-	found = SPI_processed;
-	if (found > 0 && row != NULL)
-		ExecStoreHeapTuple(SPI_copytuple(SPI_tuptable->vals[0]), row, true);
-	SPI_finish();
-	SetUserIdAndSecContext(user, context);
-	PopActiveSnapshot();
+	if (node == NULL || !IsA(node, Query))
+		return expression_tree_walker(node, waive_privileges, relid);
+	foreach(cell, castNode(Query, node)->rtable)
+		if (lfirst_node(RangeTblEntry, cell)->relid == *(Oid *) relid)
+			kluster_name_unchecked(castNode(Query, node), lfirst(cell), *(Oid *) relid);
+	return query_tree_walker(castNode(Query, node), waive_privileges, relid, 0);
+}
+
+/* Without the hook of the planner, which would add the policies of the table. The queries of functions still get theirs. */
+static PlannedStmt *
+plan_for_all_rows(Oid relid, const char *sql)
+{
+	Query *query =
+		linitial_node(Query, pg_analyze_and_rewrite_fixedparams(linitial_node(RawStmt, pg_parse_query(sql)),
+																sql, NULL, 0, NULL));
+
+	KLUSTER_ASSERT(query->commandType == CMD_SELECT);
+	(void) waive_privileges((Node *) query, &relid);
+	return standard_planner(query, sql, 0, NULL);
+}
+
+static bool
+run(PlannedStmt *plan, const char *sql, TupleTableSlot *row)
+{
+	Tuplestorestate *rows = tuplestore_begin_heap(false, false, work_mem);
+	DestReceiver *receiver = CreateDestReceiver(DestTuplestore);
+	QueryDesc *query =
+		CreateQueryDesc(plan, sql, GetActiveSnapshot(), InvalidSnapshot, receiver, NULL, NULL, 0);
+	TupleTableSlot *first;
+	bool found;
+
+	SetTuplestoreDestReceiverParams(receiver, rows, CurrentMemoryContext, false, NULL, NULL);
+	ExecutorStart(query, 0);
+	kluster_run_to_end(query);
+	ExecutorFinish(query);
+	first = MakeSingleTupleTableSlot(query->tupDesc, &TTSOpsMinimalTuple);
+	found = tuplestore_gettupleslot(rows, true, false, first);
+	if (found && row != NULL)
+		ExecStoreHeapTuple(ExecCopySlotHeapTuple(first), row, true);
+	ExecDropSingleTupleTableSlot(first);
+	ExecutorEnd(query);
+	FreeQueryDesc(query);
+	tuplestore_end(rows);
 	return found;
 }
 
 static void
-turn_off(const char *setting)
+set_for_now(const char *setting, const char *value)
 {
-	(void) set_config_option(setting, "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option(setting, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 }
 
 uint64
 kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
 {
 	int settings = NewGUCNestLevel();
-	uint64 found;
+	bool found;
+	Oid user;
+	int context;
 
+	KLUSTER_ASSERT(!kluster_replaying());
 	/* With constraint exclusion, PostgreSQL would not search for rows that violate the new constraint. */
-	turn_off("constraint_exclusion");
+	set_for_now("constraint_exclusion", "off");
 	/* The shards may not have the index columns yet that this statement has put into the catalogs. */
-	turn_off("enable_indexscan");
-	turn_off("enable_bitmapscan");
-	found = run(relid, sql, row);
+	set_for_now("enable_indexscan", "off");
+	set_for_now("enable_bitmapscan", "off");
+	CommandCounterIncrement();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	GetUserIdAndSecContext(&user, &context);
+	kluster_become_owner(relid);
+	found = run(plan_for_all_rows(relid, sql), sql, row);
+	SetUserIdAndSecContext(user, context);
+	PopActiveSnapshot();
 	AtEOXact_GUC(true, settings);
-	return found;
+	return found ? 1 : 0;
+}
+
+char *
+kluster_expression_text(Oid relid, Node *expression)
+{
+	int settings = NewGUCNestLevel();
+	char *text;
+
+	set_for_now("datestyle", "ISO");
+	set_for_now("intervalstyle", "iso_8601");
+	set_for_now("extra_float_digits", "3");
+	text = deparse_expression(expression, deparse_context_for(get_rel_name(relid), relid), false, false);
+	AtEOXact_GUC(true, settings);
+	return text;
 }

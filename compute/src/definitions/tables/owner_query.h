@@ -8,10 +8,16 @@
 
 #include "executor/tuptable.h"
 
-/* Executes a SELECT on the table. Returns 1 if there is a row, otherwise 0. `row` gets it, unless it is NULL. */
+/*
+ * Executes a SELECT on all rows of the table, whatever its privileges and policies are. Returns 1 if there is a row, otherwise 0.
+ * `row` gets it, unless it is NULL.
+ */
 extern uint64 kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row);
 
 /* Continues with the role for such a query. Restore the former one with SetUserIdAndSecContext(). */
 extern void kluster_become_owner(Oid relid);
+
+/* An expression on the table for such a query. The session's settings could round its constants, or give them another time zone. */
+extern char *kluster_expression_text(Oid relid, Node *expression);
 
 #endif
