@@ -4,21 +4,34 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_authid.h"
+#include "catalog/pg_depend.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_namespace.h"
+#include "catalog/pg_operator.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_ts_config.h"
+#include "catalog/pg_ts_dict.h"
 #include "commands/dbcommands.h"
+#include "commands/defrem.h"
+#include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "base/relation_facts.h"
 #include "definitions/indexes/index_check.h"
+#include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
@@ -30,6 +43,7 @@
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
+#include "index/codec/encoder.h"
 #include "index/index_column.h"
 #include "table/table_shape.h"
 #include "topology/closure.h"
@@ -69,7 +83,44 @@ kluster_needs_renewal(Relation table, Relation index)
 	return kluster_outdated_column(index) != NULL || kluster_gains_by_renewal(index);
 }
 
-/* `only_needed`: otherwise also the earlier ones that would keep their shape. */
+static bool
+is_replaceable(Oid class, Oid object)
+{
+	if (object < FirstNormalObjectId)
+		return false;
+	if (class == OperatorRelationId)
+		return is_replaceable(ProcedureRelationId, get_opcode(object));
+	if (class == ProcedureRelationId)
+		return *kluster_name_in_c(object) == '\0';
+	return class == TSConfigRelationId || class == TSDictionaryRelationId;
+}
+
+/* Can DDL have changed what the index contains for a row? Then a rollback needs the former columns, and all sessions must learn of it. */
+static bool
+has_replaceable_parts(Oid index)
+{
+	Relation catalog;
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple tuple;
+	bool found = false;
+
+	if (!kluster_has_index_columns(index))
+		return false;
+	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationRelationId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(index));
+	catalog = table_open(DependRelationId, AccessShareLock);
+	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, lengthof(keys), keys);
+	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
+		found = is_replaceable(((Form_pg_depend) GETSTRUCT(tuple))->refclassid,
+							   ((Form_pg_depend) GETSTRUCT(tuple))->refobjid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+/* `only_needed`: otherwise also the earlier ones that would keep their shape, and those that would only be repaired. */
 static List *
 indexes_to_renew(Oid relid, bool only_needed)
 {
@@ -80,8 +131,9 @@ indexes_to_renew(Oid relid, bool only_needed)
 	foreach(cell, indexes)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-		bool is_wanted = kluster_needs_renewal(table, index) ||
-						 (!only_needed && kluster_is_earlier_index(lfirst_oid(cell)));
+		bool is_wanted = kluster_needs_renewal(table, index) || has_replaceable_parts(lfirst_oid(cell)) ||
+						 (!only_needed && (kluster_is_earlier_index(lfirst_oid(cell)) ||
+										   kluster_has_index_columns(lfirst_oid(cell))));
 
 		index_close(index, AccessShareLock);
 		if (!is_wanted)
@@ -127,7 +179,15 @@ renew_table(Oid relid)
 
 	kluster_track_change(relid);
 	foreach(cell, indexes_to_renew(relid, false))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		bool excludes = index->rd_index->indisexclusion;
+
+		index_close(index, AccessShareLock);
 		kluster_choose_index_columns(lfirst_oid(cell));
+		if (excludes && has_replaceable_parts(lfirst_oid(cell)))
+			kluster_check_exclusion(relid, lfirst_oid(cell));
+	}
 }
 
 /* The entry says which indexes are renewed, because this server may have another version of a collation. */
@@ -188,27 +248,105 @@ kluster_repair_indexes(Oid relid)
 		}
 }
 
-/* Holds one lock at a time, because there may be more tables than locks. */
+static bool
+has_index(Oid relid, bool (*is_wanted)(Oid index))
+{
+	Relation table = try_table_open(relid, AccessShareLock);
+	bool found = false;
+	ListCell *cell;
+
+	if (table == NULL)
+		return false;
+	foreach(cell, RelationGetIndexList(table))
+		found = found || is_wanted(lfirst_oid(cell));
+	table_close(table, AccessShareLock);
+	return found;
+}
+
+/* By a statement of its own, which goes into the log. Returns false if the table needs none. */
+static bool
+renew_replaceable(Oid relid)
+{
+	Oid user;
+	int context;
+
+	if (!has_index(relid, has_replaceable_parts))
+		return false;
+	GetUserIdAndSecContext(&user, &context);
+	if (!object_ownercheck(RelationRelationId, relid, user))
+		SetUserIdAndSecContext(kluster_owner_of(relid), context | SECURITY_LOCAL_USERID_CHANGE);
+	SPI_connect();
+	(void) SPI_execute(psprintf("REINDEX TABLE %s", kluster_quoted_name(relid)), false, 0);
+	SPI_finish();
+	SetUserIdAndSecContext(user, context);
+	return true;
+}
+
+/* A repair holds one lock at a time, because there may be more tables than locks. */
 void
 kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost)
 {
 	List *tables = NIL;
 	ListCell *cell;
 
-	/* PostgreSQL refuses the statement in these cases. */
+	/* PostgreSQL refuses the statement in these cases, and for others than the owner. */
 	if (IsInTransactionBlock(outermost) || XactReadOnly)
 		return;
-	if (statement->kind == REINDEX_OBJECT_SCHEMA)
+	if (statement->kind == REINDEX_OBJECT_SCHEMA &&
+		object_ownercheck(NamespaceRelationId, get_namespace_oid(statement->name, false), GetUserId()))
 		tables = kluster_sharded_tables_of(get_namespace_oid(statement->name, false));
 	if (statement->kind == REINDEX_OBJECT_DATABASE &&
+		has_privs_of_role(GetUserId(), ROLE_PG_DATABASE_OWNER) &&
 		(statement->name == NULL || get_database_oid(statement->name, true) == MyDatabaseId))
 		tables = kluster_foreign_tables();
 	foreach(cell, tables)
 	{
 		if (!kluster_is_managed(lfirst_oid(cell)) ||
-			!object_ownercheck(RelationRelationId, lfirst_oid(cell), GetUserId()))
+			(!kluster_reindexes_concurrently((const Node *) statement) &&
+			 renew_replaceable(lfirst_oid(cell))))
 			continue;
 		kluster_repair_indexes(lfirst_oid(cell));
 		UnlockRelationOid(lfirst_oid(cell), RowExclusiveLock);
 	}
+}
+
+static List *
+named_tables(const RangeVar *name)
+{
+	Oid relid = RangeVarGetRelid(name, NoLock, true);
+
+	return OidIsValid(relid) ? tables_of(relid, NoLock) : NIL;
+}
+
+static List *
+vacuumed_fully(const VacuumStmt *vacuum)
+{
+	bool is_full = false;
+	List *tables = NIL;
+	ListCell *cell;
+
+	foreach(cell, vacuum->options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "full") == 0)
+			is_full = defGetBoolean(lfirst(cell));
+	foreach(cell, is_full ? vacuum->rels : NIL)
+		tables = list_concat(tables, named_tables(lfirst_node(VacuumRelation, cell)->relation));
+	return is_full && vacuum->rels == NIL ? kluster_foreign_tables() : tables;
+}
+
+void
+kluster_rebuild_with_rows(const Node *statement)
+{
+	const ClusterStmt *cluster = IsA(statement, ClusterStmt) ? (const ClusterStmt *) statement : NULL;
+	bool only_marked = cluster != NULL && cluster->relation == NULL;
+	List *tables = cluster == NULL ? vacuumed_fully((const VacuumStmt *) statement)
+				   : only_marked   ? kluster_foreign_tables()
+								   : named_tables(cluster->relation);
+	bool may_do_all = cluster == NULL && has_privs_of_role(GetUserId(), ROLE_PG_DATABASE_OWNER);
+	ListCell *cell;
+
+	foreach(cell, kluster_replaying() ? NIL : tables)
+		if (kluster_is_managed(lfirst_oid(cell)) &&
+			(may_do_all || object_ownercheck(RelationRelationId, lfirst_oid(cell), GetUserId())) &&
+			(!only_marked || has_index(lfirst_oid(cell), get_index_isclustered)))
+			(void) renew_replaceable(lfirst_oid(cell));
 }

@@ -1,8 +1,8 @@
 /*
  * reindex.h: REINDEX of sharded tables.
  *
- * Earlier and outdated indexes are renewed, which is DDL and gives them new columns. The columns of other indexes are compared with their
- * rows and repaired (index_check.h). MySQL's own indexes need no maintenance.
+ * Earlier and outdated indexes, and those with functions that users can replace, are renewed. This is DDL and gives them new columns.
+ * In a table without such indexes, the columns are compared with their rows and repaired (index_check.h). MySQL's own indexes need no maintenance.
  */
 #ifndef KLUSTER_REINDEX_H
 #define KLUSTER_REINDEX_H
@@ -27,7 +27,10 @@ extern void kluster_renew_indexes(Oid relid, Node *statement);
 /* Executes any other one. */
 extern void kluster_repair_indexes(Oid relid);
 
-/* For REINDEX SCHEMA and DATABASE, which repair the tables that the user owns. Does nothing for other statements. */
+/* For REINDEX SCHEMA and DATABASE. Does nothing for other statements. */
 extern void kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost);
+
+/* For VACUUM and CLUSTER. Where PostgreSQL rebuilds indexes, renews those whose functions may have been replaced. */
+extern void kluster_rebuild_with_rows(const Node *statement);
 
 #endif
