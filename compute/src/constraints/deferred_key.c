@@ -15,6 +15,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/portal.h"
 #include "utils/syscache.h"
 
 #include "remote/connections/level.h"
@@ -259,7 +260,7 @@ kluster_has_dropped_unchecked(void)
 	return false;
 }
 
-/* A constraint that was dropped in the meantime needs no check. */
+/* A constraint that was dropped in the meantime needs no check. A trigger finds that out itself. */
 static void
 check_pending(void)
 {
@@ -269,7 +270,7 @@ check_pending(void)
 	{
 		Pending *entry = lfirst(cell);
 
-		if (exists(entry))
+		if (entry->check->is_trigger || exists(entry))
 			check_now(entry);
 	}
 }
@@ -349,35 +350,30 @@ set_timing(Oid constraint, bool deferred)
 {
 	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 	Timing *timing = palloc(sizeof(Timing));
-	ListCell *cell;
 
 	timing->constraint = constraint;
 	timing->deferred = deferred;
 	timing->level = GetCurrentTransactionNestLevel();
 	timings = lappend(timings, timing);
 	MemoryContextSwitchTo(caller);
-	if (deferred)
-		return;
-	foreach(cell, pending)
-	{
-		Pending *entry = lfirst(cell);
-
-		if (!OidIsValid(constraint) || entry->check->constraint == constraint)
-			check_now(entry);
-	}
 }
 
 void
 kluster_set_constraints(const ConstraintsSetStmt *statement)
 {
-	ListCell *name;
+	List *named = NIL;
 	ListCell *cell;
 
+	foreach(cell, statement->constraints)
+		named = list_concat(named, with_partitions(constraints_meant(lfirst_node(RangeVar, cell))));
 	if (statement->constraints == NIL)
 		set_timing(InvalidOid, statement->deferred);
-	foreach(name, statement->constraints)
-		foreach(cell, with_partitions(constraints_meant(lfirst_node(RangeVar, name))))
-			set_timing(lfirst_oid(cell), statement->deferred);
+	foreach(cell, named)
+		set_timing(lfirst_oid(cell), statement->deferred);
+	foreach(cell, statement->deferred ? NIL : pending)
+		if (statement->constraints == NIL ||
+			list_member_oid(named, ((Pending *) lfirst(cell))->check->constraint))
+			check_now(lfirst(cell));
 }
 
 /* Triggers can change temporary tables that have deferred triggers of PostgreSQL, and these can change sharded tables. */
@@ -388,7 +384,10 @@ kluster_check_deferred(void)
 	{
 		check_pending();
 		checked = list_length(pending);
-		AfterTriggerFireDeferred();
+		/* PostgreSQL has closed the cursors before, but triggers can leave new ones. */
+		do
+			AfterTriggerFireDeferred();
+		while (PreCommit_Portals(false));
 	}
 }
 

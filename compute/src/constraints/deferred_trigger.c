@@ -5,6 +5,7 @@
 
 #include "access/heaptoast.h"
 #include "access/table.h"
+#include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -51,6 +52,35 @@ call(TriggerData *data)
 	fmgr_info(data->tg_trigger->tgfoid, &function);
 	InitFunctionCallInfoData(*arguments, &function, 0, InvalidOid, (Node *) data, NULL);
 	(void) FunctionCallInvoke(arguments);
+}
+
+static Datum
+call_instead(PG_FUNCTION_ARGS)
+{
+	call(fcinfo->flinfo->fn_extra);
+	return PointerGetDatum(NULL);
+}
+
+/* Only PostgreSQL can raise pg_trigger_depth(). So it fires a trigger of the simplest kind, which makes the call. */
+static void
+call_as_trigger(TriggerData *data)
+{
+	Trigger carrier = {.tgfoid = data->tg_trigger->tgfoid,
+					   .tgtype = TRIGGER_TYPE_BEFORE | TRIGGER_TYPE_TRUNCATE,
+					   .tgenabled = TRIGGER_FIRES_ALWAYS};
+	TriggerDesc triggers = {.triggers = &carrier, .numtriggers = 1, .trig_truncate_before_statement = true};
+	FmgrInfo function = {.fn_addr = call_instead,
+						 .fn_oid = carrier.tgfoid,
+						 .fn_stats = TRACK_FUNC_ALL,
+						 .fn_extra = data};
+	ResultRelInfo target = {.type = T_ResultRelInfo,
+							.ri_RelationDesc = data->tg_relation,
+							.ri_TrigDesc = &triggers,
+							.ri_TrigFunctions = &function};
+	EState *estate = CreateExecutorState();
+
+	ExecBSTruncateTriggers(estate, &target);
+	FreeExecutorState(estate);
 }
 
 /* The kept rows cannot be read with other columns. PostgreSQL refuses such an ALTER TABLE too. */
@@ -103,7 +133,7 @@ call_later(const Firing *firing, Relation relation, Trigger *trigger)
 	if (KLUSTER_TRIGGER_KEEPS_ROLE && user != firing->role)
 		SetUserIdAndSecContext(firing->role, context | SECURITY_LOCAL_USERID_CHANGE);
 	PushActiveSnapshot(GetTransactionSnapshot());
-	call(&data);
+	call_as_trigger(&data);
 	PopActiveSnapshot();
 	SetUserIdAndSecContext(user, context);
 }
@@ -116,16 +146,17 @@ fire(const KlusterKeyCheck *check)
 		AllocSetContextCreate(CurrentMemoryContext, "kluster trigger", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(scratch);
 	Relation relation = try_table_open(firing->relid, AccessShareLock);
+	Trigger *trigger;
 
-	if (relation != NULL)
-	{
-		/* Copied, because the table's own description can be replaced while the trigger runs. */
-		Trigger *trigger = find_trigger(CopyTriggerDesc(relation->trigdesc), firing->trigger);
-
-		if (trigger != NULL)
-			call_later(firing, relation, trigger);
-		table_close(relation, NoLock);
-	}
+	if (relation == NULL)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+						errmsg("cannot drop a table that has pending trigger events"),
+						errhint("Run SET CONSTRAINTS ALL IMMEDIATE before the DROP.")));
+	/* Copied, because the table's own description can be replaced while the trigger runs. */
+	trigger = find_trigger(CopyTriggerDesc(relation->trigdesc), firing->trigger);
+	if (trigger != NULL)
+		call_later(firing, relation, trigger);
+	table_close(relation, NoLock);
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(scratch);
 }

@@ -12,9 +12,12 @@
 #include "access/table.h"
 #include "fmgr.h"
 #include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
+#include "utils/rls.h"
 
 #include "base/compat.h"
 #include "index/index_column.h"
@@ -101,6 +104,19 @@ kluster_violated_key(Oid relid, const char *message)
 	return NULL;
 }
 
+bool
+kluster_may_show_columns(Oid relid, const AttrNumber *columns, int count)
+{
+	if (check_enable_rls(relid, InvalidOid, true) == RLS_ENABLED)
+		return false;
+	if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK)
+		return true;
+	for (int i = 0; i < count; i++)
+		if (pg_attribute_aclcheck(relid, columns[i], GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+			return false;
+	return true;
+}
+
 /* The key of the row as "(a, b)=(1, x)". */
 static char *
 key_of_row(const KlusterForeignKey *key, TupleTableSlot *row)
@@ -131,14 +147,14 @@ raise_missing(const KlusterForeignKey *key, TupleTableSlot *row)
 {
 	Relation relation = table_open(key->relid, AccessShareLock);
 
-	ereport(ERROR,
-			(errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
-			 errmsg("insert or update on table \"%s\" violates foreign key constraint \"%s\"",
-					RelationGetRelationName(relation), key->name),
-			 row == NULL ? errdetail("Key is not present in table \"%s\".", get_rel_name(key->referenced))
-						 : errdetail("Key %s is not present in table \"%s\".", key_of_row(key, row),
-									 get_rel_name(key->referenced)),
-			 errtableconstraint(relation, key->name)));
+	ereport(ERROR, (errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
+					errmsg("insert or update on table \"%s\" violates foreign key constraint \"%s\"",
+						   RelationGetRelationName(relation), key->name),
+					row == NULL || !kluster_may_show_columns(key->relid, key->written, key->count)
+						? errdetail("Key is not present in table \"%s\".", get_rel_name(key->referenced))
+						: errdetail("Key %s is not present in table \"%s\".", key_of_row(key, row),
+									get_rel_name(key->referenced)),
+					errtableconstraint(relation, key->name)));
 }
 
 static bool

@@ -25,4 +25,7 @@ extern KlusterForeignKey *kluster_violated_key(Oid relid, const char *message);
 extern void
 kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message, bool deletes);
 
+/* May an error show the user values of these columns? */
+extern bool kluster_may_show_columns(Oid relid, const AttrNumber *columns, int count);
+
 #endif

@@ -6,16 +6,16 @@
 #include "access/table.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
-#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/rls.h"
+
 #include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
+#include "constraints/foreign_key_violation.h"
 #include "constraints/reference_batch.h"
 #include "read/row_digest.h"
 #include "constraints/deferred_key.h"
@@ -127,22 +127,20 @@ describe(const KlusterReference *reference, const KlusterKeyRow *row)
 {
 	const KlusterForeignKeyEntry *key = reference->key;
 	Oid relid = reference->at_referenced ? key->referenced : key->relid;
-	bool reads_table = pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK;
+	const AttrNumber *columns = reference->at_referenced ? key->referenced_columns : key->columns;
 	StringInfoData names;
 	StringInfoData values;
 
-	if (check_enable_rls(relid, InvalidOid, true) == RLS_ENABLED)
+	if (!kluster_may_show_columns(relid, columns, key->count))
 		return "Key";
 	initStringInfo(&names);
 	initStringInfo(&values);
 	for (int i = 0; i < key->count; i++)
 	{
-		AttrNumber column = (reference->at_referenced ? key->referenced_columns : key->columns)[i];
+		AttrNumber column = columns[i];
 		Oid output;
 		bool is_variable;
 
-		if (!reads_table && pg_attribute_aclcheck(relid, column, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
-			return "Key";
 		getTypeOutputInfo(reference->types[i], &output, &is_variable);
 		appendStringInfo(&names, "%s%s", i == 0 ? "" : ", ", get_attname(relid, column, false));
 		appendStringInfo(&values, "%s%s", i == 0 ? "" : ", ",
@@ -190,6 +188,13 @@ kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row)
 {
 	if (finds(reference, KLUSTER_FIND_REFERENCING, row))
 		raise_violation(reference, row, true);
+}
+
+void
+kluster_check_lost(KlusterReference *reference, const KlusterKeyRow *row)
+{
+	if (is_violated(reference, row))
+		raise_violation(reference, row, false);
 }
 
 static void

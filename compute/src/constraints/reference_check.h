@@ -39,4 +39,7 @@ extern bool kluster_has_referencing(KlusterReference *reference, const KlusterKe
 /* For RESTRICT: raises the error if a row refers to the values, even if another referenced row has them now. */
 extern void kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row);
 
+/* Raises an error at once if rows refer to these values, and no referenced row has them any more. */
+extern void kluster_check_lost(KlusterReference *reference, const KlusterKeyRow *row);
+
 #endif

@@ -8,6 +8,7 @@
 #include "catalog/partition.h"
 #include "catalog/pg_type.h"
 #include "commands/trigger.h"
+#include "executor/executor.h"
 #include "executor/spi.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
@@ -17,6 +18,9 @@
 #include "utils/rel.h"
 #include "utils/tuplestore.h"
 
+#include "constraints/deferred_key.h"
+#include "constraints/deferred_trigger.h"
+#include "read/own_changes.h"
 #include "table/compute_key.h"
 #include "table/watched_action.h"
 #include "base/settings.h"
@@ -44,6 +48,7 @@ typedef struct Log
 	uint64 acted;	/* of these changes */
 	uint64 awaited; /* the same for kluster_await_referencing() */
 	uint64 taken;	/* those whose actions have run, which can be ahead of their turn */
+	uint64 checked; /* those that were checked in their turn */
 	bool has_updates;
 	bool has_asked;			 /* for ... */
 	KlusterLostValues *lost; /* ... this; NULL: each value goes alone */
@@ -196,7 +201,11 @@ List *
 kluster_begin_references(EState *estate, Relation relation)
 {
 	Oid relid = RelationGetRelid(relation);
+	const Statement *cause = relation->trigdesc == NULL ? NULL : causing_statement(estate);
 
+	/* That statement fires the AFTER triggers of its actions, with its own copy of them. */
+	if (cause != NULL)
+		kluster_take_deferrable_triggers(ExecGetTriggerResultRel(cause->estate, relid, NULL));
 	return begin_logs(estate, relation, kluster_compute_keys_to(relid), kluster_compute_keys_from(relid));
 }
 
@@ -330,7 +339,9 @@ log_change(Log *log, HeapTuple before, TupleTableSlot *after)
 	KlusterKeyChange change = {.deletes = after == NULL, .key = old, .replacement = new};
 
 	/* A function may have changed the row since it was read. A key that seems unchanged is then written back, and needs a check. */
-	bool may_be_stale = !log->reference->at_referenced && log->statement->number != last_number;
+	bool may_be_stale =
+		!log->reference->at_referenced && log->statement->number != last_number &&
+		kluster_is_changed_since(log->reference->changed, log->statement->estate->es_output_cid + 1);
 
 	if (!may_be_stale && are_same(log, &old, &new))
 		return;
@@ -429,6 +440,18 @@ act_together(Log *log)
 	kluster_forget_lost_values(lost);
 }
 
+/* As in PostgreSQL, so that the action of a later key cannot remove the rows first. Many values are checked together at the end. */
+static bool
+is_checked_in_turn(const Log *log, const KlusterKeyChange *change)
+{
+	const KlusterForeignKeyEntry *key = log->reference->key;
+	char action = change->deletes ? key->on_delete : key->on_update;
+
+	return action == FKCONSTR_ACTION_SETDEFAULT ||
+		   (action == FKCONSTR_ACTION_NOACTION && log->count < KLUSTER_FEWEST_VALUES &&
+			!(key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)));
+}
+
 static void
 act_alone(Log *log)
 {
@@ -437,6 +460,10 @@ act_alone(Log *log)
 	log->taken++;
 	log->statement->acting = log->reference;
 	kluster_act(log->reference, &change);
+	if (!is_checked_in_turn(log, &change))
+		return;
+	kluster_check_lost(log->reference, &change.key);
+	log->checked++;
 }
 
 static void
@@ -485,7 +512,7 @@ check(Log *log)
 	KlusterLostValues *lost = log->count >= KLUSTER_FEWEST_VALUES ? lost_values_of(log) : NULL;
 
 	tuplestore_rescan(log->changes);
-	for (uint64 done = 0; done < log->count; done++)
+	for (uint64 done = 0; log->checked < log->count && done < log->count; done++)
 	{
 		KlusterKeyChange change = next_change(log);
 
@@ -503,7 +530,7 @@ check(Log *log)
 	kluster_end_reference_check(check);
 	tuplestore_end(log->changes);
 	log->changes = NULL;
-	log->count = log->acted = log->awaited = log->taken = 0;
+	log->count = log->acted = log->awaited = log->taken = log->checked = 0;
 	log->has_asked = false;
 }
 

@@ -25,6 +25,7 @@
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/layer.h"
+#include "table/options.h"
 #include "table/table_shape.h"
 #include "types/value.h"
 #include "index/index_values.h"
@@ -138,6 +139,9 @@ is_value_of(KlusterForm form, const char *text)
 		case KLUSTER_TIMESTAMP:
 		case KLUSTER_TIMESTAMPTZ:
 			return has_pattern(text, "9999-99-99 99:99:99");
+		case KLUSTER_LABEL:
+			/* It stands for a character beyond U+FFFF. */
+			return strchr(text, '?') == NULL;
 		case KLUSTER_UUID:
 			return read_bytes(text, &bytes, &length) && length == 16;
 		default:
@@ -220,14 +224,28 @@ values_of_entry(Relation relation, Relation index, const char *text, Datum *valu
 	return entry.ways == 1;
 }
 
-/* The name of the key is at the end of MySQL's message. */
-static bool
-names_key(const char *message, const char *key)
+static int
+count_dots(const char *text)
+{
+	int dots = 0;
+
+	for (; *text != '\0'; text++)
+		dots += *text == '.';
+	return dots;
+}
+
+/* The message ends with 'table.key'. Both names can have dots, and the table can be a copy with another name. */
+bool
+kluster_names_key(const char *message, const char *table, const char *key)
 {
 	char *end = psprintf(".%s'", key);
 	size_t length = strlen(end);
+	const char *names = message;
 
-	return strlen(message) >= length && strcmp(message + strlen(message) - length, end) == 0;
+	for (const char *next = message; (next = strstr(next, "' for key '")) != NULL; next++)
+		names = next;
+	return strlen(message) >= length && strcmp(message + strlen(message) - length, end) == 0 &&
+		   count_dots(names) <= count_dots(table) + count_dots(end);
 }
 
 /* Opens the index that MySQL names; NULL if PostgreSQL has no such index. */
@@ -240,7 +258,9 @@ violated_index(Relation relation, const char *message)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		if (index->rd_index->indisunique && names_key(message, kluster_remote_key_name(index)))
+		if (index->rd_index->indisunique &&
+			kluster_names_key(message, kluster_table(RelationGetRelid(relation))->table,
+							  kluster_remote_key_name(index)))
 			return index;
 		index_close(index, AccessShareLock);
 	}

@@ -34,4 +34,7 @@ pg_noreturn extern void kluster_raise_duplicate(Relation relation, Relation inde
 /* The same for rows that were there before the index. */
 pg_noreturn extern void kluster_raise_duplicated(Relation relation, Relation index, const char *key);
 
+/* Is MySQL's message about a duplicate in this key? Both names are those on the shard. */
+extern bool kluster_names_key(const char *message, const char *table, const char *key);
+
 #endif

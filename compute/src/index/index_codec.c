@@ -65,6 +65,9 @@ kluster_codec_version(const KlusterIndexDefinition *definition, KlusterIndexKind
 	for (int i = 0; i < codec->count; i++)
 		if (codec->encoders[i] != NULL)
 			encoders = lappend(encoders, codec->encoders[i]);
+	/* A composite type has got an attribute whose values a digest does not tell apart. */
+	if (kind == KLUSTER_DIGEST && !codec->is_useful)
+		return pstrdup("inexact");
 	return kluster_version_of(encoders);
 }
 

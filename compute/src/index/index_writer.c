@@ -31,8 +31,6 @@ kluster_begin_index_writer(const KlusterIndexColumn *column, EState *estate)
 	writer->digests = column->kind == KLUSTER_DIGEST ? kluster_begin_recent_digests(column) : NULL;
 	writer->context = CreateExprContext(estate);
 	writer->predicate = ExecPrepareQual(column->definition->predicate, estate);
-	for (int i = 0; i < column->definition->count; i++)
-		writer->values[i] = ExecPrepareExpr(column->definition->parts[i].value, estate);
 	MemoryContextSwitchTo(caller);
 	return writer;
 }
@@ -45,7 +43,13 @@ evaluate(KlusterIndexWriter *writer, TupleTableSlot *row, Datum *values, bool *n
 	if (!ExecQual(writer->predicate, writer->context))
 		return false;
 	for (int i = 0; i < writer->definition->count; i++)
+	{
+		/* Only now, because this checks the privileges for its functions. */
+		if (writer->values[i] == NULL)
+			writer->values[i] =
+				ExecPrepareExpr(writer->definition->parts[i].value, writer->context->ecxt_estate);
 		values[i] = ExecEvalExprSwitchContext(writer->values[i], writer->context, &nulls[i]);
+	}
 	return true;
 }
 

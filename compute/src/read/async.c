@@ -12,14 +12,18 @@
 #include "utils/timeout.h"
 
 #include "read/async.h"
+#include "read/relation.h"
 #include "remote/connections/state.h"
 #include "read/scan.h"
 #include "table/mirrors.h"
 
+/* Only for the parts of a table. Applications count on the order of the branches of UNION ALL, as for "this row, or else a default". */
 bool
 kluster_is_async_capable(ForeignPath *path)
 {
-	return true;
+	RelOptInfo *rel = path->path.parent;
+
+	return kluster_rel(rel)->unit != NULL || (IS_OTHER_REL(rel) && !kluster_rel(rel)->is_in_union);
 }
 
 static KlusterScan *

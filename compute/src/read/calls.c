@@ -8,6 +8,8 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/fmgroids.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
@@ -24,6 +26,8 @@ volatility_of(Oid function)
 	char volatility = PROVOLATILE_IMMUTABLE;
 	Form_pg_proc form;
 
+	if (function == F_QUERY_TO_XML || function == F_TABLE_TO_XML || function == F_TS_STAT_TEXT)
+		return PROVOLATILE_STABLE;
 	if (!HeapTupleIsValid(tuple))
 		return volatility;
 	form = (Form_pg_proc) GETSTRUCT(tuple);
@@ -82,9 +86,22 @@ count_in_expression(Node *node, void *context)
 							expression_tree_walker(node, count_in_expression, NULL));
 }
 
+/* From the stored text, which costs less than reading the expressions for each statement. */
+static void
+count_in_checks(Relation table)
+{
+	const TupleConstr *constraints = RelationGetDescr(table)->constr;
+
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+		for (const char *at = constraints->check[i].ccbin; (at = strstr(at, "funcid ")) != NULL; at++)
+			kluster_count_call(atooid(at + strlen("funcid ")));
+}
+
 static bool
 count_in_plan(PlanState *node, void *context)
 {
+	if (IsA(node, ModifyTableState) && ((ModifyTableState *) node)->operation == CMD_INSERT)
+		count_in_checks(((ModifyTableState *) node)->resultRelInfo->ri_RelationDesc);
 	if (IsA(node, ValuesScanState))
 		(void) count_in_expression((Node *) ((ValuesScan *) node->plan)->values_lists, NULL);
 	return planstate_tree_walker(node, count_in_plan, NULL);

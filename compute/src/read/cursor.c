@@ -10,15 +10,18 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "commands/portalcmds.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
 #include "tcop/pquery.h"
+#include "utils/memutils.h"
 #include "utils/portal.h"
 #include "utils/snapmgr.h"
 
 #include "read/cursor.h"
+#include "read/own_changes.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
 #include "table/watched_action.h"
@@ -29,7 +32,9 @@ typedef struct Cursor
 	Portal portal;
 	QueryDesc *query;
 	bool calls_stable; /* functions, which can read any table */
+	bool calls_volatile;
 	bool is_finished;
+	KlusterSurroundings surroundings;
 	MemoryContextCallback forget;
 } Cursor;
 
@@ -56,6 +61,8 @@ note(QueryDesc *query, KlusterCalls calls)
 	cursor->portal = ActivePortal;
 	cursor->query = query;
 	cursor->calls_stable = calls.stables > 0;
+	cursor->calls_volatile = calls.volatiles > 0;
+	cursor->surroundings = kluster_surroundings();
 	dlist_push_tail(&cursors, &cursor->link);
 	cursor->forget.func = forget;
 	cursor->forget.arg = cursor;
@@ -85,7 +92,7 @@ can_finish(const Cursor *cursor)
 	Portal portal = cursor->portal;
 
 	return !cursor->is_finished && portal->status == PORTAL_READY && portal->queryDesc == cursor->query &&
-		   !portal->atEnd &&
+		   (!portal->atEnd || (portal->cursorOptions & CURSOR_OPT_SCROLL) != 0) &&
 		   (can_read_ahead(portal) ||
 			(!portal->portalPinned && (portal->cursorOptions & CURSOR_OPT_HOLD) == 0));
 }
@@ -100,6 +107,14 @@ read_ahead(PlanState *top)
 		kluster_read_ahead(outerPlanState(top));
 }
 
+/* Volatile functions should run in their turn. They can if the cursor finds its rows outside of the transaction (own_changes.h). */
+static bool
+keeps_its_turn(const Cursor *cursor)
+{
+	return cursor->calls_volatile && !IsolationUsesXactSnapshot() &&
+		   !kluster_has_changes_before(cursor->query->snapshot->curcid);
+}
+
 /* A cursor that locks must lock only the rows that are fetched. */
 static Cursor *
 next_to_finish(const List *changed)
@@ -110,7 +125,7 @@ next_to_finish(const List *changed)
 	{
 		Cursor *cursor = dlist_container(Cursor, link, at.cur);
 
-		if (can_finish(cursor) && !kluster_locks_rows(cursor->query->estate) &&
+		if (can_finish(cursor) && !keeps_its_turn(cursor) && !kluster_locks_rows(cursor->query->estate) &&
 			(cursor->calls_stable || kluster_repeats_scans(cursor->query->estate, changed)))
 			return cursor;
 	}
@@ -148,6 +163,18 @@ read_rest(Portal portal)
 	PG_END_TRY();
 }
 
+static void
+finish(void *portal)
+{
+	if (can_read_ahead(portal))
+		read_rest(portal);
+	else
+	{
+		PortalCreateHoldStore(portal);
+		PersistHoldablePortal(portal);
+	}
+}
+
 void
 kluster_finish_cursors(Oid relid, CmdType operation)
 {
@@ -159,16 +186,53 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 	changed = lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid);
 	while ((cursor = next_to_finish(changed)) != NULL)
 	{
-		Portal portal = cursor->portal;
+		/* The memory of the cursor can end with its query. */
+		KlusterSurroundings surroundings = cursor->surroundings;
+		uint64 changes = kluster_noted_changes();
 
 		cursor->is_finished = true;
-		if (can_read_ahead(portal))
-			read_rest(portal);
-		else
-		{
-			PortalCreateHoldStore(portal);
-			PersistHoldablePortal(portal);
-		}
+		kluster_run_in(&surroundings, finish, cursor->portal);
+		/* They were made for rows that may never be fetched. */
+		if (kluster_noted_changes() != changes)
+			kluster_refuse_own_changes(relid);
+	}
+}
+
+/* The names of the cursors WITH HOLD that this transaction has opened, in its memory. */
+static List *held = NIL;
+
+static void
+forget_held(void *argument)
+{
+	held = NIL;
+}
+
+static void
+note_held(const char *name)
+{
+	static MemoryContextCallback end = {forget_held, NULL};
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+
+	if (held == NIL)
+		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+	held = lappend(held, pstrdup(name));
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_abort_held_cursors(void)
+{
+	ListCell *cell;
+
+	foreach(cell, held)
+	{
+		Portal portal = GetPortalByName(lfirst(cell));
+
+		if (portal == NULL || portal->createSubid != InvalidSubTransactionId)
+			continue;
+		/* PostgreSQL drops it with the other cursors of the transaction. Its query has ended already. */
+		portal->createSubid = TopSubTransactionId;
+		portal->cleanup = NULL;
 	}
 }
 
@@ -178,6 +242,8 @@ kluster_start_cursor(QueryDesc *query, KlusterCalls calls)
 	if (query->operation == CMD_SELECT && kluster_opens_cursor())
 	{
 		note(query, calls);
+		if ((ActivePortal->cursorOptions & CURSOR_OPT_HOLD) != 0)
+			note_held(ActivePortal->name);
 		kluster_open_cursor(query->estate);
 	}
 }
@@ -188,6 +254,9 @@ would_go_back(const Plan *plan)
 {
 	if (IsA(plan, ForeignScan))
 		return true;
+	if (IsA(plan, Append) || IsA(plan, MergeAppend))
+		return would_go_back(linitial(IsA(plan, Append) ? ((const Append *) plan)->appendplans
+														: ((const MergeAppend *) plan)->mergeplans));
 	return (IsA(plan, Limit) || IsA(plan, Result)) && outerPlan(plan) != NULL &&
 		   would_go_back(outerPlan(plan));
 }

@@ -25,4 +25,7 @@ extern bool kluster_leaves_scroll_open(const Query *query, int options);
 /* Must such a query be planned again with SCROLL, so that its cursor can go back as in PostgreSQL? */
 extern bool kluster_should_scroll(const PlannedStmt *planned);
 
+/* PostgreSQL detaches the cursors WITH HOLD from their transaction before the steps of the commit that can fail here. */
+extern void kluster_abort_held_cursors(void);
+
 #endif

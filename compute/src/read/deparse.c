@@ -18,6 +18,7 @@
 #include "read/joins/join_order.h"
 #include "read/long_order.h"
 #include "read/partitions/spread.h"
+#include "read/shippable.h"
 
 void
 kluster_append_table(StringInfo out, const KlusterTable *table)
@@ -126,6 +127,12 @@ deparse_sort_key(KlusterDeparse *deparse, const KlusterSelect *select, PathKey *
 	bool descending = kluster_is_descending(pathkey);
 	StringInfo sql = &deparse->out->sql;
 
+	/* Such as the constant of a branch of UNION ALL. MySQL would take a number for the position of a field. */
+	if (IsA(expression, Const) || kluster_is_parameter(deparse->own, expression))
+	{
+		appendStringInfoString(sql, "NULL");
+		return;
+	}
 	if (!select->has_index_order &&
 		!kluster_sorts_nulls_alike(deparse->root, select->ordered, pathkey, select->where))
 	{

@@ -38,6 +38,10 @@ extern void kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression
 extern void kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribute);
 extern void kluster_deparse_operation(KlusterDeparse *deparse, OpExpr *operation);
 
+/* A hole whose error waits until a row needs the value (expressions/risk.h). */
+extern void
+kluster_deparse_hole(KlusterDeparse *deparse, KlusterHole hole, Expr *value, Oid type, int32 typmod);
+
 /* Appends a pattern of expressions/term.h. */
 extern void kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *operands);
 

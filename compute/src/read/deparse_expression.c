@@ -6,13 +6,16 @@
 
 #include "access/sysattr.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/expressions/precision.h"
 #include "read/expressions/subquery.h"
 #include "read/shippable.h"
 
@@ -71,12 +74,21 @@ has_escape(const char *symbol, const Expr *right)
 }
 
 static void
+deparse_side(KlusterDeparse *deparse, Expr *side, const char *symbol, Expr *other)
+{
+	if (OidIsValid(deparse->table) || (strcmp(symbol, "=") != 0 && strcmp(symbol, "<=>") != 0))
+		kluster_deparse_expression(deparse, side);
+	else
+		kluster_deparse_term(deparse, kluster_equality_pattern(deparse->own, side, other), list_make1(side));
+}
+
+static void
 deparse_infix(KlusterDeparse *deparse, Expr *left, const char *symbol, Expr *right)
 {
 	appendStringInfoChar(sql_of(deparse), '(');
-	kluster_deparse_expression(deparse, left);
+	deparse_side(deparse, left, symbol, right);
 	appendStringInfo(sql_of(deparse), " %s ", symbol);
-	kluster_deparse_expression(deparse, right);
+	deparse_side(deparse, right, symbol, left);
 	/*
 	 * Without backslash escapes in literals, LIKE has no escape character by default. Only where it is needed, because
 	 * MySQL does not accept it in an index.
@@ -101,26 +113,12 @@ deparse_distinct(KlusterDeparse *deparse, DistinctExpr *distinct)
 	appendStringInfoChar(sql_of(deparse), ')');
 }
 
-static void
-deparse_constant_list(KlusterDeparse *deparse, Const *list)
+void
+kluster_deparse_hole(KlusterDeparse *deparse, KlusterHole hole, Expr *value, Oid type, int32 typmod)
 {
-	KlusterCodec *codec = codec_for(deparse, get_element_type(list->consttype), -1);
-	ArrayIterator items = array_create_iterator(DatumGetArrayTypeP(list->constvalue), 0, NULL);
-	StringInfo sql = sql_of(deparse);
-	Datum item;
-	bool is_null;
-	char separator = '(';
-
-	while (array_iterate(items, &item, &is_null))
-	{
-		appendStringInfoChar(sql, separator);
-		separator = ',';
-		if (is_null)
-			appendStringInfoString(sql, "NULL");
-		else
-			kluster_append_comparand(sql, codec, item);
-	}
-	appendStringInfoString(sql, separator == '(' ? "(SELECT NULL FROM DUAL WHERE FALSE)" : ")");
+	kluster_text_hole(deparse->out, hole, value, type, typmod);
+	if (deparse->root != NULL)
+		kluster_postpone_error(deparse->out, kluster_risk_of(deparse->root, value));
 }
 
 static void
@@ -132,9 +130,11 @@ deparse_list(KlusterDeparse *deparse, ScalarArrayOpExpr *operation)
 	kluster_deparse_expression(deparse, linitial(operation->args));
 	appendStringInfoString(sql_of(deparse), operation->useOr ? " IN " : " NOT IN ");
 	if (IsA(list, Const))
-		deparse_constant_list(deparse, (Const *) list);
+		kluster_append_list(sql_of(deparse),
+							codec_for(deparse, get_element_type(exprType((Node *) list)), -1),
+							((Const *) list)->constvalue, !OidIsValid(deparse->table));
 	else
-		kluster_text_hole(deparse->out, KLUSTER_HOLE_LIST, list, exprType((Node *) list), -1);
+		kluster_deparse_hole(deparse, KLUSTER_HOLE_LIST, list, exprType((Node *) list), -1);
 	appendStringInfoChar(sql_of(deparse), ')');
 }
 
@@ -255,6 +255,35 @@ kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *o
 	}
 }
 
+static bool
+is_integer(Node *node)
+{
+	Oid function = IsA(node, FuncExpr) ? ((FuncExpr *) node)->funcid : InvalidOid;
+
+	return isfinite(kluster_most_of(getBaseType(exprType(node)))) || function == F_NUMERIC_INT2 ||
+		   function == F_NUMERIC_INT4 || function == F_NUMERIC_INT8;
+}
+
+/* MySQL sums integers as decimals, which never overflow. And it takes NULL for a double, which would make the result inexact. */
+static const char *
+with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
+{
+	StringInfoData pattern;
+
+	initStringInfo(&pattern);
+	for (const char *at = term->pattern; *at != '\0'; at++)
+	{
+		Node *operand = *at == '$' ? list_nth(term->operands, at[1] - '1') : NULL;
+
+		if (operand != NULL && is_integer(operand) &&
+			(contain_agg_clause(operand) || kluster_is_parameter(deparse->own, (Expr *) operand)))
+			appendStringInfo(&pattern, "CAST($%c AS SIGNED)", *++at);
+		else
+			appendStringInfoChar(&pattern, *at);
+	}
+	return pattern.data;
+}
+
 /* False, and appends nothing, if the expression has no pattern. */
 static bool
 deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
@@ -266,7 +295,7 @@ deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
 		!kluster_term(&scope, expression, &term) || term.pattern == NULL)
 		return false;
 	deparse->out->may_fail |= term.may_fail;
-	kluster_deparse_term(deparse, term.pattern, term.operands);
+	kluster_deparse_term(deparse, with_integer_operands(deparse, &term), term.operands);
 	return true;
 }
 
@@ -277,7 +306,7 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 
 	if (kluster_is_parameter(deparse->own, expression))
 	{
-		kluster_text_hole(deparse->out, KLUSTER_HOLE_COMPARAND, expression, exprType(node), exprTypmod(node));
+		kluster_deparse_hole(deparse, KLUSTER_HOLE_COMPARAND, expression, exprType(node), exprTypmod(node));
 		return;
 	}
 	if (IsA(expression, Aggref) && kluster_deparse_long(deparse, expression))
@@ -337,10 +366,29 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 	}
 }
 
+static bool
+has_risk(const KlusterDeparse *deparse, Expr *condition)
+{
+	return deparse->root != NULL && (deparse->root->glob->subplans != NIL || !kluster_is_plain(condition)) &&
+		   kluster_risk_in(deparse->root, deparse->own, (Node *) condition) != KLUSTER_NO_RISK;
+}
+
+/* MySQL chooses the order of conditions, so an error that waits could give away the values of rows that a policy hides. */
+static void
+deparse_condition(KlusterDeparse *deparse, Expr *condition)
+{
+	deparse->out->fails_at_once =
+		has_risk(deparse, condition) && (deparse->root->qual_security_level > 0 ||
+										 kluster_is_index_search(deparse->root, deparse->own, condition));
+	kluster_deparse_expression(deparse, condition);
+	deparse->out->fails_at_once = false;
+}
+
 void
 kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *conditions)
 {
 	List *safe = NIL;
+	List *risky = NIL;
 	List *failing = NIL;
 	ListCell *cell;
 
@@ -353,14 +401,16 @@ kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *co
 			condition = ((RestrictInfo *) condition)->clause;
 		if (!OidIsValid(deparse->table) && kluster_may_fail(deparse->own, condition))
 			failing = lappend(failing, condition);
+		else if (!kluster_is_plain(condition) && has_risk(deparse, condition))
+			risky = lappend(risky, condition);
 		else
 			safe = lappend(safe, condition);
 	}
-	safe = list_concat(safe, failing);
+	safe = list_concat(list_concat(safe, risky), kluster_cheapest_first(deparse->root, failing));
 	foreach(cell, safe)
 	{
 		appendStringInfoString(sql_of(deparse), foreach_current_index(cell) == 0 ? prefix : " AND ");
-		kluster_deparse_expression(deparse, lfirst(cell));
+		deparse_condition(deparse, lfirst(cell));
 	}
 }
 

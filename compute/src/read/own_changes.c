@@ -42,6 +42,11 @@ static HTAB *entries = NULL;
 static CommandId latest = FirstCommandId;
 static int deepest = 0;
 
+/* None has an earlier command. */
+static CommandId earliest = InvalidCommandId;
+
+static uint64 noted = 0;
+
 static Span
 joined(Span one, Span other)
 {
@@ -58,6 +63,7 @@ static void
 forget(void *argument)
 {
 	entries = NULL;
+	earliest = InvalidCommandId;
 	latest = FirstCommandId;
 	deepest = 0;
 }
@@ -93,9 +99,23 @@ kluster_note_change(Oid relid, CmdType operation, CommandId command)
 	KLUSTER_ASSERT(command <= GetCurrentCommandId(false));
 	if (entries == NULL)
 		begin();
+	noted++;
+	earliest = Min(earliest, command);
 	add((Place){relid, level}, span);
 	foreach(cell, kluster_acted_on(relid, operation))
 		add((Place){lfirst_oid(cell), level}, span);
+}
+
+uint64
+kluster_noted_changes(void)
+{
+	return noted;
+}
+
+bool
+kluster_has_changes_before(CommandId command)
+{
+	return earliest < command;
 }
 
 static Span
@@ -178,4 +198,30 @@ kluster_end_changes_level(int level, bool is_commit)
 			add((Place){ended.place.relid, level - 1}, ended.span);
 	}
 	deepest = level - 1;
+}
+
+/* Number of tables that running statements change. */
+static int changing = 0;
+
+static void
+end_changing(void *argument)
+{
+	changing--;
+}
+
+void
+kluster_begin_changing(EState *estate)
+{
+	MemoryContextCallback *end = MemoryContextAlloc(estate->es_query_cxt, sizeof(MemoryContextCallback));
+
+	end->func = end_changing;
+	end->arg = NULL;
+	MemoryContextRegisterResetCallback(estate->es_query_cxt, end);
+	changing++;
+}
+
+bool
+kluster_is_changing_rows(void)
+{
+	return changing > 0;
 }

@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+#include "nodes/execnodes.h"
 #include "nodes/nodes.h"
 #include "nodes/pg_list.h"
 
@@ -30,5 +31,17 @@ extern void kluster_refuse_own_changes(Oid relid);
 
 /* The end of the subtransaction with this nesting level. */
 extern void kluster_end_changes_level(int level, bool is_commit);
+
+/* The statement counts as running until its memory is released. */
+extern void kluster_begin_changing(EState *estate);
+
+/* Is a statement running that changes rows one by one? */
+extern bool kluster_is_changing_rows(void);
+
+/* Grows with each change of this session. */
+extern uint64 kluster_noted_changes(void);
+
+/* May this transaction have changed any table before that command? */
+extern bool kluster_has_changes_before(CommandId command);
 
 #endif

@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
+#include "read/expressions/risk.h"
 #include "read/relation.h"
 #include "read/shippable.h"
 
@@ -73,8 +74,9 @@ kluster_ships_pathkeys(PlannerInfo *root, RelOptInfo *rel, List *pathkeys)
 		Expr *key = kluster_sort_expression(rel, lfirst_node(PathKey, cell));
 
 		/* PostgreSQL computes a key only for the rows that all conditions and joins have kept. */
-		if (key == NULL || ((info->local != NIL || bms_membership(root->all_baserels) == BMS_MULTIPLE) &&
-							kluster_may_fail(info->own, key)))
+		if (key == NULL || kluster_risk_in(root, info->own, (Node *) key) >= KLUSTER_UNCAUGHT_ERROR ||
+			((info->local != NIL || bms_membership(root->all_baserels) == BMS_MULTIPLE) &&
+			 kluster_may_fail(info->own, key)))
 			return false;
 	}
 	return pathkeys != NIL;

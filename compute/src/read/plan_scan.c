@@ -28,6 +28,7 @@
 #include "read/joins/sent_join.h"
 #include "read/relation.h"
 #include "read/row_lock.h"
+#include "read/shippable.h"
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
@@ -139,7 +140,7 @@ plan_candidates(PlannerInfo *root, RelOptInfo *rel, KlusterSelect *select)
 
 /* Divides the conditions of a table's scan. They may contain values of other tables. */
 static void
-split_clauses(RelOptInfo *rel, List *clauses, List **remote, List **local)
+split_clauses(PlannerInfo *root, RelOptInfo *rel, List *clauses, List **remote, List **local)
 {
 	ListCell *cell;
 
@@ -149,7 +150,7 @@ split_clauses(RelOptInfo *rel, List *clauses, List **remote, List **local)
 
 		if (clause->pseudoconstant)
 			continue;
-		if (kluster_checks_at_shard(rel, clause))
+		if (kluster_checks_at_shard(root, rel, clause))
 			*remote = lappend(*remote, clause->clause);
 		else
 			*local = lappend(*local, clause->clause);
@@ -268,7 +269,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 		 * For a scan below a limit on the shard, the planner passes no conditions, so they are taken from the
 		 * table.
 		 */
-		split_clauses(rel, clauses, &select.where, &local);
+		split_clauses(root, rel, clauses, &select.where, &local);
 		select.locking = locking_clause(root, rel);
 		locks_later = select.locking != NULL && kluster_locks_later(root);
 		if (!locks_later && strength_of(root, rel) != LCS_NONE && kluster_can_lock_later(root, rel->relid))
@@ -286,13 +287,13 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	else if (info->below != NULL)
 	{
 		select.where = extract_actual_clauses(kluster_rel(info->below)->remote, false);
-		local = info->local;
+		local = kluster_cheapest_first(root, info->local);
 		scan_targets = info->targets;
 	}
 	else
 	{
 		select.where = extract_actual_clauses(info->remote, false);
-		local = extract_actual_clauses(info->local, false);
+		local = kluster_cheapest_first(root, extract_actual_clauses(info->local, false));
 		scan_targets = join_targets(unit != NULL ? path->path.pathtarget : rel->reltarget, local);
 	}
 	choose_hint(root, info, unit, &select);

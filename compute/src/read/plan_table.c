@@ -13,6 +13,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/expressions/risk.h"
 #include "read/expressions/subquery.h"
 #include "read/statistics/estimate.h"
 #include "read/indexes/portion_plan.h"
@@ -130,9 +131,16 @@ kluster_is_lookup(RelOptInfo *rel, Oid relation, List *conditions)
 	return is_one_row(rel, relation, conditions);
 }
 
+static bool
+is_sendable(PlannerInfo *root, RelOptInfo *rel, Expr *condition)
+{
+	return kluster_ships_condition(rel->relids, condition) &&
+		   kluster_may_compute_early(root, rel->relids, condition);
+}
+
 /* Must PostgreSQL check another condition before this one? */
 static bool
-comes_too_early(RelOptInfo *rel, const RestrictInfo *condition)
+comes_too_early(PlannerInfo *root, RelOptInfo *rel, const RestrictInfo *condition)
 {
 	ListCell *cell;
 
@@ -142,7 +150,7 @@ comes_too_early(RelOptInfo *rel, const RestrictInfo *condition)
 
 		/* One without columns is checked before the scan begins. */
 		if (earlier->security_level < condition->security_level && !earlier->pseudoconstant &&
-			!kluster_ships_condition(rel->relids, earlier->clause))
+			!is_sendable(root, rel, earlier->clause))
 			return true;
 	}
 	return false;
@@ -150,7 +158,7 @@ comes_too_early(RelOptInfo *rel, const RestrictInfo *condition)
 
 /* Could it fail for rows that another condition keeps from it? MySQL checks some conditions in an index, before all others. */
 static bool
-needs_guard(RelOptInfo *rel, const RestrictInfo *condition)
+needs_guard(PlannerInfo *root, RelOptInfo *rel, const RestrictInfo *condition)
 {
 	ListCell *cell;
 
@@ -158,24 +166,24 @@ needs_guard(RelOptInfo *rel, const RestrictInfo *condition)
 	{
 		const RestrictInfo *other = lfirst_node(RestrictInfo, cell);
 
-		if (!other->pseudoconstant && (other->security_level < condition->security_level ||
-									   !kluster_ships_condition(rel->relids, other->clause)))
+		if (!other->pseudoconstant &&
+			(other->security_level < condition->security_level || !is_sendable(root, rel, other->clause)))
 			return true;
 	}
 	return false;
 }
 
 bool
-kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition)
+kluster_checks_at_shard(PlannerInfo *root, RelOptInfo *rel, const RestrictInfo *condition)
 {
 	if (kluster_rel(rel) != NULL && list_member_ptr(kluster_rel(rel)->subqueries, condition))
 		return true;
-	return kluster_ships_condition(rel->relids, condition->clause) && !comes_too_early(rel, condition) &&
-		   !needs_guard(rel, condition);
+	return is_sendable(root, rel, condition->clause) && !comes_too_early(root, rel, condition) &&
+		   !needs_guard(root, rel, condition);
 }
 
 void
-kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info)
+kluster_classify_conditions(PlannerInfo *root, RelOptInfo *rel, KlusterRel *info)
 {
 	ListCell *cell;
 
@@ -188,7 +196,7 @@ kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info)
 		 * an aggregate on the shard.
 		 */
 		if (!condition->pseudoconstant &&
-			(list_member_ptr(info->subqueries, condition) || kluster_checks_at_shard(rel, condition)))
+			(list_member_ptr(info->subqueries, condition) || kluster_checks_at_shard(root, rel, condition)))
 			info->remote = lappend(info->remote, condition);
 		else
 			info->local = lappend(info->local, condition);
@@ -211,8 +219,11 @@ kluster_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 	info->table = kluster_table(relation);
 	info->shard = info->table->shard;
 	info->own = rel->relids;
+	info->is_in_union =
+		IS_OTHER_REL(rel) &&
+		planner_rt_fetch(bms_singleton_member(rel->top_parent_relids), root)->rtekind != RTE_RELATION;
 	info->subqueries = kluster_sent_subqueries(root, rel, info->shard);
-	kluster_classify_conditions(rel, info);
+	kluster_classify_conditions(root, rel, info);
 	if (is_one_row(rel, relation, info->remote))
 	{
 		/* The size of the table is not needed. */
@@ -274,7 +285,7 @@ effort_of(PlannerInfo *root, RelOptInfo *rel, const KlusterRoute *route, const P
 	if (info->is_one_row)
 		return effort;
 	foreach(cell, path->param_info == NULL ? NIL : path->param_info->ppi_clauses)
-		if (kluster_checks_at_shard(rel, lfirst(cell)))
+		if (kluster_checks_at_shard(root, rel, lfirst(cell)))
 			remote = lappend(remote, lfirst(cell));
 		else
 			local = lappend(local, lfirst(cell));

@@ -14,6 +14,7 @@
 
 #include "base/compat.h"
 #include "read/expressions/grouping.h"
+#include "read/expressions/risk.h"
 #include "read/joins/sent_join.h"
 #include "read/partitions/combine.h"
 #include "read/shippable.h"
@@ -67,7 +68,7 @@ lacks_part(Node *node, void *context)
 static KlusterRel *
 grouped(PlannerInfo *root, RelOptInfo *input, const KlusterGrouping *grouping)
 {
-	KlusterRel *below = kluster_sent_rel(input);
+	KlusterRel *below = kluster_sent_rel(root, input);
 	KlusterRel *info;
 	ListCell *cell;
 
@@ -85,7 +86,8 @@ grouped(PlannerInfo *root, RelOptInfo *input, const KlusterGrouping *grouping)
 		if (!groups_by(info, lfirst(cell)))
 			return NULL;
 	return lacks_part((Node *) grouping->target->exprs, info) ||
-				   lacks_part((Node *) grouping->having, info) || info->targets == NIL
+				   lacks_part((Node *) grouping->having, info) || info->targets == NIL ||
+				   kluster_risk_in(root, info->own, (Node *) info->targets) >= KLUSTER_UNCAUGHT_ERROR
 			   ? NULL
 			   : info;
 }
@@ -122,7 +124,8 @@ add_complete_groups(PlannerInfo *root, KlusterRel *info, RelOptInfo *output, con
 	if (!is_worth_grouping(root, info, groups))
 		return;
 	foreach(cell, grouping->having)
-		if (info->groups != NIL && checks_groups_by(info, lfirst(cell), list_length(grouping->having) == 1))
+		if (info->groups != NIL && checks_groups_by(info, lfirst(cell), list_length(grouping->having) == 1) &&
+			kluster_may_compute_early(root, info->own, lfirst(cell)))
 			info->having = lappend(info->having, lfirst(cell));
 		else
 			info->local = lappend(info->local, lfirst(cell));
@@ -176,7 +179,7 @@ static bool
 belongs_to_spread(PlannerInfo *root, const RelOptInfo *rel)
 {
 	return rel->reloptkind == RELOPT_OTHER_MEMBER_REL &&
-		   kluster_sent_rel(find_base_rel(root, bms_singleton_member(rel->top_parent_relids))) != NULL;
+		   kluster_sent_rel(root, find_base_rel(root, bms_singleton_member(rel->top_parent_relids))) != NULL;
 }
 
 /*
@@ -341,6 +344,9 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 	if (!extra->limit_needed || parse->commandType != CMD_SELECT || root->rowMarks != NIL ||
 		parse->hasTargetSRFs || parse->limitOption != LIMIT_OPTION_COUNT || input->fdw_private == NULL ||
 		!is_constant_limit(parse->limitCount) || !is_constant_limit(parse->limitOffset))
+		return;
+	/* PostgreSQL computes the columns of the rows that it skips. */
+	if (parse->limitOffset != NULL && contain_volatile_functions((Node *) parse->targetList))
 		return;
 	if (kluster_rel(input)->unordered != NULL)
 	{

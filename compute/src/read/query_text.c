@@ -10,9 +10,12 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
+#include "read/expressions/attempt.h"
+#include "read/expressions/precision.h"
 #include "read/indexes/bound.h"
 #include "read/indexes/search.h"
 #include "read/query_text.h"
+#include "remote/connections/computed_error.h"
 
 void
 kluster_text_init(KlusterText *text)
@@ -30,6 +33,14 @@ kluster_text_hole(KlusterText *text, KlusterHole hole, Expr *expression, Oid typ
 	text->typmods = lappend_int(text->typmods, typmod);
 	text->expressions = lappend(text->expressions, expression);
 	text->lengths = lappend_int(text->lengths, text->longest);
+	text->risks = lappend_int(text->risks, KLUSTER_NO_RISK);
+}
+
+void
+kluster_postpone_error(KlusterText *text, KlusterRisk risk)
+{
+	if (!text->fails_at_once || risk == KLUSTER_EFFECT)
+		llast_int(text->risks) = risk;
 }
 
 void
@@ -48,7 +59,7 @@ kluster_text_node(const KlusterText *text)
 {
 	return list_concat(list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes,
 								  text->types, text->typmods),
-					   list_make2(text->lengths, text->searches));
+					   list_make3(text->lengths, text->searches, text->risks));
 }
 
 static List *
@@ -100,43 +111,76 @@ kluster_query_begin(List *node, List *expressions, PlanState *parent)
 				lappend(query->searches,
 						kluster_begin_search(list_nth(searches_of(node), list_length(query->searches))));
 	}
+	query->risks = list_nth(node, 7);
+	query->values = palloc(sizeof(NullableDatum) * (query->count + 1));
 	query->states = ExecInitExprList(expressions, parent);
 	initStringInfo(&query->filled);
 	return query;
 }
 
-static void
-append_list(StringInfo out, KlusterCodec *codec, Datum value)
+void
+kluster_append_list(StringInfo out, KlusterCodec *codec, Datum value, bool may_search)
 {
 	ArrayIterator items = array_create_iterator(DatumGetArrayTypeP(value), 0, NULL);
 	Datum item;
 	bool is_null;
 	char separator = '(';
+	int count = 0;
 
 	while (array_iterate(items, &item, &is_null))
 	{
 		appendStringInfoChar(out, separator);
 		separator = ',';
+		count++;
 		if (is_null)
 			appendStringInfoString(out, "NULL");
 		else
 			kluster_append_comparand(out, codec, item);
+	}
+	/* MySQL takes a list of one item for an equality, for which it rounds (expressions/precision.h). */
+	if (may_search && count == 1 && !is_null && kluster_has_fraction(codec->mapped.form))
+	{
+		appendStringInfoChar(out, ',');
+		kluster_append_comparand(out, codec, item);
 	}
 	/* MySQL does not allow an empty list, but an empty subquery. */
 	appendStringInfoString(out, separator == '(' ? "(SELECT NULL FROM DUAL WHERE FALSE)" : ")");
 	array_free_iterator(items);
 }
 
+/* A comparison of MySQL skips its right side if the left one is NULL, so the error comes behind it. */
+static void
+fill_with_error(KlusterQuery *query, int hole, const ErrorData *error)
+{
+	const char *failing = kluster_postponed_error(error);
+	const char *at = query->sql + query->offsets[hole];
+	KlusterForm form = query->codecs[hole]->mapped.form;
+
+	query->has_error = true;
+	if (query->holes[hole] == KLUSTER_HOLE_LIST)
+		appendStringInfo(&query->filled, "(NULL) OR %s", failing);
+	else if (query->holes[hole] == KLUSTER_HOLE_COMPARAND && *at == ')' && strchr("<=>", at[-2]) != NULL)
+		appendStringInfo(&query->filled, "NULL OR %s", failing);
+	else if (form == KLUSTER_INTEGER || form == KLUSTER_DECIMAL || form == KLUSTER_BOOLEAN)
+		appendStringInfoString(&query->filled, failing);
+	else /* A number would change the type of the expression around it. */
+		appendStringInfo(&query->filled, "IF(%s, NULL, NULL)", failing);
+}
+
 static void
 fill_hole(KlusterQuery *query, int hole, ExprState *state, ExprContext *context)
 {
-	bool is_null;
-	Datum value = ExecEvalExpr(state, context, &is_null);
+	const ErrorData *error =
+		kluster_attempt_value(state, context, (KlusterRisk) list_nth_int(query->risks, hole),
+							  &query->values[hole]);
+	Datum value = query->values[hole].value;
 
-	if (is_null)
+	if (error != NULL)
+		fill_with_error(query, hole, error);
+	else if (query->values[hole].isnull)
 		appendStringInfoString(&query->filled, query->holes[hole] == KLUSTER_HOLE_LIST ? "(NULL)" : "NULL");
 	else if (query->holes[hole] == KLUSTER_HOLE_LIST)
-		append_list(&query->filled, query->codecs[hole], value);
+		kluster_append_list(&query->filled, query->codecs[hole], value, true);
 	else if (query->holes[hole] == KLUSTER_HOLE_COMPARAND)
 		kluster_append_comparand(&query->filled, query->codecs[hole], value);
 	else if (query->holes[hole] == KLUSTER_HOLE_STORED)
@@ -171,7 +215,7 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 		return query->sql;
 	caller = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
 	resetStringInfo(&query->filled);
-	query->lacks_estimate = false;
+	query->lacks_estimate = query->has_error = false;
 	for (int i = 0; i < query->count; i++)
 	{
 		appendBinaryStringInfo(&query->filled, query->sql + done, query->offsets[i] - done);

@@ -13,6 +13,7 @@
 #include "nodes/execnodes.h"
 #include "nodes/pg_list.h"
 
+#include "read/expressions/risk.h"
 #include "types/value.h"
 
 /* The kind of a placeholder. */
@@ -39,12 +40,18 @@ typedef struct KlusterText
 	List *searches;		   /* one for each such hole */
 	List *subquery_tables; /* OIDs */
 	List *lengths;		   /* integers: `longest` at each hole */
+	List *risks;		   /* integers: KlusterRisk; none where an error is raised at once */
+	bool fails_at_once;	   /* while values are written whose errors do not wait */
 	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
 	bool may_fail; /* it computes something that fails for some rows, as by an overflow */
 } KlusterText;
 
 extern void kluster_text_init(KlusterText *text);
 extern void kluster_text_hole(KlusterText *text, KlusterHole hole, Expr *expression, Oid type, int32 typmod);
+
+/* Lets an error of the last hole wait until a row needs its value (expressions/risk.h). */
+extern void kluster_postpone_error(KlusterText *text, KlusterRisk risk);
+
 extern void kluster_text_search(KlusterText *text, List *search, List *values);
 
 /* Converts the text to a node for the plan; the expressions must be added to fdw_exprs. */
@@ -58,9 +65,12 @@ typedef struct KlusterQuery
 	int *offsets;
 	KlusterHole *holes;
 	KlusterCodec **codecs;
+	const List *risks;
 	List *searches; /* KlusterSearch */
 	List *states;	/* ExprStates */
 	StringInfoData filled;
+	NullableDatum *values; /* of its holes, except for searches; NULL after an error */
+	bool has_error;		   /* in place of a value */
 
 	/* For searches that ask the shard before they are written; NULL: they do without. */
 	struct KlusterConnection *(*connect)(void *argument);
@@ -75,5 +85,8 @@ extern const char *kluster_query_fill(KlusterQuery *query, ExprContext *context)
 
 /* The SQL with $1, $2 ... for display. */
 extern char *kluster_query_show(List *node);
+
+/* Appends the items of an array for IN. `may_search`: the shard may use an index for them. */
+extern void kluster_append_list(StringInfo out, KlusterCodec *codec, Datum value, bool may_search);
 
 #endif

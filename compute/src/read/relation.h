@@ -40,6 +40,7 @@ typedef struct KlusterRel
 	List *uses;		  /* indexes/index_use.h */
 	List *subqueries; /* the RestrictInfos of `remote` that have some (expressions/subquery.h) */
 	bool has_native_order;
+	bool is_in_union;		 /* PostgreSQL has made it a child of a UNION ALL */
 	ForeignPath *first_rows; /* a copy of the best path for the LIMIT of the query, if it feeds it */
 
 	/* A join. */
@@ -87,10 +88,10 @@ extern void kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation);
  * May the shard check a condition of the table? Not if it would compute the condition for rows that PostgreSQL hides with
  * a policy or a view: an error would give their values away.
  */
-extern bool kluster_checks_at_shard(RelOptInfo *rel, const RestrictInfo *condition);
+extern bool kluster_checks_at_shard(PlannerInfo *root, RelOptInfo *rel, const RestrictInfo *condition);
 
 /* Divides the conditions of a table into `remote` and `local`. */
-extern void kluster_classify_conditions(RelOptInfo *rel, KlusterRel *info);
+extern void kluster_classify_conditions(PlannerInfo *root, RelOptInfo *rel, KlusterRel *info);
 
 /*
  * Is the table read only by comparing columns with values, among them all columns of the primary key? `conditions`:

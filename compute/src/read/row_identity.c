@@ -39,8 +39,10 @@ kluster_set_row_number(ItemPointer row, uint64 number)
 static char *
 key_name(Relation relation, AttrNumber attribute)
 {
-	return psprintf("kluster_key_%d_%s", attribute,
-					NameStr(TupleDescAttr(RelationGetDescr(relation), attribute - 1)->attname));
+	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), attribute - 1);
+
+	return psprintf("kluster_key_%d_%s_%u_%d_%u", attribute, NameStr(column->attname), column->atttypid,
+					column->atttypmod, column->attcollation);
 }
 
 bool
@@ -190,6 +192,18 @@ kluster_key_identity(Relation relation)
 
 	for (int key = -1; (key = bms_next_member(keys, key)) >= 0;)
 		take_column(identity, relation, (AttrNumber) key);
+	return identity;
+}
+
+KlusterIdentity *
+kluster_whole_identity(Relation relation)
+{
+	KlusterIdentity *identity = new_identity(RelationGetDescr(relation));
+
+	identity->whole = true;
+	for (AttrNumber attribute = 1; attribute <= identity->description->natts; attribute++)
+		if (!TupleDescAttr(identity->description, attribute - 1)->attisdropped)
+			take_column(identity, relation, attribute);
 	return identity;
 }
 

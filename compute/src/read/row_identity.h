@@ -39,6 +39,9 @@ extern KlusterIdentity *kluster_identity(Relation relation, const KlusterTable *
 /* For rows that a statement stores itself; NULL if the table has no primary key. */
 extern KlusterIdentity *kluster_key_identity(Relation relation);
 
+/* The same with all columns. */
+extern KlusterIdentity *kluster_whole_identity(Relation relation);
+
 /* Appends the same condition as the next function, for a row of the table. */
 extern void kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleTableSlot *row);
 

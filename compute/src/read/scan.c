@@ -11,6 +11,7 @@
 #include "executor/executor.h"
 #include "foreign/fdwapi.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
@@ -205,6 +206,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	scan->repeats = (flags & EXEC_FLAG_REWIND) != 0 || scan->depends;
 	scan->level = GetCurrentTransactionNestLevel();
 	scan->owner = CurrentResourceOwner;
+	scan->surroundings = kluster_surroundings();
 	scan->context =
 		AllocSetContextCreate(node->ss.ps.state->es_query_cxt, "kluster scan", ALLOCSET_SMALL_SIZES);
 	scan->candidates = kluster_begin_candidates(node->ss.ss_currentRelation,
@@ -339,6 +341,22 @@ start(ForeignScanState *node)
 		kluster_send_scan(scan, sql);
 }
 
+static void
+start_node(void *node)
+{
+	start(node);
+}
+
+/* A value with effects waits until the scan is read. */
+static void
+start_early(KlusterScan *scan)
+{
+	if (list_member_int(scan->query->risks, KLUSTER_EFFECT))
+		return;
+	kluster_run_in(&scan->surroundings, start_node, scan->node);
+	scan->is_early = true;
+}
+
 /* Can the scan start now, independent of other rows of the statement? */
 static bool
 can_start(KlusterScan *scan)
@@ -367,6 +385,20 @@ kluster_start_ahead(KlusterScan *scan)
 	scan->is_ahead = false;
 }
 
+typedef struct Completion
+{
+	struct KlusterPortions *portions;
+	const List *changed;
+} Completion;
+
+static void
+complete(void *argument)
+{
+	const Completion *completion = argument;
+
+	kluster_complete_portions(completion->portions, completion->changed);
+}
+
 void
 kluster_complete_scans(const List *changed)
 {
@@ -377,7 +409,7 @@ kluster_complete_scans(const List *changed)
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
 
 		if (scan->portions != NULL)
-			kluster_complete_portions(scan->portions, changed);
+			kluster_run_in(&scan->surroundings, complete, &(Completion){scan->portions, changed});
 	}
 }
 
@@ -395,7 +427,7 @@ kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 
 		repeat = repeat || (scan->repeats && scan->node->ss.ps.state == estate);
 		if (can_start(scan))
-			start(scan->node);
+			start_early(scan);
 		has_portions = has_portions || scan->portions != NULL;
 	}
 	if (has_portions)
@@ -437,7 +469,7 @@ kluster_start_plain_scans(EState *estate)
 		KlusterScan *scan = lfirst(cell);
 
 		if (can_start(scan) && bms_is_empty(scan->node->ss.ps.plan->allParam))
-			start(scan->node);
+			start_early(scan);
 	}
 }
 
@@ -531,7 +563,7 @@ kluster_open_cursor(EState *estate)
 		/* Scans with row locks start later, because rows are locked when they are fetched. */
 		if (scan->node->ss.ps.state == estate && scan->access == KLUSTER_READ && can_start(scan) &&
 			is_alone(scan) && !can_wait_for_keys(scan))
-			start(scan->node);
+			start_early(scan);
 	}
 }
 
@@ -552,6 +584,9 @@ void
 kluster_abort_scans(ResourceOwner owner)
 {
 	dlist_iter at;
+
+	if (owner == TopTransactionResourceOwner)
+		kluster_abort_held_cursors();
 
 	dlist_foreach(at, &open_scans)
 	{
@@ -613,6 +648,21 @@ store_row(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long 
 	return slot;
 }
 
+/* A function with SECURITY DEFINER can open a cursor for its caller, whose values count. */
+static void
+follow_reader(KlusterScan *scan)
+{
+	char *sent;
+
+	scan->is_early = false;
+	if (GetUserId() == scan->surroundings.user || scan->query->count == 0)
+		return;
+	scan->surroundings = kluster_surroundings();
+	sent = pstrdup(scan->query->filled.data);
+	if (strcmp(sent, kluster_query_fill(scan->query, scan->node->ss.ps.ps_ExprContext)) != 0)
+		stop(scan);
+}
+
 TupleTableSlot *
 kluster_iterate_scan(ForeignScanState *node)
 {
@@ -622,6 +672,8 @@ kluster_iterate_scan(ForeignScanState *node)
 	char **values;
 	unsigned long *lengths;
 
+	if (scan->is_early)
+		follow_reader(scan);
 	if (scan->merge != NULL && can_start_ahead(scan))
 		kluster_start_merge(scan->merge);
 	if (!scan->done && scan->result == NULL && scan->lookups != NULL && !scan->lookups->has_portions)
@@ -652,14 +704,20 @@ kluster_rescan(ForeignScanState *node)
 }
 
 void
+kluster_abandon_scan(KlusterScan *scan)
+{
+	stop(scan);
+	scan->done = true;
+}
+
+void
 kluster_end_scan(ForeignScanState *node)
 {
 	KlusterScan *scan = node->fdw_state;
 
 	if (scan == NULL)
 		return;
-	stop(scan);
-	scan->done = true;
+	kluster_abandon_scan(scan);
 	kluster_leave_snapshots(scan);
 }
 

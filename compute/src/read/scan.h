@@ -11,6 +11,7 @@
 #include "utils/resowner.h"
 
 #include "base/compat.h"
+#include "read/surroundings.h"
 #include "remote/connection.h"
 #include "read/aggregate_result.h"
 #include "read/query_text.h"
@@ -25,12 +26,14 @@ typedef struct KlusterScan
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;
-	KlusterResultKind *kinds; /* how the attribute is made of fields of the row */
-	KlusterCodec **codecs;	  /* NULL for the row's number, which becomes its ctid */
-	KlusterResult *result;	  /* NULL: not started */
-	MemoryContext context;	  /* of the result */
-	int level;				  /* of the subtransaction that its statement belongs to */
-	ResourceOwner owner;	  /* of its statement */
+	KlusterResultKind *kinds;		  /* how the attribute is made of fields of the row */
+	KlusterCodec **codecs;			  /* NULL for the row's number, which becomes its ctid */
+	KlusterResult *result;			  /* NULL: not started */
+	MemoryContext context;			  /* of the result */
+	int level;						  /* of the subtransaction that its statement belongs to */
+	ResourceOwner owner;			  /* of its statement */
+	KlusterSurroundings surroundings; /* in which its statement has begun */
+	bool is_early; /* it has started before anybody asked for a row, and nobody has since */
 	bool done;
 	bool has_query_begun;			  /* a scan of its query has asked for a connection (consistent_read.h) */
 	bool has_ended;					  /* and will not run again */
@@ -103,6 +106,9 @@ extern void kluster_commit_scan_level(int level);
 
 /* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
 extern void kluster_abort_scans(ResourceOwner owner);
+
+/* For a scan whose rows nobody will ask for, while its statement goes on. */
+extern void kluster_abandon_scan(KlusterScan *scan);
 
 /* With the current values and key filters (joins/key_filter.h). NULL if these leave no row; never for a scan in portions. */
 extern const char *kluster_statement_of_scan(const KlusterScan *scan);

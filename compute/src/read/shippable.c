@@ -18,6 +18,7 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -174,6 +175,14 @@ is_deterministic(Oid collation)
 	return !OidIsValid(collation) || get_collation_isdeterministic(collation);
 }
 
+/* Those of its operands are in conflict, for which PostgreSQL raises an error. */
+static bool
+lacks_collation(const KlusterScope *scope, KlusterForm form, Oid collation)
+{
+	return !scope->is_definition && (form == KLUSTER_TEXT || form == KLUSTER_PADDED) &&
+		   !OidIsValid(collation);
+}
+
 static bool
 has_equality(KlusterForm form, Oid collation)
 {
@@ -290,6 +299,8 @@ comparison_term(const KlusterScope *scope, const Operator *found, const OpExpr *
 		return matches_pattern(scope, found, operation, left.form, term);
 	if (found->need == NEED_BYTES)
 		return left.form == right.form && (left.form == KLUSTER_TEXT || left.form == KLUSTER_PADDED);
+	if (lacks_collation(scope, left.form, operation->inputcollid))
+		return false;
 	if (!(found->need == NEED_ORDER ? has_order : has_equality)(left.form, operation->inputcollid) ||
 		!are_comparable(scope, symbol, &left, &right, term))
 		return false;
@@ -380,7 +391,9 @@ list_term(const KlusterScope *scope, const ScalarArrayOpExpr *operation, Kluster
 	bool is_substitute;
 
 	if (found == NULL || strcmp(found->remote, operation->useOr ? "=" : "<>") != 0 ||
-		!kluster_add_operand(scope, term, linitial(operation->args), &left) || left.is_counted)
+		!kluster_add_operand(scope, term, linitial(operation->args), &left) || left.is_counted ||
+		lacks_collation(scope, left.form, operation->inputcollid) ||
+		(left.is_only_compared && !scope->is_definition))
 		return false;
 	is_substitute = left.may_be_infinite && !kluster_is_moment(left.form);
 	if (IsA(list, Const))
@@ -710,4 +723,30 @@ kluster_with_subqueries(const RelOptInfo *rel)
 			contain_subplans((Node *) lfirst_node(RestrictInfo, cell)->clause))
 			found = lappend(found, lfirst(cell));
 	return found;
+}
+
+static Cost
+cost_of(PlannerInfo *root, Node *condition)
+{
+	QualCost cost;
+
+	cost_qual_eval_node(&cost, condition, root);
+	return cost.per_tuple;
+}
+
+List *
+kluster_cheapest_first(PlannerInfo *root, const List *conditions)
+{
+	List *sorted = NIL;
+	const ListCell *cell;
+
+	foreach(cell, conditions)
+	{
+		int place = list_length(sorted);
+
+		while (place > 0 && cost_of(root, list_nth(sorted, place - 1)) > cost_of(root, lfirst(cell)))
+			place--;
+		sorted = list_insert_nth(sorted, place, lfirst(cell));
+	}
+	return sorted;
 }

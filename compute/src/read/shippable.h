@@ -42,6 +42,9 @@ extern bool kluster_may_fail(Relids own, Expr *expression);
 /* The conditions of the table that have subqueries (expressions/subquery.h); RestrictInfos. */
 extern List *kluster_with_subqueries(const RelOptInfo *rel);
 
+/* The order in which PostgreSQL checks conditions. Queries rely on it to keep rows from one that would fail. */
+extern List *kluster_cheapest_first(PlannerInfo *root, const List *conditions);
+
 /* A quick test: if it ships, it is written as it is and never fails. */
 extern bool kluster_is_plain(const Expr *expression);
 

@@ -36,26 +36,29 @@ kluster_names_ctid(PlannerInfo *root, Index table)
 	return is_named(root, table, SelfItemPointerAttributeNumber);
 }
 
-/* A view can name a column that the query does not read. */
-static bool
-is_read(RelOptInfo *rel, AttrNumber column)
+/* A view can name a column that the query does not read. A policy can read one that the query does not name. */
+static Bitmapset *
+read_columns(PlannerInfo *root, RelOptInfo *rel)
 {
 	Bitmapset *used = NULL;
 	ListCell *cell;
 
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
+	used = bms_int_members(used, kluster_named_columns(root, rel->relid));
 	foreach(cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &used);
-	return bms_is_member(column - FirstLowInvalidHeapAttributeNumber, used);
+	return used;
 }
 
 void
 kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
 {
 	Oid relid = planner_rt_fetch(rel->relid, root)->relid;
+	const Bitmapset *read = read_columns(root, rel);
 
 	for (AttrNumber column = FirstLowInvalidHeapAttributeNumber + 1; column < 0; column++)
-		if (column != TableOidAttributeNumber && is_named(root, rel->relid, column) && is_read(rel, column) &&
+		if (column != TableOidAttributeNumber &&
+			bms_is_member(column - FirstLowInvalidHeapAttributeNumber, read) &&
 			(column != SelfItemPointerAttributeNumber || kluster_table(relid)->row_column == NULL))
 			refuse(relid, column);
 }

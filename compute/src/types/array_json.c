@@ -7,6 +7,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "common/jsonapi.h"
 #include "mb/pg_wchar.h"
 #include "utils/array.h"
@@ -109,27 +110,25 @@ kluster_array_text(KlusterCodec *codec, Datum value)
 	return json.data;
 }
 
-/* Converts JSON to PostgreSQL's text form, such as [2:3]={"a",NULL}, which array_in then reads. */
+/* PostgreSQL's own input function would run the checks of a domain, which are only for new values. */
 typedef struct Reader
 {
 	KlusterCodec *element;
-	char delimiter;
-	StringInfoData items;
+	Datum *values;
+	bool *nulls;
+	int count;
+	int dimensions;
 	int depth;
 	bool in_from; /* inside of "from" */
 	int from[MAXDIM];
 	int from_count;
 	int sizes[MAXDIM]; /* counted in the first sub-array of each dimension */
 	bool counted[MAXDIM];
-	bool first; /* no comma before the next element */
 } Reader;
 
 static void
 begin_item(Reader *reader)
 {
-	if (!reader->first)
-		appendStringInfoChar(&reader->items, reader->delimiter);
-	reader->first = false;
 	if (reader->depth > 0 && reader->depth <= MAXDIM && !reader->counted[reader->depth - 1])
 		reader->sizes[reader->depth - 1]++;
 }
@@ -144,8 +143,7 @@ on_array_start(void *state)
 	if (reader->depth > 0)
 		begin_item(reader);
 	reader->depth++;
-	reader->first = true;
-	appendStringInfoChar(&reader->items, '{');
+	reader->dimensions = Max(reader->dimensions, reader->depth);
 	return KLUSTER_JSON_NEXT;
 }
 
@@ -159,8 +157,6 @@ on_array_end(void *state)
 	if (reader->depth <= MAXDIM)
 		reader->counted[reader->depth - 1] = true;
 	reader->depth--;
-	reader->first = false;
-	appendStringInfoChar(&reader->items, '}');
 	return KLUSTER_JSON_NEXT;
 }
 
@@ -171,27 +167,12 @@ on_field_start(void *state, char *name, bool is_null)
 	return KLUSTER_JSON_NEXT;
 }
 
-static void
-append_quoted(StringInfo out, const char *text)
+static Datum
+read_element(KlusterCodec *codec, char *token)
 {
-	appendStringInfoChar(out, '"');
-	for (; *text != '\0'; text++)
-	{
-		if (*text == '"' || *text == '\\')
-			appendStringInfoChar(out, '\\');
-		appendStringInfoChar(out, *text);
-	}
-	appendStringInfoChar(out, '"');
-}
-
-/* PostgreSQL's text form of a stored element. */
-static char *
-text_of_element(KlusterCodec *codec, char *token)
-{
-	if (codec->mapped.form == KLUSTER_LABEL || codec->mapped.form == KLUSTER_MONEY ||
-		codec->mapped.form == KLUSTER_ARRAY || codec->row != NULL)
-		return kluster_stable_output(&codec->output, kluster_read_inner(codec, token));
-	return token;
+	if (codec->mapped.form == KLUSTER_INTEGER || codec->mapped.type == TEXTOID)
+		return kluster_read_value(codec, token, strlen(token));
+	return kluster_read_inner(codec, token);
 }
 
 static KlusterJsonResult
@@ -206,10 +187,9 @@ on_scalar(void *state, char *token, JsonTokenType type)
 		return KLUSTER_JSON_NEXT;
 	}
 	begin_item(reader);
-	if (type == JSON_TOKEN_NULL)
-		appendStringInfoString(&reader->items, "NULL");
-	else
-		append_quoted(&reader->items, text_of_element(reader->element, token));
+	reader->nulls[reader->count] = type == JSON_TOKEN_NULL;
+	reader->values[reader->count++] =
+		type == JSON_TOKEN_NULL ? (Datum) 0 : read_element(reader->element, token);
 	return KLUSTER_JSON_NEXT;
 }
 
@@ -217,7 +197,7 @@ Datum
 kluster_read_array(KlusterCodec *codec, char *text, unsigned long length)
 {
 	JsonLexContext *lex = kluster_json_lexer(text, length, PG_UTF8);
-	Reader reader = {.element = codec->element, .delimiter = codec->element_delimiter, .first = true};
+	Reader reader = {.element = codec->element};
 	JsonSemAction actions = {
 		.semstate = &reader,
 		.array_start = on_array_start,
@@ -225,15 +205,21 @@ kluster_read_array(KlusterCodec *codec, char *text, unsigned long length)
 		.object_field_start = on_field_start,
 		.scalar = on_scalar,
 	};
-	StringInfoData bounds;
+	Size most = 1;
 
-	initStringInfo(&reader.items);
+	for (unsigned long i = 0; i < length; i++)
+		most += text[i] == ',';
+	reader.values = palloc_extended(sizeof(Datum) * most, MCXT_ALLOC_HUGE);
+	reader.nulls = palloc(sizeof(bool) * most);
 	pg_parse_json_or_ereport(lex, &actions);
-	if (reader.from_count == 0)
-		return kluster_stable_input(codec, reader.items.data);
-	initStringInfo(&bounds);
-	for (int i = 0; i < reader.from_count; i++)
-		appendStringInfo(&bounds, "[%d:%d]", reader.from[i], reader.from[i] + reader.sizes[i] - 1);
-	appendStringInfo(&bounds, "=%s", reader.items.data);
-	return kluster_stable_input(codec, bounds.data);
+	/* Another program can have stored any JSON. */
+	if (reader.dimensions > MAXDIM || ArrayGetNItems(reader.dimensions, reader.sizes) != reader.count)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
+						errmsg("a shard has a value that is no array of type %s",
+							   format_type_be(codec->mapped.type))));
+	for (int i = reader.from_count; i < reader.dimensions; i++)
+		reader.from[i] = 1;
+	return PointerGetDatum(construct_md_array(reader.values, reader.nulls, reader.dimensions, reader.sizes,
+											  reader.from, codec->io_param, codec->element_length,
+											  codec->element_by_value, codec->element_align));
 }

@@ -9,7 +9,9 @@
 #include "catalog/pg_type.h"
 #include "common/shortest_dec.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/bytea.h"
 #include "utils/date.h"
 #include "utils/datetime.h"
 #include "utils/float.h"
@@ -37,7 +39,7 @@ part_of(Oid type)
 }
 
 /*
- * Reading a range or an array of a domain runs the checks of the domain, which PostgreSQL does only for new values. They are code of its
+ * The input function for a range or an array of a domain runs the checks of the domain, which PostgreSQL does only for new values. They are code of its
  * owner, and must not run as a superuser who reads the table. Returns InvalidOid for other types.
  */
 static Oid
@@ -64,23 +66,25 @@ kluster_codec(Oid type, int32 typmod)
 	KlusterCodec *codec = palloc0(sizeof(KlusterCodec));
 	Oid function;
 	bool is_varlena;
+	Oid written;
 
 	if (!kluster_type_of(type, typmod, &codec->mapped))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("shards cannot store values of type %s", format_type_be(type))));
-	getTypeOutputInfo(codec->mapped.type, &function, &is_varlena);
+	/* The functions of xml depend on xmloption, and change its declaration. Its values are those of text. */
+	written = codec->mapped.type == XMLOID ? TEXTOID : codec->mapped.type;
+	getTypeOutputInfo(written, &function, &is_varlena);
 	fmgr_info(function, &codec->output);
-	getTypeInputInfo(codec->mapped.type, &function, &codec->io_param);
+	getTypeInputInfo(written, &function, &codec->io_param);
 	fmgr_info(function, &codec->input);
 	codec->checked_as = owner_of_checks(codec->mapped.type);
 	if (codec->mapped.form == KLUSTER_ARRAY)
 	{
 		Oid element = kluster_array_element(codec->mapped.type);
-		Oid element_param;
 
 		codec->element = kluster_codec(element, codec->mapped.typmod);
-		get_type_io_data(element, IOFunc_input, &codec->element_length, &codec->element_by_value,
-						 &codec->element_align, &codec->element_delimiter, &element_param, &function);
+		get_typlenbyvalalign(element, &codec->element_length, &codec->element_by_value,
+							 &codec->element_align);
 	}
 	if (codec->mapped.form == KLUSTER_OPAQUE && get_typtype(codec->mapped.type) == TYPTYPE_COMPOSITE)
 		codec->row = kluster_row_codec(codec->mapped.type);
@@ -97,21 +101,30 @@ typedef struct Style
 	int date_order;
 	int interval_style;
 	int float_digits;
+	int bytea_output;
+	bool array_nulls;
+	pg_tz *zone; /* NULL: that of the session stays */
 } Style;
 
 static Style
 swap_style(Style new)
 {
-	Style old = {DateStyle, DateOrder, IntervalStyle, extra_float_digits};
+	Style old = {DateStyle,	   DateOrder,	IntervalStyle,	 extra_float_digits,
+				 bytea_output, Array_nulls, session_timezone};
 
 	DateStyle = new.date_style;
 	DateOrder = new.date_order;
 	IntervalStyle = new.interval_style;
 	extra_float_digits = new.float_digits;
+	bytea_output = new.bytea_output;
+	Array_nulls = new.array_nulls;
+	if (new.zone != NULL)
+		session_timezone = new.zone;
 	return old;
 }
 
-static const Style stable_style = {USE_ISO_DATES, DATEORDER_YMD, INTSTYLE_POSTGRES, 3};
+static const Style stable_style = {USE_ISO_DATES,	 DATEORDER_YMD, INTSTYLE_POSTGRES, 3,
+								   BYTEA_OUTPUT_HEX, true};
 
 char *
 kluster_stable_output(FmgrInfo *output, Datum value)
@@ -121,6 +134,12 @@ kluster_stable_output(FmgrInfo *output, Datum value)
 
 	PG_TRY();
 	{
+		long offset;
+
+		/* The input functions refuse such offsets. */
+		if (pg_get_timezone_offset(session_timezone, &offset) &&
+			labs(offset) > MAX_TZDISP_HOUR * SECS_PER_HOUR)
+			session_timezone = pg_tzset("GMT");
 		text = OutputFunctionCall(output, value);
 	}
 	PG_FINALLY();
@@ -340,6 +359,19 @@ append_output(StringInfo out, char *text)
 	pfree(text);
 }
 
+/* Functions make some values whose text PostgreSQL refuses, such as a negative radius. Their rows could never be read. */
+static char *
+readable_output(KlusterCodec *codec, Datum value)
+{
+	char *text = kluster_stable_output(&codec->output, value);
+	Oid type = codec->mapped.type;
+
+	if (type == CIRCLEOID || type == TIMETZOID ||
+		(type == INTERVALOID && DatumGetIntervalP(value)->time == PG_INT64_MIN))
+		(void) kluster_stable_input(codec, text);
+	return text;
+}
+
 char *
 kluster_inner_text(KlusterCodec *codec, Datum value)
 {
@@ -354,7 +386,9 @@ kluster_inner_text(KlusterCodec *codec, Datum value)
 		return kluster_array_text(codec, value);
 	if (codec->row != NULL)
 		return kluster_row_text(codec->row, value);
-	return kluster_stable_output(&codec->output, value);
+	if (codec->mapped.type == TSQUERYOID)
+		return kluster_query_tree_text(codec, value);
+	return readable_output(codec, value);
 }
 
 Datum

@@ -29,7 +29,6 @@ typedef struct KlusterCodec
 	int16 element_length;
 	bool element_by_value;
 	char element_align;
-	char element_delimiter; /* in the text form: not a comma for box */
 	/* For composite types only. */
 	struct KlusterRowCodec *row;
 } KlusterCodec;
@@ -86,5 +85,8 @@ extern Datum kluster_read_array(KlusterCodec *codec, char *text, unsigned long l
 extern struct KlusterRowCodec *kluster_row_codec(Oid type);
 extern char *kluster_row_text(struct KlusterRowCodec *codec, Datum value);
 extern Datum kluster_read_row(struct KlusterRowCodec *codec, char *text);
+
+/* query_tree.c */
+extern char *kluster_query_tree_text(KlusterCodec *codec, Datum value);
 
 #endif

@@ -113,10 +113,13 @@ void
 kluster_begin_stored_rows(KlusterModify *modify)
 {
 	const PlannedStmt *statement = modify->estate->es_plannedstmt;
+	bool may_meet_upsert = modify->upsert != NULL || (statement != NULL && statement->hasModifyingCTE);
 
-	if (modify->changed != NULL || modify->upsert != NULL ||
-		(statement != NULL && statement->hasModifyingCTE))
+	if (modify->changed != NULL || may_meet_upsert)
 		modify->stored_key = kluster_key_identity(modify->relation);
+	/* The numbers of new rows are not known. But a row that conflicts in a unique index has no equal. */
+	if (modify->stored_key == NULL && may_meet_upsert && RelationGetIndexList(modify->relation) != NIL)
+		modify->stored_key = kluster_whole_identity(modify->relation);
 }
 
 static bool
@@ -127,7 +130,8 @@ look_up(KlusterModify *modify, TupleTableSlot *row,
 	StringInfoData condition;
 
 	initStringInfo(&condition);
-	appendStringInfoString(&condition, " WHERE ");
+	/* All values must not be taken for the key of an arbiter, which is in the same set. */
+	appendStringInfoString(&condition, modify->stored_key->whole ? "ROW " : " WHERE ");
 	kluster_append_key(&condition, modify->stored_key, row);
 	MemoryContextSwitchTo(caller);
 	return use(kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation)), condition.data,

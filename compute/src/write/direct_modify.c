@@ -117,6 +117,7 @@ is_simple_sum(Relids own, Expr *expression, const Var *column)
 	OpExpr *operation = (OpExpr *) without_rounding(expression, column);
 	char *name;
 	bool is_sum;
+	KlusterType stored;
 	KlusterForm form;
 	ListCell *cell;
 
@@ -125,7 +126,9 @@ is_simple_sum(Relids own, Expr *expression, const Var *column)
 		return false;
 	name = get_opname(operation->opno);
 	is_sum = strcmp(name, "+") == 0 || strcmp(name, "-") == 0;
-	if (!is_sum || (operation->opresulttype == NUMERICOID && (Expr *) operation == expression))
+	if (!is_sum || !kluster_type_of(column->vartype, column->vartypmod, &stored) ||
+		stored.form == KLUSTER_OPAQUE ||
+		(operation->opresulttype == NUMERICOID && (Expr *) operation == expression))
 		return false;
 	foreach(cell, operation->args)
 		if (!kluster_ships(own, lfirst(cell), &form) ||
@@ -234,7 +237,8 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 
 		if (number <= 0 || !is_assignable(own, expression, relation, column_var(relation, table, number)) ||
 			!is_unchecked(relation, number, expression) || !fits_layer(relation, number, expression) ||
-			sees_assigned(expression, table, assigned))
+			sees_assigned(expression, table, assigned) ||
+			kluster_risk_in(root, own, (Node *) expression) >= KLUSTER_UNCAUGHT_ERROR)
 			return false;
 		assigned = bms_add_member(assigned, number - FirstLowInvalidHeapAttributeNumber);
 		columns = bms_add_member(columns, number);
@@ -255,7 +259,7 @@ deparse_value(KlusterDeparse *deparse, Expr *expression, const Var *column)
 	OpExpr *operation = (OpExpr *) without_rounding(expression, column);
 
 	if (kluster_is_value(deparse->own, expression))
-		kluster_text_hole(deparse->out, KLUSTER_HOLE_STORED, expression, column->vartype, column->vartypmod);
+		kluster_deparse_hole(deparse, KLUSTER_HOLE_STORED, expression, column->vartype, column->vartypmod);
 	else if (!is_simple_sum(deparse->own, expression, column))
 		kluster_deparse_expression(deparse, expression);
 	else
@@ -387,9 +391,12 @@ statement_text(Direct *direct, ForeignScanState *node)
 	ExecStoreAllNullTuple(direct->values);
 	forboth(attribute, list_nth(private, DIRECT_ASSIGNED), hole, list_nth(private, DIRECT_HOLES))
 		if (lfirst_int(hole) >= 0)
-			direct->values->tts_values[lfirst_int(attribute) - 1] =
-				ExecEvalExpr(list_nth(direct->query->states, lfirst_int(hole)), context,
-							 &direct->values->tts_isnull[lfirst_int(attribute) - 1]);
+		{
+			NullableDatum value = direct->query->values[lfirst_int(hole)];
+
+			direct->values->tts_values[lfirst_int(attribute) - 1] = value.value;
+			direct->values->tts_isnull[lfirst_int(attribute) - 1] = value.isnull;
+		}
 	return kluster_with_entries(sql, direct->derived, direct->values);
 }
 

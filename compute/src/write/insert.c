@@ -33,6 +33,9 @@
 #include "write/arbiter.h"
 #include "write/upsert.h"
 
+/* Each row that a shard skips leaves a warning with the reason, and it keeps 1024 of them (max_error_count). */
+#define MOST_SKIPPED_ROWS 1000
+
 /* The index of a table for an index of a partitioned table above it, at any level; InvalidOid if there is none. */
 static Oid
 own_index(Relation relation, Oid index)
@@ -206,8 +209,9 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("table \"%s\" has no key for ON CONFLICT DO UPDATE",
 							   RelationGetRelationName(target->ri_RelationDesc))));
-	check_arbiter(linitial_oid(arbiters));
-	modify->upsert = kluster_begin_upsert(modify, target, linitial_oid(arbiters));
+	for (int i = 0; i < list_length(arbiters); i++)
+		check_arbiter(list_nth_oid(arbiters, i));
+	modify->upsert = kluster_begin_upsert(modify, target, arbiters);
 }
 
 static void
@@ -540,7 +544,9 @@ kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
 static bool
 is_full(KlusterModify *modify)
 {
-	return modify->rows >= kluster_batch_size || modify->statement.len >= KLUSTER_STATEMENT_BYTES;
+	return modify->rows >= kluster_batch_size ||
+		   (modify->conflicts != NULL && modify->rows >= MOST_SKIPPED_ROWS) ||
+		   modify->statement.len >= KLUSTER_STATEMENT_BYTES;
 }
 
 bool

@@ -346,6 +346,7 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 {
 	TriggerDesc *triggers = target->ri_TrigDesc;
 	HeapTupleData before = {0};
+	bool is_stored;
 
 	if (triggers != NULL || modify->references != NIL)
 		before = kluster_former_row(modify, target, plan_slot);
@@ -357,13 +358,13 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	}
 	if (!change_row(modify, target, plan_slot, NULL, false))
 		return NULL;
-	kluster_capture_change(modify, target, plan_slot, slot);
-	kluster_log_move(modify->references, &before, slot,
-					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	if (triggers != NULL)
 		ExecARDeleteTriggers(modify->estate, target, NULL, &before, NULL, false);
-	kluster_store_moved(modify, target, slot);
-	return slot;
+	is_stored = kluster_store_moved(modify, target, slot);
+	kluster_capture_change(modify, target, plan_slot, is_stored ? slot : NULL);
+	kluster_log_move(modify->references, &before, is_stored ? slot : NULL,
+					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
+	return is_stored ? slot : NULL;
 }
 
 TupleTableSlot *

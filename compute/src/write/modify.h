@@ -10,6 +10,7 @@
 #include "nodes/pathnodes.h"
 
 #include "base/compat.h"
+#include "read/own_changes.h"
 
 extern List *kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subplan);
 extern void
@@ -41,9 +42,6 @@ extern void kluster_explain_modify(ModifyTableState *state, ResultRelInfo *targe
  * (execMain.c), and then finds nothing left to do.
  */
 extern void kluster_execute_rest(EState *estate);
-
-/* Is a statement running that changes rows one by one? */
-extern bool kluster_is_changing_rows(void);
 
 /* direct_modify.c: UPDATE and DELETE as one statement. */
 extern bool kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subplan);

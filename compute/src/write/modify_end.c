@@ -23,32 +23,6 @@
  */
 static dlist_head kept = DLIST_STATIC_INIT(kept);
 
-/* Number of tables that running statements change. */
-static int changing = 0;
-
-static void
-end_changing(void *argument)
-{
-	changing--;
-}
-
-void
-kluster_begin_changing(EState *estate)
-{
-	MemoryContextCallback *end = MemoryContextAlloc(estate->es_query_cxt, sizeof(MemoryContextCallback));
-
-	end->func = end_changing;
-	end->arg = NULL;
-	MemoryContextRegisterResetCallback(estate->es_query_cxt, end);
-	changing++;
-}
-
-bool
-kluster_is_changing_rows(void)
-{
-	return changing > 0;
-}
-
 static void
 forget(void *argument)
 {

@@ -114,9 +114,6 @@ extern bool kluster_attempt_rows(KlusterModify *modify);
  */
 extern uint64 kluster_send_rows(KlusterModify *modify);
 
-/* modify_end.c: the statement counts as running until its memory is released. */
-extern void kluster_begin_changing(EState *estate);
-
 /*
  * modify_end.c: adds the state to the list of those that collect rows or write deferrable keys, until its memory is
  * released.

@@ -4,17 +4,22 @@
 #include "postgres.h"
 
 #include "access/tupconvert.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "executor/execPartition.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
 #include "foreign/fdwapi.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "base/assertion.h"
 #include "base/settings.h"
 #include "read/calls.h"
+#include "read/joins/effects.h"
 #include "table/table_shape.h"
 #include "write/arbiter.h"
 #include "write/modify.h"
@@ -221,6 +226,32 @@ kluster_has_proposals(const ModifyTable *plan)
 		   kluster_batch_size > 1 && !(IsA(below, Result) && outerPlan(below) == NULL);
 }
 
+/* By their kind, because the extension replaces the functions for sequences. */
+static bool
+is_for_sequence(Oid function, void *context)
+{
+	return func_volatile(function) == PROVOLATILE_VOLATILE && get_func_rettype(function) == INT8OID;
+}
+
+static bool
+uses_sequence(Node *node, void *context)
+{
+	return node != NULL && (check_functions_in_node(node, is_for_sequence, NULL) ||
+							expression_tree_walker(node, uses_sequence, NULL));
+}
+
+/* Could SET or RETURNING tell that later rows have taken their values of a sequence? */
+static bool
+notices_sequence(const ModifyTableState *state)
+{
+	const ModifyTable *plan = (ModifyTable *) state->ps.plan;
+
+	return uses_sequence((Node *) list_make3(plan->onConflictSet, plan->onConflictWhere,
+											 plan->returningLists),
+						 NULL) &&
+		   kluster_node_effects(outerPlanState(state)).is_volatile;
+}
+
 static bool
 is_worthwhile(const ModifyTableState *state)
 {
@@ -230,7 +261,7 @@ is_worthwhile(const ModifyTableState *state)
 		!estate->es_plannedstmt->hasModifyingCTE ||
 		(estate->es_plannedstmt->commandType == CMD_SELECT && list_length(estate->es_auxmodifytables) == 1);
 
-	return kluster_has_proposals((ModifyTable *) state->ps.plan) && is_alone &&
+	return kluster_has_proposals((ModifyTable *) state->ps.plan) && is_alone && !notices_sequence(state) &&
 		   list_length(below->targetlist) == RelationGetDescr(state->resultRelInfo->ri_RelationDesc)->natts &&
 		   (state->mt_partition_tuple_routing != NULL || can_prepare(state->resultRelInfo));
 }

@@ -33,8 +33,8 @@ prepare_routing(ModifyTableState *state)
 	MemoryContextSwitchTo(caller);
 }
 
-/* As PostgreSQL executes an INSERT into the partition. */
-static void
+/* As PostgreSQL executes an INSERT into the partition. False if a trigger has dropped the row. */
+static bool
 insert(EState *estate, ResultRelInfo *partition, TupleTableSlot *row)
 {
 	TriggerDesc *triggers = partition->ri_TrigDesc;
@@ -42,11 +42,12 @@ insert(EState *estate, ResultRelInfo *partition, TupleTableSlot *row)
 
 	row->tts_tableOid = RelationGetRelid(partition->ri_RelationDesc);
 	if (triggers != NULL && triggers->trig_insert_before_row && !ExecBRInsertTriggers(estate, partition, row))
-		return;
+		return false;
 	if (constraints != NULL && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(partition, estate, row, CMD_INSERT);
 	if (kluster_insert(estate, partition, row, NULL) != NULL)
 		ExecARInsertTriggers(estate, partition, row, NIL, NULL);
+	return true;
 }
 
 /* Takes the place of RETURNING, because PostgreSQL sets tableoid to the partition that the row has left. */
@@ -85,15 +86,14 @@ take_returning(const KlusterModify *modify, ResultRelInfo *target)
 	target->ri_projectReturning = &returning->projection;
 }
 
-/* Lets RETURNING show the row as it was stored: triggers of its new partition may have changed it. */
+/* Gives the caller the row as it was stored: triggers of its new partition may have changed it. */
 static void
-return_stored(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *returned, TupleTableSlot *stored)
+return_stored(KlusterModify *modify, TupleTableSlot *returned, TupleTableSlot *stored)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	TupleTableSlot *copy =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(stored->tts_tupleDescriptor), &TTSOpsVirtual);
 
-	take_returning(modify, target);
 	/* By way of a copy, because the stored values can point into the returned row. */
 	ExecCopySlot(copy, stored);
 	(void) execute_attr_map_slot(kluster_map_columns(copy->tts_tupleDescriptor,
@@ -103,7 +103,7 @@ return_stored(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *retu
 	ExecMaterializeSlot(returned);
 }
 
-void
+bool
 kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
 	ModifyTableState *state = modify->state;
@@ -125,9 +125,11 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 	map = kluster_map_to_partition(partition, estate);
 	if (map != NULL)
 		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
-	insert(estate, partition, row);
-	if (target->ri_projectReturning == NULL)
-		return;
+	if (!insert(estate, partition, row))
+		return false;
 	modify->moved_to = RelationGetRelid(partition->ri_RelationDesc);
-	return_stored(modify, target, returned, row);
+	if (target->ri_projectReturning != NULL)
+		take_returning(modify, target);
+	return_stored(modify, returned, row);
+	return true;
 }

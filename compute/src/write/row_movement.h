@@ -11,7 +11,8 @@
 /*
  * Stores a row that no longer belongs to `target` in the right partition, with its triggers for INSERT. The caller has
  * deleted the old row. Raises an error if no partition accepts the row, or if the partition is not on a shard.
+ * `row` gets what the triggers have made of it. Returns false if they have dropped it.
  */
-extern void kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
+extern bool kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
 
 #endif

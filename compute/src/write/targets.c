@@ -38,18 +38,14 @@
 
 /* Is it an expected duplicate? MySQL's message is: Duplicate entry '1' for key 'table.key'. */
 static bool
-is_expected(const char *message, const KlusterConflicts *conflicts)
+is_expected(const char *message, const KlusterChange *change, const char *table)
 {
 	ListCell *cell;
 
-	foreach(cell, conflicts->keys)
-	{
-		char *end = psprintf(".%s'", (char *) lfirst(cell));
-
-		if (strlen(message) >= strlen(end) && strcmp(message + strlen(message) - strlen(end), end) == 0)
+	foreach(cell, change->conflicts->keys)
+		if (kluster_names_key(message, table, lfirst(cell)))
 			return true;
-	}
-	return conflicts->keys == NIL;
+	return change->conflicts->keys == NIL;
 }
 
 /* Is each new row stored now, or has it a duplicate in one of the keys? */
@@ -69,21 +65,24 @@ static void
 check_warnings(KlusterConnection *connection, const KlusterChange *change)
 {
 	KlusterResult *warnings;
+	int unseen = (int) mysql_warning_count(kluster_mysql(connection));
+	const char *table;
 	bool has_all = false;
 	char **values;
 	unsigned long *lengths;
 
-	if (mysql_warning_count(kluster_mysql(connection)) == 0)
+	if (unseen == 0)
 		return;
+	table = kluster_table(change->relation)->table;
 	warnings = kluster_query(connection, "SHOW WARNINGS");
-	while (kluster_fetch(warnings, &values, &lengths))
+	for (; kluster_fetch(warnings, &values, &lengths); unseen--)
 	{
 		unsigned int code = (unsigned int) atoi(values[1]);
 		char *message = pstrdup(values[2]);
 
-		if (code == ER_DUP_ENTRY && !has_all && !is_expected(message, change->conflicts))
+		if (code == ER_DUP_ENTRY && !has_all && !is_expected(message, change, table))
 			has_all = has_all_rows(connection, change->conflicts);
-		if (code == ER_DUP_ENTRY && (has_all || is_expected(message, change->conflicts)))
+		if (code == ER_DUP_ENTRY && (has_all || is_expected(message, change, table)))
 			continue;
 		kluster_raise_violation(change->relation, change->row,
 								code == WARN_DATA_TRUNCATED ? ER_DATA_TOO_LONG : code, message);
@@ -91,6 +90,10 @@ check_warnings(KlusterConnection *connection, const KlusterChange *change)
 						errdetail_internal("MySQL error %u.", code)));
 	}
 	kluster_close(warnings);
+	if (unseen > 0)
+		ereport(ERROR, (errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+						errmsg("a shard does not tell why it has skipped rows"),
+						errhint("Set its max_error_count to 1024 or more.")));
 }
 
 /* Does this message of MySQL name a text column of the table? Rounded numbers get the same message. */

@@ -45,7 +45,7 @@ refuse_mixed_tables(const ModifyTableState *owner)
 					 RelationGetRelationName(owner->resultRelInfo[i].ri_RelationDesc))));
 }
 
-/* `before`: NULL for an INSERT; `after`: NULL for a DELETE. */
+/* `before`: NULL for an INSERT; `after`: NULL for a DELETE, or for a moved row that a trigger has dropped. */
 static void
 store(TransitionCaptureState *capture, KlusterModify *modify, ResultRelInfo *target, HeapTuple before,
 	  TupleTableSlot *after)
@@ -65,7 +65,7 @@ store(TransitionCaptureState *capture, KlusterModify *modify, ResultRelInfo *tar
 	capture->tcs_original_insert_tuple = NULL;
 	if (before == NULL)
 		ExecARInsertTriggers(modify->estate, &plain, after, NIL, capture);
-	else if (after == NULL)
+	else if (after == NULL && modify->owner->operation == CMD_DELETE)
 		ExecARDeleteTriggers(modify->estate, &plain, NULL, before, capture, false);
 	else
 		ExecARUpdateTriggers(modify->estate, &plain, NULL, NULL, NULL, before, after, NIL, capture, false);
@@ -78,7 +78,7 @@ kluster_capture_insert(KlusterModify *modify, ResultRelInfo *target, TupleTableS
 {
 	TransitionCaptureState *capture = modify->owner->mt_transition_capture;
 
-	/* An UPDATE that moves a row has collected it already. */
+	/* An UPDATE that moves a row collects it itself. */
 	if (capture != NULL && modify->owner->operation == CMD_INSERT)
 		store(capture, modify, target, NULL, row);
 }

@@ -11,6 +11,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "constraints/deferred_key.h"
 #include "read/deparse.h"
 #include "table/foreign_key.h"
 #include "base/quote.h"
@@ -71,6 +72,10 @@ kluster_delete_all_rows(const List *relids)
 	{
 		Oid relid = lfirst_oid(cell);
 
+		if (kluster_has_pending_trigger(relid))
+			ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+							errmsg("cannot TRUNCATE \"%s\" because it has pending trigger events",
+								   get_rel_name(relid))));
 		if (kluster_foreign_keys_of(relid, 0) != NIL)
 			linked = lappend_oid(linked, relid);
 		else

@@ -28,6 +28,7 @@
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
+#include "table/watched_action.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -40,16 +41,27 @@
 #define MOST_ATTEMPTS 20
 
 KlusterUpsert *
-kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter)
+kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *arbiters)
 {
 	KlusterUpsert *upsert = palloc0(sizeof(KlusterUpsert));
+	bool observes_actions = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
+							kluster_acted_on(RelationGetRelid(modify->relation), CMD_UPDATE) != NIL;
+	const ListCell *cell;
 
 	modify->batch = kluster_begin_batch(modify);
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
-	upsert->arbiter = kluster_begin_arbiter(modify, arbiter);
-	modify->searcher = upsert->arbiter;
+	foreach(cell, arbiters)
+	{
+		KlusterArbiter *arbiter = kluster_begin_arbiter(modify, lfirst_oid(cell));
+
+		upsert->arbiters = lappend(upsert->arbiters, arbiter);
+		/* A batch relies on the shard to refuse the duplicates of other indexes. One with a check has no batches. */
+		if (modify->searcher == NULL || arbiter->check != NULL)
+			modify->searcher = arbiter;
+	}
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
-	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE, false);
+	modify->watched =
+		kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE, observes_actions);
 	return upsert;
 }
 
@@ -79,15 +91,28 @@ lock_in_snapshot(KlusterModify *modify, const char *key, bool has_conflicted)
 	return row;
 }
 
-/* Locks and reads the row with the key; NULL if there is none. */
+/* Locks and reads the row with the key; NULL if there is none. Further indexes of the shard are searched only after it has refused the row. */
 static HeapTuple
-find_existing(KlusterModify *modify, bool has_conflicted)
+find_existing(KlusterModify *modify, TupleTableSlot *proposed, bool has_conflicted)
 {
-	const char *key = modify->upsert->arbiter->key.data;
+	ListCell *cell;
 
-	kluster_require_snapshot(kluster_reading_shard(modify->table->shard));
-	return kluster_uses_snapshots() ? lock_in_snapshot(modify, key, has_conflicted)
-									: kluster_lock_stored_row(modify, key);
+	foreach(cell, modify->upsert->arbiters)
+	{
+		KlusterArbiter *arbiter = lfirst(cell);
+		HeapTuple row;
+
+		if ((foreach_current_index(cell) > 0 && !has_conflicted && arbiter->check == NULL) ||
+			!kluster_make_key(modify, arbiter, proposed))
+			continue;
+		modify->upsert->arbiter = arbiter;
+		kluster_require_snapshot(kluster_reading_shard(modify->table->shard));
+		row = kluster_uses_snapshots() ? lock_in_snapshot(modify, arbiter->key.data, has_conflicted)
+									   : kluster_lock_stored_row(modify, arbiter->key.data);
+		if (row != NULL)
+			return row;
+	}
+	return NULL;
 }
 
 static void
@@ -101,26 +126,37 @@ raise_second_time(void)
 			 "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")));
 }
 
-/* Returns whether the compute node enforces all foreign keys for the change. */
-static bool
-collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after)
+/* " WHERE ...", as UPDATE and DELETE name the row. */
+static char *
+identity_of(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before)
 {
-	KlusterRowChange change = {.after = after, .changed = kluster_changed_columns(modify, existing, after)};
 	StringInfoData condition;
 
-	if (change.changed == NULL)
-		return false;
-	initStringInfo(&condition);
 	if (!kluster_is_managed(RelationGetRelid(modify->relation)))
-		appendStringInfoString(&condition, modify->upsert->arbiter->key.data + strlen(" WHERE "));
-	else if (modify->stored_key != NULL)
+		return pstrdup(modify->upsert->arbiter->key.data);
+	initStringInfo(&condition);
+	appendStringInfoString(&condition, " WHERE ");
+	if (!modify->stored_key->whole)
 		kluster_append_key(&condition, modify->stored_key, before);
 	else
 	{
 		kluster_append_identifier(&condition, modify->table->row_column);
 		appendStringInfo(&condition, " = " UINT64_FORMAT, kluster_row_number(&existing->t_self));
 	}
-	change.condition = condition.data;
+	return condition.data;
+}
+
+/* Returns whether the compute node enforces all foreign keys for the change. */
+static bool
+collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after)
+{
+	KlusterRowChange change = {.after = after, .changed = kluster_changed_columns(modify, existing, after)};
+	char *identity = identity_of(modify, existing, before);
+
+	(void) kluster_set_add(modify->upsert->touched, identity, (int) strlen(identity));
+	if (change.changed == NULL)
+		return false;
+	change.condition = identity + strlen(" WHERE ");
 	change.unchecked = kluster_takes_over_checks(modify->watched, existing, after);
 	kluster_collect_change(modify->batch, &change);
 	return change.unchecked;
@@ -129,6 +165,7 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 static void
 check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
+	row->tts_tableOid = RelationGetRelid(modify->relation);
 	if (modify->relation->rd_att->constr != NULL && modify->relation->rd_att->constr->has_generated_stored)
 		ExecComputeStoredGenerated(target, modify->estate, row, CMD_UPDATE);
 	if (modify->relation->rd_rel->relispartition && !ExecPartitionCheck(target, row, modify->estate, false))
@@ -136,6 +173,7 @@ check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("invalid ON UPDATE specification"),
 				 errdetail(
 					 "The result tuple would appear in a different partition than the original tuple.")));
+	kluster_check_policies(modify, target, row, WCO_RLS_UPDATE_CHECK);
 	kluster_check_row(modify, target, row, modify->estate);
 }
 
@@ -171,7 +209,6 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 		return NULL;
 	if (kluster_has_inner_changes(modify))
 		kluster_require_unchanged(modify, CMD_UPDATE, key->data, before);
-	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
 	check_new_row(modify, target, after);
 	kluster_add_written_keys(modify->written_keys, after);
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
@@ -180,20 +217,24 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	unchecked = collect_update(modify, existing, set->oc_Existing, after);
 	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
 	kluster_capture_upsert(modify, target, before, after);
-	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL, NULL, false);
+	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL,
+						 modify->owner->mt_oc_transition_capture, false);
 	return after;
 }
 
 static TupleTableSlot *
-stored_as_new(KlusterModify *modify, ResultRelInfo *target, bool has_key, TupleTableSlot *proposed)
+stored_as_new(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed)
 {
+	ListCell *cell;
+
 	kluster_capture_insert(modify, target, proposed);
-	/* The row has its identity only now. */
-	if (modify->upsert->arbiter->check != NULL)
-		has_key = kluster_make_key(modify, modify->upsert->arbiter, proposed);
-	if (has_key)
-		(void) kluster_set_add(modify->upsert->touched, modify->upsert->arbiter->key.data,
-							   modify->upsert->arbiter->key.len);
+	foreach(cell, modify->upsert->arbiters)
+	{
+		KlusterArbiter *arbiter = lfirst(cell);
+
+		if (kluster_make_key(modify, arbiter, proposed))
+			(void) kluster_set_add(modify->upsert->touched, arbiter->key.data, arbiter->key.len);
+	}
 	return proposed;
 }
 
@@ -201,16 +242,19 @@ static TupleTableSlot *
 upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed)
 {
 	const KlusterProposal *proposal = modify->proposal;
-	bool has_key = kluster_make_key(modify, modify->upsert->arbiter, proposed);
 
 	if (proposal != NULL && proposal->fate == KLUSTER_STORED)
-		return stored_as_new(modify, target, has_key, proposed);
+		return stored_as_new(modify, target, proposed);
 	if (proposal != NULL && proposal->fate == KLUSTER_EXISTS)
+	{
+		modify->upsert->arbiter = modify->searcher;
+		(void) kluster_make_key(modify, modify->searcher, proposed);
 		return update_existing(modify, target, proposed, proposal->existing);
+	}
 	kluster_before_change(modify);
 	for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++)
 	{
-		HeapTuple existing = has_key ? find_existing(modify, attempt > 0) : NULL;
+		HeapTuple existing = find_existing(modify, proposed, attempt > 0);
 
 		if (existing != NULL)
 			return update_existing(modify, target, proposed, existing);
@@ -220,7 +264,7 @@ upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propose
 		 */
 		if (attempt % 2 == 0 ? kluster_claim_row(modify, proposed) > 0
 							 : kluster_insert_row(modify, proposed) > 0)
-			return stored_as_new(modify, target, has_key, proposed);
+			return stored_as_new(modify, target, proposed);
 	}
 	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("other sessions have inserted and deleted a row of table \"%s\" again and again",

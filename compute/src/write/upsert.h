@@ -11,13 +11,15 @@
 
 typedef struct KlusterUpsert
 {
-	KlusterArbiter *arbiter;
+	List *arbiters;			  /* they can differ in their conditions, collations and NULLs */
+	KlusterArbiter *arbiter;  /* the one that has found the row at hand */
 	KlusterRowSet *touched;	  /* keys that this statement has stored */
 	bool has_insert_triggers; /* AFTER ... FOR EACH ROW */
 } KlusterUpsert;
 
-/* Prepares upserts for the table; `arbiter`: the index in the ON CONFLICT clause. */
-extern KlusterUpsert *kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, Oid arbiter);
+/* Prepares upserts for the table; `arbiters`: the indexes that match the ON CONFLICT clause. */
+extern KlusterUpsert *
+kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *arbiters);
 
 /* Stores one row. Returns the current row, or NULL if the WHERE of DO UPDATE has skipped the existing one. */
 extern TupleTableSlot *kluster_upsert(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed);

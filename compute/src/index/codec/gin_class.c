@@ -437,5 +437,8 @@ kluster_needs_of(KlusterGinClass *class, Oid operator, Datum value)
 	extract_query(&query);
 	if (query.count > 0)
 		needs = needs_by_class(&query);
-	return needs != NIL ? needs : needs_by_mode(&query);
+	/* With a threshold of 0, texts without a common trigram are similar too. */
+	return needs != NIL || strstr(kluster_name_in_c(get_opcode(operator)), "similarity") != NULL
+			   ? needs
+			   : needs_by_mode(&query);
 }

@@ -11,6 +11,7 @@
 
 #include "access/transam.h"
 #include "catalog/pg_operator.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/multirangetypes.h"
 #include "utils/rangetypes.h"
@@ -156,6 +157,15 @@ kluster_span_encoder(const KlusterIndexPart *part)
 	return ((KlusterEncoder *) linitial(self->inner))->is_ordered ? self : NULL;
 }
 
+/* BRIN has the numbers of << and >> for networks the other way round. */
+static StrategyNumber
+strategy_in_gist(const ScanKeyData *key)
+{
+	if (key->sk_func.fn_oid == F_NETWORK_SUB)
+		return RTSubStrategyNumber;
+	return key->sk_func.fn_oid == F_NETWORK_SUP ? RTSuperStrategyNumber : key->sk_strategy;
+}
+
 /* The strategy of ranges that is at least as wide; InvalidStrategy if there is none. */
 static StrategyNumber
 range_strategy(const KlusterEncoder *self, StrategyNumber strategy)
@@ -263,7 +273,7 @@ containing(Span query)
 List *
 kluster_span_ranges(KlusterEncoder *encoder, const ScanKeyData *key, Datum argument)
 {
-	StrategyNumber strategy = range_strategy(encoder, key->sk_strategy);
+	StrategyNumber strategy = range_strategy(encoder, strategy_in_gist(key));
 	List *all = list_make1(kluster_key_range(key_of(EMPTY, NULL), key_of(WITHOUT_BOTH + 1, NULL), NULL));
 	StringInfo bytes;
 	Span query;

@@ -51,6 +51,9 @@ add_alternative(Choice *choice, Expr *expression)
 	{
 		if (found.form != term->form || found.is_counted != term->is_counted)
 			return false;
+		/* Their substitutes may be equal, and would be sorted so. */
+		if (found.is_only_compared && term->is_only_compared && !choice->scope->is_definition)
+			return false;
 		term->has_scales = term->has_scales || found.has_scales || found.scale != term->scale;
 		term->scale = Max(term->scale, found.scale);
 		term->most = Max(term->most, found.most);

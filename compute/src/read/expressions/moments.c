@@ -165,9 +165,10 @@ kluster_compare_moments(const KlusterScope *scope, const char *symbol, const Klu
 		(scope->is_definition ||
 		 ((left->form == KLUSTER_TIMESTAMPTZ || right->form == KLUSTER_TIMESTAMPTZ) && !count_on_utc())))
 		return false;
-	/* The substitute of an infinite date is not that of an infinite timestamp. */
+	/* Different values can have the same substitute. That of an infinite date is not that of an infinite timestamp. */
 	if (!left->is_counted && !right->is_counted)
-		return has_one_unit || !(left->form == KLUSTER_DATE ? left : right)->is_only_compared;
+		return has_one_unit ? scope->is_definition || !left->is_only_compared || !right->is_only_compared
+							: !(left->form == KLUSTER_DATE ? left : right)->is_only_compared;
 	first = (has_one_unit ? counted : microseconds)(scope, term, 1, left, "");
 	second = (has_one_unit ? counted : microseconds)(scope, term, 2, right, "");
 	if (first == NULL || second == NULL)

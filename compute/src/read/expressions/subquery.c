@@ -185,7 +185,7 @@ may_have_column(const Statement *statement, int hole)
 static bool
 is_ordinary(const KlusterTerm *term)
 {
-	return !term->is_counted && !term->is_only_compared &&
+	return term->form != KLUSTER_OPAQUE && !term->is_counted && !term->is_only_compared &&
 		   (!term->may_be_infinite || kluster_is_moment(term->form));
 }
 
@@ -368,7 +368,8 @@ kluster_sent_subqueries(PlannerInfo *root, RelOptInfo *rel, uint32 shard)
 
 		if (condition->pseudoconstant)
 			continue;
-		if (!kluster_term(&place.scope, condition->clause, &term))
+		if (!kluster_term(&place.scope, condition->clause, &term) ||
+			!kluster_may_compute_early(root, rel->relids, condition->clause))
 			return NIL;
 		if (list_member_ptr(sent, condition) ? condition->security_level > rel->baserestrict_min_security ||
 												   has_unfit_subquery((Node *) condition->clause, &place)
@@ -403,6 +404,7 @@ static void
 append_hole(KlusterDeparse *deparse, const Statement *statement, int hole)
 {
 	Expr *value = outer_value(statement, hole);
+	PlannerInfo *inner = list_nth(deparse->root->glob->subroots, statement->call->plan_id - 1);
 
 	if (value != NULL)
 	{
@@ -414,6 +416,9 @@ append_hole(KlusterDeparse *deparse, const Statement *statement, int hole)
 					  copyObject(list_nth(statement->scan->fdw_exprs, hole)),
 					  list_nth_oid(list_nth(statement->text, TYPES), hole),
 					  list_nth_int(list_nth(statement->text, TYPMODS), hole));
+	/* Also for a search in an index, because the subquery may never run. But not if its policies hide rows. */
+	if (inner->qual_security_level == 0)
+		kluster_postpone_error(deparse->out, kluster_risk_of(inner, llast(deparse->out->expressions)));
 	deparse->out->longest = 0;
 }
 

@@ -122,10 +122,10 @@ narrows(const KlusterIndex *index, const Conditions *conditions, int part)
 }
 
 static void
-add_keys(KlusterUse *use, Conditions *conditions, const IndexClause *clause)
+add_keys(PlannerInfo *root, KlusterUse *use, Conditions *conditions, const IndexClause *clause)
 {
 	const KlusterIndex *index = use->index;
-	bool is_checked = kluster_checks_at_shard(index->info.rel, clause->rinfo);
+	bool is_checked = kluster_checks_at_shard(root, index->info.rel, clause->rinfo);
 	int part = clause->indexcol;
 	ListCell *cell;
 
@@ -212,7 +212,7 @@ make_use(PlannerInfo *root, const KlusterIndex *index, List *clauses)
 	use->is_native = index->column == NULL;
 	use->outer = bms_copy(rel->lateral_relids);
 	foreach(cell, clauses)
-		add_keys(use, &conditions, lfirst_node(IndexClause, cell));
+		add_keys(root, use, &conditions, lfirst_node(IndexClause, cell));
 	use->outer = bms_del_member(use->outer, rel->relid);
 	if (bms_is_empty(use->outer))
 		use->outer = NULL;
@@ -294,13 +294,13 @@ make_paths(PlannerInfo *root, RelOptInfo *rel, List *indexes, bool for_bitmaps)
 
 /* Is there an OR among the RestrictInfos? `unchecked`: one that the shard does not check. */
 static bool
-has_or(RelOptInfo *rel, List *conditions, bool unchecked)
+has_or(PlannerInfo *root, RelOptInfo *rel, List *conditions, bool unchecked)
 {
 	ListCell *cell;
 
 	foreach(cell, conditions)
 		if (restriction_is_or_clause(lfirst(cell)) &&
-			(!unchecked || !kluster_checks_at_shard(rel, lfirst(cell))))
+			(!unchecked || !kluster_checks_at_shard(root, rel, lfirst(cell))))
 			return true;
 	return false;
 }
@@ -335,8 +335,8 @@ use_of_or(PlannerInfo *root, const BitmapOrPath *path)
 		use->alternatives = lappend(use->alternatives, together);
 		use->scanned = Min(1, use->scanned + least);
 	}
-	use->filters = has_or(rel, rel->baserestrictinfo, true) ||
-				   (!bms_equal(use->outer, rel->lateral_relids) && has_or(rel, rel->joininfo, true));
+	use->filters = has_or(root, rel, rel->baserestrictinfo, true) ||
+				   (!bms_equal(use->outer, rel->lateral_relids) && has_or(root, rel, rel->joininfo, true));
 	use->passed = use->filters ? use->scanned : 1;
 	return use;
 }
@@ -369,7 +369,7 @@ kluster_find_uses(PlannerInfo *root, RelOptInfo *rel, List *indexes)
 
 	(void) make_paths(root, rel, indexes, false);
 	uses = kluster_rel(rel)->uses;
-	if (!has_or(rel, rel->baserestrictinfo, false) && !has_or(rel, rel->joininfo, false))
+	if (!has_or(root, rel, rel->baserestrictinfo, false) && !has_or(root, rel, rel->joininfo, false))
 		return uses;
 	foreach(path, make_paths(root, rel, indexes, true))
 		foreach(cell, uses_of_bitmap(root, lfirst_node(BitmapHeapPath, path)->bitmapqual))

@@ -84,7 +84,7 @@ deparse_keys(KlusterDeparse *deparse, Conjunction *conjunction, const KlusterUse
 		if (key->form == KLUSTER_KEY_BOUND)
 			deparse_bounds(deparse, use->index, key);
 		else if (kluster_ships_condition(deparse->own, key->condition))
-			kluster_deparse_expression(deparse, copyObject(key->condition));
+			kluster_deparse_conditions(deparse, "", list_make1(copyObject(key->condition)));
 		else
 			appendStringInfoString(&deparse->out->sql, "TRUE");
 	}

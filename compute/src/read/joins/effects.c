@@ -10,7 +10,9 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "read/joins/effects.h"
@@ -58,7 +60,8 @@ note_function(Oid id, void *context)
 	function = (Form_pg_proc) GETSTRUCT(tuple);
 	is_compiled = (function->prolang == INTERNALlanguageId || function->prolang == ClanguageId) &&
 				  (id < FirstNormalObjectId || function->provolatile == PROVOLATILE_IMMUTABLE) &&
-				  id != F_DOMAIN_IN && id != F_ARRAY_IN && id != F_RECORD_IN;
+				  id != F_DOMAIN_IN && id != F_ARRAY_IN && id != F_RECORD_IN &&
+				  function->prorettype != XMLOID;
 	effects->is_volatile |= function->provolatile == PROVOLATILE_VOLATILE;
 	effects->runs_code |= !is_compiled;
 	effects->may_fail |= !is_total(function, is_compiled);
@@ -78,6 +81,11 @@ note_expression(Node *node, void *context)
 		case T_NextValueExpr:
 			effects->is_volatile = true;
 			break;
+		case T_OpExpr:
+			/* A pattern that differs from row to row. */
+			effects->may_fail |= strchr(get_opname(((OpExpr *) node)->opno), '~') != NULL &&
+								 contain_var_clause(llast(((OpExpr *) node)->args));
+			break;
 		case T_SubPlan:
 			effects->runs_code = true;
 			effects->may_fail |= ((SubPlan *) node)->subLinkType == EXPR_SUBLINK;
@@ -94,6 +102,15 @@ note_expression(Node *node, void *context)
 	}
 	(void) check_functions_in_node(node, note_function, effects);
 	return expression_tree_walker(node, note_expression, effects);
+}
+
+KlusterEffects
+kluster_function_effects(Oid function)
+{
+	KlusterEffects effects = {0};
+
+	(void) note_function(function, &effects);
+	return effects;
 }
 
 KlusterEffects

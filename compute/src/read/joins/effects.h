@@ -17,6 +17,7 @@ typedef struct KlusterEffects
 	bool reads_local_table; /* WHERE CURRENT OF takes the row at which such a scan stands */
 } KlusterEffects;
 
+extern KlusterEffects kluster_function_effects(Oid function);
 extern KlusterEffects kluster_expression_effects(Node *expression);
 
 /* The effects of reading further rows of this kind after the first one. */

@@ -279,8 +279,9 @@ attempt(KlusterLookupBatch *batch, void (*step)(KlusterLookupBatch *batch))
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(caller);
-		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION || IsolationUsesXactSnapshot() ||
-			kluster_access_of(batch->scan) != KLUSTER_READ)
+		if ((ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION &&
+			 geterrcode() != ERRCODE_FEATURE_NOT_SUPPORTED) ||
+			IsolationUsesXactSnapshot() || kluster_access_of(batch->scan) != KLUSTER_READ)
 			PG_RE_THROW();
 		kluster_dismiss_error(held);
 		if (batch->result != NULL)

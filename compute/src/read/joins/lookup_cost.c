@@ -148,7 +148,7 @@ static bool
 needs_one_partition(PlannerInfo *root, RelOptInfo *rel, const Path *path)
 {
 	const KlusterRel *table =
-		IsA(path, AppendPath) && path->param_info != NULL ? kluster_sent_rel(rel) : NULL;
+		IsA(path, AppendPath) && path->param_info != NULL ? kluster_sent_rel(root, rel) : NULL;
 	KlusterRel looked_up;
 
 	/* Without the key, the other paths are charged for all partitions too. */

@@ -171,6 +171,7 @@ walk_limit(LimitState *node, KlusterConsumer use)
 	if (plan->limitCount != NULL)
 		inner.demand = (KlusterDemand){.is_partial = true, .limit = node};
 	if (plan->limitOption == LIMIT_OPTION_COUNT &&
+		!kluster_expression_effects((Node *) list_make2(plan->limitCount, plan->limitOffset)).is_volatile &&
 		kluster_parameters_in((Node *) list_make2(plan->limitCount, plan->limitOffset)) == NULL)
 		inner.bound = node;
 	walk(outerPlanState(node), inner);
@@ -225,6 +226,8 @@ walk_other(PlanState *node, KlusterConsumer use)
 {
 	KlusterConsumer inner = below(use, kluster_reads_all_first(node) ? (KlusterDemand){0} : use.demand);
 
+	if (IsA(node, WindowAggState) && ((WindowAgg *) node->plan)->runCondition != NIL)
+		inner.demand.is_partial = true;
 	inner.goes_back = IsA(node, LockRowsState) && use.goes_back;
 	inner.is_certain = IsA(node, MemoizeState) && use.is_certain;
 	walk(outerPlanState(node), inner);

@@ -151,7 +151,7 @@ find_answer(KlusterScan *scan)
 	lookups->current = kluster_number_of_answer(lookups, kluster_asked_statement(lookups, sql));
 	if (lookups->current < 0 && lookups->pause > 0)
 		lookups->pause--;
-	else if (lookups->current < 0 && !scan->query->lacks_estimate)
+	else if (lookups->current < 0 && !scan->query->lacks_estimate && !scan->query->has_error)
 		lookups->current = ask(scan, sql);
 	if (lookups->current < 0)
 		return;

@@ -49,10 +49,11 @@ set_parameter(const Preview *preview, int number)
 			kluster_read_value(source->origin->codecs[field], row->values[field], row->lengths[field]);
 }
 
-/* NULL if the scan will not run for the row. */
+/* NULL if the scan will not run for the row, or must send its statement alone. */
 static const char *
 statement_of(const Preview *preview)
 {
+	const char *sql;
 	ListCell *cell;
 
 	for (int i = 0; !preview->is_current && i < list_length(preview->source->parameters); i++)
@@ -64,7 +65,8 @@ statement_of(const Preview *preview)
 		if (!bms_is_member(pruning->child, kluster_matching_subplans(pruning->state)))
 			return NULL;
 	}
-	return kluster_query_fill(preview->scan->query, preview->context);
+	sql = kluster_query_fill(preview->scan->query, preview->context);
+	return preview->scan->query->has_error ? NULL : sql;
 }
 
 /*

@@ -16,6 +16,7 @@
 #include "optimizer/restrictinfo.h"
 
 #include "base/compat.h"
+#include "read/expressions/risk.h"
 #include "read/joins/sent_join.h"
 #include "read/partitions/spread.h"
 #include "read/shippable.h"
@@ -33,9 +34,9 @@
 #define LEAST_GAIN 1.01
 
 static bool
-is_deliverable(RelOptInfo *rel)
+is_deliverable(PlannerInfo *root, RelOptInfo *rel)
 {
-	KlusterRel *info = kluster_sent_rel(rel);
+	KlusterRel *info = kluster_sent_rel(root, rel);
 
 	return info != NULL && info->local == NIL;
 }
@@ -91,7 +92,7 @@ is_test(JoinType type)
 
 /* Divides the conditions of the join; false if the shard cannot evaluate them. */
 static bool
-take_conditions(KlusterRel *info, List *restrictions, Relids relids)
+take_conditions(PlannerInfo *root, KlusterRel *info, List *restrictions, Relids relids)
 {
 	ListCell *cell;
 
@@ -101,7 +102,8 @@ take_conditions(KlusterRel *info, List *restrictions, Relids relids)
 		bool decides_match =
 			info->type == JOIN_SEMI || (info->type != JOIN_INNER && !RINFO_IS_PUSHED_DOWN(condition, relids));
 		Relids visible = decides_match ? bms_union(info->own, kluster_rel(info->inner)->own) : info->own;
-		bool ships = kluster_ships_restriction(visible, condition);
+		bool ships = kluster_ships_restriction(visible, condition) &&
+					 kluster_may_compute_early(root, visible, condition->clause);
 
 		if (condition->pseudoconstant ||
 			bms_overlap(condition->clause_relids, bms_difference(relids, visible)))
@@ -119,6 +121,11 @@ take_conditions(KlusterRel *info, List *restrictions, Relids relids)
 		else
 			return false;
 	}
+	/* A condition that stays here may be there to keep rows from one that can fail. */
+	foreach(cell, info->local == NIL ? NIL : restrictions)
+		if (list_member_ptr(info->remote, lfirst(cell)) &&
+			kluster_may_fail(info->own, lfirst_node(RestrictInfo, cell)->clause))
+			return false;
 	return true;
 }
 
@@ -146,7 +153,7 @@ joined(PlannerInfo *root, RelOptInfo *join, KlusterRel sides, List *restrictions
 		info->on = list_copy(kluster_rel(info->inner)->remote);
 	if (!delivers_columns(root, join) ||
 		bms_overlap(pull_varnos(root, (Node *) join->reltarget->exprs), hidden) ||
-		!take_conditions(info, restrictions, join->relids))
+		!take_conditions(root, info, restrictions, join->relids))
 		return NULL;
 	if (!has_spread_side(info))
 		return info;
@@ -253,7 +260,7 @@ may_send(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides)
 {
 	return (sides->type == JOIN_INNER || sides->type == JOIN_LEFT || is_test(sides->type)) &&
 		   bms_is_empty(join->lateral_relids) && root->parse->commandType == CMD_SELECT &&
-		   root->rowMarks == NIL && is_deliverable(sides->outer) && is_deliverable(sides->inner);
+		   root->rowMarks == NIL && is_deliverable(root, sides->outer) && is_deliverable(root, sides->inner);
 }
 
 /* The first pair of sides gives the text, and the best one the costs. */

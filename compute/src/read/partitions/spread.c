@@ -53,7 +53,7 @@ add_units(KlusterSpread *spread, RelOptInfo *rel, const KlusterPartition *parent
 }
 
 static KlusterRel *
-describe_table(RelOptInfo *rel)
+describe_table(PlannerInfo *root, RelOptInfo *rel)
 {
 	KlusterSpread *spread = palloc0(sizeof(KlusterSpread));
 	KlusterRel *info;
@@ -76,12 +76,12 @@ describe_table(RelOptInfo *rel)
 		if (list_length(partition->subqueries) != list_length(info->subqueries))
 			info->subqueries = NIL;
 	}
-	kluster_classify_conditions(rel, info);
+	kluster_classify_conditions(root, rel, info);
 	return info;
 }
 
 KlusterRel *
-kluster_sent_rel(RelOptInfo *rel)
+kluster_sent_rel(PlannerInfo *root, RelOptInfo *rel)
 {
 	if (rel->fdwroutine != NULL)
 		return is_on_shards(rel) ? kluster_rel(rel) : NULL;
@@ -91,7 +91,7 @@ kluster_sent_rel(RelOptInfo *rel)
 		/* The genetic optimizer frees the memory of its joins, but keeps the tables. */
 		MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(rel));
 
-		rel->fdw_private = describe_table(rel);
+		rel->fdw_private = describe_table(root, rel);
 		MemoryContextSwitchTo(caller);
 	}
 	return kluster_rel(rel);

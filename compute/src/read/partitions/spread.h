@@ -47,7 +47,7 @@ typedef struct KlusterSpread
  * Like kluster_rel(), but for any relation. It describes a partitioned table at the first call. NULL if the shards cannot return
  * the relation.
  */
-extern KlusterRel *kluster_sent_rel(RelOptInfo *rel);
+extern KlusterRel *kluster_sent_rel(PlannerInfo *root, RelOptInfo *rel);
 
 /* The number of statements for a relation. */
 extern int kluster_units_of(const KlusterRel *info);

@@ -18,6 +18,8 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "base/caught.h"
+#include "read/joins/effects.h"
 #include "read/routing/key_values.h"
 
 /* A constant or parameter that a column of the key may equal. */
@@ -208,6 +210,29 @@ with_parameters(Node *node, void *context)
 							  data->value, data->isnull, by_value);
 }
 
+/* Another condition may keep the statement from a cast that fails. Functions in C need no rollback. */
+static Node *
+try_casts(Node *value)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	uint32 held = InterruptHoldoffCount;
+	Node *volatile computed = value;
+
+	PG_TRY();
+	{
+		computed = eval_const_expressions(NULL, value);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(memory);
+		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION)
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+	return computed;
+}
+
 /* NULL if it is not known. */
 static Const *
 compute(const KeyValue *value, const KlusterParameters *parameters)
@@ -217,7 +242,8 @@ compute(const KeyValue *value, const KlusterParameters *parameters)
 	if (!IsA(computed, Const))
 		computed = with_parameters(computed, unconstify(KlusterParameters *, parameters));
 	if (!IsA(computed, Const))
-		computed = eval_const_expressions(NULL, computed);
+		computed = kluster_expression_effects(computed).runs_code ? eval_const_expressions(NULL, computed)
+																  : try_casts(computed);
 	return IsA(computed, Const) ? (Const *) computed : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "datatype/timestamp.h"
+#include "utils/memutils.h"
 
 #include "remote/connections/computed_error.h"
 
@@ -35,6 +36,14 @@ static const Error errors[] = {
 								  "cannot convert infinity to integer"},
 };
 
+/* Postponed errors take the numbers from here on, in turns. */
+#define FIRST_POSTPONED 1000
+#define MOST_POSTPONED 256
+
+/* NULL: the number is unused. */
+static ErrorData *postponed[MOST_POSTPONED];
+static int latest = 0;
+
 static int64
 room_above(const Error *error)
 {
@@ -62,6 +71,57 @@ kluster_failing(KlusterComputedError error, const char *zero)
 	return psprintf("(" INT64_FORMAT " + (%d + %s))", room_above(&errors[error]), TOO_MUCH, zero);
 }
 
+static char *
+copy_of(const char *text)
+{
+	return text == NULL ? NULL : pstrdup(text);
+}
+
+static bool
+is_same_text(const char *one, const char *other)
+{
+	return one == NULL || other == NULL ? one == other : strcmp(one, other) == 0;
+}
+
+/* The same error keeps its number, because each partition and each run of a scan can have it. */
+static int
+number_of(const ErrorData *error)
+{
+	MemoryContext caller;
+	ErrorData *copy;
+
+	for (int i = 0; i < MOST_POSTPONED; i++)
+		if (postponed[i] != NULL && postponed[i]->sqlerrcode == error->sqlerrcode &&
+			is_same_text(postponed[i]->message, error->message) &&
+			is_same_text(postponed[i]->detail, error->detail) &&
+			is_same_text(postponed[i]->hint, error->hint))
+			return i;
+	caller = MemoryContextSwitchTo(TopMemoryContext);
+	copy = palloc(sizeof(ErrorData));
+	*copy = (ErrorData){.sqlerrcode = error->sqlerrcode,
+						.message = copy_of(error->message),
+						.detail = copy_of(error->detail),
+						.hint = copy_of(error->hint),
+						.schema_name = copy_of(error->schema_name),
+						.datatype_name = copy_of(error->datatype_name),
+						.constraint_name = copy_of(error->constraint_name),
+						.elevel = ERROR};
+	MemoryContextSwitchTo(caller);
+	latest = (latest + 1) % MOST_POSTPONED;
+	if (postponed[latest] != NULL)
+		FreeErrorData(postponed[latest]);
+	postponed[latest] = copy;
+	return latest;
+}
+
+/* RAND() keeps MySQL from computing it before it has a row. */
+char *
+kluster_postponed_error(const ErrorData *error)
+{
+	return psprintf("(" INT64_FORMAT " + (%d + (RAND() < 0)))",
+					PG_INT64_MAX - FIRST_POSTPONED - number_of(error), FIRST_POSTPONED + MOST_POSTPONED);
+}
+
 static const char *
 behind(const char *text, const char *start)
 {
@@ -75,9 +135,13 @@ kluster_raise_computed_error(const char *message)
 	const char *number = behind(sum, "<cache>(");
 	const char *digits = behind(number, "-(");
 	int64 first = strtoll(digits, NULL, 10);
+	uint64 place = (uint64) (PG_INT64_MAX - FIRST_POSTPONED) - (uint64) first;
 
+	if (place < MOST_POSTPONED && postponed[place] != NULL && strstr(digits, "rand()") != NULL)
+		ThrowErrorData(postponed[place]);
 	for (size_t i = 0; sum != message && i < lengthof(errors); i++)
-		if (digits == number ? first == room_above(&errors[i]) : -first == room_below(&errors[i]))
+		if (digits == number ? first == room_above(&errors[i])
+							 : first != PG_INT64_MAX && -first == room_below(&errors[i]))
 			ereport(ERROR, (errcode(errors[i].code), errmsg_internal("%s", errors[i].message)));
 	if (behind(message, "BIGINT ") != message)
 		ereport(ERROR, (errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE), errmsg("bigint out of range")));

@@ -29,6 +29,9 @@ extern char *kluster_within_range(KlusterComputedError error, const char *intege
  */
 extern char *kluster_failing(KlusterComputedError error, const char *zero);
 
+/* MySQL text that fails with an error of this session, as soon as it is computed for a row. */
+extern char *kluster_postponed_error(const ErrorData *error);
+
 /* Raises PostgreSQL's error if the message of ER_DATA_OUT_OF_RANGE is about a bigint. */
 extern void kluster_raise_computed_error(const char *message);
 

@@ -29,6 +29,7 @@
  * Settings of every session, so that no default of a server changes a result. quote.c relies on
  * NO_BACKSLASH_ESCAPES. Because of time_zone, timestamptz values are sent as UTC. Limits are only raised.
  * To push a condition into a derived table, MySQL prints expressions with backslashes and parses them again, which changes literals.
+ * A shard waits to write while the client of a cursor pauses, so this may take as long as an idle session.
  */
 #define SESSION_SETTINGS                                                                                       \
 	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "',"                                  \
@@ -44,7 +45,7 @@
 	" cte_max_recursion_depth = CAST(GREATEST(@@cte_max_recursion_depth, 1000) AS UNSIGNED),"                  \
 	" wait_timeout = CAST(GREATEST(@@wait_timeout, 28800) AS UNSIGNED),"                                       \
 	" net_read_timeout = CAST(GREATEST(@@net_read_timeout, 30) AS UNSIGNED),"                                  \
-	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 60) AS UNSIGNED);"                                \
+	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 28800) AS UNSIGNED);"                             \
 	" SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin"
 
 /* The prepared statements of one connection. A quarter of those that the server allows is left to other programs. */

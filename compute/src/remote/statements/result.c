@@ -3,6 +3,8 @@
  */
 #include "postgres.h"
 
+#include <mysqld_error.h>
+
 #include "access/tupdesc.h"
 #include "catalog/pg_type.h"
 #include "executor/tuptable.h"
@@ -13,6 +15,7 @@
 #include "utils/tuplestore.h"
 
 #include "base/assertion.h"
+#include "base/caught.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
@@ -48,6 +51,7 @@ struct KlusterResult
 	/* Rows that are stored locally. */
 	Tuplestorestate *store;
 	TupleTableSlot *slot;
+	ErrorData *error; /* that follows them; NULL: none */
 	char **values;
 	unsigned long *lengths;
 };
@@ -216,6 +220,8 @@ fetch_stored(KlusterResult *result, char ***values, unsigned long **lengths)
 	bool found = tuplestore_gettupleslot(result->store, true, false, result->slot);
 
 	MemoryContextSwitchTo(caller);
+	if (!found && result->error != NULL)
+		ReThrowError(result->error);
 	if (!found)
 		return KLUSTER_END;
 	slot_getallattrs(result->slot);
@@ -462,20 +468,46 @@ store_row(KlusterResult *result, Tuplestorestate *store, MemoryContext scratch, 
 	MemoryContextReset(scratch);
 }
 
+/* The error about a value belongs to the reader, who may never come to that row. Such a statement changes nothing in its transaction. */
+static void
+store_rows(KlusterResult *result, Tuplestorestate *store, MemoryContext scratch)
+{
+	uint32 held = InterruptHoldoffCount;
+
+	PG_TRY();
+	{
+		char **row;
+		unsigned long *lengths;
+
+		while (fetch(result, true, &row, &lengths) == KLUSTER_ROW)
+			store_row(result, store, scratch, row, lengths);
+	}
+	PG_CATCH();
+	{
+		unsigned int code = kluster_error_code(result->connection);
+
+		if (code != ER_DATA_OUT_OF_RANGE && code != ER_SUBQUERY_NO_1_ROW)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(result->context);
+		result->error = CopyErrorData();
+		kluster_dismiss_error(held);
+		kluster_release_rows(result->connection);
+		result->connection->in_reply = false;
+	}
+	PG_END_TRY();
+}
+
 void
 kluster_store_aside(KlusterResult *result)
 {
 	MemoryContext caller = MemoryContextSwitchTo(result->context);
 	MemoryContext scratch = AllocSetContextCreate(result->context, "kluster row", ALLOCSET_DEFAULT_SIZES);
 	Tuplestorestate *store;
-	char **row;
-	unsigned long *lengths;
 
 	result->busy = true;
 	start_reading(result, true);
 	store = make_store(result);
-	while (fetch(result, true, &row, &lengths) == KLUSTER_ROW)
-		store_row(result, store, scratch, row, lengths);
+	store_rows(result, store, scratch);
 	result->store = store;
 	result->busy = false;
 	MemoryContextDelete(scratch);
