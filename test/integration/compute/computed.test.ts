@@ -5,6 +5,12 @@ import {
   simpleOperations,
   type ComputedStatement,
 } from '../../support/sql/generators/computed-generator.ts';
+import {
+  EdgeGenerator,
+  guestObjects,
+  lazyObjects,
+  precisionTables,
+} from '../../support/sql/generators/edge-generator.ts';
 import { difference, outcomeOf, type Outcome } from '../../support/two-servers.ts';
 
 /** What shards compute must have PostgreSQL's values, scales and errors. */
@@ -85,6 +91,52 @@ test('generated computations give the same values and errors', { timeout: 3_600_
   await pair.run(`RESET ALL; SET TimeZone = 'UTC'; SET jit = off`);
   expect(found.join('\n')).toBe('');
 });
+
+test(
+  'generated searches for values of another precision or type find the same rows',
+  { timeout: 3_600_000 },
+  async () => {
+    const generator = new EdgeGenerator(seed + 2);
+    for (const sql of precisionTables) await pair.run(sql);
+    expect(await differences(Array.from({ length: statements }, () => generator.precision()))).toBe('');
+  },
+);
+
+/** The difference of a statement, or of what `stored` shows after it. */
+async function compareAndUndo(text: string, stored: string): Promise<readonly string[]> {
+  await pair.run('BEGIN');
+  const found = await differences([text, stored]);
+  await pair.run('ROLLBACK');
+  return found === '' ? [] : [found.startsWith(text) ? found : `after ${text}\n${found}`];
+}
+
+test('generated values fail or have effects only if a row needs them', { timeout: 3_600_000 }, async () => {
+  const generator = new EdgeGenerator(seed + 3);
+  const found: string[] = [];
+  for (const sql of lazyObjects) await pair.run(sql);
+  for (let count = 0; count < statements / 4; count += 1) {
+    await pair.run(`SELECT setval('lazy_calls', 1)`);
+    found.push(...(await compareAndUndo(generator.lazy(), `SELECT *, currval('lazy_calls') FROM lazy`)));
+  }
+  expect(found.join('\n')).toBe('');
+});
+
+test(
+  'generated statements of a role that owns nothing have the same rights',
+  { timeout: 3_600_000 },
+  async () => {
+    const generator = new EdgeGenerator(seed + 4);
+    const found: string[] = [];
+    for (const sql of guestObjects) await pair.run(sql);
+    for (let count = 0; count < statements / 4; count += 1) {
+      if (count % 25 === 0) await pair.run(generator.grants());
+      found.push(
+        ...(await compareAndUndo(`SET LOCAL ROLE guest; ${generator.asGuest()}`, 'RESET ROLE; TABLE visit')),
+      );
+    }
+    expect(found.join('\n')).toBe('');
+  },
+);
 
 test('groups, aggregates and orders of computed values are sent', async () => {
   const queries = [
