@@ -183,3 +183,10 @@ do $$ begin execute 'explain analyze select from d where id < 9 and coalesce(n, 
 begin isolation level repeatable read; update d set n = (select n from s) where n > 99; select count(*) from d where id < 9 and coalesce(n, (select 1 / n from s where n = 0)) > 2
 update d set n = (select n from s) where n = 1
 rollback
+
+-- case: extreme-between-finer-times
+create table t (id int primary key, c time(0), at timestamp(0), day date, n numeric(4,1)); create index on t (c); create index on t (at); create index on t (day); create index on t (n); insert into t select g, time '00:00' + g * interval '1 s', timestamp '2024-01-01' + g * interval '1 s', date '2024-01-01' + g, g from generate_series(0, 3) g
+select min(c), max(c) from t where c between '00:00:00.4' and '00:00:02.6'
+select min(at), max(at) from t where at between '2024-01-01 00:00:00.4' and '2024-01-01 00:00:02.6'
+select min(day), max(day) from t where day between timestamp '2024-01-01 01:00' and timestamp '2024-01-03 23:59:59.7'
+select min(n), max(n) from t where n between 0.04 and 2.96

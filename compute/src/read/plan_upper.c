@@ -345,9 +345,6 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 		parse->hasTargetSRFs || parse->limitOption != LIMIT_OPTION_COUNT || input->fdw_private == NULL ||
 		!is_constant_limit(parse->limitCount) || !is_constant_limit(parse->limitOffset))
 		return;
-	/* PostgreSQL computes the columns of the rows that it skips. */
-	if (parse->limitOffset != NULL && contain_volatile_functions((Node *) parse->targetList))
-		return;
 	if (kluster_rel(input)->unordered != NULL)
 	{
 		input = kluster_rel(input)->unordered;
@@ -364,6 +361,9 @@ add_final_paths(PlannerInfo *root, RelOptInfo *input, RelOptInfo *output, FinalP
 		add_limits_of_units(root, input, output, pathkeys, extra);
 		return;
 	}
+	/* PostgreSQL computes the columns of the rows that it skips. */
+	if (parse->limitOffset != NULL && contain_volatile_functions((Node *) parse->targetList))
+		return;
 	limit = palloc0(sizeof(KlusterLimit));
 	limit->count = parse->limitCount;
 	limit->offset = parse->limitOffset;
