@@ -11,7 +11,7 @@
 #include "utils/resowner.h"
 
 #include "base/compat.h"
-#include "read/surroundings.h"
+#include "read/expressions/surroundings.h"
 #include "remote/connection.h"
 #include "read/aggregate_result.h"
 #include "read/query_text.h"

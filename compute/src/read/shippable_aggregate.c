@@ -147,9 +147,6 @@ kluster_aggregate_term(const KlusterScope *scope, const Aggref *aggregate, Klust
 	term->pattern = aggregate->args == NIL && aggregate->aggfilter == NULL
 						? "COUNT(*)"
 						: psprintf("%s(%s$1)", found->remote, is_distinct ? "DISTINCT " : "");
-	/* MySQL would take the extreme from an index, for which it rounds the times in the conditions. */
-	if (found->operand == OPERAND_ORDERED && argument.form == KLUSTER_TIME)
-		term->pattern = psprintf("%s(COALESCE($1))", found->remote);
 	return (!is_distinct || is_distinguished(aggregate, found->operand, &argument)) &&
 		   result_of(aggregate, found->operand, &argument, term);
 }

@@ -7,7 +7,7 @@
 #include "utils/guc_tables.h"
 
 #include "base/compat.h"
-#include "read/surroundings.h"
+#include "read/expressions/surroundings.h"
 
 KlusterSurroundings
 kluster_surroundings(void)
