@@ -35,6 +35,8 @@
 #include "constraints/deferred_key.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/replay/folded_calls.h"
+#include "definitions/roles/lent_rights.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_support.h"
 #include "definitions/statements/ddl_dependencies.h"
@@ -96,6 +98,7 @@ static post_parse_analyze_hook_type other_analysis;
 static emit_log_hook_type other_log;
 static object_access_hook_type other_access;
 static needs_fmgr_hook_type other_needs_hook;
+static fmgr_hook_type other_call;
 static get_relation_info_hook_type other_relation_info;
 static set_rel_pathlist_hook_type other_table_paths;
 static set_join_pathlist_hook_type other_join_paths;
@@ -242,7 +245,16 @@ add_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, R
 static bool
 needs_hook(Oid function)
 {
-	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function);
+	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function) ||
+		   kluster_is_guarded(function);
+}
+
+static void
+around_call(FmgrHookEventType event, FmgrInfo *function, Datum *argument)
+{
+	if (other_call != NULL)
+		other_call(event, function, argument);
+	kluster_guard_call(event, function);
 }
 
 static void
@@ -312,6 +324,7 @@ start_executor(QueryDesc *query, int flags)
 {
 	bool is_outermost = kluster_track_start(query);
 
+	kluster_end_loan_for_query();
 	TRACKED(is_outermost, start_query(query, flags, is_outermost));
 }
 
@@ -393,6 +406,7 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 		kluster_note_dropped_view(object);
 	if (access == OAT_FUNCTION_EXECUTE)
 	{
+		kluster_end_loan_for_function(object);
 		kluster_count_call(object);
 		kluster_refuse_currtid(object);
 	}
@@ -660,6 +674,7 @@ kluster_install_hooks(void)
 	other_log = emit_log_hook;
 	other_access = object_access_hook;
 	other_needs_hook = needs_fmgr_hook;
+	other_call = fmgr_hook;
 	other_relation_info = get_relation_info_hook;
 	other_table_paths = set_rel_pathlist_hook;
 	other_join_paths = set_join_pathlist_hook;
@@ -670,6 +685,7 @@ kluster_install_hooks(void)
 	emit_log_hook = log_message;
 	planner_hook = plan;
 	needs_fmgr_hook = needs_hook;
+	fmgr_hook = around_call;
 	get_relation_info_hook = describe_table;
 	set_rel_pathlist_hook = finish_table_paths;
 	set_join_pathlist_hook = add_join_paths;

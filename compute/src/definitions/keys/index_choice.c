@@ -210,7 +210,7 @@ kluster_keeps_hash_method(void)
 {
 	if (!kluster_is_decided(HASH_DECISION) && kluster_may_add_columns())
 		kluster_decide(HASH_DECISION);
-	return kluster_is_decided(HASH_DECISION);
+	return kluster_is_decided(HASH_DECISION) || kluster_loads_snapshot();
 }
 
 bool

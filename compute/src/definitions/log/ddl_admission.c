@@ -12,6 +12,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_replay.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_shared.h"
@@ -47,7 +48,7 @@ kluster_admit(const char *user, int status)
 		return;
 	while (!kluster_ddl_progress().following || !kluster_is_in_step())
 	{
-		if (GetCurrentTimestamp() >= until)
+		if (GetCurrentTimestamp() >= until || kluster_ddl_has_given_up())
 			refuse();
 		CHECK_FOR_INTERRUPTS();
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 50, PG_WAIT_EXTENSION);

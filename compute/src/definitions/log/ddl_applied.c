@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/parallel.h"
 #include "access/xact.h"
 #include "catalog/pg_authid.h"
 #include "commands/dbcommands.h"
@@ -17,6 +18,7 @@
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
 
+#include "base/assertion.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
@@ -26,6 +28,11 @@
 #include "definitions/log/ddl_session.h"
 #include "base/elevation.h"
 #include "cluster/locks/lock.h"
+#include "definitions/log/ddl_shared.h"
+#include "definitions/log/ddl_snapshot.h"
+#include "definitions/replay/folded_calls.h"
+#include "definitions/replay/known_names.h"
+#include "definitions/roles/lent_rights.h"
 #include "topology/freshness.h"
 
 /*
@@ -56,6 +63,12 @@ kluster_replaying(void)
 	return applying != NULL;
 }
 
+bool
+kluster_loads_snapshot(void)
+{
+	return applying != NULL && applying->is_of_snapshot;
+}
+
 void
 kluster_lock_applying(void)
 {
@@ -67,18 +80,21 @@ kluster_lock_applying(void)
 
 /* Runs as the extension's owner, who owns the row. */
 static uint64
-with_progress(const char *sql, uint64 id, bool store)
+with_progress(const char *scope, uint64 id, bool store)
 {
+	const char *sql = store ? "INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ($1, $2)"
+							  " ON CONFLICT (scope) DO UPDATE SET op_id = EXCLUDED.op_id"
+							: "SELECT op_id FROM kluster.ddl_progress WHERE scope = $1";
 	KlusterElevation elevation = kluster_elevate();
 	uint64 found = 0;
-	Oid types[1] = {INT8OID};
-	Datum values[1] = {Int64GetDatum((int64) id)};
+	Oid types[] = {TEXTOID, INT8OID};
+	Datum values[] = {CStringGetTextDatum(scope), Int64GetDatum((int64) id)};
 	int expected = store ? SPI_OK_INSERT : SPI_OK_SELECT;
 
 	/* The row changes with the DDL of others, which is no conflict for a transaction in REPEATABLE READ. */
 	PushActiveSnapshot(FirstSnapshotSet ? GetLatestSnapshot() : GetTransactionSnapshot());
 	SPI_connect();
-	if (SPI_execute_snapshot(SPI_prepare(sql, store ? 1 : 0, types), values, NULL, GetActiveSnapshot(),
+	if (SPI_execute_snapshot(SPI_prepare(sql, lengthof(types), types), values, NULL, GetActiveSnapshot(),
 							 InvalidSnapshot, false, true, 0) != expected)
 		elog(ERROR, "cannot access kluster.ddl_progress");
 	if (!store && SPI_processed == 1)
@@ -92,41 +108,57 @@ with_progress(const char *sql, uint64 id, bool store)
 uint64
 kluster_applied(void)
 {
-	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'database'", 0, false);
+	return with_progress("database", 0, false);
 }
 
 void
 kluster_store_applied(uint64 id)
 {
-	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('database', $1)"
-						 " ON CONFLICT (scope) DO UPDATE SET op_id = EXCLUDED.op_id",
-						 id, true);
+	(void) with_progress("database", id, true);
 }
 
 uint64
 kluster_node_applied(void)
 {
-	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'node'", 0, false);
+	return with_progress("node", 0, false);
 }
 
 void
 kluster_store_node_applied(uint64 id)
 {
-	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('node', $1)"
-						 " ON CONFLICT (scope) DO UPDATE SET op_id = EXCLUDED.op_id",
-						 id, true);
+	(void) with_progress("node", id, true);
 }
 
 bool
 kluster_has_adopted_roles(void)
 {
-	return with_progress("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'roles'", 0, false) > 0;
+	return with_progress("roles", 0, false) > 0;
 }
 
 void
 kluster_store_adopted_roles(void)
 {
-	(void) with_progress("INSERT INTO kluster.ddl_progress (scope, op_id) VALUES ('roles', $1)", 1, true);
+	(void) with_progress("roles", 1, true);
+}
+
+uint64
+kluster_begun_snapshot(void)
+{
+	return with_progress("snapshot", 0, false);
+}
+
+void
+kluster_store_begun_snapshot(uint64 id)
+{
+	(void) with_progress("snapshot", id, true);
+}
+
+void
+kluster_store_local_change(void)
+{
+	if (with_progress("local", 0, false) == 0)
+		(void) with_progress("local", 1, true);
+	kluster_ddl_note_local_change();
 }
 
 static void
@@ -136,8 +168,9 @@ set_for_entry(const char *name, const char *value)
 }
 
 static void
-execute_source(const char *source)
+execute_source(const void *argument)
 {
+	const char *source = argument;
 	ListCell *cell;
 
 	foreach(cell, pg_parse_query(source))
@@ -146,6 +179,8 @@ execute_source(const char *source)
 		List *queries;
 		ListCell *query;
 
+		if (applying->is_of_snapshot && kluster_execute_for_snapshot(raw, source))
+			continue;
 		kluster_renumber_shards(raw->stmt);
 		PushActiveSnapshot(GetTransactionSnapshot());
 		queries =
@@ -170,6 +205,7 @@ execute_source(const char *source)
 			if (ActiveSnapshotSet())
 				PopActiveSnapshot();
 			CommandCounterIncrement();
+			kluster_restore_way(statement->utilityStmt);
 		}
 	}
 }
@@ -178,7 +214,7 @@ execute_source(const char *source)
 static Oid
 role_of(const char *name)
 {
-	Oid role = get_role_oid(name, true);
+	Oid role = applying->is_of_snapshot && *name == '\0' ? BOOTSTRAP_SUPERUSERID : get_role_oid(name, true);
 
 	if (!OidIsValid(role))
 		ereport(ERROR,
@@ -212,6 +248,28 @@ kluster_replays_restart(void)
 	return applying != NULL && is_only_restart;
 }
 
+/* PostgreSQL lets only parallel workers take the time of another transaction. */
+static void
+set_clock(TimestampTz start)
+{
+	ParallelWorkerNumber = 0;
+	SetParallelStartTimestamps(start, GetCurrentStatementStartTimestamp());
+	ParallelWorkerNumber = -1;
+}
+
+/* Decides nothing again that the first compute node has decided: the time, the meaning of names, and the rights. */
+static void
+execute_as_decided(const char *source, const char *clock)
+{
+	List *hidden = kluster_hide_unseen(kluster_entry_note(KLUSTER_UNSEEN_NOTE));
+
+	if (clock != NULL)
+		set_clock(strtoll(clock, NULL, 10));
+	kluster_tolerate_failing_calls(true);
+	kluster_with_lent_rights(execute_source, source);
+	kluster_show_unseen(hidden);
+}
+
 /*
  * Executes the entry as the user who defined it. It may call functions of this user in a process that was
  * started as superuser. The restricted operation prevents them from becoming superuser again.
@@ -234,7 +292,11 @@ apply_now(const KlusterLoggedEntry *entry)
 	SetSessionAuthorization(session, superuser_arg(session));
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(role, context | SECURITY_RESTRICTED_OPERATION);
-	execute_source(source);
+	/* The search path of an earlier version may have schemas that were closed to the role. */
+	if (entry->is_of_snapshot || kluster_entry_note(KLUSTER_CLOCK_NOTE) != NULL)
+		execute_as_decided(source, kluster_entry_note(KLUSTER_CLOCK_NOTE));
+	else
+		execute_source(source);
 	SetUserIdAndSecContext(user, context);
 	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
 	kluster_apply_decisions();
@@ -258,9 +320,13 @@ keep_locks(void)
 void
 kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 {
+	const char *scope = entry->is_of_snapshot ? "loaded" : "database";
+
+	KLUSTER_ASSERT(applying == NULL && !IsTransactionState());
+	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
 	kluster_lock_applying();
-	if (kluster_applied() < entry->id)
+	if (with_progress(scope, 0, false) < entry->id)
 	{
 		applying = entry;
 		PG_TRY();
@@ -270,9 +336,11 @@ kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 		PG_FINALLY();
 		{
 			applying = NULL;
+			kluster_tolerate_failing_calls(false);
 		}
 		PG_END_TRY();
-		kluster_store_applied(entry->id);
+		KLUSTER_ASSERT(GetUserId() == BOOTSTRAP_SUPERUSERID && !IsSubTransaction());
+		(void) with_progress(scope, entry->id, true);
 		kluster_note_definitions();
 	}
 	if (is_continued)

@@ -28,6 +28,16 @@ extern void kluster_store_node_applied(uint64 id);
 extern bool kluster_has_adopted_roles(void);
 extern void kluster_store_adopted_roles(void);
 
+/* The entry of the snapshot with which this compute node has begun; 0: none. Stored in database postgres. */
+extern uint64 kluster_begun_snapshot(void);
+extern void kluster_store_begun_snapshot(uint64 id);
+
+/* Records that an administrator has changed the definitions of this compute node alone. */
+extern void kluster_store_local_change(void);
+
+/* Is an entry of a snapshot being applied? */
+extern bool kluster_loads_snapshot(void);
+
 /* Token and shard of the entry that is being applied; 0 otherwise. */
 extern uint64 kluster_replay_token(void);
 extern uint32 kluster_replay_shard(void);

@@ -82,6 +82,8 @@ kluster_decide(const char *decision)
 bool
 kluster_follows_new_rule(const char *decision, bool is_wanted)
 {
+	if (kluster_loads_snapshot())
+		return is_wanted;
 	if (is_wanted && !kluster_replaying() && !kluster_is_decided(decision) &&
 		!kluster_store_has_nodes_before(9))
 		kluster_decide(decision);

@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "commands/defrem.h"
 #include "libpq/crypt.h"
@@ -18,6 +19,7 @@
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_session.h"
 #include "definitions/log/ddl_temporary.h"
+#include "definitions/log/ddl_text.h"
 #include "table/table_shape.h"
 
 /* Kinds of objects that exist separately on each server. */
@@ -198,60 +200,21 @@ password_of(Node *statement, const char **role)
 	return NULL;
 }
 
-/*
- * Returns the start and the length of the plain literal after `from`; NULL if the value is written
- * differently.
- */
-static const char *
-plain_literal(const char *from, size_t *length)
-{
-	const char *start;
-	const char *end;
-
-	while (isalpha((unsigned char) *from))
-		from++;
-	while (isspace((unsigned char) *from))
-		from++;
-	if (pg_strncasecmp(from, "password", strlen("password")) == 0)
-		from += strlen("password");
-	while (isspace((unsigned char) *from))
-		from++;
-	if (*from != '\'')
-		return NULL;
-	start = from;
-	for (end = start + 1; *end != '\0'; end++)
-	{
-		if (*end != '\'')
-			continue;
-		if (end[1] != '\'')
-			break;
-		end++;
-	}
-	*length = end - start + 1;
-	return *end == '\0' ? NULL : start;
-}
-
 /* Replaces a password by its verifier, because the log must not contain passwords. */
 static char *
-without_password(Node *statement, const char *source, const char *text, int offset)
+without_password(Node *statement, char *text, int offset)
 {
 	const char *role = NULL;
 	DefElem *password = password_of(statement, &role);
-	const char *literal;
-	size_t length;
 	char *verifier;
 
-	if (password == NULL || get_password_type(strVal(password->arg)) != PASSWORD_TYPE_PLAINTEXT)
-		return pstrdup(text);
-	literal = plain_literal(source + password->location, &length);
-	if (literal == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("the password of a role must be written as an ordinary literal, like 'secret'")));
+	/* An empty password removes the password. */
+	if (password == NULL || *strVal(password->arg) == '\0' ||
+		get_password_type(strVal(password->arg)) != PASSWORD_TYPE_PLAINTEXT)
+		return text;
 	verifier = encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, role, strVal(password->arg));
 	password->arg = (Node *) makeString(verifier);
-	return psprintf("%s'%s'%s", pnstrdup(text, literal - (source + offset)), verifier,
-					literal + length - source - offset + text);
+	return kluster_with_password(text, password->location - offset, verifier);
 }
 
 KlusterLogEntry
@@ -270,8 +233,9 @@ kluster_read_entry(PlannedStmt *planned, const char *source)
 		entry.schema = relation->schemaname != NULL ? relation->schemaname : "";
 	}
 	name_operation(GetCommandTagName(CreateCommandTag(planned->utilityStmt)), &entry);
-	entry.source = without_password(planned->utilityStmt, source, text, (int) (start - source));
-	entry.settings = kluster_session_settings();
+	entry.source = without_password(planned->utilityStmt, text, (int) (start - source));
+	entry.settings = kluster_with_note(kluster_session_settings(), KLUSTER_CLOCK_NOTE,
+									   psprintf(INT64_FORMAT, GetCurrentTransactionStartTimestamp()));
 	return entry;
 }
 

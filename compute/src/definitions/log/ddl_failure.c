@@ -31,6 +31,9 @@ PG_FUNCTION_INFO_V1(kluster_skip_ddl);
 /* up to this number of times. */
 #define DOUBLINGS 5
 
+/* Each of the first two ends sessions that may be in the way (ddl_obstacle.h). */
+#define MOST_LASTING_FAILURES 3
+
 typedef struct Shared
 {
 	LWLock *lock;
@@ -79,7 +82,8 @@ keep_text(char *target, Size room, const char *text)
 }
 
 void
-kluster_ddl_note_failure(uint64 id, const char *database, const char *statement, const char *error)
+kluster_ddl_note_failure(uint64 id, const char *database, const char *statement, const char *error,
+						 bool is_lasting)
 {
 	KlusterDdlFailure *failure = &shared->failure;
 	TimestampTz now = GetCurrentTimestamp();
@@ -87,17 +91,42 @@ kluster_ddl_note_failure(uint64 id, const char *database, const char *statement,
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	if (failure->id != id)
 	{
-		failure->attempts = 0;
+		failure->attempts = failure->lasting = 0;
 		failure->since = now;
 	}
 	failure->id = id;
 	failure->next =
 		TimestampTzPlusMilliseconds(now, SHORTEST_PAUSE_MILLISECONDS << Min(failure->attempts, DOUBLINGS));
 	failure->attempts++;
+	failure->lasting += is_lasting;
 	keep_text(failure->database, sizeof(failure->database), database);
 	keep_text(failure->statement, sizeof(failure->statement), statement);
 	keep_text(failure->error, sizeof(failure->error), error);
 	LWLockRelease(shared->lock);
+}
+
+bool
+kluster_is_passing_error(int code)
+{
+	switch (ERRCODE_TO_CATEGORY(code))
+	{
+		case ERRCODE_CONNECTION_EXCEPTION:
+		case ERRCODE_TRANSACTION_ROLLBACK:
+		case ERRCODE_INSUFFICIENT_RESOURCES:
+		case ERRCODE_OPERATOR_INTERVENTION:
+		case ERRCODE_SYSTEM_ERROR:
+			return true;
+		default:
+			return code == ERRCODE_LOCK_NOT_AVAILABLE || code == ERRCODE_OBJECT_IN_USE;
+	}
+}
+
+bool
+kluster_ddl_has_given_up(void)
+{
+	KlusterDdlFailure failure = kluster_ddl_failure();
+
+	return failure.id != 0 && failure.lasting >= MOST_LASTING_FAILURES;
 }
 
 void
@@ -201,6 +230,7 @@ kluster_skip_ddl(PG_FUNCTION_ARGS)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("entry " UINT64_FORMAT " of the DDL log has been applied meanwhile", id)));
 	record_skip(&failure, reason);
+	kluster_store_local_change();
 	kluster_store_applied(id);
 	ereport(LOG, (errmsg("entry " UINT64_FORMAT " of the DDL log is left out by \"%s\": %s", id,
 						 GetUserNameFromId(GetUserId(), false), text_to_cstring(reason)),

@@ -6,10 +6,13 @@
 #include <signal.h>
 
 #include "access/transam.h"
+#include "access/xact.h"
+#include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "executor/spi.h"
 #include "storage/procarray.h"
 #include "utils/guc.h"
+#include "utils/snapmgr.h"
 
 #include "base/compat.h"
 #include "base/elevation.h"
@@ -27,7 +30,7 @@ static void
 query(const char *sql)
 {
 	SPI_connect();
-	if (SPI_execute(sql, true, 0) != SPI_OK_SELECT)
+	if (SPI_execute(sql, false, 0) < 0)
 		elog(ERROR, "cannot prepare for an entry of the DDL log");
 }
 
@@ -62,6 +65,19 @@ sets_unknown_parameter(Node *statement)
 	return false;
 }
 
+static void
+end_owner_of_schema(int number)
+{
+	const PGPROC *owner = kluster_owner_of_temporary_schema(number);
+	int pid = owner == NULL ? 0 : owner->pid;
+
+	if (pid == 0 || owner->databaseId != MyDatabaseId || !OidIsValid(owner->tempNamespaceId))
+		return;
+	ereport(LOG,
+			(errmsg("ending session %d, because its temporary objects prevent DDL of the cluster", pid)));
+	(void) kill(pid, SIGTERM);
+}
+
 /* The role owned nothing where the entry was made, so it can own only temporary objects here. */
 static void
 end_sessions_of_owner(Oid role)
@@ -73,6 +89,49 @@ end_sessions_of_owner(Oid role)
 	SPI_finish();
 }
 
+/*
+ * The first compute node has checked the rows of a domain. Here PostgreSQL would check temporary tables, which it cannot read,
+ * and materialized views, which may have other rows by now. It finds them by their dependencies.
+ */
+static void
+hide_columns_of_domains(bool hides)
+{
+	query(psprintf(
+		"UPDATE pg_depend SET refclassid = %u FROM pg_type, pg_class WHERE refclassid = %u AND refobjid = pg_type.oid"
+		" AND typtype = 'd' AND classid = %u AND objid = pg_class.oid AND (relpersistence = 't' OR relkind = 'm')",
+		hides ? InvalidOid : TypeRelationId, hides ? TypeRelationId : InvalidOid, RelationRelationId));
+	SPI_finish();
+}
+
+void
+kluster_restore_way(Node *statement)
+{
+	KlusterElevation elevation;
+
+	if (!IsA(statement, AlterDomainStmt))
+		return;
+	elevation = kluster_elevate();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	hide_columns_of_domains(false);
+	PopActiveSnapshot();
+	kluster_end_elevation(&elevation);
+}
+
+void
+kluster_end_temporary_users(void)
+{
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	query(
+		"SELECT DISTINCT substr(nspname, 9) FROM pg_namespace n JOIN pg_depend ON refobjid = n.oid AND refclassid = n.tableoid"
+		" WHERE pg_is_other_temp_schema(n.oid) AND nspname ~ '^pg_temp_'");
+	for (uint64 i = 0; i < SPI_processed; i++)
+		end_owner_of_schema(atoi(SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)));
+	SPI_finish();
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
 void
 kluster_clear_way(Node *statement)
 {
@@ -82,6 +141,8 @@ kluster_clear_way(Node *statement)
 
 	if (needs_libraries)
 		load_libraries();
+	if (IsA(statement, AlterDomainStmt))
+		hide_columns_of_domains(true);
 	if (IsA(statement, CreatedbStmt))
 		TerminateOtherDBBackends(get_database_oid("template1", false));
 	if (IsA(statement, DropRoleStmt))
@@ -130,14 +191,5 @@ kluster_end_sessions_in_way(const ErrorData *failure)
 									failure->sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED))
 		return;
 	for (const char *name = failure->detail; (name = strstr(name, TEMPORARY_SCHEMA)) != NULL; name++)
-	{
-		const PGPROC *owner = kluster_owner_of_temporary_schema(atoi(name + strlen(TEMPORARY_SCHEMA)));
-		int pid = owner == NULL ? 0 : owner->pid;
-
-		if (pid == 0 || owner->databaseId != MyDatabaseId || !OidIsValid(owner->tempNamespaceId))
-			continue;
-		ereport(LOG,
-				(errmsg("ending session %d, because its temporary objects prevent DDL of the cluster", pid)));
-		(void) kill(pid, SIGTERM);
-	}
+		end_owner_of_schema(atoi(name + strlen(TEMPORARY_SCHEMA)));
 }

@@ -20,4 +20,10 @@ extern void kluster_clear_way(Node *statement);
  */
 extern void kluster_end_sessions_in_way(const ErrorData *failure);
 
+/* After the statement: takes back what kluster_clear_way() has changed in the catalogs. */
+extern void kluster_restore_way(Node *statement);
+
+/* The last resort before the node gives up: ends all sessions of this database that have temporary objects. */
+extern void kluster_end_temporary_users(void);
+
 #endif

@@ -42,6 +42,7 @@
 #include "definitions/log/ddl_restored.h"
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_shared.h"
+#include "definitions/log/ddl_snapshot.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
 #include "topology/closure.h"
@@ -73,22 +74,50 @@ typedef struct Order
 	char database[NAMEDATALEN];
 	uint64 after;
 	uint64 up_to;
-	int holder; /* its process id; 0: none */
+	int holder;		 /* its process id; 0: none */
+	uint64 snapshot; /* to which the entries belong; 0: the log */
 } Order;
 
 void (*kluster_after_log_round)(void) = NULL;
 
-/* Records why an entry cannot be applied, and raises the error again. */
+/* The entry that the applier works on, until it is applied or its failure is recorded. */
+static const KlusterLoggedEntry *unfinished = NULL;
+
+/* A failure in a snapshot is shown under the entry of the log at which it was taken. */
+static uint64 loaded_snapshot = 0;
+
 static void
-give_up(const KlusterLoggedEntry *entry, MemoryContext context)
+note_failure(const char *error, bool is_lasting)
+{
+	kluster_ddl_note_failure(unfinished->is_of_snapshot ? loaded_snapshot : unfinished->id,
+							 unfinished->database, unfinished->source, error, is_lasting);
+	unfinished = NULL;
+}
+
+/* Nobody can catch a fatal error. */
+static void
+note_early_end(int code, Datum argument)
+{
+	if (unfinished != NULL)
+		note_failure("the process that applies it has ended; see the log of the server", true);
+}
+
+/* Records why an entry cannot be applied, and ends the process. */
+static void
+give_up(MemoryContext context)
 {
 	ErrorData *failure;
 
 	MemoryContextSwitchTo(context);
 	failure = CopyErrorData();
-	kluster_ddl_note_failure(entry->id, entry->database, entry->source, failure->message);
+	note_failure(failure->message, !kluster_is_passing_error(failure->sqlerrcode));
 	kluster_end_sessions_in_way(failure);
-	PG_RE_THROW();
+	EmitErrorReport();
+	kluster_dismiss_error(0);
+	AbortOutOfAnyTransaction();
+	if (kluster_ddl_failure().lasting == 2)
+		kluster_end_temporary_users();
+	proc_exit(1);
 }
 
 bool
@@ -142,29 +171,39 @@ kluster_ddl_applier_main(Datum argument)
 	StartTransactionCommand();
 	if (!OidIsValid(get_extension_oid("kluster", true)))
 	{
-		kluster_ddl_note_failure(order.after + 1, order.database, "",
-								 "the database has no extension kluster");
+		kluster_ddl_note_failure(order.after + 1, order.database, "", "the database has no extension kluster",
+								 true);
 		ereport(ERROR, (errmsg("database \"%s\" has no extension kluster", order.database)));
 	}
 	MemoryContextSwitchTo(context);
-	entries = kluster_store_entries(order.after, order.up_to, order.database, BATCH);
+	loaded_snapshot = order.snapshot;
+	entries = order.snapshot != 0 ? kluster_snapshot_entries(order.snapshot, order.up_to)
+								  : kluster_store_entries(order.after, order.up_to, order.database, BATCH);
+	on_shmem_exit(note_early_end, 0);
 	CommitTransactionCommand();
 	foreach(cell, entries)
 	{
 		const KlusterLoggedEntry *entry = lfirst(cell);
 
+		if (entry->id <= order.after)
+			continue;
+		unfinished = entry;
 		pgstat_report_activity(STATE_RUNNING, entry->source);
 		debug_query_string = entry->source;
 		PG_TRY();
 		{
-			kluster_apply(entry, is_continued(entries, cell));
+			kluster_apply(entry, !entry->is_of_snapshot && is_continued(entries, cell));
 		}
 		PG_CATCH();
 		{
-			give_up(entry, context);
+			give_up(context);
 		}
 		PG_END_TRY();
-		kluster_ddl_set_applied(entry->id);
+		unfinished = NULL;
+		if (entry->is_of_snapshot)
+			kluster_ddl_note_loaded(entry->id);
+		else
+			kluster_ddl_set_applied(entry->id);
 	}
 	proc_exit(0);
 }
@@ -179,7 +218,9 @@ run_applier(const Order *order)
 							.order = order,
 							.length = sizeof(*order)};
 
-	return kluster_run_worker(&errand) && kluster_ddl_progress().applied >= order->up_to;
+	return kluster_run_worker(&errand) &&
+		   (order->snapshot != 0 ? kluster_ddl_progress().loaded : kluster_ddl_progress().applied) >=
+			   order->up_to;
 }
 
 static bool
@@ -246,6 +287,49 @@ apply_entries(List *entries)
 	return true;
 }
 
+/* A node without definitions begins with the newest snapshot, if there is one. False if it is not complete yet. */
+static bool
+load_snapshot(uint64 applied)
+{
+	/* Only the first entry of a new cluster can come before a snapshot. */
+	static int rounds = 0;
+	MemoryContext context = CurrentMemoryContext;
+	uint64 snapshot;
+	List *parts;
+	ListCell *cell;
+
+	if (rounds > 2)
+		return true;
+	StartTransactionCommand();
+	snapshot = kluster_choose_snapshot(applied);
+	MemoryContextSwitchTo(context);
+	parts = snapshot == 0 ? NIL : kluster_snapshot_parts(snapshot);
+	CommitTransactionCommand();
+	rounds += snapshot == 0 && applied > 0;
+	if (snapshot == 0)
+		return true;
+	kluster_keep_clients_out();
+	if (kluster_ddl_has_to_pause(0))
+		return false;
+	if (parts == NIL)
+	{
+		kluster_ddl_note_failure(snapshot, KLUSTER_HOME_DATABASE, "", "its snapshot was deleted", true);
+		return false;
+	}
+	foreach(cell, parts)
+	{
+		const KlusterSnapshotPart *part = lfirst(cell);
+		Order order = {.after = kluster_ddl_progress().loaded, .up_to = part->last, .snapshot = snapshot};
+
+		strlcpy(order.database, part->database, NAMEDATALEN);
+		if (order.after < order.up_to && !run_applier(&order))
+			return false;
+	}
+	store_position(snapshot);
+	kluster_ddl_set_applied(snapshot);
+	return true;
+}
+
 /* A restored cluster has the intents of the DDL that was running at its moment. */
 static void
 admit_clients(void)
@@ -268,7 +352,7 @@ look_at_log(void)
 	static TimestampTz reported = 0;
 	uint64 newest;
 	uint64 applied = kluster_ddl_progress().applied;
-	bool good = true;
+	bool good;
 	MemoryContext context = CurrentMemoryContext;
 
 	if (!adopted)
@@ -280,7 +364,9 @@ look_at_log(void)
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(context);
 	kluster_ddl_note_newest(newest);
-	if (newest > applied)
+	good = newest <= applied || load_snapshot(applied);
+	applied = kluster_ddl_progress().applied;
+	if (good && newest > applied)
 	{
 		List *entries;
 
@@ -291,6 +377,8 @@ look_at_log(void)
 		MemoryContextSwitchTo(context);
 		good = apply_entries(entries);
 	}
+	if (kluster_ddl_has_given_up() && kluster_ddl_progress().following)
+		kluster_keep_clients_out();
 	applied = kluster_ddl_progress().applied;
 	if (applied != stored)
 		store_position(applied);

@@ -12,6 +12,10 @@
 
 #include "postgres.h"
 
+/* Notes: the start of the transaction, which is the value of 'now'; and see replay/known_names.h. */
+#define KLUSTER_CLOCK_NOTE "at"
+#define KLUSTER_UNSEEN_NOTE "unseen"
+
 /* The settings of this session, for an entry. */
 extern char *kluster_session_settings(void);
 

@@ -84,6 +84,23 @@ kluster_ddl_note_applied(uint64 id)
 }
 
 void
+kluster_ddl_note_loaded(uint64 id)
+{
+	SpinLockAcquire(&shared->mutex);
+	shared->progress.loaded = id;
+	SpinLockRelease(&shared->mutex);
+	kluster_ddl_forget_failure(PG_UINT64_MAX);
+}
+
+void
+kluster_ddl_note_local_change(void)
+{
+	SpinLockAcquire(&shared->mutex);
+	shared->progress.local_changes++;
+	SpinLockRelease(&shared->mutex);
+}
+
+void
 kluster_ddl_note_newest(uint64 newest)
 {
 	SpinLockAcquire(&shared->mutex);

@@ -15,6 +15,8 @@ typedef struct KlusterDdlProgress
 	bool following; /* the log was read and applied completely */
 	/* When `following` last became true. */
 	TimestampTz following_since;
+	uint32 local_changes; /* statements since the start that have changed only this node */
+	uint64 loaded;		  /* the last entry of a snapshot that was applied since the start */
 } KlusterDdlProgress;
 
 extern KlusterDdlProgress kluster_ddl_progress(void);
@@ -28,6 +30,8 @@ extern void kluster_ddl_set_applied(uint64 applied);
  */
 extern void kluster_ddl_note_applied(uint64 id);
 
+extern void kluster_ddl_note_loaded(uint64 id);
+extern void kluster_ddl_note_local_change(void);
 extern void kluster_ddl_note_newest(uint64 newest);
 
 extern void kluster_ddl_note_following(void);

@@ -13,6 +13,8 @@
 
 #include "base/caught.h"
 #include "base/wait_note.h"
+#include "definitions/log/ddl_failure.h"
+#include "definitions/log/ddl_shared.h"
 #include "remote/connection.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
@@ -452,23 +454,18 @@ kluster_store_last_entry(uint64 token, uint64 after)
 											kluster_ddl_log_table(), after, token));
 }
 
-static List *
-read_entries(const char *condition)
+List *
+kluster_store_read_entries(const char *query)
 {
 	KlusterResult *result;
 	char **values;
 	unsigned long *lengths;
 	List *entries = NIL;
 
-	result = kluster_query(
-		kluster_metadata_connection(),
-		psprintf(
-			"SELECT id, txn_id, initiator, target_shard_id, db_name, user_name, role_name, search_path, optype, sql_src"
-			" FROM %s WHERE %s",
-			kluster_ddl_log_table(), condition));
+	result = kluster_query(kluster_metadata_connection(), query);
 	while (kluster_fetch(result, &values, &lengths))
 	{
-		KlusterLoggedEntry *entry = palloc(sizeof(KlusterLoggedEntry));
+		KlusterLoggedEntry *entry = palloc0(sizeof(KlusterLoggedEntry));
 
 		entry->id = strtoull(values[0], NULL, 10);
 		entry->token = strtoull(values[1], NULL, 10);
@@ -486,6 +483,15 @@ read_entries(const char *condition)
 	return entries;
 }
 
+static List *
+read_entries(const char *condition)
+{
+	return kluster_store_read_entries(psprintf(
+		"SELECT id, txn_id, initiator, target_shard_id, db_name, user_name, role_name, search_path, optype, sql_src"
+		" FROM %s WHERE %s",
+		kluster_ddl_log_table(), condition));
+}
+
 List *
 kluster_store_entries(uint64 after, uint64 up_to, const char *database, int limit)
 {
@@ -500,6 +506,25 @@ kluster_store_role_entries(uint64 up_to)
 	return read_entries(psprintf("objtype = 'role_or_group' AND id <= " UINT64_FORMAT " ORDER BY id", up_to));
 }
 
+bool
+kluster_store_has_snapshots(void)
+{
+	static bool found = false;
+
+	found = found || kluster_metadata_has(KLUSTER_SNAPSHOTS);
+	return found;
+}
+
+static const char *
+fault_assignments(void)
+{
+	if (!kluster_store_has_snapshots())
+		return "";
+	return psprintf(", stopped_at = " UINT64_FORMAT ", local_changes = %u",
+					kluster_ddl_has_given_up() ? kluster_ddl_failure().id : 0,
+					kluster_ddl_progress().local_changes);
+}
+
 void
 kluster_store_report(uint64 applied)
 {
@@ -511,24 +536,25 @@ kluster_store_report(uint64 applied)
 	(void) kluster_metadata_execute(
 		psprintf("INSERT INTO %s (cluster_id, comp_id, op_id, seen%s) VALUES (%u, %u, " UINT64_FORMAT
 				 ", CURRENT_TIMESTAMP(3)%s)"
-				 " ON DUPLICATE KEY UPDATE op_id = VALUES(op_id), seen = VALUES(seen)%s",
+				 " ON DUPLICATE KEY UPDATE op_id = VALUES(op_id), seen = VALUES(seen)%s%s",
 				 kluster_metadata_table(PROGRESS), versions ? ", extension_version" : "",
 				 topology->cluster_id, topology->comp_id, applied, versions ? ", '" KLUSTER_VERSION "'" : "",
-				 versions ? ", extension_version = VALUES(extension_version)" : ""));
+				 versions ? ", extension_version = VALUES(extension_version)" : "", fault_assignments()));
 }
 
 char *
 kluster_store_behind(uint64 id)
 {
+	const char *works = kluster_store_has_snapshots() ? " AND stopped_at = 0" : "";
 	const KlusterTopology *topology = kluster_topology();
 
 	return kluster_value(
 		kluster_metadata_connection(),
 		psprintf("SELECT GROUP_CONCAT(comp_id ORDER BY comp_id SEPARATOR ', ') FROM %s WHERE cluster_id = %u"
 				 " AND comp_id <> %u AND op_id < " UINT64_FORMAT
-				 " AND seen > CURRENT_TIMESTAMP(3) - INTERVAL %d SECOND",
+				 " AND seen > CURRENT_TIMESTAMP(3) - INTERVAL %d SECOND%s",
 				 kluster_metadata_table(PROGRESS), topology->cluster_id, topology->comp_id, id,
-				 SILENT_SECONDS));
+				 SILENT_SECONDS, works));
 }
 
 static bool

@@ -106,15 +106,24 @@ typedef struct KlusterLoggedEntry
 	char *search_path;
 	char *operation;
 	char *source;
+	bool is_of_snapshot; /* then `id` counts within the snapshot (ddl_snapshot.h) */
 } KlusterLoggedEntry;
 
 /* At most `limit` entries after `after`, in order. Only entries of this database, unless it is NULL. */
 extern List *kluster_store_entries(uint64 after, uint64 up_to, const char *database, int limit);
 
+/* The entries that a query returns, with the columns of the structure. */
+extern List *kluster_store_read_entries(const char *query);
+
 /* All entries about roles up to this one, in order. */
 extern List *kluster_store_role_entries(uint64 up_to);
 
-/* Reports the position of this node to the other compute nodes. */
+#define KLUSTER_SNAPSHOTS "kluster_ddl_snapshots"
+
+/* Does the manager take snapshots, and make compute nodes anew? */
+extern bool kluster_store_has_snapshots(void);
+
+/* Reports the position of this node to the other compute nodes, and its faults to the manager. */
 extern void kluster_store_report(uint64 applied);
 
 /* Names of running compute nodes that have not applied `id`, separated by commas; NULL if there are none. */

@@ -101,7 +101,8 @@ are_temporary_statistics(List *name)
 {
 	Oid statistics = OidIsValid(own_schema()) ? get_statistics_object_oid(name, true) : InvalidOid;
 
-	return OidIsValid(statistics) && is_temporary_oid(StatisticsGetRelation(statistics, false));
+	return OidIsValid(statistics) &&
+		   (is_qualified_as_temporary(name) || is_temporary_oid(StatisticsGetRelation(statistics, false)));
 }
 
 /* `object`: as the parser gives it for DROP, COMMENT, GRANT and others. */
@@ -225,7 +226,8 @@ creates_temporary(Node *statement)
 		{
 			Node *from = linitial(castNode(CreateStatsStmt, statement)->relations);
 
-			return IsA(from, RangeVar) && kluster_is_temporary_relation(castNode(RangeVar, from));
+			return is_qualified_as_temporary(castNode(CreateStatsStmt, statement)->defnames) ||
+				   (IsA(from, RangeVar) && kluster_is_temporary_relation(castNode(RangeVar, from)));
 		}
 		default:
 			return false;
@@ -309,18 +311,6 @@ check_like(const TableLikeClause *like)
 				 errdetail("Other compute nodes do not have this table."), errhint("Leave INCLUDING out.")));
 }
 
-/* table.column%TYPE leaves no dependency on the table. */
-static void
-check_type(const TypeName *type)
-{
-	if (type != NULL && type->pct_type && is_temporary_object(OBJECT_COLUMN, (Node *) type->names))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("a permanent function cannot take the type of temporary column %s",
-						NameListToString(type->names)),
-				 errdetail("Other compute nodes do not have this column."), errhint("Name the type.")));
-}
-
 void
 kluster_check_temporary_sources(Node *statement)
 {
@@ -333,11 +323,11 @@ kluster_check_temporary_sources(Node *statement)
 		foreach(cell, castNode(CreateStmt, statement)->tableElts)
 			if (IsA(lfirst(cell), TableLikeClause))
 				check_like(lfirst(cell));
-	if (!IsA(statement, CreateFunctionStmt))
-		return;
-	check_type(castNode(CreateFunctionStmt, statement)->returnType);
-	foreach(cell, castNode(CreateFunctionStmt, statement)->parameters)
-		check_type(lfirst_node(FunctionParameter, cell)->argType);
+	if (IsA(statement, CreateTrigStmt) &&
+		kluster_is_temporary_relation(castNode(CreateTrigStmt, statement)->constrrel))
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("a trigger of a permanent table cannot name a temporary table"),
+						errhint("Leave FROM out.")));
 }
 
 /* The rows of pg_depend that refer to an object or to its columns. */

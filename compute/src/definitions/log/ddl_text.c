@@ -8,6 +8,7 @@
 #include "common/keywords.h"
 #include "lib/stringinfo.h"
 #include "parser/scanner.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -194,6 +195,10 @@ settle_bound(Text *text, const PartitionBoundSpec *written, Oid partition)
 	stored = SysCacheGetAttr(RELOID, row, Anum_pg_class_relpartbound, &is_null);
 	if (is_null || (bound = bound_text(stored)) == NULL)
 		return;
+	if (!Array_nulls && strstr(bound, "NULL") != NULL && strchr(bound, '{') != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("the bound of a partition cannot have an array with NULL while array_nulls is off")));
 	first = token_at(text, written->location);
 	end = after_parentheses(text, first);
 	replace(text, first, written->strategy == PARTITION_STRATEGY_RANGE ? after_parentheses(text, end) : end,
@@ -300,4 +305,59 @@ kluster_settled_text(const PlannedStmt *planned, const char *source)
 	else if (IsA(statement, AlterTableStmt))
 		settle_attachment(&text, castNode(AlterTableStmt, statement));
 	return text.copied == 0 ? NULL : psprintf("%s%s", text.out.data, text.original + text.copied);
+}
+
+char *
+kluster_with_password(const char *statement, int location, const char *verifier)
+{
+	Text text = {.original = statement};
+	int literal = token_at(&text, location);
+
+	initStringInfo(&text.out);
+	literal += begins_with(&text, literal, "password") ? 1 : 2;
+	replace(&text, literal, literal + (begins_with(&text, literal + 1, "uescape") ? 3 : 1),
+			psprintf("'%s'", verifier));
+	return psprintf("%s%s", text.out.data, statement + text.copied);
+}
+
+/* The relation that a token names; InvalidOid if it is no such name. */
+static Oid
+relation_at(Text *text, int token)
+{
+	int start = position_of(text, token);
+	List *names;
+
+	if (!SplitIdentifierString(pnstrdup(text->original + start, position_of(text, token + 1) - start), '.',
+							   &names) ||
+		list_length(names) != 1)
+		return InvalidOid;
+	return RelnameGetRelid(linitial(names));
+}
+
+void
+kluster_check_temporary_names(const char *statement)
+{
+	Text text = {.original = statement};
+	Oid schema;
+	Oid toast;
+
+	GetTempNamespaceState(&schema, &toast);
+	if (!OidIsValid(schema))
+		return;
+	scan(&text);
+	for (int token = 1; token + 2 < list_length(text.tokens); token++)
+	{
+		/* The other compute nodes do not convert rows. */
+		if (begins_with(&text, 0, "alter") && begins_with(&text, token, "using"))
+			return;
+		if (!begins_with(&text, token + 1, ".") || begins_with(&text, token - 1, "."))
+			continue;
+		if (begins_with(&text, token, "pg_temp.") ||
+			(begins_with(&text, token + 3, "%") && begins_with(&text, token + 4, "type") &&
+			 get_rel_namespace(relation_at(&text, token)) == schema))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("a statement about permanent objects cannot name a temporary one"),
+					 errdetail("Other compute nodes do not have the temporary objects of this session.")));
+	}
 }

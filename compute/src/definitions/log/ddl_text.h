@@ -26,4 +26,10 @@ extern void kluster_append_column(StringInfo out, Form_pg_attribute column);
  */
 extern char *kluster_settled_text(const PlannedStmt *planned, const char *source);
 
+/* Replaces the value of the PASSWORD clause at `location`. */
+extern char *kluster_with_password(const char *statement, int location, const char *verifier);
+
+/* Refuses a text for the log that names a temporary object without depending on it. */
+extern void kluster_check_temporary_names(const char *statement);
+
 #endif

@@ -11,7 +11,9 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/assertion.h"
 #include "base/caught.h"
+#include "definitions/log/ddl_session.h"
 #include "remote/transactions/commit_log.h"
 #include "remote/connection.h"
 #include "remote/statements/branch.h"
@@ -359,6 +361,7 @@ kluster_work_log(const KlusterLogEntry *entry)
 	MemoryContext caller;
 	Entry *copy;
 
+	KLUSTER_ASSERT(!kluster_replaying() && entry->source != NULL);
 	kluster_work_begin();
 	caller = MemoryContextSwitchTo(work.context);
 	copy = palloc(sizeof(Entry));
@@ -371,7 +374,11 @@ kluster_work_log(const KlusterLogEntry *entry)
 	copy->entry.shard = entry->shard;
 	copy->entry.user = kept(GetUserNameFromId(GetSessionUserId(), false));
 	copy->entry.role = kept(GetUserNameFromId(GetUserId(), false));
-	copy->entry.search_path = kept(GetConfigOption("search_path", false, false));
+	copy->entry.search_path =
+		kept(entry->search_path != NULL ? entry->search_path : GetConfigOption("search_path", false, false));
+	copy->entry.names = (KlusterNames){copyObject(entry->names.words), list_copy(entry->names.schemas),
+									   list_copy(entry->names.known)};
+	copy->entry.seen = entry->seen;
 	copy->owner = GetCurrentSubTransactionId();
 	work.entries = lappend(work.entries, copy);
 	MemoryContextSwitchTo(caller);
@@ -496,6 +503,24 @@ take_turn(void)
 						errhint("Try again.")));
 }
 
+static void
+note_unseen_objects(void)
+{
+	ListCell *cell;
+
+	foreach(cell, work.append.entries)
+	{
+		KlusterLogEntry *entry = lfirst(cell);
+		bool is_overtaken = entry->names.words != NIL && entry->seen != kluster_ddl_progress().applied;
+		const char *unseen = is_overtaken ? kluster_unseen_objects(&entry->names) : NULL;
+
+		if (unseen != NULL)
+			entry->settings =
+				MemoryContextStrdup(work.context,
+									kluster_with_note(entry->settings, KLUSTER_UNSEEN_NOTE, unseen));
+	}
+}
+
 /* Appends the definitions to the log, in a MySQL transaction that stays open. */
 static void
 append_to_log(void)
@@ -518,6 +543,7 @@ append_to_log(void)
 	if (!work.is_exclusive)
 		take_turn();
 	kluster_lock_applying();
+	note_unseen_objects();
 	kluster_insist(attempt_append, &work.append);
 	kluster_store_applied(work.appended);
 }

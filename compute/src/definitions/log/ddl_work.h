@@ -43,6 +43,7 @@
 #include "datatype/timestamp.h"
 
 #include "cluster/locks/lock.h"
+#include "definitions/replay/known_names.h"
 #include "remote/transactions/commit_log.h"
 #include "table/table_shape.h"
 
@@ -129,7 +130,10 @@ typedef struct KlusterLogEntry
 	/* Set by kluster_work_log(), because the transaction may change them before its commit. */
 	const char *user; /* of the session */
 	const char *role;
-	const char *search_path;
+	const char *search_path; /* unless it is set already */
+
+	KlusterNames names; /* empty for a statement of the extension */
+	uint64 seen;		/* the last entry that this node had when it read the names */
 } KlusterLogEntry;
 
 /* Adds an entry to the log when the transaction commits. */

@@ -112,8 +112,9 @@ is_about_roles(Node *statement)
 		case T_GrantRoleStmt:
 			return true;
 		case T_AlterRoleSetStmt:
-			/* Not for FROM CURRENT, because the settings would be those of another user. */
-			return castNode(AlterRoleSetStmt, statement)->setstmt->kind != VAR_SET_CURRENT;
+			/* FROM CURRENT would take the settings of another user, and RESET ALL resets more for a superuser. */
+			return castNode(AlterRoleSetStmt, statement)->setstmt->kind != VAR_SET_CURRENT &&
+				   castNode(AlterRoleSetStmt, statement)->setstmt->kind != VAR_RESET_ALL;
 		case T_RenameStmt:
 			return castNode(RenameStmt, statement)->renameType == OBJECT_ROLE;
 		default:

@@ -19,6 +19,7 @@
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite_online.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_claim.h"
 #include "definitions/statements/ddl_create.h"
 #include "definitions/statements/ddl_scope.h"
@@ -117,6 +118,18 @@ claim_referenced(Claim *claim, Node *element)
 					ACL_REFERENCES);
 }
 
+/* The other compute nodes copy the indexes and comments that the model has at the commit. */
+static void
+claim_model(Claim *claim, const TableLikeClause *like)
+{
+	int before = list_length(claim->names);
+
+	if (like->options != 0)
+		claim_table(claim, like->relation, NoLock, false, ACL_SELECT);
+	if (list_length(claim->names) > before)
+		((KlusterLock *) llast(claim->names))->mode = ShareLock;
+}
+
 static void
 claim_creation(Claim *claim, const CreateStmt *statement)
 {
@@ -129,7 +142,10 @@ claim_creation(Claim *claim, const CreateStmt *statement)
 		claim_own(claim, lfirst(cell),
 				  statement->partbound != NULL ? AccessExclusiveLock : ShareUpdateExclusiveLock, false);
 	foreach(cell, statement->tableElts)
-		claim_referenced(claim, lfirst(cell));
+		if (IsA(lfirst(cell), TableLikeClause))
+			claim_model(claim, lfirst(cell));
+		else
+			claim_referenced(claim, lfirst(cell));
 }
 
 static LOCKMODE
@@ -226,8 +242,15 @@ claim_object(Claim *claim, ObjectType type, Node *object, LOCKMODE mode)
 {
 	List *names = object != NULL && IsA(object, List) ? castNode(List, object) : NIL;
 
+	/* Of GRANT, which anybody with a privilege can run. */
 	if (object != NULL && IsA(object, RangeVar))
-		claim_own(claim, castNode(RangeVar, object), mode, false);
+	{
+		bool is_own = OidIsValid(kluster_named_relation(castNode(RangeVar, object))) &&
+					  may_lock(kluster_named_relation(castNode(RangeVar, object)), ACL_NO_RIGHTS);
+
+		claim_table(claim, castNode(RangeVar, object), mode, false,
+					is_own ? ACL_NO_RIGHTS : ACL_ALL_RIGHTS_RELATION | ACL_USAGE);
+	}
 	else if (names != NIL && is_relation(type))
 		claim_own(claim, makeRangeVarFromNameList(names), mode, false);
 	else if (list_length(names) > 1 && is_part_of_table(type))

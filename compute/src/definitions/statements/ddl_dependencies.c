@@ -139,7 +139,7 @@ lock_referenced(Oid class, Oid object)
 }
 
 static void
-lock_for(Relation catalog, const ObjectAddress *dependent)
+lock_for(Relation catalog, const ObjectAddress *dependent, const char *source)
 {
 	/* PostgreSQL reports a default by its column. */
 	Oid object = dependent->classId == AttrDefaultRelationId
@@ -159,13 +159,28 @@ lock_for(Relation catalog, const ObjectAddress *dependent)
 
 		if (dependency->deptype == DEPENDENCY_NORMAL && dependency->refobjid >= FirstNormalObjectId &&
 			TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
+		{
+			if (source != NULL && strstr(source, psprintf("'%u'::reg", dependency->refobjid)) != NULL)
+				ereport(ERROR,
+						(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						 errmsg("a definition cannot name an object by its OID %u", dependency->refobjid),
+						 errdetail("Each compute node has its own OIDs."), errhint("Write the name.")));
 			lock_referenced(dependency->refclassid, dependency->refobjid);
+		}
 	}
 	systable_endscan(scan);
 }
 
+/* The relation that has the name may be gone when the other compute nodes come to the entry. */
+static bool
+was_skipped(const Node *statement)
+{
+	return dependents == NIL &&
+		   (IsA(statement, CreateStmt) || IsA(statement, IndexStmt) || IsA(statement, CreateSeqStmt));
+}
+
 void
-kluster_lock_dependencies(void)
+kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry)
 {
 	Relation catalog;
 	ListCell *cell;
@@ -173,7 +188,11 @@ kluster_lock_dependencies(void)
 	CommandCounterIncrement();
 	catalog = table_open(DependRelationId, AccessShareLock);
 	foreach(cell, dependents)
-		lock_for(catalog, lfirst(cell));
+		lock_for(catalog, lfirst(cell), entry->source);
 	table_close(catalog, AccessShareLock);
+	if (was_skipped(statement))
+		entry->source = NULL;
+	else if (entry->source != NULL)
+		kluster_complete_names(&entry->names, dependents);
 	kluster_forget_dependents();
 }

@@ -11,14 +11,19 @@
 
 #include "nodes/nodes.h"
 
+#include "definitions/log/ddl_work.h"
+
 /* Before the outermost statement: locks the objects that it takes away from others, where PostgreSQL does not. */
 extern void kluster_begin_dependencies(Node *statement);
 
 /* Records an object that the statement has created or changed. */
 extern void kluster_note_dependent(Oid class, Oid object, int column);
 
-/* After the statement: locks what these objects need. Raises 40001 if another transaction has taken it away. */
-extern void kluster_lock_dependencies(void);
+/*
+ * After the statement: locks what these objects need. Raises 40001 if another transaction has taken it away.
+ * Completes the entry, or takes its text away if IF NOT EXISTS has skipped the statement.
+ */
+extern void kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry);
 
 /* After an error. */
 extern void kluster_forget_dependents(void);

@@ -94,7 +94,7 @@ kluster_note_events(KlusterLogEntry *entry)
 bool
 kluster_are_events_off(void)
 {
-	return is_own_ddl || kluster_replays_restart() ||
+	return is_own_ddl || kluster_replays_restart() || kluster_loads_snapshot() ||
 		   (kluster_replaying() && kluster_entry_note(NOTE) != NULL);
 }
 

@@ -24,12 +24,15 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_parameter.h"
+#include "definitions/log/ddl_shared.h"
+#include "definitions/log/ddl_snapshot.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/placement/partition_group.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_online.h"
+#include "definitions/roles/lent_rights.h"
 #include "definitions/roles/role_rights.h"
 #include "definitions/roles/server_access.h"
 #include "definitions/sequences/sequence_store.h"
@@ -99,6 +102,7 @@ log_entry(KlusterLogEntry *entry, const PlannedStmt *written, const char *source
 	settled = kluster_settled_text(written, source);
 	if (settled != NULL)
 		entry->source = settled;
+	kluster_check_temporary_names(entry->source);
 	entry->shard = kluster_defining.created_at;
 	entry->settings = kluster_with_decisions(entry->settings);
 	kluster_work_log(entry);
@@ -163,6 +167,9 @@ define_and_log(const KlusterCall *call)
 			kluster_claim(call->planned->utilityStmt);
 		/* Permissions may have changed while it has waited. */
 		check_rights(call);
+		entry.seen = kluster_ddl_progress().applied;
+		entry.names = kluster_read_names(entry.source);
+		entry.search_path = kluster_path_text(&entry.names);
 	}
 	if (outermost)
 		kluster_begin_dependencies(call->planned->utilityStmt);
@@ -174,7 +181,7 @@ define_and_log(const KlusterCall *call)
 		kluster_define(call, &entry);
 		kluster_sequences_defined();
 		if (outermost)
-			kluster_lock_dependencies();
+			kluster_lock_dependencies(call->planned->utilityStmt, &entry);
 		kluster_spread_locks();
 		if (outermost)
 			kluster_rewrite_outgrown_tables();
@@ -277,6 +284,12 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 {
 	KlusterCall call = {planned,	 source,	  read_only,  context, parameters,
 						environment, destination, completion, next};
+
+	kluster_end_loan_for_statement(planned->utilityStmt, context == PROCESS_UTILITY_QUERY ||
+															 context == PROCESS_UTILITY_QUERY_NONATOMIC);
+	if (kluster_yield_to_applications(planned->utilityStmt))
+		return;
+	kluster_note_local_ddl(planned->utilityStmt);
 
 	if (IsA(planned->utilityStmt, AlterTableStmt) && kluster_is_in_cluster() && !kluster_replaying() &&
 		!kluster_asks_for_distribution(castNode(AlterTableStmt, planned->utilityStmt)) &&

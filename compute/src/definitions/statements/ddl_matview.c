@@ -13,26 +13,10 @@
 #include "utils/resowner.h"
 
 #include "base/caught.h"
+#include "definitions/log/ddl_failure.h"
 #include "definitions/statements/ddl_matview.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
-
-/* Can the next attempt succeed with the same rows? Then the entry fails, and is repeated. */
-static bool
-is_transient(int code)
-{
-	switch (ERRCODE_TO_CATEGORY(code))
-	{
-		case ERRCODE_CONNECTION_EXCEPTION:
-		case ERRCODE_TRANSACTION_ROLLBACK:
-		case ERRCODE_INSUFFICIENT_RESOURCES:
-		case ERRCODE_OPERATOR_INTERVENTION:
-		case ERRCODE_SYSTEM_ERROR:
-			return true;
-		default:
-			return code == ERRCODE_LOCK_NOT_AVAILABLE;
-	}
-}
 
 static bool
 succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
@@ -59,7 +43,7 @@ succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
 		kluster_dismiss_error(held);
 		RollbackAndReleaseCurrentSubTransaction();
 		CurrentResourceOwner = owner;
-		if (is_transient(error->sqlerrcode))
+		if (kluster_is_passing_error(error->sqlerrcode))
 			ReThrowError(error);
 		ereport(WARNING, (errmsg("materialized view \"%s\" fails on this compute node: %s", view->relname,
 								 error->message)));

@@ -10,6 +10,7 @@
 #include "tcop/tcopprot.h"
 #include "utils/lsyscache.h"
 
+#include "definitions/roles/lent_rights.h"
 #include "definitions/views/view_format.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
@@ -72,20 +73,27 @@ kluster_loading_query(Query *query)
 	return query;
 }
 
+static void
+read_content(const void *argument)
+{
+	const ReturnSetInfo *result = argument;
+	KlusterResult *parts =
+		kluster_query(kluster_ddl_connection(kluster_first_mirror()),
+					  psprintf("SELECT bytes FROM %s ORDER BY part", parts_of(loaded_content)));
+
+	loaded_content = 0;
+	kluster_read_view_parts(parts, result->setDesc, result->setResult);
+	kluster_close(parts);
+}
+
 Datum
 kluster_stored_view_rows(PG_FUNCTION_ARGS)
 {
-	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
-	KlusterResult *parts;
-
 	if (loaded_content == 0)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("only the process that applies the DDL log can call this function")));
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
-	parts = kluster_query(kluster_ddl_connection(kluster_first_mirror()),
-						  psprintf("SELECT bytes FROM %s ORDER BY part", parts_of(loaded_content)));
-	loaded_content = 0;
-	kluster_read_view_parts(parts, result->setDesc, result->setResult);
-	kluster_close(parts);
+	/* A regclass can name a table in a schema that is closed to the owner of the view. */
+	kluster_with_lent_rights(read_content, fcinfo->resultinfo);
 	return (Datum) 0;
 }
