@@ -192,6 +192,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       hostaddr,
       version: options.version ?? 'unknown',
       startedAt: new Date(),
+      secret: keys.storage,
       stateDirectory,
     });
     addCertificateRoutes(server, { machine: instances.engines.certificate, watch, keys });

@@ -148,3 +148,5 @@ export function parsePaths(body: unknown): readonly string[] {
   throwIfAny(paths.flatMap((path, index) => pathBreaks(`paths[${String(index)}]`, path)));
   return paths;
 }
+
+export const DefinitionsBody = Type.Object({ application: Type.String({ minLength: 1, maxLength: 63 }) });

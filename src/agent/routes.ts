@@ -1,26 +1,29 @@
 import { machine } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import type { AgentDescription, InstanceSpec, MachineStats } from '../core/agent-protocol.ts';
+import { snapshotDeadlineMs } from '../core/definition-snapshot.ts';
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../core/ids.ts';
 import { instanceSize } from '../engines/instance-spec.ts';
 import { readPart } from '../system/plain-file.ts';
+import { seal } from '../trust/core/seal.ts';
 import {
   AccountsBody,
   CpuLimitRequest,
+  DefinitionsBody,
   FormerSettingBody,
   HeldBody,
   MoveBody,
+  parseBody,
+  parsePaths,
+  parsePortCheck,
+  parseTargets,
   RemakeBody,
   RestartBody,
   SaveTransactionsBody,
   StopBody,
   TakeOverBody,
   VersionBody,
-  parseBody,
-  parsePaths,
-  parsePortCheck,
-  parseTargets,
 } from './bodies.ts';
 import { capabilityOf } from './instances/engines.ts';
 import type { EventStreams } from './event-stream.ts';
@@ -41,6 +44,8 @@ export interface RouteOptions {
   readonly version: string;
   readonly startedAt: Date;
   readonly stateDirectory: string;
+  /** Encrypts replies that have passwords. */
+  readonly secret: string;
 }
 
 /** In bytes; maximum part of a table file in one reply. */
@@ -186,4 +191,12 @@ function machineRoutes(server: FastifyInstance, options: RouteOptions): void {
 export function addRoutes(server: FastifyInstance, options: RouteOptions): void {
   instanceRoutes(server, options);
   machineRoutes(server, options);
+  server.post<WithId>('/v1/instances/:id/definitions', async ({ params, body }) => {
+    const take = capabilityOf(options.instances.find(idOf(params)).engine, 'snapshotDefinitions');
+    const snapshot = await take(
+      parseBody(DefinitionsBody, body).application,
+      AbortSignal.timeout(snapshotDeadlineMs),
+    );
+    return { sealed: seal(options.secret, 'definitions', JSON.stringify(snapshot)) };
+  });
 }

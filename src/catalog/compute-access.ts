@@ -45,9 +45,10 @@ const definitionTables = {
   // For the follower of a standby cluster, which uses this account.
   kluster_followed_moves: 'SELECT, INSERT, UPDATE, DELETE',
   kluster_closure: 'SELECT',
+  kluster_ddl_snapshots: 'SELECT',
 } as const;
 /** Exists only since this version, so accounts of earlier versions lack it. */
-const newestTable = 'kluster_closure';
+const newestTable = 'kluster_ddl_snapshots';
 
 const anyHost = '%';
 const definitionWaitSeconds = 5;

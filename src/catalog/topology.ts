@@ -129,7 +129,9 @@ export class Topologies {
          JOIN kluster_topology AS wanted ON wanted.cluster_id = comp.db_cluster_id AND wanted.generation <= ?
          JOIN kluster_topology_applied AS applied
            ON applied.comp_node_id = comp.id AND applied.generation >= wanted.generation
-          SET comp.status = 'active' WHERE comp.id = ? AND comp.status = 'inactive'`,
+          SET comp.status = 'active' WHERE comp.id = ? AND comp.status = 'inactive'
+          AND NOT EXISTS (SELECT 1 FROM kluster_all_ddl_progress
+                           WHERE cluster_id = comp.db_cluster_id AND comp_id = comp.id AND stopped_at <> 0)`,
       [generation, id],
     );
   }

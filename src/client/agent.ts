@@ -1,3 +1,4 @@
+import Value from 'typebox/value';
 import type { IncomingMessage } from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
 import { isDeadlineError, linkedSignal, withDeadline } from '../core/abort.ts';
@@ -25,6 +26,7 @@ import type {
   StopRequest,
   Strays,
 } from '../core/agent-protocol.ts';
+import { DefinitionSnapshot, snapshotDeadlineMs } from '../core/definition-snapshot.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import { errorText, isErrorName, KlusterError } from '../core/errors/kluster-error.ts';
 import type { InstanceId } from '../core/ids.ts';
@@ -280,6 +282,23 @@ export class AgentClient {
   async holdClients(id: InstanceId, isHeld: boolean, options?: CallOptions): Promise<void> {
     const path = instancePath(id, '/held');
     await this.#call({ method: 'PUT', path, body: { isHeld }, deadlineMs: quickMs }, options);
+  }
+
+  /** @param application the role for applications */
+  async snapshotDefinitions(
+    id: InstanceId,
+    application: string,
+    options?: CallOptions,
+  ): Promise<DefinitionSnapshot> {
+    const path = instancePath(id, '/definitions');
+    const { sealed } = await this.#call<{ sealed: string }>(
+      { method: 'POST', path, body: { application }, deadlineMs: snapshotDeadlineMs },
+      options,
+    );
+    return Value.Parse(
+      DefinitionSnapshot,
+      JSON.parse(unseal(this.#connection.shared, 'definitions', sealed)),
+    );
   }
 
   /** Lets a pooler replace its connections to the compute node. */

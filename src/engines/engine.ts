@@ -4,6 +4,7 @@ import type {
   SavedTransactions,
   SaveTransactionsRequest,
 } from '../core/agent-protocol.ts';
+import type { DefinitionSnapshot } from '../core/definition-snapshot.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import type { MysqlFigure, PostgresFigure } from '../core/figures.ts';
 import type { Metric } from '../core/metrics.ts';
@@ -258,6 +259,8 @@ export interface EngineCapabilities {
   readonly reconnect?: (signal: AbortSignal) => Promise<void>;
   /** Lets the running server use the size of its specification. Missing if the manager does this, or a restart. */
   readonly useSize?: (signal: AbortSignal) => Promise<void>;
+  /** For a compute node. `application`: the manager's role for applications. */
+  readonly snapshotDefinitions?: (application: string, signal: AbortSignal) => Promise<DefinitionSnapshot>;
   /** Missing if the engine has no metrics. */
   readonly exporter?: EngineExporter;
 }

@@ -15,6 +15,7 @@ import { updateColdbackPeriod } from '../backups/missions/backup/update-period.t
 import { createBackupStorage } from '../backups/missions/backup-storage/create.ts';
 import { deleteBackupStorage } from '../backups/missions/backup-storage/delete.ts';
 import { updateBackupStorage } from '../backups/missions/backup-storage/update.ts';
+import { rebuildComp } from '../missions/rebuild-comp.ts';
 import { changeTable } from '../moves/missions/change-table/mission.ts';
 import { checkIndexesMission } from '../moves/missions/indexes/check-indexes.ts';
 import { rebuildIndexesMission } from '../moves/missions/indexes/rebuild-indexes.ts';
@@ -100,6 +101,7 @@ const plainMissions: readonly AnyMission<Services>[] = [
   addComps,
   deleteShard,
   deleteComp,
+  rebuildComp,
   setPoolers,
   updateInstanceCgroup,
   controlInstance,

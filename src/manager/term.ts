@@ -26,6 +26,7 @@ import { managementNow } from '../queries/management.ts';
 import { startAlarmMessages } from './alarms/alarm-messages.ts';
 import { startAlarms } from './alarms/alarm-watch.ts';
 import { startBackups } from '../backups/manager/start-backups.ts';
+import { DefinitionWatch } from './definition-watch.ts';
 import { EventLog } from './events/event-log.ts';
 import { jobChanges } from './events/topology-changes.ts';
 import { TopologyWatch } from './events/topology-watch.ts';
@@ -313,6 +314,7 @@ export class Term {
     const watching = { ...this.#options, onLostLeadership };
     this.#startWatches([
       ['watch of ways back', watchWaysBack(watching, services)],
+      ['watch of definitions', new DefinitionWatch(watching, services)],
       ...watchImports(watching, services),
       ...watchPairs(watching, services),
     ]);

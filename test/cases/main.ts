@@ -5,19 +5,21 @@ import { parseArgs } from 'node:util';
 import type { ClientConfig } from 'pg';
 import { errorText } from '../../src/core/errors/kluster-error.ts';
 import { engineUser } from '../../src/engines/installation/installation.ts';
+import type { SqlAddress } from '../../src/engines/sql.ts';
 import { defaultHomeDirectory } from '../../src/manager/home.ts';
 import { status, succeeds } from '../support/command-line.ts';
 import { startPostgresIn } from '../support/postgres-process.ts';
 import { reservePort } from '../support/run/reserved-port.ts';
 import { readCases, type SqlCase } from '../support/sql-cases/case-file.ts';
 import { compareCase, type CaseServers } from '../support/sql-cases/compare-case.ts';
+import { definitionDifferences } from '../support/sql-cases/same-definitions.ts';
 
 const usage = 'npm run cases -- FILE… [--case NAME] [--cluster NAME] [--home DIRECTORY]';
 
 /** npm runs scripts in the root of the project. */
 const typedPath = (path: string): string => resolve(process.env['INIT_CWD'] ?? '.', path);
 
-async function computeNodes(home: string, wanted: string | undefined): Promise<CaseServers['nodes']> {
+async function computeNodes(home: string, wanted: string | undefined): Promise<Omit<CaseServers, 'plain'>> {
   const { clusters } = await status(home);
   const [cluster, another] = clusters.filter(
     (one) =>
@@ -27,21 +29,33 @@ async function computeNodes(home: string, wanted: string | undefined): Promise<C
     throw new Error(
       `name one of these clusters with --cluster: ${clusters.map((one) => one.nick_name).join(', ')}`,
     );
-  const configOf = async (index: number): Promise<ClientConfig> => {
+  const configOf = async (index: number, account = ['--application']): Promise<ClientConfig> => {
     const choice = [
       '--cluster',
       String(cluster.cluster_id),
       '--comp',
       String(cluster.comps.at(index)?.comp_id),
     ];
-    const url = new URL((await succeeds(home, 'url', '--application', ...choice)).trim());
+    const url = new URL((await succeeds(home, 'url', ...account, ...choice)).trim());
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     const authority = url.searchParams.get('sslrootcert');
     const ssl = authority !== null && { ca: await readFile(authority, 'utf8') };
     return { host: url.hostname.replaceAll(/[[\]]/g, ''), port: Number(url.port), user, password, ssl };
   };
   if (cluster.comps.length < 2) console.log('The cluster has one compute node, so both sessions use it.');
-  return [await configOf(0), await configOf(-1)];
+  return {
+    nodes: [await configOf(0), await configOf(-1)],
+    async compareNodes(databases) {
+      const addressOf = async (index: number): Promise<SqlAddress> => {
+        const { host = '', port = 0, user = '', password } = await configOf(index, []);
+        return { hostaddr: host, port, user, password: String(password) };
+      };
+      return definitionDifferences(await addressOf(0), await addressOf(-1), {
+        application: (await configOf(0)).user ?? '',
+        databases,
+      });
+    },
+  };
 }
 
 async function runCases(
@@ -87,7 +101,7 @@ async function main(): Promise<number> {
     const { port } = await reservePort('127.0.0.1');
     const plain = await startPostgresIn(directory, { hostaddr: '127.0.0.1', port });
     try {
-      return await runCases(cases, { nodes, plain: plain.address }, stop.signal);
+      return await runCases(cases, { ...nodes, plain: plain.address }, stop.signal);
     } finally {
       await plain.stop();
     }

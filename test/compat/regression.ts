@@ -2,13 +2,14 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPostgres } from '../../src/engines/installation/installation.ts';
 import type { SqlAddress } from '../../src/engines/sql.ts';
+import { definitionDifferences, withNodeFromSnapshot } from '../support/sql-cases/same-definitions.ts';
 import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
 import { Judge } from './judge.ts';
 import { regressionDatabase, RegressionSession } from './psql.ts';
 import { regressionRecords, type Results } from './recorded.ts';
 import { report } from './report.ts';
 import { testFiles } from './schedule.ts';
-import { runStatements, withServers } from './servers.ts';
+import { runStatements, withSecondComputeNode, withServers } from './servers.ts';
 import { regressionTests, type RegressionTests } from './sources.ts';
 
 /** As PostgreSQL's own test driver sets them. */
@@ -22,6 +23,9 @@ const settings = [
   "timezone_abbreviations = 'Default'",
 ];
 
+/** The servers of these tests have no such role. */
+const application = 'application';
+
 export interface RegressionOrder {
   /** Names of test files; empty: all. */
   readonly chosen: readonly string[];
@@ -31,23 +35,42 @@ export interface RegressionOrder {
   readonly details: string | undefined;
 }
 
-/** Runs PostgreSQL's regression tests on both servers. Sets the exit code if a verdict is worse than the recorded one. */
+/**
+ * Runs PostgreSQL's regression tests on both servers. Sets the exit code if a verdict is worse than the recorded one, or if another
+ * compute node has other definitions.
+ */
 export async function runRegression({ chosen, records, details }: RegressionOrder): Promise<void> {
   const tests = await regressionTests(await findPostgres());
   const files = await testFiles(tests, chosen);
   const results: Results = {};
-  await withServers(async ({ plain, compute }, directory) => {
+  await withServers(async ({ plain, compute }, directory, engines) => {
     const sessions = {
       plain: await sessionOn(plain, tests, join(directory, 'printed', 'plain')),
       compute: await sessionOn(compute, tests, join(directory, 'printed', 'compute')),
     };
     const judge = new Judge();
-    for (const file of files) {
-      const judged = await judgeFile(sessions, judge, file);
-      results[file.name] = resultOf(judged);
-      if (details !== undefined) await writeFile(join(details, file.name), detailsOf(judged));
-      report(file.name, results, regressionRecords);
-    }
+    const reported = new Set<string>();
+    const compareWith = async (other: SqlAddress): Promise<void> => {
+      for (const difference of await definitionDifferences(compute, other, {
+        application,
+        databases: ['postgres', regressionDatabase],
+      })) {
+        if (!reported.has(difference)) console.log(difference);
+        reported.add(difference);
+        process.exitCode = 1;
+      }
+    };
+    await withSecondComputeNode(engines, directory, async (second) => {
+      for (const file of files) {
+        const judged = await judgeFile(sessions, judge, file);
+        results[file.name] = resultOf(judged);
+        if (details !== undefined) await writeFile(join(details, file.name), detailsOf(judged));
+        report(file.name, results, regressionRecords);
+        await compareWith(second);
+      }
+      console.log('a compute node from a snapshot');
+      await withNodeFromSnapshot(engines, { directory, application }, compareWith);
+    });
   });
   if (records) await regressionRecords.write(results);
 }

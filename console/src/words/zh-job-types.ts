@@ -36,6 +36,7 @@ export const zhJobTypes: Readonly<Record<string, string>> = {
   add_shards: '为集群添加分片',
   add_comps: '为集群添加计算节点',
   delete_shard: '从集群中删除没有表的分片',
+  rebuild_comp: '用其他计算节点的定义重新创建一个计算节点',
   delete_comp: '从集群中删除计算节点',
   resize_cluster: '更改运行中集群各节点的内存、连接数或处理器核数',
   set_poolers: '在集群的计算节点旁安装或移除连接池',

@@ -1,4 +1,5 @@
 import type { TObject } from 'typebox';
+import { storeSnapshot } from '../../catalog/logs/definition-snapshots.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../core/ids.ts';
 import { quoteIdentifier } from '../../engines/mysql/session/quote.ts';
@@ -10,8 +11,8 @@ import { clusterScope, type Credential } from '../../trust/catalog/credentials.t
 import { definitionsLock, lockDefinitions } from '../../catalog/logs/definitions-lock.ts';
 import { columnsOf, type ClusterDefinitions } from '../../catalog/logs/definitions.ts';
 import { DefinitionIntent, LoggedDefinition, SharedSequence } from '../../core/definition-rows.ts';
-import type { ShardNumbers } from '../core/shard-numbers.ts';
-import { restoredLog } from './restored-log.ts';
+import { withShardNumbers, type ShardNumbers } from '../core/shard-numbers.ts';
+import { beginningOfLog, restoredLog } from './restored-log.ts';
 
 export interface AdoptingCluster {
   readonly id: ClusterId;
@@ -61,6 +62,7 @@ export async function adoptDefinitions(
     if (adopted !== null) return adopted;
     await session.query('START TRANSACTION');
     await writeDefinitions(session, cluster, { ...definitions, log: [...log] });
+    await adoptSnapshot(session, cluster, definitions);
     const [newest] = await session.rows(
       `SELECT COALESCE(MAX(id), 0) AS id FROM ${quoteIdentifier(definitionLogTable(cluster.name))}`,
     );
@@ -139,6 +141,30 @@ async function writeDefinitions(
       const shard = shards.get(Number(intent.shard_id));
       return shard === undefined ? [] : [{ ...intent, shard_id: String(shard) }];
     }),
+  );
+}
+
+/** After the log, whose entries have got other ids. */
+async function adoptSnapshot(
+  session: SqlSession,
+  { id, name, shards }: AdoptingCluster,
+  { snapshot, applicationRoles }: ClusterDefinitions,
+): Promise<void> {
+  if (snapshot === undefined) return;
+  const [ids = {}] = await session.rows(
+    `SELECT MIN(id) AS first, MAX(id) AS last FROM (
+       SELECT id FROM ${quoteIdentifier(definitionLogTable(name))} WHERE sql_src <> ? ORDER BY id LIMIT ?) AS covered`,
+    [initialDefinition, String(beginningOfLog(applicationRoles).length + snapshot.entry)],
+  );
+  const parts = snapshot.parts.map(({ database, items }) => ({
+    database,
+    items: items.map((item) => ({ ...item, source: withShardNumbers(item.source, shards) })),
+  }));
+  await storeSnapshot(
+    session,
+    id,
+    { ...snapshot, parts, entry: numberOf(ids, 'last') },
+    numberOf(ids, 'first') - 1,
   );
 }
 

@@ -6,6 +6,7 @@ import { quoteIdentifier } from '../../engines/mysql/session/quote.ts';
 import { scramVerifier } from '../../trust/engines/postgres/scram.ts';
 import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../../engines/sql.ts';
 import { definitionLogTable } from './cluster-logs.ts';
+import { readSnapshot, StoredSnapshot } from './definition-snapshots.ts';
 
 /** All definitions of a cluster in the metadata database. */
 export const ClusterDefinitions = Type.Object({
@@ -14,6 +15,8 @@ export const ClusterDefinitions = Type.Object({
   log: Type.Array(LoggedDefinition),
   sequences: Type.Array(SharedSequence),
   intents: Type.Array(DefinitionIntent),
+  /** Its `entry` counts the entries of `log`. */
+  snapshot: Type.Optional(StoredSnapshot),
 });
 export type ClusterDefinitions = Static<typeof ClusterDefinitions>;
 
@@ -28,11 +31,13 @@ export async function readDefinitions(
   clusterName: string,
   id: ClusterId,
 ): Promise<ClusterDefinitions> {
+  const log = await readEntries(session, definitionLogTable(clusterName), { after: 0 });
+  const snapshot = await readSnapshot(session, id);
+  const covered = log.findIndex((logged) => logged.id === snapshot?.entry) + 1;
   return {
     applicationRoles: await readApplicationRoles(session, id),
-    log: (await readEntries(session, definitionLogTable(clusterName), { after: 0 })).map(
-      ({ entry }) => entry,
-    ),
+    log: log.map(({ entry }) => entry),
+    ...(snapshot !== undefined && covered > 0 && { snapshot: { ...snapshot, entry: covered } }),
     sequences: await readSequences(session, id),
     intents: await readIntents(session, id),
   };

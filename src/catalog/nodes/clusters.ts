@@ -57,6 +57,7 @@ const removals = [
   'DELETE FROM node_map_master WHERE cluster_id = ?',
   'DELETE FROM kluster_all_ddl_intents WHERE cluster_id = ?',
   'DELETE FROM kluster_all_ddl_progress WHERE cluster_id = ?',
+  'DELETE FROM kluster_all_ddl_snapshots WHERE cluster_id = ?',
   'DELETE FROM kluster_all_members WHERE cluster_id = ?',
   'DELETE FROM kluster_all_lockers WHERE cluster_id = ?',
   'DELETE FROM kluster_all_lock_answers WHERE cluster_id = ?',

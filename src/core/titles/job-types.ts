@@ -22,6 +22,7 @@ export const jobTypeTitles: Readonly<Record<string, Title>> = {
   add_shards: ['Add shards', '添加分片'],
   add_comps: ['Add compute nodes', '添加计算节点'],
   delete_shard: ['Remove a shard', '移除分片'],
+  rebuild_comp: ['Rebuild a compute node', '重建计算节点'],
   delete_comp: ['Remove a compute node', '移除计算节点'],
   set_poolers: ['Add or remove poolers', '添加或移除连接池'],
   update_instance_cgroup: ['Limit the CPU of a node', '限制节点的 CPU'],

@@ -46,10 +46,13 @@ export async function awaitDefinitions(
 ): Promise<void> {
   let last = -1;
   for (let moved = performance.now(); ; await sleep(pollMs, signal)) {
-    const [row] = await session.rows('SELECT applied::float8, following FROM kluster.ddl_position()');
+    const [row] =
+      await session.rows(`SELECT applied::float8, following, NOT following AND EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'kluster applier'
+              AND wait_event_type IS DISTINCT FROM 'Lock') AS is_working FROM kluster.ddl_position()`);
     const applied = row === undefined ? 0 : numberOf(row, 'applied');
     if (applied >= upTo && row?.['following'] === true) return;
-    if (applied !== last) moved = performance.now();
+    // The position stands still while a snapshot is loaded.
+    if (applied !== last || row?.['is_working'] === true) moved = performance.now();
     last = applied;
     const failing = await readFailingDefinition(session);
     if (failing !== null && failing.attempts >= patientAttempts) {
@@ -65,4 +68,15 @@ export async function awaitDefinitions(
       );
     }
   }
+}
+
+/** The entry of the snapshot with which the compute node has begun. Not above 0 if it has begun with the log. */
+export async function begunSnapshot(session: SqlSession): Promise<number> {
+  const [row] = await session.rows("SELECT op_id FROM kluster.ddl_progress WHERE scope = 'snapshot'");
+  return row === undefined ? 0 : numberOf(row, 'op_id');
+}
+
+/** For a compute node that has no topology yet. */
+export async function forbidSnapshots(session: SqlSession): Promise<void> {
+  await session.query("INSERT INTO kluster.ddl_progress VALUES ('snapshot', -1) ON CONFLICT DO NOTHING");
 }

@@ -3,7 +3,7 @@ import { inEachDatabase } from './indexes.ts';
 
 /** Tables on shards are shown as ordinary ones, but have no file. Oids below 16384 are PostgreSQL's own. */
 const selectTables = `
-  SELECT relation.oid::regclass::text AS name FROM pg_class AS relation
+  SELECT relation.oid::regclass::text AS name, pg_relation_size(relation.oid) > 0 AS has_rows FROM pg_class AS relation
    WHERE relkind = 'r' AND relfilenode <> 0 AND relpersistence <> 't' AND relation.oid >= 16384
      AND relnamespace NOT IN (SELECT oid FROM pg_namespace WHERE nspname = 'kluster')
      AND NOT EXISTS (SELECT FROM pg_depend
@@ -54,8 +54,14 @@ const selectDefinitions = `
      AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = class AND objid = id AND deptype IN ('e', 'i'))`;
 
 /** In words, for a message. */
-async function localDataIn(session: SqlSession, database: string): Promise<readonly string[]> {
-  const tables = await session.rows(selectTables);
+async function localDataIn(
+  session: SqlSession,
+  database: string,
+  withEmptyTables: boolean,
+): Promise<readonly string[]> {
+  const tables = (await session.rows(selectTables)).filter(
+    (row) => withEmptyTables || row['has_rows'] === true,
+  );
   const others = await session.rows(selectObjects);
   const [objects = {}] = await session.rows('SELECT count(*)::float8 AS count FROM pg_largeobject_metadata');
   return [
@@ -66,8 +72,16 @@ async function localDataIn(session: SqlSession, database: string): Promise<reado
 }
 
 /** Data that only this compute node has. Neither the shards nor the DDL log can give them to a new one. */
-export const readLocalData = async (address: SqlAddress, signal: AbortSignal): Promise<readonly string[]> =>
-  (await inEachDatabase(address, signal, localDataIn)).flat();
+export const readLocalData = async (
+  address: SqlAddress,
+  signal: AbortSignal,
+  { withEmptyTables = true } = {},
+): Promise<readonly string[]> =>
+  (
+    await inEachDatabase(address, signal, (session, database) =>
+      localDataIn(session, database, withEmptyTables),
+    )
+  ).flat();
 
 /** In words that are the same on all compute nodes that have the object. */
 export async function readDefinitionNames(

@@ -2,6 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Client } from 'pg';
+import type { DefinitionSnapshot } from '../../core/definition-snapshot.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { exporterPortOffset } from '../../core/exporter-port.ts';
 import { pause } from '../../core/timing.ts';
@@ -24,6 +25,7 @@ import { postgresFigureSources } from './metrics/figures.ts';
 import { readPostgresMetrics } from './metrics/read-metrics.ts';
 import { postgresLayout, type PostgresLayout } from './layout.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
+import { takeSnapshot } from './snapshots/take-snapshot.ts';
 import type { PostgresInstanceSpec } from './spec.ts';
 import { postgresTemplate } from './template.ts';
 
@@ -180,6 +182,22 @@ export class PostgresInstance implements EngineInstance {
     }
     return this.#input.ofMajor(Number.parseInt(made, 10));
   }
+
+  readonly snapshotDefinitions = async (
+    application: string,
+    signal: AbortSignal,
+  ): Promise<DefinitionSnapshot> => {
+    const login = { host: this.#layout.sockets, port: this.#input.spec.port, user: localRole };
+    try {
+      return await takeSnapshot({ installation: await this.#installation(), login, application, signal });
+    } catch (error) {
+      throw new KlusterError(
+        'definitions_not_applied',
+        `the definitions of ${this.#input.id} cannot be read: ${errorText(error)}`,
+        { cause: error },
+      );
+    }
+  };
 
   async probe(signal: AbortSignal): Promise<void> {
     await this.#withSession({ signal, connectMs }, (session) => session.query('SELECT 1'));

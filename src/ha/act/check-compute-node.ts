@@ -25,9 +25,10 @@ export async function checkComputeNode(
   catalog: Catalog,
   id: ComputeNodeId,
   signal: AbortSignal,
+  { isRoutine = false } = {},
 ): Promise<void> {
   const { database, topologies } = catalog;
-  await pushTopology(catalog, id, signal);
+  await pushTopology(catalog, id, signal, { isRoutine });
   const wanted = await database.read((sql) => topologies.wanted(sql, id), signal);
   const failures = await Promise.all(wanted.topology.shards.map((shard) => readShard(wanted, shard, signal)));
   const own: string[] = [];

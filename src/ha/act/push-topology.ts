@@ -14,9 +14,16 @@ const limits = { connectTimeoutMs: 2000, statementTimeoutMs: 10_000 };
  * Sends a compute node the current topology of its cluster and records that the node has it. Can be repeated
  * and run in parallel: an older topology never replaces a newer one.
  */
-export async function pushTopology(catalog: Catalog, id: ComputeNodeId, signal: AbortSignal): Promise<void> {
+export async function pushTopology(
+  catalog: Catalog,
+  id: ComputeNodeId,
+  signal: AbortSignal,
+  { isRoutine = false } = {},
+): Promise<void> {
   const { database, topologies } = catalog;
-  const { topology, at, access } = await database.read((sql) => topologies.wanted(sql, id), signal);
+  const { topology, at, access, status } = await database.read((sql) => topologies.wanted(sql, id), signal);
+  // A job may be making the node anew. With its topology it would apply DDL before it has its roles.
+  if (isRoutine && status === 'manual_stop') return;
   const generation = await access.postgres(at, signal, (session) => applyTopology(session, topology), limits);
   await noteGeneration(catalog, topology, { generation, signal });
 }

@@ -136,7 +136,9 @@ export class ComputeWatch {
 
   async #send(id: ComputeNodeId, signal: AbortSignal): Promise<NextCheck> {
     const watched = this.#comps.get(id);
-    await withDeadline(pushDeadlineMs, signal, (bounded) => pushTopology(this.#options.catalog, id, bounded));
+    await withDeadline(pushDeadlineMs, signal, (bounded) =>
+      pushTopology(this.#options.catalog, id, bounded, { isRoutine: true }),
+    );
     if (watched === undefined) return spread(quietIntervalMs);
     const { comp, failures } = watched;
     if (failures > 0)
@@ -166,7 +168,9 @@ export class ComputeWatch {
     if (watched === undefined) return spread(proofIntervalMs);
     const { comp } = watched;
     try {
-      await withDeadline(proofDeadlineMs, signal, (bounded) => checkComputeNode(catalog, id, bounded));
+      await withDeadline(proofDeadlineMs, signal, (bounded) =>
+        checkComputeNode(catalog, id, bounded, { isRoutine: true }),
+      );
     } catch (error) {
       if (signal.aborted || isStaleEpoch(error)) throw error;
       return this.#notProved(watched, error, signal);

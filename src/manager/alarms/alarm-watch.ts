@@ -1,4 +1,5 @@
 import type { Problem } from '../../catalog/history/alarms.ts';
+import { definitionStates } from '../../catalog/logs/definition-states.ts';
 import { withDeadline } from '../../core/abort.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
 import type { ManagersJson } from '../../core/api/rest-types.ts';
@@ -9,13 +10,14 @@ import { readPairs } from '../../standby/queries/list-pairs.ts';
 import type { Resources } from '../../system/resources.ts';
 import { repeatInTerm } from '../repeat-in-term.ts';
 import {
+  problemOfBlockedShard,
   problemOfImport,
   problemOfJob,
   problemOfWayBack,
   problemsOf,
+  problemsOfDefinitions,
   problemsOfManagement,
   problemsOfPairs,
-  problemOfBlockedShard,
 } from './problems.ts';
 import { blockedShards } from '../../catalog/logs/blocked-shards.ts';
 
@@ -49,13 +51,14 @@ export function startAlarms(
   const lasting = new LastingProblems();
   let stored: string | undefined;
   const check = async (bounded: AbortSignal): Promise<void> => {
-    const { failed, ways, imports, pairs, blocked } = await catalog.database.read(
+    const { failed, ways, imports, pairs, blocked, definitions } = await catalog.database.read(
       async (sql) => ({
         failed: await failedJobs(sql),
         ways: await catalog.waysBack.list(sql),
         imports: troubledImports(await catalog.imports.watched(sql)),
         pairs: await readPairs(catalog, sql),
         blocked: await blockedShards(sql),
+        definitions: await definitionStates(sql),
       }),
       bounded,
     );
@@ -69,6 +72,7 @@ export function startAlarms(
         ...imports.filter((one) => !one.is_stopped).map((one) => problemOfImport(one)),
       ]),
       ...imports.filter((one) => one.is_stopped).map((one) => problemOfImport(one)),
+      ...definitions.flatMap((state) => problemsOfDefinitions(state)),
       ...failed.map((job) => problemOfJob(job)),
       ...ways.filter(({ status }) => status === 'failed').map((way) => problemOfWayBack(way)),
     ];

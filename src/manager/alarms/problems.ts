@@ -1,5 +1,6 @@
 import type { Problem } from '../../catalog/history/alarms.ts';
 import type { Later } from '../../catalog/later-work.ts';
+import type { DefinitionState } from '../../catalog/logs/definition-states.ts';
 import { faultText, isDown, judgeCluster } from '../../core/health.ts';
 import type { AlarmType } from '../../core/api/alarm-json.ts';
 import type { Topology } from '../../core/api/replay-topology.ts';
@@ -152,6 +153,29 @@ export function problemOfBlockedShard({ clusterId, shardId, reason }: BlockedSha
     },
   };
   return problem;
+}
+
+export function problemsOfDefinitions({
+  clusterId,
+  id,
+  difference,
+  ...at
+}: DefinitionState): readonly Problem[] {
+  if (difference === null) return [];
+  const info = {
+    cluster_id: String(clusterId),
+    ...serverInfo(at, `the compute node has other definitions than its cluster: ${difference}`),
+  };
+  const problem: Lasting = {
+    ...nowhere,
+    key: `definitions:${String(id)}`,
+    type: 'comp_node_exception',
+    level: 'ERROR',
+    clusterId,
+    computeNodeId: id,
+    info,
+  };
+  return [problem];
 }
 
 /** An import that has stopped, or whose changes do not flow. */

@@ -2,9 +2,10 @@ import { clusterId, computeNodeId, instanceId } from '../../core/ids.ts';
 import { parallel, pointOfNoReturn, serial, type Group } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { checkComputeNode } from '../../ha/act/check-compute-node.ts';
-import { connectStep } from '../clusters/connect-compute-node.ts';
+import { connectComputeNode, connectStep } from '../clusters/connect-compute-node.ts';
 import { raiseConnectionLimits } from '../clusters/connection-limits.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
+import { awaitServing, definitionsDeadlineMs } from '../clusters/remake-compute-node.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { startComputeNode } from '../clusters/start-compute-node.ts';
 import { updateComputeNode } from '../clusters/update-compute-nodes.ts';
@@ -15,7 +16,7 @@ import { recordComps } from './steps/record-comps.ts';
 
 /**
  * 1. Start the compute nodes and record them as being created.
- * 2. Send them the topology and check that they read every shard.
+ * 2. Send them the topology and check that they read every shard. Wait until they have all definitions.
  * 3. Raise the connection limits of the shards and of the metadata servers.
  * 4. Start a proxy and a pooler beside each, if the cluster has them.
  * 5. Point of no return: make the compute nodes active and send the new topology to all compute nodes.
@@ -33,7 +34,15 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
     parallel(
       'connect',
       'connect the compute nodes to the shards',
-      orders.map((order, index) => connectStep(order, idOf(index))),
+      orders.map((order, index) => ({
+        ...connectStep(order, idOf(index)),
+        deadlineMs: definitionsDeadlineMs,
+        async run(context: Context) {
+          await connectComputeNode(context.services, idOf(index)(context), context.signal);
+          await awaitServing(context, idOf(index)(context));
+          return null;
+        },
+      })),
     ),
     {
       kind: 'step',

@@ -49,7 +49,13 @@ export async function connectComputeNode(
   )
     await access.postgres(at, signal, (session) => requireClosable(session, at));
   const { application } = await readClusterAccounts(services, topology.cluster_id, signal);
-  await access.postgres(at, signal, (session) => defineApplicationRole(session, application));
+  await access.postgres(at, signal, async (session) => {
+    // With its topology the node has begun to apply DDL, which may have changed the role.
+    const begun = await session.rows('SELECT FROM kluster.cluster(), pg_roles WHERE rolname = $1', [
+      application.user,
+    ]);
+    if (begun.length === 0) await defineApplicationRole(session, application);
+  });
   if (await catalog.database.read(usesXpanel, signal)) {
     await access.postgres(at, signal, defineXpanelRole);
     await catalog.database.write((sql) => recordXpanelRole(sql, id, application), signal);

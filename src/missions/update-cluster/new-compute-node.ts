@@ -8,6 +8,8 @@ import { isPassingFault } from '../../jobs/retry.ts';
 import type { ClusterSettings } from '../clusters/cluster-settings.ts';
 import { connectComputeNode } from '../clusters/connect-compute-node.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
+import { refreshSnapshot } from '../clusters/refresh-snapshot.ts';
+import { awaitServing } from '../clusters/remake-compute-node.ts';
 import { startComputeInstance } from '../clusters/start-compute-node.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import { removeInstance } from '../nodes/instances.ts';
@@ -69,7 +71,10 @@ export async function makeComputeNode(context: Context, made: NewComputeNode): P
   try {
     const node = (await findRecord(context, made)) ?? (await start(context, made));
     await services.catalog.clusterLogs.addComputeNode(made.clusterName, node.id, signal);
+    // The new version may refuse statements of the log whose objects are gone.
+    await refreshSnapshot(context, clusterId(made.clusterId), { isUrgent: true });
     await connectComputeNode(services, node.id, signal);
+    await awaitServing(context, node.id);
     await requireDefinitions(context, made, node);
   } catch (error) {
     if (signal.aborted || isPassingFault(error)) throw error;

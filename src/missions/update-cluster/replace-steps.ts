@@ -7,6 +7,7 @@ import { serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { catalogStep } from '../catalog-step.ts';
 import type { Context } from '../clusters/orders.ts';
+import { definitionsDeadlineMs } from '../clusters/remake-compute-node.ts';
 import { deleteCompSteps } from '../delete-comp.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import { restartRetry } from '../nodes/instances.ts';
@@ -25,9 +26,6 @@ import {
 import { localDataObstacles } from './prepare-compute.ts';
 import { viewOf } from './survey.ts';
 
-/** In ms; a new compute node applies all DDL that the cluster has ever run. */
-const definitionsMs = 24 * 3_600_000;
-
 /** Shows that the new version accepts the definitions and settings, while the update of the shards can still be undone. */
 export function trialStep(model: NewComputeNode): Step<Services> {
   const made = {
@@ -39,7 +37,7 @@ export function trialStep(model: NewComputeNode): Step<Services> {
     key: 'try_postgres',
     title: `try the definitions of the cluster on PostgreSQL ${made.old.to}`,
     weight: 3,
-    deadlineMs: definitionsMs,
+    deadlineMs: definitionsDeadlineMs,
     retry: restartRetry,
     async run(context) {
       // An earlier attempt may have removed only a part.
@@ -89,7 +87,7 @@ function addStep(made: NewComputeNode): Step<Services> {
     key: 'add',
     title: `start a new compute node on ${made.old.hostaddr}, and let it apply all definitions`,
     weight: 3,
-    deadlineMs: definitionsMs,
+    deadlineMs: definitionsDeadlineMs,
     async run(context) {
       await makeComputeNode(context, made);
       // The first check may have been weeks ago.

@@ -45,7 +45,8 @@ export function compareComp(
 ): readonly Finding[] {
   const where = `cluster ${String(clusterId)} ${comp.name} ${colonAddress(comp)}`;
   const byStatus = compareStatus(where, { status: comp.status, answers: answer !== null, failure });
-  if (byStatus !== null || answer === null) return byStatus ?? [];
+  if (answer === null) return byStatus ?? [];
+  if (byStatus !== null) return [...definitions(where, answer), ...byStatus];
   return [
     ...answer.missingRoles.map((role) => finding('role_missing', where, `the server lacks the role ${role}`)),
     ...answer.harmfulSettings.map((why) => finding('variable_harmful', where, why)),

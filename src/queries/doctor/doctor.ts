@@ -6,6 +6,7 @@ import { sleep } from '../../core/timing.ts';
 import { defineImmediateJob } from '../../jobs/immediate.ts';
 import type { Services } from '../../jobs/services.ts';
 import { compare, type Comparison } from './compare.ts';
+import { examineDefinitions } from './examine-definitions.ts';
 import { examineIndexes } from './examine-indexes.ts';
 import type { Facts } from './facts.ts';
 import type { Finding } from './findings.ts';
@@ -63,18 +64,19 @@ export const doctor = defineImmediateJob<Services>()({
       () => examine(services, cluster, signal),
       () => sleep(settleMs, signal),
     );
-    const indexes = await examineIndexes(services, facts, {
-      readMs: began + readUntilMs - performance.now(),
-      signal,
-    });
-    const findings = [...settled.findings, ...indexes.findings];
+    const limits = { readMs: began + readUntilMs - performance.now(), signal };
+    const [indexes, definitions] = await Promise.all([
+      examineIndexes(services, facts, limits),
+      examineDefinitions(services, facts, limits),
+    ]);
+    const findings = [...settled.findings, ...definitions.findings, ...indexes.findings];
     const isAsked = ({ locks }: { readonly locks: readonly string[] }): boolean =>
       cluster === undefined ||
       ['cluster', 'indexes'].some((kind) => locks.includes(`${kind}:${String(cluster)}`));
     const report: DoctorJson = {
       clean: findings.length === 0 && unseen.length === 0,
       findings,
-      notices: [...settled.notices, ...indexes.notices],
+      notices: [...settled.notices, ...definitions.notices, ...indexes.notices],
       not_seen: unseen,
       jobs_under_way: facts.catalog.jobs.filter(isAsked).map(({ id, jobType, phase }) => ({
         job_id: String(id),

@@ -70,7 +70,10 @@ const remedies = {
   route_dead: 'Read the error. If the shard itself works, restart the compute node.',
   ddl_blocked: blockedShardRemedy,
   definition_failing:
-    'The compute node applies no later DDL. Remove the cause of the error, or skip the statement there with kluster.skip_ddl().',
+    'The compute node applies no later DDL. If the error lasts, the manager makes the node anew. If this job fails too, remove the cause of the error.',
+  definitions_differ:
+    'The manager makes the node anew, unless it only has additional objects from kluster.local_ddl. kluster rebuild-comp does it in any case.',
+  definitions_not_compared: 'Run the doctor again when no DDL runs.',
   role_missing:
     'Applications cannot log in. Create the role on the compute node, or remove the node and add it again.',
   log_table_missing:

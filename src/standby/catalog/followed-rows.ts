@@ -79,6 +79,7 @@ export async function removeDefinitions(sql: Sql, { id, name }: NamedCluster): P
   await sql.execute(`DELETE FROM ${quoteIdentifier(definitionLogTable(name))}`);
   const tables = [
     'ddl_intents',
+    'ddl_snapshots',
     'lockers',
     'lock_answers',
     'shared_sequences',

@@ -11,6 +11,7 @@ export type SealPurpose =
   | 'backup-key'
   | 'browser-session'
   | 'catalog-credentials'
+  | 'definitions'
   | 'figure-readers'
   | 'import-source'
   | 'job-parameters'

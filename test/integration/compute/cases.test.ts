@@ -3,13 +3,16 @@ import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
 import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
 import { startSecondComputeNode } from '../../support/second-compute-node.ts';
 import { parseCases, readCases } from '../../support/sql-cases/case-file.ts';
 import { compareCase, type CaseServers } from '../../support/sql-cases/compare-case.ts';
 import { usualPatience } from '../../support/sql-cases/play-case.ts';
+import { definitionDifferences, withNodeFromSnapshot } from '../../support/sql-cases/same-definitions.ts';
 
 const chosen = process.env['KLUSTER_TEST_CASES'] ?? join(import.meta.dirname, '../../cases');
 const directory = chosen.endsWith('.sql') ? dirname(chosen) : chosen;
@@ -41,6 +44,17 @@ beforeAll(async () => {
       { ...login, port: port + 1 },
     ],
     plain: plain.address,
+    async compareNodes(databases) {
+      const from = (other: SqlAddress) =>
+        definitionDifferences(first.address, other, { application: role.user, databases });
+      const drift = await from(second.address);
+      const takesSnapshot =
+        process.env['KLUSTER_TEST_SNAPSHOTS'] === '1' ||
+        expect.getState().currentTestName?.startsWith('snapshots.sql') === true;
+      return drift.length > 0 || !takesSnapshot
+        ? drift
+        : withNodeFromSnapshot(first, { directory: await scratchDirectory(), application: role.user }, from);
+    },
   };
 });
 afterAll(() => plain?.stop());

@@ -20,6 +20,8 @@ export interface CaseServers {
   readonly nodes: readonly [ClientConfig, ClientConfig];
   /** A plain PostgreSQL that nobody else uses, with a superuser. */
   readonly plain: SqlAddress;
+  /** Compares the definitions of the compute nodes at the end of a case. */
+  readonly compareNodes: (databases: readonly string[]) => Promise<readonly string[]>;
 }
 
 /** Their defaults depend on how a server was created. */
@@ -42,7 +44,7 @@ async function prepareRoles(cluster: Client, monitor: Client, password: string):
 
 async function playBoth(
   { requests }: SqlCase,
-  { nodes, plain }: CaseServers,
+  { nodes, plain, compareNodes }: CaseServers,
   patience: Patience,
   defer: Defer,
 ) {
@@ -82,7 +84,14 @@ async function playBoth(
     throw new Error(`on PostgreSQL, ${errorText(error)}`);
   });
   const there: Sessions = [await open(nodes[0]), await open(nodes[1])];
-  return { model, found: await playOnCluster(requests, there, { model, ...patience }) };
+  const found = await playOnCluster(requests, there, { model, ...patience });
+  // They may have left transactions open.
+  for (const session of there) await session.close();
+  return {
+    model,
+    found,
+    drift: await compareNodes(/\b(?:role|user|database)\b/.test(text) ? ['postgres', database] : [database]),
+  };
 }
 
 function faultOf(exchange: Exchange, found: Play, model: Play): string | undefined {
@@ -116,12 +125,15 @@ export async function compareCase(
   const cleanups: (() => Promise<unknown>)[] = [];
   const differences: string[] = [];
   try {
-    const { model, found } = await playBoth(sqlCase, servers, patience, (cleanup) => cleanups.push(cleanup));
+    const { model, found, drift } = await playBoth(sqlCase, servers, patience, (cleanup) =>
+      cleanups.push(cleanup),
+    );
     for (const exchange of found.exchanges) {
       const fault = faultOf(exchange, found, model);
       const { line, text } = exchange.request;
       if (fault !== undefined) differences.push(`${sqlCase.file}:${line}: ${text}\n  ${fault}`);
     }
+    differences.push(...drift);
   } catch (error) {
     differences.push(`${sqlCase.file}: ${errorText(error)}`);
   }

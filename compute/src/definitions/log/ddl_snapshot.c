@@ -24,6 +24,9 @@
 #include "definitions/log/ddl_store.h"
 #include "remote/statements/metadata.h"
 
+/* The manager stores -1 for a node that must not use a snapshot. */
+#define WHOLE_LOG PG_UINT64_MAX
+
 /* Values of application_name. */
 #define MANAGER "kluster"
 #define READER "kluster definitions"
@@ -34,7 +37,7 @@ kluster_choose_snapshot(uint64 applied)
 	uint64 snapshot = kluster_begun_snapshot();
 
 	if (snapshot != 0 || !kluster_store_has_snapshots())
-		return snapshot > applied ? snapshot : 0;
+		return snapshot > applied && snapshot != WHOLE_LOG ? snapshot : 0;
 	/* After a crash, the position of the node can be behind that of its first database. */
 	snapshot = kluster_metadata_number(
 		psprintf("SELECT COALESCE(MAX(entry_id), 0) FROM %s WHERE begins_after >= " UINT64_FORMAT

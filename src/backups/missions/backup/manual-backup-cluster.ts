@@ -1,12 +1,13 @@
 import Type from 'typebox';
+import { refreshSnapshot } from '../../../missions/clusters/refresh-snapshot.ts';
 import type { Backup } from '../../catalog/backups.ts';
 import { usersJobsUnderLock } from '../../../catalog/jobs.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
-import type { JobId } from '../../../core/ids.ts';
+import { clusterId, type JobId } from '../../../core/ids.ts';
 import { flag, identifierOrMetadata } from '../../../core/parameters/fields.ts';
 import { backupLock } from '../../core/lock.ts';
 import { defineMission } from '../../../jobs/mission.ts';
-import { parallel, serial } from '../../../jobs/plan.ts';
+import { parallel, serial, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import { storageName } from '../backup-storage/parameters.ts';
 import { requireCluster } from '../../../missions/shard-parameters.ts';
@@ -95,7 +96,7 @@ export const manualBackupCluster = defineMission<Services>()({
             // At the same time: stored logs lead from each copy to the time of the last one.
             parallel('store', `store the data in ${prepared.storage}`, [
               ...prepared.shards.map((shard) => storeShard(prepared, shard, priority)),
-              storeMetadata(prepared, priority),
+              afterSnapshot(storeMetadata(prepared, priority), paras.cluster_id),
             ]),
             recordBackup(paras.cluster_id, prepared),
           ],
@@ -110,4 +111,15 @@ function nextSeries(former: Backup | undefined, isEncrypted: boolean, job: JobId
   if (former === undefined) return isEncrypted ? `.${String(job)}` : '';
   const isDamaged = former.trial !== null && former.trial.error !== '';
   return former.isEncrypted === isEncrypted && !isDamaged ? former.series : `.${String(job)}`;
+}
+
+/** The compute nodes of a restored cluster begin with the newest snapshot in the metadata. */
+function afterSnapshot(step: Step<Services>, cluster: number): Step<Services> {
+  return {
+    ...step,
+    async run(context) {
+      await refreshSnapshot(context, clusterId(cluster), { isUrgent: false });
+      return step.run(context);
+    },
+  };
 }

@@ -1,7 +1,5 @@
-import Type from 'typebox';
 import { errorText, KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId, computeNodeId, shardId } from '../../../core/ids.ts';
-import { awaitDefinitions } from '../../../engines/postgres/definitions.ts';
 import { parallel, serial, type Group, type Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
 import {
@@ -11,16 +9,12 @@ import {
   type MirrorOrder,
 } from '../../../missions/clusters/mirror-steps.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
+import { awaitServing, definitionsDeadlineMs } from '../../../missions/clusters/remake-compute-node.ts';
 import { updateComputeNodes, type NamedComp } from '../../../missions/clusters/update-compute-nodes.ts';
 import { onlyIf, placementOf } from './placement.ts';
-import { stepPaths, type RestorePrepared } from './prepared.ts';
+import type { RestorePrepared } from './prepared.ts';
 
-/** In ms; depends on the length of the definitions log. */
-const followDeadlineMs = 24 * 3_600_000;
 const setDeadlineMs = 60_000;
-
-/** Output of the step that restores the definitions: the last entry of their log. */
-const definedUpTo = Type.Object({ entry: Type.Integer() });
 
 /**
  * Waits until the compute nodes have applied the definitions. One that does not answer applies them before it
@@ -35,16 +29,12 @@ function followStep({ id, name }: NamedComp): Step<Services> {
     kind: 'step',
     key: name,
     title: `apply the DDL on ${name}`,
-    deadlineMs: followDeadlineMs,
+    deadlineMs: definitionsDeadlineMs,
     async run(context) {
-      const { services, signal } = context;
-      const { entry } = context.outputOf(stepPaths.define, definedUpTo);
-      const { database, topologies } = services.catalog;
-      const { at, access } = await database.read((sql) => topologies.wanted(sql, computeNodeId(id)), signal);
       try {
-        await access.postgres(at, signal, (session) => awaitDefinitions(session, name, entry, signal));
+        await awaitServing(context, computeNodeId(id));
       } catch (error) {
-        signal.throwIfAborted();
+        context.signal.throwIfAborted();
         if (!(error instanceof KlusterError) || error.kind !== 'engine_sql') throw error;
         await context.note(`${name} applies the DDL when it answers: ${errorText(error)}`);
       }

@@ -1,7 +1,9 @@
+import { snapshotDeadlineMs } from '../../../core/definition-snapshot.ts';
 import { clusterId, instanceId } from '../../../core/ids.ts';
 import type { ComputeNode } from '../../../core/model.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
+import { refreshSnapshot } from '../../clusters/refresh-snapshot.ts';
 import { readClusterAccounts } from '../../nodes/accounts.ts';
 import type { ComputeOrder } from '../../clusters/orders.ts';
 import { recordComputeNode } from '../../clusters/record-compute-node.ts';
@@ -16,10 +18,11 @@ export function recordComps(
     kind: 'step',
     key: 'record',
     title: 'record the compute nodes in the catalog',
-    deadlineMs: 60_000,
+    deadlineMs: 2 * snapshotDeadlineMs,
     async run(context) {
       const { services, signal } = context;
       const { database, clusterLogs } = services.catalog;
+      await refreshSnapshot(context, clusterId(id), { isUrgent: false });
       const accounts = await readClusterAccounts(services, clusterId(id), signal);
       const nodes = await database.write(async (sql) => {
         const recorded: Pick<ComputeNode, 'id' | 'name'>[] = [];

@@ -4,11 +4,10 @@ import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../core/ids.ts';
 import type { ComputeNode } from '../../../core/model.ts';
 import { readLocalData } from '../../../engines/postgres/local-data.ts';
-import { definePoolerRole } from '../../../engines/postgres/pooler-role.ts';
-import { alteredSettings, alterSystem } from '../../../engines/postgres/settings.ts';
+import { alteredSettings } from '../../../engines/postgres/settings.ts';
 import type { RetryPolicy } from '../../../jobs/plan.ts';
-import { connectComputeNode } from '../../../missions/clusters/connect-compute-node.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
+import { KeptSettings, remakeComputeNode } from '../../../missions/clusters/remake-compute-node.ts';
 import { removeDefinitions } from '../../catalog/followed-rows.ts';
 import { defineSideNote } from '../../core/side.ts';
 import { readNote, writeNote } from '../pair/sides.ts';
@@ -21,7 +20,7 @@ const mostNamed = 10;
 
 const RemadeNode = Type.Object({
   id: Type.Integer(),
-  settings: Type.Array(Type.Tuple([Type.String(), Type.String()])),
+  settings: KeptSettings,
 });
 
 /** The nodes that still have the former definitions, or lack their settings. It outlasts a job that fails. */
@@ -57,30 +56,6 @@ export async function surveyNodes(context: Context, id: ClusterId): Promise<Stat
   return Promise.all((await nodesOf(context, id)).map((node) => survey(context, node)));
 }
 
-async function remake(
-  context: Context,
-  node: ComputeNode,
-  { settings }: Static<typeof RemadeNode>,
-): Promise<void> {
-  const { services, signal, jobId } = context;
-  const { database, proxies } = services.catalog;
-  const agent = services.agents.of(node);
-  await agent.remake(node.instanceId, `definitions-${String(jobId)}`, { signal });
-  context.faultPoint('remade');
-  const access = await services.catalog.nodeAccess(node.clusterId, signal);
-  const beside = await database.read((sql) => proxies.list(sql, node.clusterId), signal);
-  await access.postgres(node, signal, async (session) => {
-    for (const [name, value] of settings) await alterSystem(session, name, value);
-    if (beside.some(({ compId, protocol }) => compId === node.id && protocol === 'postgres'))
-      await definePoolerRole(session);
-  });
-  if (settings.length > 0) {
-    await agent.stop(node.instanceId, 'fast', { signal });
-    await agent.start(node.instanceId, { signal });
-  }
-  await connectComputeNode(services, node.id, signal);
-}
-
 /** Whether an earlier `emptyDefinitions` has not ended. */
 export const isEmptying = async (context: Context, cluster: ClusterId): Promise<boolean> =>
   (await readNote(context, cluster, remakingNote)) !== undefined;
@@ -110,7 +85,8 @@ export async function emptyDefinitions(context: Context, id: ClusterId): Promise
   }
   for (const remade of remaking) {
     const node = nodes.find((one) => one.id === remade.id);
-    if (node !== undefined) await remake(context, node, remade);
+    if (node !== undefined)
+      await remakeComputeNode(context, node, { ...remade, key: `definitions-${String(context.jobId)}` });
   }
   await writeNote(context, id, remakingNote, undefined);
 }

@@ -1,0 +1,68 @@
+import { isMark } from './description.ts';
+
+/**
+ * Queries whose column `source` has statements for a snapshot. They restore what the extension keeps in the catalogs, and no dump
+ * shows. All of it describes the tables on the shards, so nothing may be decided again.
+ */
+
+const sharded = `(SELECT ftrelid FROM pg_foreign_table JOIN pg_foreign_server AS server ON server.oid = ftserver
+                    JOIN pg_class ON pg_class.oid = ftrelid WHERE srvname = 'kluster' AND relpersistence <> 't')`;
+
+const address = (catalog: string, id: string): string =>
+  `(SELECT format('(pg_get_object_address(%L, %L, %L)).objid', type, object_names, object_args)
+      FROM pg_identify_object_as_address(${catalog}, ${id}, 0))`;
+
+/** The keys of partitions, with the keys that users have defined. */
+const inheritedKeys = `
+  WITH RECURSIVE keys AS (
+    SELECT oid, conrelid AS root, conname AS root_name FROM pg_constraint WHERE contype = 'f' AND conparentid = 0
+    UNION ALL SELECT below.oid, root, root_name FROM keys JOIN pg_constraint AS below ON conparentid = keys.oid)
+  SELECT oid, conname, concat_ws(' ', root::regclass, root_name, conrelid::regclass, confrelid::regclass) AS place
+    FROM keys JOIN pg_constraint USING (oid)
+   WHERE conparentid <> 0 AND NOT pg_is_other_temp_schema(connamespace)`;
+
+/** PL/pgSQL, in this order. */
+export const markQueries: readonly string[] = [
+  // A restore has given the table another shard number.
+  `SELECT format($$UPDATE pg_foreign_table SET ftoptions = array_replace(%L::text[], %L, (SELECT one FROM unnest(ftoptions) AS one WHERE one ~ '^shard='))
+                    WHERE ftrelid = %L::regclass$$,
+                 ftoptions, (SELECT one FROM unnest(ftoptions) AS one WHERE one ~ '^shard=[0-9]'), ftrelid::regclass) AS source
+     FROM pg_foreign_table WHERE ftrelid IN ${sharded} AND ftoptions::text !~ '^.shard=[0-9]+,managed=true.$'`,
+  `SELECT format('UPDATE pg_attribute SET attfdwoptions = %L WHERE attrelid = %L::regclass AND attnum = %s',
+                 attfdwoptions, attrelid::regclass, attnum) AS source
+     FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE attfdwoptions IS NOT NULL AND NOT attisdropped AND relpersistence <> 't'`,
+  // In two steps, because two keys may swap their names.
+  `SELECT format($$UPDATE pg_constraint SET conname = 'kluster$' || oid WHERE contype = 'f' AND conparentid <> 0;
+                   UPDATE pg_constraint SET conname = %L::jsonb ->> replace(place, '"', '') FROM (%s) AS made WHERE made.oid = pg_constraint.oid$$,
+                 jsonb_object_agg(replace(place, '"', ''), conname), $keys$${inheritedKeys}$keys$) AS source
+     FROM (${inheritedKeys}) AS keys HAVING count(*) > 0`,
+  `SELECT $$DELETE FROM pg_depend AS d WHERE ${isMark}$$ AS source`,
+  `SELECT format('INSERT INTO pg_depend VALUES (%s, %s, %s, %s, %s, %s, %L)', classid, ${address('classid', 'objid')}, objsubid,
+                 refclassid, ${address('refclassid', 'refobjid')}, refobjsubid, deptype) AS source
+     FROM pg_depend AS d
+    WHERE (${isMark} OR deptype = 'e' AND classid = 'pg_class'::regclass AND objid IN ${sharded})
+      AND (pg_identify_object(classid, objid, 0)).schema !~ '^pg_temp_'`,
+  // Index columns contain these numbers.
+  `SELECT format('UPDATE pg_enum SET enumsortorder = -1e6 - enumsortorder WHERE enumtypid = %1$L::regtype;
+                  UPDATE pg_enum SET enumsortorder = (%2$L::jsonb ->> enumlabel)::real WHERE enumtypid = %1$L::regtype',
+                 enumtypid::regtype, jsonb_object_agg(enumlabel, enumsortorder::text)) AS source
+     FROM pg_enum JOIN pg_type ON pg_type.oid = enumtypid WHERE NOT pg_is_other_temp_schema(typnamespace) GROUP BY enumtypid`,
+  `SELECT format('INSERT INTO kluster.enum_labels SELECT oid, enumtypid, %L FROM pg_enum WHERE enumtypid = %L::regtype AND enumlabel = %L',
+                 stored, enumtypid::regtype, enumlabel) AS source
+     FROM kluster.enum_labels JOIN pg_enum ON pg_enum.oid = value JOIN pg_type ON pg_type.oid = enumtypid
+    WHERE NOT pg_is_other_temp_schema(typnamespace)`,
+  `SELECT 'DELETE FROM kluster.sequences' AS source`,
+  `SELECT format($$INSERT INTO kluster.sequences SELECT * FROM jsonb_populate_record(NULL::kluster.sequences, %L || jsonb_build_object('relid', %L::regclass::oid))$$,
+                 to_jsonb(own) - 'relid', relid::regclass) AS source
+     FROM kluster.sequences AS own JOIN pg_sequence ON seqrelid = relid`,
+];
+
+/** The gate for writes. A restored cluster skips this statement. */
+export const selectGate = `
+  SELECT format('ALTER SERVER kluster OPTIONS (%s)', string_agg(format('ADD %I %L', option_name, option_value), ', ')) AS source
+    FROM pg_foreign_server, pg_options_to_table(srvoptions) WHERE srvname = 'kluster' HAVING count(*) > 0`;
+
+/** A view of an early version has no stored rows, and runs its query. */
+export const selectFilledViews = `
+  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, content::text, format('REFRESH MATERIALIZED VIEW %s', oid::regclass) AS source
+    FROM pg_class LEFT JOIN kluster.view_contents ON relid = oid WHERE relkind = 'm' AND (relispopulated OR content IS NOT NULL)`;
