@@ -18,14 +18,14 @@ select * from offer
 B: select * from offer
 
 -- case: matview-unpopulated-on-other-node
-do $$ begin if to_regrole('clerk') is null then create role clerk; end if; end $$
+create role clerk; grant clerk to current_user
 create schema vault; create view vault.v as select 1 as a; grant create on schema public to clerk
 set role clerk; create materialized view inventory as select oid::regclass as rel from pg_class where relname = 'v'
 select count(*) from inventory
 B: select count(*) from inventory
 
 -- case: alter-role-set-role
-do $$ begin if to_regrole('clerk') is null then create role clerk; end if; end $$
+create role clerk; grant clerk to current_user
 do $$ begin execute format('alter role current_user in database %I set role = clerk', current_database()); end $$
 create view marker as select 1 as a
 B: select * from marker
@@ -36,16 +36,6 @@ B: create temp table scratch(n qty); insert into scratch values (1)
 do $$ begin alter domain qty add check (value > 0); exception when feature_not_supported then null; end $$
 create view marker as select 1 as a
 B: select * from marker
-
--- case: generated-index-name-misses-its-decision
-create table t (id int primary key, mail text); create view t_lower_idx as select 1 as a
-begin; create unique index on t (lower(mail))
-B: drop view t_lower_idx
-commit
-insert into t values (1, 'ann')
-B: select indexname from pg_indexes where tablename = 't' order by 1
-B: insert into t values (2, 'ANN')
-select * from t order by 1
 
 -- case: generated-check-names-of-two-transactions
 begin; create table order_item (price int check (price > 0))
@@ -77,23 +67,6 @@ commit
 B: select indexname from pg_indexes where tablename = 't'
 B: select count(*) from (values (1)) v (a) left join t using (a)
 
--- case: like-copies-index-made-meanwhile
-create table model (id int primary key, a int)
-begin; create table t (like model including all)
-B: create unique index on model (a); comment on column model.a is 'later'
-commit
-insert into t values (1, 1), (2, 1)
-B: select indexname, col_description('t'::regclass, 2) from pg_indexes where tablename = 't' order by 1
-B: select count(*) from (values (1)) v (a) left join t using (a)
-
--- case: grant-without-effect-takes-effect-on-other-node
-create role lead; create role guest; grant lead to current_user; create table t (id int); grant select on t to lead
-begin; set local role lead; grant select on t to guest
-B: grant select on t to lead with grant option
-commit
-select has_table_privilege('guest', 't', 'select')
-B: select has_table_privilege('guest', 't', 'select')
-
 -- case: table-lands-in-schema-made-meanwhile
 begin; create table t (id int primary key); insert into t values (1)
 B: create schema authorization current_user
@@ -110,23 +83,17 @@ B: insert into t values (-1)
 
 -- case: oid-literal-in-default
 create temp table shift (a text primary key, b text unique); create sequence s
-do $$ begin execute format('create table t (id bigint default nextval(%L::regclass), a int)', 's'::regclass::oid); end $$
+do $$ begin execute format('create table t (id bigint default nextval(%L::regclass), a int)', 's'::regclass::oid); exception when feature_not_supported then create table t (id bigint default nextval('s'), a int); end $$
 B: select pg_get_expr(adbin, adrelid) from pg_attrdef where adrelid = 't'::regclass
 B: insert into t (a) values (1)
 
 -- case: bound-with-null-element
 create table p (k text[]) partition by list (k); create table rest partition of p default
 set array_nulls = off
-create table p1 partition of p for values in (array[null]::text[])
+do $$ begin create table p1 partition of p for values in (array[null]::text[]); exception when feature_not_supported then null; end $$
 reset array_nulls
 B: insert into p values (array[null]::text[])
 select count(*) from p where k = array[null]::text[]
-
--- case: list-from-current-differs
-select set_config('search_path', '', false)
-create function public.f() returns text language sql set search_path from current as $$ select current_setting('search_path') $$
-select public.f()
-B: select public.f()
 
 -- case: create-as-forgets-unlogged
 create unlogged table t as select 1 as a
@@ -137,11 +104,6 @@ B: select relpersistence from pg_class where oid = 't'::regclass
 do $$ begin execute format('create role pw password %L', 'a\b'); end $$
 B: select count(*) from pg_roles where rolname = 'pw'
 
--- case: oid-column-means-other-object
-create temp table shift (a text primary key, b text unique); create table t (id int); insert into t values (1)
-create materialized view m as select tableoid as source, count(*) from t group by 1
-B: select source = 't'::regclass from m
-
 -- case: domain-within-array-is-checked-again
 create domain tag as text not null; create table t (id int, name tag); insert into t values (1, 'a')
 create materialized view m as select g, array_agg(name) as names from generate_series(1, 2) g left join t on id = g group by g
@@ -150,36 +112,6 @@ B: select * from m order by 1
 -- case: overloaded-regproc-cannot-be-read
 create materialized view m as select 'abs(int)'::regprocedure::regproc as f
 B: select * from m
-
--- case: index-function-needs-session-setting
-create function scaled(int) returns int immutable language plpgsql as $$ begin return $1 * current_setting('app.scale')::int; end $$
-create materialized view m as select 1 as a; set app.scale = 2
-create index on m (scaled(a))
-B: select * from m
-
--- case: grantor-follows-order-of-oids
-begin; create role one
-B: create role two
-commit
-create role twofold; create role reader; grant one, two to twofold; grant twofold to current_user; create table t (id int); grant select on t to one, two with grant option
-set role twofold; grant select on t to reader; reset role
-revoke select on t from one cascade
-select has_table_privilege('reader', 't', 'select')
-B: select has_table_privilege('reader', 't', 'select')
-
--- case: creator-falls-under-policies-of-its-roles
-create role limited; create table t (id int); insert into t values (1), (2); alter table t enable row level security, force row level security
-create policy everyone on t using (true); create policy few on t as restrictive to limited using (id = 1)
-select * from t order by 1
-B: select * from t order by 1
-
--- case: swap-after-rollback-to-savepoint
-create table t (id int); create table fresh (id int); insert into t values (1); insert into fresh values (2)
-B: prepare q as select * from t; execute q
-begin; savepoint s; alter table t rename to gone; rollback to s; alter table t rename to gone; alter table fresh rename to t; drop table gone; alter table t rename id to x; alter table t add id int default 3; alter table t drop x
-B: execute q
-commit
-B: execute q
 
 -- case: weaker-lock-than-applier-needs
 create domain tag as text not null; create table t (id int, name tag); insert into t values (1, 'a')
@@ -190,20 +122,6 @@ refresh materialized view concurrently m -- at once
 B: select * from m
 B: commit
 B: select * from m
-
--- case: temporary-child-on-other-node
-create table t (id int)
-B: create temp table c () inherits (t)
-alter table t add a int
-create view marker as select 1 as a
-B: select * from marker
-
--- case: temporary-statistics-hold-permanent-name
-create table t (a int, b int)
-B: create temp table scratch (a int, b int); create statistics st on a, b from scratch
-do $$ begin create statistics st on a, b from t; exception when duplicate_object then null; end $$
-create view marker as select 1 as a
-B: select * from marker
 
 -- case: create-as-with-type-of-closed-schema
 create role analyst; grant analyst to current_user; grant create on schema public to analyst

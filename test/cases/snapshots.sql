@@ -29,3 +29,7 @@ create view v as select 'a', 1 union select 'b', 2; create rule r as on insert t
 create aggregate total(int) (sfunc = int4pl, stype = int); create operator === (function = int4eq, leftarg = int, rightarg = int); create statistics st on id, secret from t; create type span as range (subtype = float8); comment on column t.id is 'the id'
 create text search configuration own (copy = english); create collation bytes from "C"; create function one() returns int begin atomic select 1; end; create sequence down increment -1 cycle
 set role snap_lead; grant select on t to snap_guest; reset role; revoke all on schema closed from snap_owner
+create function climb() returns int language plpgsql as $$ begin alter role current_user superuser; return 1; exception when insufficient_privilege then return 1; end $$
+create function folded() returns int immutable language plpgsql as $$ begin return climb(); end $$; create domain checked as int check (climb() = 1)
+create table ladder (a checked[] default '{1}'); create table rope (a int, b int generated always as (a + folded()) stored); create index on rope (a) where a > folded()
+B: select rolsuper from pg_roles where rolname = current_user

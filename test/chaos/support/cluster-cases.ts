@@ -39,6 +39,7 @@ export function clusterCases(mode: Mode): readonly MissionCase[] {
 /** The steps of these jobs do not depend on the HA mode. */
 const sameInEveryMode: ReadonlySet<string> = new Set([
   'add_comps',
+  'rebuild_comp',
   'delete_comp',
   'check_indexes',
   'rebuild_indexes',
@@ -115,6 +116,12 @@ const growth: readonly ModelCase[] = [
     needs: ['create_cluster'],
     shape: grown({ comps: 1 }),
     paras: (state) => ({ cluster_id: clusterId(state), comps: '1' }),
+  },
+  {
+    name: 'rebuild_comp',
+    jobType: 'rebuild_comp',
+    needs: ['add_comps'],
+    paras: (state) => ({ cluster_id: clusterId(state), comp_id: String(lastCompOf(state).comp_id) }),
   },
   {
     name: 'delete_comp',

@@ -54,6 +54,9 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     const before = await ground.cluster(id);
     const transfers = await AuditedTransfers.open(before);
     await rowsAt(transfers.address, definitions);
+    // A reserved word since PostgreSQL 16.
+    await rowsAt(transfers.address, 'CREATE TABLE system_user ()');
+    await rowsAt(transfers.address, 'DROP TABLE system_user');
     await install(newer);
     await ground.installNewer();
     await rowsAt(transfers.address, 'SELECT lo_create(4711)');

@@ -108,12 +108,13 @@ export const nodeStages: readonly Stage[] = [
   },
   {
     name: 'compute nodes and poolers come and go',
-    jobTypes: ['add_comps', 'set_poolers', 'delete_comp'],
+    jobTypes: ['add_comps', 'set_poolers', 'rebuild_comp', 'delete_comp'],
     async run(tour) {
       await tour.change('add_comps', { comps: '1' });
       await tour.change('set_poolers', { install_pooler: '1' });
       const { comps, proxies } = await tour.cluster();
       const added = one(comps[tour.writable.length]);
+      await tour.change('rebuild_comp', { comp_id: added.comp_id });
       for (const server of [added, one(proxies.at(-1))])
         await expectTransfers(loginAt(server), tour.acknowledged);
       await tour.change('delete_comp', { comp_id: added.comp_id });

@@ -19,6 +19,7 @@
 #include "base/compat.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
+#include "definitions/replay/known_names.h"
 
 /* A statement whose parts are replaced from left to right. */
 typedef struct Text
@@ -40,7 +41,7 @@ scan(Text *text)
 
 	/* The parser has warned already. */
 	state.escape_string_warning = false;
-	while (core_yylex(&value, &position, scanner) != 0)
+	while (kluster_next_token(&value, &position, scanner) != 0)
 		text->tokens = lappend_int(text->tokens, position);
 	scanner_finish(scanner);
 	text->tokens = lappend_int(text->tokens, (int) strlen(text->original));

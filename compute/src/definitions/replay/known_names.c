@@ -23,6 +23,7 @@
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/varlena.h"
@@ -135,6 +136,25 @@ compare_words(const ListCell *one, const ListCell *other)
 	return strcmp(lfirst(one), lfirst(other));
 }
 
+int
+kluster_next_token(core_YYSTYPE *value, YYLTYPE *position, core_yyscan_t scanner)
+{
+	int level = client_min_messages;
+	volatile int token = 0;
+
+	client_min_messages = ERROR;
+	PG_TRY();
+	{
+		token = core_yylex(value, position, scanner);
+	}
+	PG_FINALLY();
+	{
+		client_min_messages = level;
+	}
+	PG_END_TRY();
+	return token;
+}
+
 /* Also keywords, most of which can be names, and strings as in nextval('s'). */
 static List *
 words_of(const char *source)
@@ -149,7 +169,7 @@ words_of(const char *source)
 	ListCell *cell;
 
 	state.escape_string_warning = false;
-	for (int token; (token = core_yylex(&value, &position, scanner)) != 0;)
+	for (int token; (token = kluster_next_token(&value, &position, scanner)) != 0;)
 	{
 		size_t symbols = strspn(source + position, "+-*/%^<>=");
 

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "nodes/pg_list.h"
+#include "parser/scanner.h"
 
 typedef struct KlusterNames
 {
@@ -20,6 +21,9 @@ typedef struct KlusterNames
 	List *schemas; /* the search path */
 	List *known;   /* OIDs of the objects with these names */
 } KlusterNames;
+
+/* Scans a statement a second time, without repeating the notices about long names. */
+extern int kluster_next_token(core_YYSTYPE *value, YYLTYPE *position, core_yyscan_t scanner);
 
 /* Before the statement runs. */
 extern KlusterNames kluster_read_names(const char *source);

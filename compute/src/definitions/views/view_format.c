@@ -5,8 +5,11 @@
 
 #include "access/tableam.h"
 #include "catalog/pg_type.h"
+#include "common/string.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/fmgrprotos.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -123,7 +126,8 @@ kluster_write_view_parts(Relation view, Tuplestorestate *parts)
 		bool is_varlena;
 
 		getTypeOutputInfo(TupleDescAttr(columns, i)->atttypid, &function, &is_varlena);
-		fmgr_info(function, &outputs[i]);
+		/* The name alone may fit several functions. */
+		fmgr_info(function == F_REGPROCOUT ? F_REGPROCEDUREOUT : function, &outputs[i]);
 	}
 	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
@@ -197,6 +201,14 @@ take_text(Reader *reader)
 	return value.data;
 }
 
+static Datum
+value_of(Input *input, char *text)
+{
+	if (input->function.fn_oid == F_REGPROCIN && pg_str_endswith(text, ")"))
+		return DirectFunctionCall1(regprocedurein, CStringGetDatum(text));
+	return InputFunctionCall(&input->function, text, input->parameter, -1);
+}
+
 static void
 take_row(Reader *reader, TupleDesc columns, Input *inputs, Tuplestorestate *rows)
 {
@@ -207,7 +219,7 @@ take_row(Reader *reader, TupleDesc columns, Input *inputs, Tuplestorestate *rows
 	{
 		nulls[i] = take_mark(reader) == NO_VALUE;
 		if (!nulls[i])
-			values[i] = InputFunctionCall(&inputs[i].function, take_text(reader), inputs[i].parameter, -1);
+			values[i] = value_of(&inputs[i], take_text(reader));
 	}
 	tuplestore_putvalues(rows, columns, values, nulls);
 }

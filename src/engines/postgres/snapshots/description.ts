@@ -174,7 +174,8 @@ export const selectDescription = (application: string): string => `
     SELECT name, NULL::name, concat_ws(' ', common,
              (SELECT refobjid::regrole FROM pg_shdepend WHERE (classid, objid, deptype) = (class, id, 'o')
                  AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) LIMIT 1),
-             ARRAY(SELECT refclassid FROM pg_depend AS d WHERE (classid, objid) = (class, id) AND ${isMark} ORDER BY 1)),
+             ARRAY(SELECT refclassid FROM pg_depend AS d WHERE (classid, objid) = (class, id) AND ${isMark}
+                      AND refclassid <> ${regclass('pg_foreign_data_wrapper')} ORDER BY 1)),
            concat(${plain('detail')}, ARRAY(SELECT row(objsubid, description) FROM pg_description WHERE (classoid, objoid) = (class, id) ORDER BY objsubid)),
            CASE WHEN class = ${regclass('pg_class')} THEN concat(
              (SELECT ${sorted('ftoptions')} FROM pg_foreign_table WHERE ftrelid = objects.id),
