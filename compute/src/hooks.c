@@ -407,6 +407,7 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	if (access == OAT_FUNCTION_EXECUTE)
 	{
 		kluster_end_loan_for_function(object);
+		kluster_note_coming_call(object);
 		kluster_count_call(object);
 		kluster_refuse_currtid(object);
 	}

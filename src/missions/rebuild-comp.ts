@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { snapshotDeadlineMs } from '../core/definition-snapshot.ts';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import { clusterId, computeNodeId } from '../core/ids.ts';
+import type { ComputeNode } from '../core/model.ts';
 import { identifier } from '../core/parameters/fields.ts';
 import { parasViolation } from '../core/parameters/violation.ts';
 import { readLocalData } from '../engines/postgres/local-data.ts';
@@ -77,12 +78,23 @@ function rulesOf({ cluster_id: cluster, comp_id: id }: RebuildParas): ShapeRules
   };
 }
 
-/** @throws KlusterError definitions_not_applied if the node has data that would be lost */
 async function prepare(context: Context, paras: RebuildParas): Promise<RebuildPrepared> {
   const { services, signal } = context;
   const { cluster } = await requireWholeCluster(services, rulesOf(paras), signal);
-  const { id, name, hostaddr, port } = await requireComputeNode(context, computeNodeId(paras.comp_id));
+  const node = await requireComputeNode(context, computeNodeId(paras.comp_id));
+  await requireNoLocalData(context, node);
   const access = await services.catalog.nodeAccess(cluster.id, signal);
+  return {
+    clusterId: cluster.id,
+    comp: { id: node.id, name: node.name },
+    settings: [...(await access.postgres(node, signal, alteredSettings))],
+  };
+}
+
+/** @throws KlusterError definitions_not_applied */
+async function requireNoLocalData({ services, signal }: Context, node: ComputeNode): Promise<void> {
+  const { name, hostaddr, port } = node;
+  const access = await services.catalog.nodeAccess(node.clusterId, signal);
   const local = await readLocalData({ hostaddr, port, ...access.account('compute_superuser') }, signal, {
     withEmptyTables: false,
   });
@@ -91,11 +103,6 @@ async function prepare(context: Context, paras: RebuildParas): Promise<RebuildPr
       'definitions_not_applied',
       `${name} is not made anew, because only this node has ${local.slice(0, mostNamed).join(', ')}: save these data, and drop them with kluster.local_ddl = on`,
     );
-  return {
-    clusterId: cluster.id,
-    comp: { id, name },
-    settings: [...(await access.postgres({ hostaddr, port }, signal, alteredSettings))],
-  };
 }
 
 function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<Services> {
@@ -106,8 +113,14 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
       title: 'take a snapshot of the definitions',
       deadlineMs: 3 * snapshotDeadlineMs,
       retry: restartRetry,
-      run: (context) =>
-        refreshSnapshot(context, clusterId(cluster), { isUrgent: true, without: comp.id }).then(() => null),
+      async run(context) {
+        const node = await requireComputeNode(context, computeNodeId(comp.id));
+        // A node that is out of service has nothing to lose by trying the log.
+        const isRequired = node.status === 'active';
+        await refreshSnapshot(context, clusterId(cluster), { isUrgent: true, without: comp.id, isRequired });
+        await requireNoLocalData(context, node);
+        return null;
+      },
     },
     pointOfNoReturn,
     {
@@ -120,7 +133,7 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
         const node = await requireComputeNode(context, computeNodeId(comp.id));
         await whileWithdrawn(context, node, async () => {
           await remakeComputeNode(context, node, { settings, key: `rebuild-${String(context.jobId)}` });
-          await awaitServing(context, node.id);
+          await awaitServing(context, node.id, { isWithdrawn: true });
         });
         await checkComputeNode(context.services.catalog, node.id, context.signal);
         return null;

@@ -17,6 +17,7 @@ create table spread (id int primary key, v text); create table everywhere (id in
 K: alter table spread set (distribute_by = id, partitions = 2)
 K: alter table everywhere set (shard = all)
 alter table account rename to "it's ""odd"""; alter table entry rename account to owner
+K: select from entry, typed, remark, spread, everywhere, "it's ""odd""" where note is null and 'z_first'::regclass > 0
 
 -- case: other-objects-and-rights
 create role snap_owner; create role snap_lead password 'x' valid until '2099-01-01'; create role snap_guest in role snap_lead; grant snap_owner, snap_lead to current_user; comment on role snap_lead is 'leads'
@@ -25,7 +26,7 @@ set role snap_owner; create table closed.t (id int primary key, mail citext); cr
 alter table t enable row level security; create policy p on t to snap_lead using (id in (select id from closed.t)); alter default privileges grant select on tables to snap_guest
 create function size() returns int immutable language plpgsql as $$ begin return (select count(*) from t); end $$; create index on closed.t (id) where id > size(); revoke all on function size from public
 create function fire() returns trigger language plpgsql set search_path = '' as $$ begin return new; end $$; create trigger fire before insert on t for each row execute function fire(); alter table t disable trigger fire
-create view v as select 'a', 1 union select 'b', 2; create rule r as on insert to v do instead nothing; create materialized view m as select id, random() from t; create unique index on m (id); create materialized view hollow as select 1 with no data
+create view v as select 'a', 1 as n union select 'b', 2; create rule r as on insert to v do instead nothing; create materialized view m as select id, random() from t; create unique index on m (id); create materialized view hollow as select 1 with no data
 create aggregate total(int) (sfunc = int4pl, stype = int); create operator === (function = int4eq, leftarg = int, rightarg = int); create statistics st on id, secret from t; create type span as range (subtype = float8); comment on column t.id is 'the id'
 create text search configuration own (copy = english); create collation bytes from "C"; create function one() returns int begin atomic select 1; end; create sequence down increment -1 cycle
 set role snap_lead; grant select on t to snap_guest; reset role; revoke all on schema closed from snap_owner
@@ -33,3 +34,4 @@ create function climb() returns int language plpgsql as $$ begin alter role curr
 create function folded() returns int immutable language plpgsql as $$ begin return climb(); end $$; create domain checked as int check (climb() = 1)
 create table ladder (a checked[] default '{1}'); create table rope (a int, b int generated always as (a + folded()) stored); create index on rope (a) where a > folded()
 B: select rolsuper from pg_roles where rolname = current_user
+K: select 'm'::regclass, 'rope'::regclass, 'down'::regclass, 'span'::regtype, 'size'::regproc, 'fire'::regproc, 1 / count(*) from pg_policy

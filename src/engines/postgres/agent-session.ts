@@ -10,7 +10,7 @@ export async function withAgentSession<Result>(
   work: (session: Client) => Promise<Result>,
 ): Promise<Result> {
   signal.throwIfAborted();
-  const session = new Client({ ...config, query_timeout: queryMs });
+  const session = new Client({ query_timeout: queryMs, ...config });
   const lost: { error?: Error } = {};
   // pg reports a broken connection twice: to the running query, and as an event. An unhandled event would
   // end the process.

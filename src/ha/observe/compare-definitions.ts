@@ -28,7 +28,7 @@ export interface DefinedNodes {
 export interface Deviation {
   readonly node: ComputeNode;
   readonly text: string;
-  /** An administrator has added objects to this node, and nothing else differs. */
+  /** An administrator has added objects to this node, and nothing else differs; or it has another major version. */
   readonly isDeliberate: boolean;
 }
 
@@ -87,7 +87,9 @@ async function compareAt(
   const deviations = all.flatMap((own) => {
     const found = differencesFrom(model ?? own, own);
     const text = differencesText(found);
-    const isDeliberate = own.isChangedByHand && found.missing.length + found.changed.length === 0;
+    const isDeliberate =
+      (own.changedByHand > 0 && found.missing.length + found.changed.length === 0) ||
+      own.version.slice(0, 2) !== model?.version.slice(0, 2);
     return text === ''
       ? []
       : [{ node: own.node, text: `compared with ${model?.node.name ?? ''}, ${text}`, isDeliberate }];

@@ -42,13 +42,15 @@ export interface SnapshotNeed {
   readonly isUrgent: boolean;
   /** A compute node that must not be the source. */
   readonly without?: number;
+  /** True: a failure fails the step. */
+  readonly isRequired?: boolean;
 }
 
 /** For a job. A failure is only noted, because a compute node can also be made from an older snapshot, or from the log alone. */
 export async function refreshSnapshot(
   context: Context,
   id: ClusterId,
-  { isUrgent, without }: SnapshotNeed,
+  { isUrgent, without, isRequired = false }: SnapshotNeed,
 ): Promise<void> {
   const { services, signal } = context;
   const all = await definedNodes(services.catalog, id, signal);
@@ -67,5 +69,5 @@ export async function refreshSnapshot(
     await session.query('BEGIN');
     await session.query('SELECT kluster.hold_definitions()', { timeoutMs: holdMs });
     await storeNewSnapshot(context, cluster);
-  }).catch(noted);
+  }).catch(isRequired ? undefined : noted);
 }

@@ -82,7 +82,11 @@ export async function whileWithdrawn(
  * not help, from the whole log.
  * @throws KlusterError definitions_not_applied
  */
-export async function awaitServing(context: Context, id: ComputeNodeId): Promise<void> {
+export async function awaitServing(
+  context: Context,
+  id: ComputeNodeId,
+  { isWithdrawn = false } = {},
+): Promise<void> {
   const { services, signal } = context;
   const node = await requireComputeNode(context, id);
   const cluster = await definedNodes(services.catalog, node.clusterId, signal);
@@ -104,9 +108,9 @@ export async function awaitServing(context: Context, id: ComputeNodeId): Promise
         `${errorText(error)}. It is made again from ${usesWholeLog ? 'the whole DDL log' : 'a new snapshot'}`,
       );
       if (!usesWholeLog) await refreshSnapshot(context, node.clusterId, { isUrgent: true, without: id });
-      await whileWithdrawn(context, node, () =>
-        remakeComputeNode(context, node, { settings, key: randomUUID(), usesWholeLog }),
-      );
+      const remake = (): Promise<void> =>
+        remakeComputeNode(context, node, { settings, key: randomUUID(), usesWholeLog });
+      await (isWithdrawn ? remake() : whileWithdrawn(context, node, remake));
     }
   }
   return awaitLog();

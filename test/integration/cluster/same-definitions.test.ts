@@ -67,6 +67,11 @@ beforeAll(async () => {
     network: '127.0.248',
     machines: 1,
   });
+  await installation.done('create_backup_storage', {
+    name: 'local',
+    stype: 'LOCAL',
+    path: join(await ownDirectory(), 'backups'),
+  });
   probe = await CatalogProbe.open(installation.home);
   cluster = await createCluster(2);
   await run(
@@ -98,6 +103,8 @@ test('a node that cannot apply a statement is made anew from a snapshot, with an
   expect(await run(1, "SELECT a, current_setting('work_mem') AS kept FROM obstacle")).toEqual([
     { a: 1, kept: '7MB' },
   ]);
+  const { jobs } = await installation.client.jobs();
+  expect((await installation.ended(Number(jobs[0]?.job_id))).notes).toEqual([]);
   expect(await on(1, begunSnapshot)).toBeGreaterThan(0);
   await expectWorking(1);
   await expect
@@ -112,11 +119,6 @@ test('of two nodes that differ, the one that was changed by hand is made anew', 
 });
 
 test('a restored cluster begins with the snapshot', async () => {
-  await installation.done('create_backup_storage', {
-    name: 'local',
-    stype: 'LOCAL',
-    path: join(await ownDirectory(), 'backups'),
-  });
   await installation.done('manual_backup_cluster', { cluster_id: cluster });
   await run(0, 'ALTER TABLE t ADD later int');
   const [time, target] = [await timeAfterCommits(), await createCluster(1)];

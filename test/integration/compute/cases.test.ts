@@ -50,7 +50,7 @@ beforeAll(async () => {
       const drift = await from(second.address);
       const takesSnapshot =
         process.env['KLUSTER_TEST_SNAPSHOTS'] === '1' ||
-        expect.getState().currentTestName?.startsWith('snapshots.sql') === true;
+        expect.getState().currentTestName?.includes('snapshots.sql') === true;
       return drift.length > 0 || !takesSnapshot
         ? drift
         : withNodeFromSnapshot(first, { directory: await scratchDirectory(), application: role.user }, from);

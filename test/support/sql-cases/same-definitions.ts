@@ -58,6 +58,8 @@ export async function definitionDifferences(
     await withPostgres(node, signal, (session) =>
       awaitDefinitions(session, `port ${node.port}`, entry, signal),
     ).catch((error: unknown) => found.push(errorText(error)));
+  // After a failed proof, the lines tell why.
+  if (found.some((failure) => !failure.includes('does not give the same'))) return found;
   for (const database of databases) {
     const [here, there] = await Promise.all([
       linesOf({ ...one, database }, application),
@@ -65,11 +67,7 @@ export async function definitionDifferences(
     ]);
     for (const name of new Set([...here.keys(), ...there.keys()])) {
       const [first = 'missing', second = 'missing'] = [here.get(name), there.get(name)];
-      if (
-        first === second ||
-        (found[0]?.startsWith('port') === true && !there.has(name) && !found[0].includes('the same'))
-      )
-        continue;
+      if (first === second) continue;
       const from = Math.max(
         0,
         first.split('').findIndex((letter, at) => letter !== second[at]) - shownLength / 4,

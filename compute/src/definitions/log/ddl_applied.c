@@ -156,8 +156,9 @@ kluster_store_begun_snapshot(uint64 id)
 void
 kluster_store_local_change(void)
 {
-	if (with_progress("local", 0, false) == 0)
-		(void) with_progress("local", 1, true);
+	/* 1 is for a database of an earlier version, which has not recorded this. */
+	if (with_progress("local", 0, false) < 2)
+		(void) with_progress("local", 2, true);
 	kluster_ddl_note_local_change();
 }
 

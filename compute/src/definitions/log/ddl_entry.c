@@ -11,6 +11,7 @@
 #include "libpq/crypt.h"
 #include "nodes/makefuncs.h"
 #include "nodes/parsenodes.h"
+#include "parser/parser.h"
 #include "tcop/cmdtag.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
@@ -92,7 +93,9 @@ kluster_is_logged(Node *statement)
 				ListCell *cell;
 
 				foreach(cell, castNode(AlterTableStmt, statement)->cmds)
-					if (lfirst_node(AlterTableCmd, cell)->subtype == AT_GenericOptions)
+					if (lfirst_node(AlterTableCmd, cell)->subtype == AT_GenericOptions &&
+						kluster_is_sharded(
+							RangeVarGetRelid(castNode(AlterTableStmt, statement)->relation, NoLock, true)))
 						return false;
 				break;
 			}
@@ -217,6 +220,22 @@ without_password(Node *statement, char *text, int offset)
 	return kluster_with_password(text, password->location - offset, verifier);
 }
 
+/* PostgreSQL parses a whole request before it runs the first statement, but the entry has the present settings. */
+static void
+check_same_reading(Node *statement, const char *request, const char *text)
+{
+	if (strchr(text, '\\') != NULL && !IsA(statement, CreateTableAsStmt) &&
+		strstr(request, "standard_conforming_strings") != NULL &&
+		list_length(raw_parser(text, RAW_PARSE_DEFAULT)) == 1 &&
+		!equal(linitial_node(RawStmt, raw_parser(text, RAW_PARSE_DEFAULT))->stmt, statement))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg(
+				 "DDL with a backslash cannot follow a change of standard_conforming_strings in the same request"),
+			 errhint("Send the SET statement alone.")));
+}
+
 KlusterLogEntry
 kluster_read_entry(PlannedStmt *planned, const char *source)
 {
@@ -227,6 +246,7 @@ kluster_read_entry(PlannedStmt *planned, const char *source)
 	const char *start = CleanQuerytext(source, &location, &length);
 	char *text = pnstrdup(start, length);
 
+	check_same_reading(planned->utilityStmt, source, text);
 	if (relation != NULL)
 	{
 		entry.object_name = relation->relname;

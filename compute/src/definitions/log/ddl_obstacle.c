@@ -57,6 +57,8 @@ sets_unknown_parameter(Node *statement)
 	{
 		const char *name = lfirst_node(VariableSetStmt, cell)->name;
 
+		if (lfirst_node(VariableSetStmt, cell)->kind == VAR_RESET_ALL)
+			return true;
 		if (name != NULL && strchr(name, '.') != NULL &&
 			(GetConfigOption(name, true, false) == NULL ||
 			 (GetConfigOptionFlags(name, true) & GUC_CUSTOM_PLACEHOLDER) != 0))
@@ -135,7 +137,7 @@ kluster_end_temporary_users(void)
 void
 kluster_clear_way(Node *statement)
 {
-	bool needs_libraries = !superuser() && sets_unknown_parameter(statement);
+	bool needs_libraries = sets_unknown_parameter(statement);
 	KlusterElevation elevation = kluster_elevate();
 	ListCell *cell;
 

@@ -124,7 +124,7 @@ kluster_execute_for_snapshot(const RawStmt *statement, const char *source)
 	const char *start = source + statement->stmt_location;
 	Node *node = statement->stmt;
 
-	if (IsA(node, VariableSetStmt))
+	if (IsA(node, VariableSetStmt) && !castNode(VariableSetStmt, node)->is_local)
 		take_role(castNode(VariableSetStmt, node));
 	/* pg_dump expects that the files of the former server are copied: it sets their OIDs, and the state of their rows. */
 	else if (IsA(node, SelectStmt) ||

@@ -14,6 +14,7 @@
 #include "base/caught.h"
 #include "base/wait_note.h"
 #include "definitions/log/ddl_failure.h"
+#include "definitions/log/ddl_session.h"
 #include "definitions/log/ddl_shared.h"
 #include "remote/connection.h"
 #include "remote/statements/contention.h"
@@ -372,8 +373,11 @@ kluster_store_intents(uint64 token)
 static char *
 source_with_settings(const KlusterLogEntry *entry)
 {
-	return entry->settings == NULL ? pstrdup(entry->source)
-								   : psprintf("/*kluster %s*/ %s", entry->settings, entry->source);
+	const char *settings = entry->unseen == NULL
+							   ? entry->settings
+							   : kluster_with_note(entry->settings, KLUSTER_UNSEEN_NOTE, entry->unseen);
+
+	return settings == NULL ? pstrdup(entry->source) : psprintf("/*kluster %s*/ %s", settings, entry->source);
 }
 
 /*

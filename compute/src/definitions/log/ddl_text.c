@@ -7,6 +7,7 @@
 #include "catalog/namespace.h"
 #include "common/keywords.h"
 #include "lib/stringinfo.h"
+#include "nodes/makefuncs.h"
 #include "parser/scanner.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -321,41 +322,45 @@ kluster_with_password(const char *statement, int location, const char *verifier)
 	return psprintf("%s%s", text.out.data, statement + text.copied);
 }
 
-/* The relation that a token names; InvalidOid if it is no such name. */
+/* The table of the table.column%TYPE that ends with this token; InvalidOid if there is none. */
 static Oid
-relation_at(Text *text, int token)
+table_of_type(Text *text, int token)
 {
-	int start = position_of(text, token);
+	int first = token - 2;
 	List *names;
 
-	if (!SplitIdentifierString(pnstrdup(text->original + start, position_of(text, token + 1) - start), '.',
-							   &names) ||
-		list_length(names) != 1)
+	if (first < 3 || !begins_with(text, token, "type") || !begins_with(text, token - 1, "%"))
 		return InvalidOid;
-	return RelnameGetRelid(linitial(names));
+	while (first > 2 && begins_with(text, first - 1, "."))
+		first -= 2;
+	if (!SplitIdentifierString(pnstrdup(text->original + position_of(text, first),
+										position_of(text, token - 1) - position_of(text, first)),
+							   '.', &names) ||
+		list_length(names) < 2)
+		return InvalidOid;
+	names = list_delete_last(names);
+	/* The column must keep its type until the entry is in the log. */
+	return RangeVarGetRelid(makeRangeVar(list_length(names) > 1 ? list_nth(names, list_length(names) - 2)
+																: NULL,
+										 llast(names), -1),
+							AccessShareLock, true);
 }
 
 void
 kluster_check_temporary_names(const char *statement)
 {
 	Text text = {.original = statement};
-	Oid schema;
-	Oid toast;
 
-	GetTempNamespaceState(&schema, &toast);
-	if (!OidIsValid(schema))
-		return;
 	scan(&text);
-	for (int token = 1; token + 2 < list_length(text.tokens); token++)
+	for (int token = 1; token + 1 < list_length(text.tokens); token++)
 	{
+		Oid table = table_of_type(&text, token);
+
 		/* The other compute nodes do not convert rows. */
 		if (begins_with(&text, 0, "alter") && begins_with(&text, token, "using"))
 			return;
-		if (!begins_with(&text, token + 1, ".") || begins_with(&text, token - 1, "."))
-			continue;
-		if (begins_with(&text, token, "pg_temp.") ||
-			(begins_with(&text, token + 3, "%") && begins_with(&text, token + 4, "type") &&
-			 get_rel_namespace(relation_at(&text, token)) == schema))
+		if (begins_with(&text, token, "pg_temp.") || begins_with(&text, token, "\"pg_temp\".") ||
+			(OidIsValid(table) && isTempNamespace(get_rel_namespace(table))))
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("a statement about permanent objects cannot name a temporary one"),

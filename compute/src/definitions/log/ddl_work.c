@@ -13,7 +13,6 @@
 
 #include "base/assertion.h"
 #include "base/caught.h"
-#include "definitions/log/ddl_session.h"
 #include "remote/transactions/commit_log.h"
 #include "remote/connection.h"
 #include "remote/statements/branch.h"
@@ -379,6 +378,7 @@ kluster_work_log(const KlusterLogEntry *entry)
 	copy->entry.names = (KlusterNames){copyObject(entry->names.words), list_copy(entry->names.schemas),
 									   list_copy(entry->names.known)};
 	copy->entry.seen = entry->seen;
+	copy->entry.unseen = NULL;
 	copy->owner = GetCurrentSubTransactionId();
 	work.entries = lappend(work.entries, copy);
 	MemoryContextSwitchTo(caller);
@@ -503,21 +503,22 @@ take_turn(void)
 						errhint("Try again.")));
 }
 
-static void
-note_unseen_objects(void)
+void
+kluster_work_find_unseen(int entries)
 {
+	uint64 applied = kluster_ddl_progress().applied;
 	ListCell *cell;
 
-	foreach(cell, work.append.entries)
+	for_each_from(cell, work.entries, Max(list_length(work.entries) - entries, 0))
 	{
-		KlusterLogEntry *entry = lfirst(cell);
-		bool is_overtaken = entry->names.words != NIL && entry->seen != kluster_ddl_progress().applied;
-		const char *unseen = is_overtaken ? kluster_unseen_objects(&entry->names) : NULL;
+		KlusterLogEntry *entry = &((Entry *) lfirst(cell))->entry;
+		char *unseen = entry->names.words != NIL && entry->seen != applied
+						   ? kluster_unseen_objects(&entry->names, entry->unseen)
+						   : entry->unseen;
 
-		if (unseen != NULL)
-			entry->settings =
-				MemoryContextStrdup(work.context,
-									kluster_with_note(entry->settings, KLUSTER_UNSEEN_NOTE, unseen));
+		if (unseen != entry->unseen)
+			entry->unseen = MemoryContextStrdup(work.context, unseen);
+		entry->seen = applied;
 	}
 }
 
@@ -543,7 +544,7 @@ append_to_log(void)
 	if (!work.is_exclusive)
 		take_turn();
 	kluster_lock_applying();
-	note_unseen_objects();
+	kluster_work_find_unseen(list_length(work.entries));
 	kluster_insist(attempt_append, &work.append);
 	kluster_store_applied(work.appended);
 }

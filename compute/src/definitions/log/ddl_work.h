@@ -134,7 +134,11 @@ typedef struct KlusterLogEntry
 
 	KlusterNames names; /* empty for a statement of the extension */
 	uint64 seen;		/* the last entry that this node had when it read the names */
+	char *unseen;		/* NULL: nothing */
 } KlusterLogEntry;
+
+/* Notes for so many of the last entries of this transaction what they have not seen (replay/known_names.h). */
+extern void kluster_work_find_unseen(int entries);
 
 /* Adds an entry to the log when the transaction commits. */
 extern void kluster_work_log(const KlusterLogEntry *entry);

@@ -4,19 +4,20 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 #include "utils/resowner.h"
-#include "utils/syscache.h"
 
 #include "base/caught.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/roles/lent_rights.h"
 
 static bool is_tolerant = false;
+
+/* The function for which an expression is being prepared. */
+static Oid coming = InvalidOid;
 
 /* That of the function which is called next. */
 static PGFunction handler = NULL;
@@ -27,15 +28,28 @@ kluster_tolerate_failing_calls(bool tolerates)
 	is_tolerant = tolerates;
 }
 
+void
+kluster_note_coming_call(Oid function)
+{
+	coming = function;
+}
+
 /* Results matter in the scripts of extensions, and for the indexes of materialized views, which are built in subtransactions. */
+static bool
+needs_guard(Oid function)
+{
+	return is_tolerant && !creating_extension && !IsSubTransaction() &&
+		   !kluster_is_compiled_function(function);
+}
+
+/* PostgreSQL also asks before it inlines a function, which it must do as on the first compute node. */
 bool
 kluster_is_guarded(Oid function)
 {
-	if (!is_tolerant || creating_extension || IsSubTransaction() || kluster_is_compiled_function(function))
-		return false;
-	/* A function in SQL counts as immutable if it can be inlined, and its body is. */
-	return func_volatile(function) == PROVOLATILE_IMMUTABLE ||
-		   GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, ObjectIdGetDatum(function)) != SQLlanguageId;
+	bool is_called = function == coming;
+
+	coming = InvalidOid;
+	return is_called && needs_guard(function);
 }
 
 static Datum
@@ -47,6 +61,9 @@ call_guarded(PG_FUNCTION_ARGS)
 	volatile Datum result = 0;
 
 	fcinfo->flinfo->fn_addr = handler;
+	/* Only the check of a domain calls it, and may find other rows by now. */
+	if (func_volatile(fcinfo->flinfo->fn_oid) != PROVOLATILE_IMMUTABLE)
+		PG_RETURN_NULL();
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
 	PG_TRY();
@@ -71,7 +88,7 @@ call_guarded(PG_FUNCTION_ARGS)
 void
 kluster_guard_call(FmgrHookEventType event, FmgrInfo *function)
 {
-	if (event != FHET_START || function->fn_retset || !kluster_is_guarded(function->fn_oid))
+	if (event != FHET_START || function->fn_retset || !needs_guard(function->fn_oid))
 		return;
 	handler = function->fn_addr;
 	function->fn_addr = call_guarded;

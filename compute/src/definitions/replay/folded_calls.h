@@ -16,6 +16,7 @@
 extern void kluster_tolerate_failing_calls(bool tolerates);
 
 /* For PostgreSQL's hooks around functions. */
+extern void kluster_note_coming_call(Oid function);
 extern bool kluster_is_guarded(Oid function);
 extern void kluster_guard_call(FmgrHookEventType event, FmgrInfo *function);
 

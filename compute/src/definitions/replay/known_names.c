@@ -319,16 +319,16 @@ note_for(const Named *named)
 }
 
 char *
-kluster_unseen_objects(const KlusterNames *names)
+kluster_unseen_objects(const KlusterNames *names, char *note)
 {
-	char *note = NULL;
 	ListCell *cell;
 
 	foreach(cell, reachable_objects(names))
 	{
 		const Named *named = lfirst(cell);
 
-		if (!named->is_own && !list_member_oid(names->known, named->address.objectId))
+		if (!named->is_own && !list_member_oid(names->known, named->address.objectId) &&
+			(note == NULL || strstr(note, note_for(named)) == NULL))
 			note = note == NULL ? note_for(named) : psprintf("%s,%s", note, note_for(named));
 	}
 	return note;

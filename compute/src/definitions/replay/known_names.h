@@ -34,8 +34,8 @@ extern void kluster_complete_names(KlusterNames *names, const List *defined);
 /* The search path without "$user", and without the schemas that are missing or closed to the role. */
 extern char *kluster_path_text(const KlusterNames *names);
 
-/* For a note of the entry, when this node has all earlier entries; NULL if nothing is unseen. */
-extern char *kluster_unseen_objects(const KlusterNames *names);
+/* Adds the objects of other transactions since the last call to a note for the entry, which is NULL at first. */
+extern char *kluster_unseen_objects(const KlusterNames *names, char *note);
 
 /* Renames the objects of such a note, until kluster_show_unseen(). */
 extern List *kluster_hide_unseen(const char *note);

@@ -9,6 +9,8 @@
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
 #include "utils/guc_tables.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -95,9 +97,14 @@ is_own_work(void)
 void
 kluster_end_loan_for_function(Oid function)
 {
-	if (borrower != NULL && !(kluster_is_compiled_function(function) &&
-							  (is_own_work() || func_volatile(function) == PROVOLATILE_IMMUTABLE)))
-		end_loan();
+	if (borrower == NULL || (kluster_is_compiled_function(function) &&
+							 (is_own_work() || func_volatile(function) == PROVOLATILE_IMMUTABLE)))
+		return;
+	end_loan();
+	/* PostgreSQL has checked it just before. */
+	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(function),
+										  CStringGetTextDatum("EXECUTE"))))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function));
 }
 
 void

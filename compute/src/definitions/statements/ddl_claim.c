@@ -367,11 +367,7 @@ claim_objects(Claim *claim, Node *statement)
 	else if (IsA(statement, AlterOwnerStmt))
 		claim_name(claim, bare_name(castNode(AlterOwnerStmt, statement)->object), false);
 	else if (IsA(statement, CreateRoleStmt))
-	{
-		/* Roles need the same order of OIDs on all nodes, because GRANT takes the first one that may grant. */
-		claim_name(claim, "pg_authid", true);
 		claim_name(claim, castNode(CreateRoleStmt, statement)->role, true);
-	}
 	else if (IsA(statement, AlterRoleStmt))
 		claim_name(claim, get_rolespec_name(castNode(AlterRoleStmt, statement)->role), true);
 	else if (IsA(statement, CreatedbStmt))

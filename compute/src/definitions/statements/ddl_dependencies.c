@@ -160,7 +160,8 @@ lock_for(Relation catalog, const ObjectAddress *dependent, const char *source)
 		if (dependency->deptype == DEPENDENCY_NORMAL && dependency->refobjid >= FirstNormalObjectId &&
 			TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
 		{
-			if (source != NULL && strstr(source, psprintf("'%u'::reg", dependency->refobjid)) != NULL)
+			if (source != NULL && (strstr(source, psprintf("'%u'::reg", dependency->refobjid)) != NULL ||
+								   strstr(source, psprintf("('%u')", dependency->refobjid)) != NULL))
 				ereport(ERROR,
 						(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						 errmsg("a definition cannot name an object by its OID %u", dependency->refobjid),
@@ -176,7 +177,8 @@ static bool
 was_skipped(const Node *statement)
 {
 	return dependents == NIL &&
-		   (IsA(statement, CreateStmt) || IsA(statement, IndexStmt) || IsA(statement, CreateSeqStmt));
+		   (IsA(statement, CreateStmt) || IsA(statement, IndexStmt) || IsA(statement, CreateSeqStmt) ||
+			IsA(statement, CreateStatsStmt) || IsA(statement, CreateForeignTableStmt));
 }
 
 void

@@ -50,6 +50,9 @@
 #include "definitions/views/view_rows.h"
 #include "definitions/write_gate/write_gate.h"
 
+/* An object that a statement changes looks like one of its transaction afterwards. So many earlier entries look for it before. */
+#define RECENT_ENTRIES 32
+
 /* Can the outermost statement compute values for the rows of a sharded table? */
 static bool computes_rows = false;
 
@@ -167,6 +170,7 @@ define_and_log(const KlusterCall *call)
 			kluster_claim(call->planned->utilityStmt);
 		/* Permissions may have changed while it has waited. */
 		check_rights(call);
+		kluster_work_find_unseen(RECENT_ENTRIES);
 		entry.seen = kluster_ddl_progress().applied;
 		entry.names = kluster_read_names(entry.source);
 		entry.search_path = kluster_path_text(&entry.names);

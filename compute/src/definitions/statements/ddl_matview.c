@@ -13,6 +13,7 @@
 #include "utils/resowner.h"
 
 #include "base/caught.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/statements/ddl_matview.h"
 #include "definitions/views/view_load.h"
@@ -43,7 +44,8 @@ succeeds(Node *statement, const RangeVar *view, KlusterExecute execute)
 		kluster_dismiss_error(held);
 		RollbackAndReleaseCurrentSubTransaction();
 		CurrentResourceOwner = owner;
-		if (kluster_is_passing_error(error->sqlerrcode))
+		/* The stored rows may not fit the types of a snapshot any more. The log has both in their order. */
+		if (kluster_is_passing_error(error->sqlerrcode) || kluster_loads_snapshot())
 			ReThrowError(error);
 		ereport(WARNING, (errmsg("materialized view \"%s\" fails on this compute node: %s", view->relname,
 								 error->message)));

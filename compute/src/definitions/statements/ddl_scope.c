@@ -74,6 +74,7 @@ concerns_database(Node *statement)
 			return castNode(AlterObjectSchemaStmt, statement)->objectType == OBJECT_EXTENSION;
 		case T_AlterDefaultPrivilegesStmt:
 		case T_AlterExtensionStmt:
+		case T_CreateCastStmt:
 			return true;
 		default:
 			return false;

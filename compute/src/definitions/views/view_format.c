@@ -11,10 +11,13 @@
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
+#include "utils/syscache.h"
+#include "utils/typcache.h"
 
 #include "definitions/views/view_format.h"
 
@@ -224,6 +227,32 @@ take_row(Reader *reader, TupleDesc columns, Input *inputs, Tuplestorestate *rows
 	tuplestore_putvalues(rows, columns, values, nulls);
 }
 
+/* The input functions of arrays, rows and ranges check the domains within them, by what this process has cached. */
+static void
+suspend_checks(Oid type)
+{
+	check_stack_depth();
+	if (get_typtype(type) == TYPTYPE_DOMAIN)
+	{
+		lookup_type_cache(type, TYPECACHE_DOMAIN_CONSTR_INFO)->domainData = NULL;
+		type = getBaseType(type);
+	}
+	if (type_is_multirange(type))
+		type = get_multirange_range(type);
+	if (type_is_range(type))
+		suspend_checks(get_range_subtype(type));
+	else if (type_is_array(type))
+		suspend_checks(get_element_type(type));
+	else if (get_typtype(type) == TYPTYPE_COMPOSITE)
+	{
+		TupleDesc fields = lookup_rowtype_tupdesc_copy(type, -1);
+
+		for (int i = 0; i < fields->natts; i++)
+			if (!TupleDescAttr(fields, i)->attisdropped)
+				suspend_checks(TupleDescAttr(fields, i)->atttypid);
+	}
+}
+
 void
 kluster_read_view_parts(KlusterResult *parts, TupleDesc columns, Tuplestorestate *rows)
 {
@@ -242,6 +271,7 @@ kluster_read_view_parts(KlusterResult *parts, TupleDesc columns, Tuplestorestate
 		/* The expressions in the catalogs are text, but have no input function. */
 		getTypeInputInfo(type == PG_NODE_TREEOID ? TEXTOID : type, &function, &inputs[i].parameter);
 		fmgr_info(function, &inputs[i].function);
+		suspend_checks(type);
 	}
 	while (take_mark(&reader) == ROW)
 	{
@@ -252,6 +282,8 @@ kluster_read_view_parts(KlusterResult *parts, TupleDesc columns, Tuplestorestate
 		MemoryContextSwitchTo(caller);
 		MemoryContextReset(scratch);
 	}
+	/* Makes PostgreSQL read the checks again. */
+	CallSyscacheCallbacks(CONSTROID, 0);
 	AtEOXact_GUC(false, level);
 	MemoryContextDelete(scratch);
 }

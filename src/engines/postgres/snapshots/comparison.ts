@@ -1,4 +1,4 @@
-import { textOf, type SqlAddress, type SqlSession } from '../../sql.ts';
+import { numberOf, textOf, type SqlAddress, type SqlSession } from '../../sql.ts';
 import { withPostgres } from '../connection.ts';
 import { settingsStatement } from '../session-settings.ts';
 import { describingSettings, readerName, selectDigests } from './description.ts';
@@ -7,8 +7,8 @@ import { describingSettings, readerName, selectDigests } from './description.ts'
 export interface Description {
   /** Of PostgreSQL. */
   readonly version: string;
-  /** With `kluster.local_ddl` or `kluster.skip_ddl()`. */
-  readonly isChangedByHand: boolean;
+  /** With `kluster.local_ddl` or `kluster.skip_ddl()`. 0: never; 1: unknown, because it had an earlier extension; 2: yes. */
+  readonly changedByHand: number;
   /** By the name of the object and its database. */
   readonly digests: ReadonlyMap<string, { readonly common: string; readonly detail: string }>;
 }
@@ -41,17 +41,17 @@ export async function readDescription(
       await session.rows('SELECT datname::text FROM pg_database WHERE datallowconn AND datconnlimit <> -2')
     ).map((row) => textOf(row, 'datname'));
   const digests = new Map<string, { common: string; detail: string }>();
-  const found = { version: '', isChangedByHand: false };
+  const found = { version: '', changedByHand: 0 };
   for (const database of of.databases ?? (await within('postgres', list)))
     await within(database, async (session) => {
       await session.query(
         settingsStatement({ ...describingSettings, lock_timeout: '200', application_name: readerName }),
       );
       const [state = {}] = await session.rows(
-        "SELECT current_setting('server_version_num') AS version, EXISTS (SELECT FROM kluster.ddl_progress WHERE scope = 'local') AS is_changed",
+        "SELECT current_setting('server_version_num') AS version, coalesce(max(op_id), 0) AS changed FROM kluster.ddl_progress WHERE scope = 'local'",
       );
       found.version = textOf(state, 'version');
-      found.isChangedByHand ||= state['is_changed'] === true;
+      found.changedByHand = Math.max(found.changedByHand, numberOf(state, 'changed'));
       for (const row of await session.rows(selectDigests(of.application)))
         digests.set(`${textOf(row, 'name')} (in ${database})`, {
           common: textOf(row, 'common') + textOf(row, 'own'),
@@ -88,15 +88,10 @@ export function differencesText({ missing, changed, extra }: Differences): strin
 
 /**
  * The description that counts as that of the cluster. In this order: one that nobody has changed by hand, that of most nodes,
- * the one with most objects, and the first.
+ * and the first.
  */
 export function chooseModel<One extends Description>(all: readonly One[]): One | undefined {
   const equals = (one: One): number =>
     all.filter((other) => differencesText(differencesFrom(one, other)) === '').length;
-  return all.toSorted(
-    (a, b) =>
-      Number(a.isChangedByHand) - Number(b.isChangedByHand) ||
-      equals(b) - equals(a) ||
-      b.digests.size - a.digests.size,
-  )[0];
+  return all.toSorted((a, b) => a.changedByHand - b.changedByHand || equals(b) - equals(a))[0];
 }

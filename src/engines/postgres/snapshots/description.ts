@@ -28,7 +28,7 @@ export const isMark = `(d.classid = 'pg_constraint'::regclass AND d.refclassid =
 
 /** By the text of an expression, PostgreSQL may come to an equal one with other parentheses, casts and labels. */
 const plain = (text: string): string =>
-  String.raw`regexp_replace(${text}, '::("?[a-z0-9]+"?( varying| precision)?)(\[\])?| AS ("[^"]*"|\w+)|[()\s"]', '', 'g')`;
+  String.raw`regexp_replace(${text}, '::("?[a-z0-9]+"?( varying| precision|(\(\d\))? with(out)? time zone)?)(\[\])?| AS ("[^"]*"|\w+)|[()\s"]', '', 'g')`;
 const sorted = (array: string): string => `ARRAY(SELECT unnest(${array}) ORDER BY 1)`;
 const named = (catalog: string, id: string): string => `(pg_identify_object(${catalog}, ${id}, 0)).identity`;
 const regclass = (name: string): string => `'${name}'::regclass`;
@@ -48,7 +48,8 @@ const needs = `ARRAY(SELECT DISTINCT ${named('refclassid', 'refobjid')} FROM pg_
 const catalogs: Readonly<Record<string, Catalog>> = {
   pg_namespace: { where: "nspname !~ '^pg_'", rights: ['nspacl', "'n'", 'nspowner'] },
   pg_class: {
-    where: "relkind <> 't' AND relnamespace <> 'pg_toast'::regnamespace",
+    where: `relkind <> 't' AND relnamespace <> 'pg_toast'::regnamespace
+            AND (relkind <> 'i' OR (SELECT indisvalid FROM pg_index WHERE indexrelid = o.oid))`,
     common: `relkind, relpersistence, relrowsecurity, relforcerowsecurity, reloftype::regtype,
       ARRAY(SELECT inhparent::regclass FROM pg_inherits WHERE inhrelid = o.oid ORDER BY inhseqno),
       (SELECT row(indisvalid, indisreplident, indisclustered, indimmediate) FROM pg_index WHERE indexrelid = o.oid),
@@ -56,7 +57,7 @@ const catalogs: Readonly<Record<string, Catalog>> = {
       CASE WHEN relkind = 'S' THEN ARRAY(SELECT concat(refobjid::regclass, refobjsubid, deptype) FROM pg_depend
                                           WHERE (classid, objid, refclassid) = (o.tableoid, o.oid, o.tableoid)) END,
       ARRAY(SELECT CASE WHEN relkind IN ('i', 'I') THEN attfdwoptions::text ELSE
-              row(attnum, attname, format_type(atttypid, atttypmod), attcollation::regcollation, attnotnull, attidentity, attgenerated,
+              row(attnum, attname, format_type(atttypid, atttypmod), attcollation::regcollation, attnotnull, CASE WHEN NOT relispartition THEN attidentity END, attgenerated,
                   attislocal, attinhcount, ${sorted('attfdwoptions')})::text END
               FROM pg_attribute WHERE attrelid = o.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum)`,
     detail: `CASE WHEN relkind IN ('i', 'I') THEN pg_get_indexdef(oid) WHEN relkind = 'p' THEN pg_get_partkeydef(oid)
@@ -87,7 +88,7 @@ const catalogs: Readonly<Record<string, Catalog>> = {
     rights: ['typacl', "'T'", 'typowner'],
   },
   pg_trigger: { where: 'NOT tgisinternal', common: 'tgenabled', detail: 'pg_get_triggerdef(oid)' },
-  pg_rewrite: { where: "ev_type <> '1'", common: 'ev_enabled', detail: 'pg_get_ruledef(oid)' },
+  pg_rewrite: { common: 'ev_enabled', detail: "CASE WHEN ev_type <> '1' THEN pg_get_ruledef(oid) END" },
   pg_policy: {
     common: `polcmd, polpermissive, ARRAY(SELECT DISTINCT unnest(polroles)::regrole::text ORDER BY 1)`,
     detail: 'pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)',
@@ -97,7 +98,11 @@ const catalogs: Readonly<Record<string, Catalog>> = {
     detail: 'pg_get_statisticsobjdef(oid)',
   },
   pg_event_trigger: { common: 'evtevent, evtenabled, evttags, evtfoid::regproc' },
-  pg_extension: { common: 'extnamespace::regnamespace', where: "extname <> 'kluster'" },
+  pg_extension: {
+    common: 'extnamespace::regnamespace',
+    detail: `extversion, (SELECT count(*) FROM pg_depend WHERE (refclassid, refobjid, deptype) = (o.tableoid, o.oid, 'e'))`,
+    where: "extname <> 'kluster'",
+  },
   pg_operator: { where: 'oprcode <> 0', common: 'oprcode::regprocedure' },
   pg_cast: { common: 'castfunc::regprocedure, castcontext' },
   pg_collation: { common: 'collprovider, collisdeterministic' },
@@ -156,7 +161,7 @@ export const leftOut = `left_out (class, id) AS (
 const privileges = (object: string, from: string): string => `
   SELECT format('privileges of %s on %s', coalesce(rolname, 'PUBLIC'), ${object}), rolname,
          string_agg(concat(privilege_type, is_grantable, grantor::regrole), ',' ORDER BY privilege_type, grantor::regrole::text), '', ''
-    FROM ${from} LEFT JOIN pg_authid ON pg_authid.oid = grantee WHERE privilege_type <> 'MAINTAIN' AND grantee <> grantor GROUP BY 1, 2`;
+    FROM ${from} LEFT JOIN pg_authid ON pg_authid.oid = grantee WHERE privilege_type <> 'MAINTAIN' GROUP BY 1, 2`;
 
 /**
  * - `name`, and the `role` that the line is about, if any
@@ -172,6 +177,8 @@ export const selectDescription = (application: string): string => `
   objects AS (SELECT type || ' ' || identity AS name, found.* FROM found, pg_identify_object(class, id, 0)),
   lines (name, role, common, detail, own) AS (
     SELECT name, NULL::name, concat_ws(' ', common,
+             ARRAY(SELECT DISTINCT refobjid::regoperator::text FROM pg_depend
+                    WHERE (classid, objid, refclassid) = (class, id, ${regclass('pg_operator')}) ORDER BY 1),
              (SELECT refobjid::regrole FROM pg_shdepend WHERE (classid, objid, deptype) = (class, id, 'o')
                  AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) LIMIT 1),
              ARRAY(SELECT refclassid FROM pg_depend AS d WHERE (classid, objid) = (class, id) AND ${isMark}
@@ -189,10 +196,12 @@ export const selectDescription = (application: string): string => `
       `objects JOIN pg_attribute ON class = ${regclass('pg_class')} AND attrelid = id AND NOT attisdropped CROSS JOIN aclexplode(attacl)`,
     )}
     UNION ALL
+    SELECT 'the gate for writes', NULL, '', '', ${sorted('srvoptions')}::text FROM pg_foreign_server WHERE srvname = 'kluster'
+    UNION ALL
     SELECT format('role %I', rolname), rolname,
            row(rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolreplication, rolbypassrls, rolconnlimit, rolvaliduntil,
                ARRAY(SELECT concat(roleid::regrole, bool_or(admin_option)) FROM pg_auth_members WHERE member = pg_authid.oid GROUP BY roleid ORDER BY 1))::text,
-           '', CASE WHEN rolname <> ${quoteText(application)} THEN concat(md5(rolpassword)) ELSE '' END
+           '', CASE WHEN rolname <> (SELECT rolname FROM pg_authid WHERE rolname = ${quoteText(application)}) THEN concat(md5(rolpassword)) ELSE '' END
       FROM pg_authid WHERE ${isHome} AND oid >= 16384
     UNION ALL
     SELECT format('settings of %s in %s', coalesce(rolname, 'all roles'), coalesce(datname, 'all databases')), rolname, '', '',

@@ -1,8 +1,10 @@
 import type { SnapshotItem } from '../../../core/definition-snapshot.ts';
+import { groupBy } from '../../../core/group-by.ts';
 import { textOf, textOrNull, type SqlRow } from '../../sql.ts';
-import { quoteIdentifier } from '../quote.ts';
+import { quoteIdentifier, quoteText } from '../quote.ts';
 import type { DumpedObject } from './archive.ts';
 import { leftOut } from './description.ts';
+import { selectCorrections } from './marks.ts';
 
 /** Turns the dump of a database into items of a snapshot. */
 
@@ -16,18 +18,43 @@ export const itemOf = (source: string, role = '', notes = ''): SnapshotItem => (
   source: `/*kluster ${notes}TimeZone=UTC;usual*/ ${source}`,
 });
 
+export const block = (statements: readonly string[]): SnapshotItem =>
+  itemOf(`DO ${quoteText(`BEGIN ${statements.join(';\n')}; END`)}`);
+
 const skippedKinds =
   /^(?:ENCODING|STDSTRINGS|SEARCHPATH|DATABASE.*|pg_largeobject.*|BLOB.*|LARGE OBJECTS?|SEQUENCE SET|.* DATA)$/;
 
 /** They run nobody's code, and belong to the object that they need first. */
 const attributeKinds: ReadonlySet<string> = new Set(['COMMENT', 'SECURITY LABEL', 'ACL']);
 
-/** pg_dump makes an extension from its members, but their rows come only from its script. */
+/** pg_dump makes an extension from its members, but their rows come only from its script. That of a trusted one runs as superuser in any case. */
 const selectExtensions = `
-  SELECT extname::text AS name, pg_get_userbyid(extowner)::text AS owner,
+  SELECT extname::text AS name, 
+         CASE WHEN NOT rolsuper AND (SELECT bool_and(superuser) FROM pg_available_extension_versions WHERE name = extname)
+              THEN '' ELSE rolname::text END AS owner,
          format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %s %s', extname, extnamespace::regnamespace,
                 (SELECT 'VERSION ' || quote_literal(extversion) FROM pg_available_extensions WHERE name = extname AND default_version <> extversion)) AS source
-    FROM pg_extension`;
+    FROM pg_extension JOIN pg_authid ON pg_authid.oid = extowner`;
+
+/** USING, NULLIF, CASE and IS DISTINCT FROM cannot name the schema of their operator. Without it, citext would be compared as text. */
+const selectPaths = `
+  SELECT address, 'SET LOCAL search_path = ' || string_agg(DISTINCT oprnamespace::regnamespace::text, ', ') || ';' AS source
+    FROM pg_operator JOIN pg_depend AS used ON (refclassid, refobjid) = (pg_operator.tableoid, pg_operator.oid),
+         LATERAL (SELECT classid || '.' || objid UNION SELECT refclassid || '.' || refobjid FROM pg_depend
+                   WHERE (classid, objid) = (used.classid, used.objid) AND deptype IN ('a', 'i')) AS whole (address)
+   WHERE oprname = '=' AND NOT pg_is_other_temp_schema(oprnamespace) GROUP BY address`;
+
+/** Kluster's extension makes them on the shards when it needs them. Whether pg_dump shows them depends on the extension's OID. */
+const selectOwnTables = `
+  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, format('CREATE TABLE %s (%s); %s', oid::regclass, concat_ws(', ',
+           (SELECT string_agg(format('%I %s %s', attname, format_type(atttypid, atttypmod), CASE WHEN attnotnull THEN 'NOT NULL' END), ', ' ORDER BY attnum)
+              FROM pg_attribute WHERE attrelid = pg_class.oid AND attnum > 0),
+           (SELECT string_agg(format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), ', ' ORDER BY oid)
+              FROM pg_constraint WHERE conrelid = pg_class.oid AND contype <> 'n')),
+           (SELECT string_agg(pg_get_indexdef(indexrelid), '; ') FROM pg_index
+             WHERE indrelid = pg_class.oid AND indexrelid NOT IN (SELECT conindid FROM pg_constraint))) AS source
+    FROM pg_class JOIN pg_depend ON (classid, objid, deptype) = (pg_class.tableoid, oid, 'e')
+   WHERE relnamespace = 'kluster'::regnamespace AND relkind = 'f' ORDER BY pg_class.oid`;
 
 const selectShards = `
   SELECT ftrelid::text AS oid, substr(one, 7) AS shard FROM pg_foreign_table, unnest(ftoptions) AS one WHERE one ~ '^shard=[0-9]+$'`;
@@ -60,8 +87,10 @@ export async function dumpedItems(
   const shards = new Map(
     (await query(selectShards)).map((row) => [textOf(row, 'oid'), Number(textOrNull(row, 'shard'))]),
   );
-  const isGiven = ({ address, kind, name }: DumpedObject): boolean =>
-    addresses.has(address) || (name === 'kluster' && (kind === 'SCHEMA' || kind === 'EXTENSION'));
+  const isGiven = ({ address, kind, schema, name }: DumpedObject): boolean =>
+    addresses.has(address) ||
+    (schema === 'kluster' && kind !== 'ACL') ||
+    (name === 'kluster' && (kind === 'SCHEMA' || kind === 'EXTENSION'));
   const given = new Set(dump.filter(isGiven).map(({ id }) => id));
   const wanted = dump.filter((object) => {
     const { id, kind, name, needs, definition } = object;
@@ -77,17 +106,40 @@ export async function dumpedItems(
       return !isOnlyInitial(object) && !definition.trimEnd().endsWith('"pg_authid" TO "kluster_pooler";');
     return object.oid !== 0 || !given.has(needs[0] ?? 0);
   });
-  const defining = ({ kind, name, owner, oid, definition }: DumpedObject): SnapshotItem => {
+  const paths = new Map(
+    (await query(selectPaths)).map((row) => [textOf(row, 'address'), textOf(row, 'source')]),
+  );
+  const corrections = groupBy(await query(selectCorrections), (row) => textOf(row, 'address'));
+  const placed = (item: SnapshotItem, oid: string): SnapshotItem => ({
+    ...item,
+    shard: shards.get(oid) ?? item.shard,
+  });
+  const defining = ({ address, kind, name, owner, oid, definition }: DumpedObject): SnapshotItem => {
     const extension = kind === 'EXTENSION' ? extensions.get(name) : undefined;
     if (extension !== undefined) return itemOf(textOf(extension, 'source'), textOf(extension, 'owner'));
     if (kind === 'SCHEMA' && name === 'public')
       return itemOf(`ALTER SCHEMA public OWNER TO ${quoteIdentifier(owner)}`);
-    const item = itemOf(definition, owner);
-    return { ...item, shard: shards.get(String(oid)) ?? item.shard };
+    return placed(itemOf((paths.get(address) ?? '') + definition, owner), String(oid));
   };
   const isLate = ({ kind }: DumpedObject): boolean => attributeKinds.has(kind) || kind === 'DEFAULT ACL';
+  // An owner needs them for a definition that calls a function, which ends the lent rights.
+  const opensSchema = ({ kind, name }: DumpedObject): boolean =>
+    kind === 'ACL' && /^(?:SCHEMA|DATABASE) /.test(name);
+  const withCorrections = (object: DumpedObject): readonly SnapshotItem[] => [
+    defining(object),
+    ...(corrections.get(object.address) ?? []).map((row) => block([textOf(row, 'source')])),
+  ];
   return [
-    ...inOriginalOrder(wanted.filter((object) => !isLate(object))).map(defining),
-    ...wanted.filter(isLate).map(({ definition }) => itemOf(definition)),
+    ...(await query(selectOwnTables)).map((row) =>
+      placed(itemOf(textOf(row, 'source'), textOf(row, 'owner')), textOf(row, 'oid')),
+    ),
+    ...wanted.filter(({ kind }) => kind === 'SCHEMA').map(defining),
+    ...wanted.filter(opensSchema).map(({ definition }) => itemOf(definition)),
+    ...inOriginalOrder(wanted.filter((object) => !isLate(object) && object.kind !== 'SCHEMA')).flatMap(
+      withCorrections,
+    ),
+    ...wanted
+      .filter((object) => isLate(object) && !opensSchema(object))
+      .map(({ definition }) => itemOf(definition)),
   ];
 }

@@ -21,6 +21,40 @@ const inheritedKeys = `
     FROM keys JOIN pg_constraint USING (oid)
    WHERE conparentid <> 0 AND NOT pg_is_other_temp_schema(connamespace)`;
 
+/** Functions that were replaced by volatile ones, although an index or a column needs them. */
+const formerlyImmutable = `pg_proc WHERE provolatile <> 'i' AND oid IN (
+  SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND (classid = 'pg_class'::regclass OR objid IN (
+    SELECT oid FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> '')))
+  AND NOT pg_is_other_temp_schema(pronamespace)`;
+
+/** Columns with NOT NULL that a child has dropped. */
+const stricterThanChild = `pg_attribute AS own WHERE attnotnull AND attnum > 0 AND EXISTS (
+  SELECT FROM pg_inherits JOIN pg_attribute ON attrelid = inhrelid WHERE inhparent = own.attrelid AND attname = own.attname AND NOT attnotnull)`;
+
+/**
+ * PL/pgSQL that follows the object with this `address` at once. A database can come to states in which the statements of its dump
+ * would fail, or do something else.
+ */
+export const selectCorrections = `
+  SELECT tableoid || '.' || oid AS address, format($$UPDATE pg_proc SET provolatile = 'i' WHERE oid = %L::regprocedure$$, oid::regprocedure) AS source
+    FROM ${formerlyImmutable}
+  UNION ALL
+  SELECT 'pg_class'::regclass::oid || '.' || attrelid,
+         format('UPDATE pg_attribute SET attnotnull = false WHERE attrelid = %L::regclass AND attnum = %s', attrelid::regclass, attnum)
+    FROM ${stricterThanChild}
+  UNION ALL
+  SELECT own.tableoid || '.' || own.oid, format('ALTER DOMAIN %s DROP DEFAULT', own.oid::regtype)
+    FROM pg_type AS own JOIN pg_type AS base ON base.oid = own.typbasetype WHERE own.typdefaultbin IS NULL AND base.typdefaultbin IS NOT NULL
+  UNION ALL
+  SELECT DISTINCT 'pg_type'::regclass::oid || '.' || rngtypid,
+         format($$UPDATE pg_proc SET proname = %L WHERE prorettype = %L::regtype AND prosrc ~ 'range_constructor'$$, proname, prorettype::regtype)
+    FROM pg_range JOIN pg_proc ON prorettype IN (rngtypid, rngmultitypid) AND prosrc ~ '^(multi)?range_constructor.$' WHERE rngtypid >= 16384
+  UNION ALL
+  SELECT tableoid || '.' || oid, format($$WITH own AS (UPDATE pg_extension SET extowner = %1$L::regrole WHERE extname = %2$L AND extowner = 10 RETURNING tableoid, *)
+                   INSERT INTO pg_shdepend SELECT pg_database.oid, own.tableoid, own.oid, 0, 'pg_authid'::regclass, extowner, 'o'
+                     FROM own, pg_database WHERE datname = current_database()$$, extowner::regrole, extname)
+    FROM pg_extension WHERE extowner >= 16384`;
+
 /** PL/pgSQL, in this order. */
 export const markQueries: readonly string[] = [
   // A restore has given the table another shard number.
@@ -36,6 +70,21 @@ export const markQueries: readonly string[] = [
                    UPDATE pg_constraint SET conname = %L::jsonb ->> replace(place, '"', '') FROM (%s) AS made WHERE made.oid = pg_constraint.oid$$,
                  jsonb_object_agg(replace(place, '"', ''), conname), $keys$${inheritedKeys}$keys$) AS source
      FROM (${inheritedKeys}) AS keys HAVING count(*) > 0`,
+  `SELECT format('UPDATE pg_proc SET provolatile = %L WHERE oid = %L::regprocedure', provolatile, oid::regprocedure) AS source FROM ${formerlyImmutable}`,
+  `SELECT format('UPDATE pg_attribute SET attnotnull = true WHERE attrelid = %L::regclass AND attnum = %s', attrelid::regclass, attnum) AS source
+     FROM ${stricterThanChild}`,
+  `SELECT format('UPDATE pg_index SET indisvalid = false WHERE indexrelid = %L::regclass', oid::regclass) AS source
+     FROM pg_index JOIN pg_class ON oid = indexrelid WHERE relkind = 'I' AND relpersistence <> 't' AND NOT indisvalid`,
+  // A key that has named no columns refers to the primary key, also if an earlier index fits.
+  `SELECT format($$UPDATE pg_depend SET refobjid = %1$L::regclass FROM pg_constraint WHERE (conrelid, conname) = (%2$L::regclass, %3$L)
+                      AND (classid, objid, refobjid) = (pg_constraint.tableoid, oid, conindid);
+                   UPDATE pg_constraint SET conindid = %1$L::regclass WHERE (conrelid, conname) = (%2$L::regclass, %3$L)$$,
+                 conindid::regclass, conrelid::regclass, conname) AS source
+     FROM pg_constraint WHERE contype = 'f' AND NOT pg_is_other_temp_schema(connamespace)
+      AND EXISTS (SELECT FROM pg_index WHERE indrelid = confrelid AND indisunique AND indexrelid < conindid)`,
+  `SELECT format('COMMENT ON CONSTRAINT %I ON %s IS %L', conname, conrelid::regclass, description) AS source
+     FROM pg_constraint JOIN pg_description ON (classoid, objoid) = (pg_constraint.tableoid, oid)
+    WHERE NOT conislocal AND NOT pg_is_other_temp_schema(connamespace)`,
   `SELECT $$DELETE FROM pg_depend AS d WHERE ${isMark}$$ AS source`,
   `SELECT format('INSERT INTO pg_depend VALUES (%s, %s, %s, %s, %s, %s, %L)', classid, ${address('classid', 'objid')}, objsubid,
                  refclassid, ${address('refclassid', 'refobjid')}, refobjsubid, deptype) AS source
@@ -62,7 +111,8 @@ export const selectGate = `
   SELECT format('ALTER SERVER kluster OPTIONS (%s)', string_agg(format('ADD %I %L', option_name, option_value), ', ')) AS source
     FROM pg_foreign_server, pg_options_to_table(srvoptions) WHERE srvname = 'kluster' HAVING count(*) > 0`;
 
-/** A view of an early version has no stored rows, and runs its query. */
+/** A view of an early version has no stored rows, and runs its query. The functions of its indexes may need the usual search path. */
 export const selectFilledViews = `
-  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, content::text, format('REFRESH MATERIALIZED VIEW %s', oid::regclass) AS source
+  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, content::text, 
+         format('SET LOCAL search_path = "$user", public; REFRESH MATERIALIZED VIEW %s', oid::regclass) AS source
     FROM pg_class LEFT JOIN kluster.view_contents ON relid = oid WHERE relkind = 'm' AND (relispopulated OR content IS NOT NULL)`;

@@ -1,6 +1,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { DefinitionSnapshot, SnapshotItem } from '../../../core/definition-snapshot.ts';
+import {
+  snapshotDeadlineMs,
+  type DefinitionSnapshot,
+  type SnapshotItem,
+} from '../../../core/definition-snapshot.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { cleanEnvironment } from '../../../system/run-program.ts';
 import type { PostgresInstallation } from '../../installation/installation.ts';
@@ -10,7 +14,7 @@ import { databaseArgument, quoteText } from '../quote.ts';
 import { sessionOptions, settingsStatement } from '../session-settings.ts';
 import { readArchive, type DumpedObject } from './archive.ts';
 import { describingSettings, leftOut, readerName, selectDigests } from './description.ts';
-import { dumpedItems, itemOf, type Query } from './dumped-items.ts';
+import { block, dumpedItems, itemOf, type Query } from './dumped-items.ts';
 import { firstQueries, lastQueries } from './globals.ts';
 import { markQueries, selectFilledViews, selectGate } from './marks.ts';
 
@@ -73,7 +77,7 @@ function inDatabase<Result>(
   work: (query: Query) => Promise<Result>,
 ): Promise<Result> {
   return withAgentSession(
-    { ...login, database, options, application_name: readerName },
+    { ...login, database, options, application_name: readerName, query_timeout: snapshotDeadlineMs },
     signal,
     async (session) => {
       await session.query(
@@ -93,9 +97,6 @@ async function statementsOf(query: Query, texts: readonly string[]): Promise<rea
 
 const itemsOf = async (query: Query, texts: readonly string[]): Promise<readonly SnapshotItem[]> =>
   (await statementsOf(query, texts)).map((source) => itemOf(source));
-
-const block = (statements: readonly string[]): SnapshotItem =>
-  itemOf(`DO ${quoteText(`BEGIN ${statements.join(';\n')}; END`)}`);
 
 /** Fails unless the node has got the same definitions. Only a restored cluster has another role, its own for applications. */
 async function proofOf(query: Query, application: string): Promise<SnapshotItem> {

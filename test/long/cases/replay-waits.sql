@@ -19,12 +19,16 @@ insert into t values (1, 1), (2, 1)
 B: select indexname, col_description('t'::regclass, 2) from pg_indexes where tablename = 't' order by 1
 B: select count(*) from (values (1)) v (a) left join t using (a)
 
--- case: grantor-follows-order-of-oids
-begin; create role one
-B: create role two
+-- case: column-type-changed-meanwhile
+create table t (id int primary key, n int)
+begin; create function f(x t.n%type) returns int language plpgsql as $$ begin return 1; end $$
+B: alter table t alter n type bigint
 commit
-create role twofold; create role reader; grant one, two to twofold; grant twofold to current_user; create table t (id int); grant select on t to one, two with grant option
-set role twofold; grant select on t to reader; reset role
-revoke select on t from one cascade
-select has_table_privilege('reader', 't', 'select')
-B: select has_table_privilege('reader', 't', 'select')
+B: select pg_get_function_arguments('f'::regproc)
+
+-- case: cast-made-meanwhile
+create type mood as enum ('low'); create function label(mood) returns text immutable language sql as $$ select 'other' $$; create table t (m mood); insert into t values ('low')
+begin; create view v as select m::text from t
+B: create cast (mood as text) with function label(mood)
+commit
+B: select * from v
