@@ -1,5 +1,11 @@
 \echo Use "ALTER EXTENSION kluster UPDATE" to load this file. \quit
 
+CREATE FUNCTION kluster.listed_kind(relation oid, kind "char") RETURNS "char"
+	AS 'MODULE_PATHNAME', 'kluster_listed_kind' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.listed_kind(oid, "char") TO PUBLIC;
+COMMENT ON FUNCTION kluster.listed_kind(oid, "char") IS
+	'What lists of tables read as pg_class.relkind: they have a distributed table, and none of its partitions.';
+
 -- The objects stay the same. The version tells other compute nodes that this one applies their decisions about the names of keys.
 
 -- Earlier versions have not recorded whether kluster.local_ddl was used: docs/internals/definitions.md.

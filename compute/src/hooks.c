@@ -75,6 +75,7 @@
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
 #include "table/dump.h"
+#include "table/part_query.h"
 #include "table/shown_kind.h"
 #include "topology/closure.h"
 #include "topology/freshness.h"
@@ -97,6 +98,7 @@ static ClientAuthentication_hook_type other_authentication;
 static post_parse_analyze_hook_type other_analysis;
 static emit_log_hook_type other_log;
 static object_access_hook_type other_access;
+static ExecutorCheckPerms_hook_type other_permissions;
 static needs_fmgr_hook_type other_needs_hook;
 static fmgr_hook_type other_call;
 static get_relation_info_hook_type other_relation_info;
@@ -177,6 +179,9 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	/* First, because policies add expressions and subqueries, which the other steps must see. */
 	depends_on_role = kluster_apply_policies(query);
 
+	/* After the policies, whose subqueries can have ONLY too. */
+	kluster_read_whole_tables(query);
+
 	/* Learns the options of pg_dump from the query. They decide what the next step shows. */
 	dump_level = kluster_begin_dump_plan(query, text);
 	query = kluster_show_ordinary_tables(query);
@@ -209,6 +214,9 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 static void
 describe_table(PlannerInfo *root, Oid relid, bool has_children, RelOptInfo *rel)
 {
+	/* This opens the table again, and so calls the other steps. */
+	if (kluster_open_whole_table(root, rel))
+		return;
 	if (other_relation_info != NULL)
 		other_relation_info(root, relid, has_children, rel);
 	if (!has_children)
@@ -246,7 +254,7 @@ static bool
 needs_hook(Oid function)
 {
 	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function) ||
-		   kluster_is_guarded(function);
+		   kluster_is_guarded(function) || kluster_names_shown_catalog(function);
 }
 
 static void
@@ -255,6 +263,14 @@ around_call(FmgrHookEventType event, FmgrInfo *function, Datum *argument)
 	if (other_call != NULL)
 		other_call(event, function, argument);
 	kluster_guard_call(event, function);
+}
+
+/* PostgreSQL has checked the privileges of a query or of COPY. */
+static bool
+check_permissions(KLUSTER_PERMISSION_PARAMETERS, bool raises)
+{
+	return (other_permissions == NULL || other_permissions(KLUSTER_PERMISSION_ARGUMENTS, raises)) &&
+		   kluster_permits_parts(permissions, raises);
 }
 
 static void
@@ -674,6 +690,7 @@ kluster_install_hooks(void)
 	other_analysis = post_parse_analyze_hook;
 	other_log = emit_log_hook;
 	other_access = object_access_hook;
+	other_permissions = ExecutorCheckPerms_hook;
 	other_needs_hook = needs_fmgr_hook;
 	other_call = fmgr_hook;
 	other_relation_info = get_relation_info_hook;
@@ -691,6 +708,7 @@ kluster_install_hooks(void)
 	set_rel_pathlist_hook = finish_table_paths;
 	set_join_pathlist_hook = add_join_paths;
 	create_upper_paths_hook = add_upper_paths;
+	ExecutorCheckPerms_hook = check_permissions;
 	ExecutorStart_hook = start_executor;
 	ExecutorRun_hook = run_executor;
 	ExecutorFinish_hook = finish_executor;

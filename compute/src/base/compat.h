@@ -219,6 +219,32 @@ kluster_check_insert(ParseState *state, ParseNamespaceItem *table, Bitmapset *co
 #endif
 }
 
+/* What a query needs on one table; the first parameters of ExecutorCheckPerms_hook, and the arguments that pass them on. */
+#if PG_VERSION_NUM >= 160000
+typedef RTEPermissionInfo KlusterPermission;
+#define KLUSTER_PERMISSION_PARAMETERS List *tables, List *permissions
+#define KLUSTER_PERMISSION_ARGUMENTS tables, permissions
+#else
+typedef RangeTblEntry KlusterPermission;
+#define KLUSTER_PERMISSION_PARAMETERS List *permissions
+#define KLUSTER_PERMISSION_ARGUMENTS permissions
+#endif
+
+static inline bool
+kluster_has_permission(KlusterPermission *permission, bool raises)
+{
+#if PG_VERSION_NUM >= 160000
+	RangeTblEntry table = {.type = T_RangeTblEntry,
+						   .rtekind = RTE_RELATION,
+						   .relid = permission->relid,
+						   .perminfoindex = 1};
+
+	return ExecCheckPermissions(list_make1(&table), list_make1(permission), raises);
+#else
+	return ExecCheckRTPerms(list_make1(permission), raises);
+#endif
+}
+
 /* The columns of a table that the text of the query names. For a partition only the system columns are reliable. */
 static inline Bitmapset *
 kluster_named_columns(PlannerInfo *root, Index table)

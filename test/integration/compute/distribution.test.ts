@@ -148,6 +148,21 @@ test('later row level security and a new owner reach the partitions that the use
   await one.query('DROP TABLE late');
 });
 
+test('what an earlier version has left on the partitions does not get around the table', async () => {
+  await one.query(`CREATE SCHEMA former; CREATE TABLE legacy (a int) WITH (distribute_by = a, partitions = 1);
+    INSERT INTO legacy VALUES (1)`);
+  const after = (left: string, sql: string): Promise<unknown> =>
+    outcome(one, `SET LOCAL kluster.local_ddl = on; ${left}; SET LOCAL kluster.local_ddl = off; ${sql}`);
+  for (const sql of ['TABLE legacy_p0', 'INSERT INTO legacy_p0 VALUES (2)', 'TRUNCATE legacy_p0'])
+    expect(await after('GRANT ALL ON legacy_p0 TO reader', `SET LOCAL ROLE reader; ${sql}`)).toBe('42501');
+  const unsecured = 'GRANT ALL ON legacy, legacy_p0 TO reader; ALTER TABLE legacy ENABLE ROW LEVEL SECURITY';
+  expect(await after(unsecured, 'SET LOCAL ROLE reader; TABLE legacy_p0')).toBe('42501');
+  await besideEarlierNode(node, () => one.query('ALTER TABLE legacy SET SCHEMA former'));
+  expect(await outcome(one, 'DROP TABLE public.legacy_p0')).toBe('2BP01');
+  await one.query('ALTER TABLE former.legacy SET (partitions = 1)');
+  expect(await outcome(await other.session(), 'TABLE former.legacy_p0')).toEqual([[1]]);
+});
+
 test('partitions on one shard can be read again after a subquery has stopped early', async () => {
   await one.query(`CREATE TABLE early (t int) WITH (distribute_by = t, partitions = 6); INSERT INTO early SELECT generate_series(1, 100);
     ANALYZE early`);

@@ -29,11 +29,6 @@ B: select * from m
 create function norm(text) returns text immutable language plpgsql as $$ begin return lower($1); end $$; create table t (id int primary key, mail text); create index on t (norm(mail))
 create or replace function norm(text) returns text language plpgsql as $$ begin return lower($1); end $$
 
--- case: domain-default-reads-table
-create table tags (name text primary key); insert into tags values ('new')
-create function known(text) returns bool stable language sql as 'select exists (select from tags where name = $1)'; create domain tag as text check (known(value))
-create table article (id int, labels tag[] default '{new}')
-
 -- case: key-refers-to-younger-primary-key
 create table account (id int not null); create unique index early on account (id)
 alter table account add primary key (id)

@@ -80,7 +80,6 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
   [`CREATE TABLE t (a int, EXCLUDE (a WITH =)); ${by('a')}`, 'exclusion constraint'],
   [`CREATE TABLE t (a int CHECK (a > 0) NO INHERIT); ${by('a')}`, 'NO INHERIT'],
   [`CREATE TABLE t (a int); CREATE TABLE u () INHERITS (t); ${by('a')}`, 'inheritance'],
-  [`CREATE TABLE t (a int); CREATE VIEW v AS SELECT FROM ONLY t; ${by('a')}`, 'view v names it with ONLY'],
   [
     `CREATE TABLE t (a int PRIMARY KEY); ALTER TABLE t ADD FOREIGN KEY (a) REFERENCES t NOT VALID; ${by('a')}`,
     'VALIDATE',

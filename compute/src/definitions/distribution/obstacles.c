@@ -25,6 +25,7 @@
 #include "base/relation_facts.h"
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"
+#include "definitions/log/ddl_store.h"
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
 #include "table/mirrors.h"
@@ -194,7 +195,7 @@ check_users(Relation table)
 		add_exact_object_address(&user, seen);
 		if (uses_only(&user, RelationGetRelid(table)))
 			refuse(table, psprintf("%s names it with ONLY", getObjectDescription(&user, false)),
-				   "ONLY would find no rows, because they are in the partitions.",
+				   "ONLY would find no rows on a compute node with an extension before 1.9.",
 				   "Define the object again without ONLY.");
 	}
 	systable_endscan(scan);
@@ -237,7 +238,8 @@ kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
 		check_relatives(table);
 		check_constraints(table);
 		check_triggers(table);
-		check_users(table);
+		if (kluster_store_has_nodes_before(9))
+			check_users(table);
 	}
 	table_close(table, NoLock);
 }

@@ -1,0 +1,128 @@
+/*
+ * part_query.c: queries that name a distributed table with ONLY, or one of its parts.
+ */
+#include "postgres.h"
+
+#include "access/sysattr.h"
+#include "access/table.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/plancat.h"
+#include "parser/parsetree.h"
+#include "rewrite/rowsecurity.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/rls.h"
+
+#include "base/compat.h"
+#include "table/part.h"
+#include "table/part_query.h"
+
+static bool
+remove_only(RangeTblEntry *entry)
+{
+	if (entry->inh || entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_PARTITIONED_TABLE)
+		return false;
+	entry->inh = kluster_is_distributed(entry->relid);
+	return entry->inh;
+}
+
+/* Not all entries: those for EXCLUDED and for the target of an INSERT must not get children. */
+static bool
+visit(Node *node, void *around)
+{
+	Query *query = (Query *) node;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, RangeTblRef))
+		(void) remove_only(rt_fetch(((RangeTblRef *) node)->rtindex, ((Query *) around)->rtable));
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, visit, around);
+	if (query->commandType == CMD_MERGE)
+		(void) remove_only(rt_fetch(query->resultRelation, query->rtable));
+	return query_tree_walker(query, visit, query, 0);
+}
+
+void
+kluster_read_whole_tables(Query *query)
+{
+	(void) visit((Node *) query, NULL);
+}
+
+bool
+kluster_open_whole_table(PlannerInfo *root, RelOptInfo *rel)
+{
+	RangeTblEntry *entry = planner_rt_fetch(rel->relid, root);
+
+	if (!remove_only(entry))
+		return false;
+	get_relation_info(root, entry->relid, true, rel);
+	return true;
+}
+
+static Bitmapset *
+columns_in_table(const Bitmapset *columns, Oid part, Oid table)
+{
+	Bitmapset *found = NULL;
+
+	for (int bit = -1; (bit = bms_next_member(columns, bit)) >= 0;)
+	{
+		AttrNumber number = (AttrNumber) (bit + FirstLowInvalidHeapAttributeNumber);
+
+		if (number > 0)
+			number = get_attnum(table, get_attname(part, number, false));
+		found = bms_add_member(found, number - FirstLowInvalidHeapAttributeNumber);
+	}
+	return found;
+}
+
+static bool
+shows_no_rows(Oid relid, Oid user)
+{
+	Relation part = table_open(relid, AccessShareLock);
+	bool has_policies = part->rd_rsdesc != NULL && part->rd_rsdesc->policies != NIL;
+
+	table_close(part, AccessShareLock);
+	return !has_policies && check_enable_rls(relid, user, true) == RLS_ENABLED;
+}
+
+static bool
+permits(const KlusterPermission *part, Oid table, bool raises)
+{
+	KlusterPermission whole = *part;
+
+	whole.relid = table;
+	whole.selectedCols = columns_in_table(part->selectedCols, part->relid, table);
+	whole.insertedCols = columns_in_table(part->insertedCols, part->relid, table);
+	whole.updatedCols = columns_in_table(part->updatedCols, part->relid, table);
+	if (!kluster_has_permission(&whole, raises))
+		return false;
+	if (check_enable_rls(table, part->checkAsUser, true) != RLS_ENABLED ||
+		shows_no_rows(part->relid, part->checkAsUser))
+		return true;
+	if (raises)
+		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+						errmsg("permission denied for partition %s", get_rel_name(part->relid)),
+						errdetail("It is a part of table \"%s\", which has row level security.",
+								  get_rel_name(table))));
+	return false;
+}
+
+bool
+kluster_permits_parts(const List *permissions, bool raises)
+{
+	const ListCell *cell;
+
+	/* Constraints are checked as the owner of each part. */
+	foreach(cell, InNoForceRLSOperation() ? NIL : permissions)
+	{
+		const KlusterPermission *permission = lfirst(cell);
+		Oid table = permission->requiredPerms == 0 ? InvalidOid : kluster_table_of_part(permission->relid);
+
+		if (OidIsValid(table) && !permits(permission, table, raises))
+			return false;
+	}
+	return true;
+}
