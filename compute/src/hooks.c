@@ -278,6 +278,7 @@ start_plan(QueryDesc *query, int flags)
 {
 	KlusterCalls calls;
 
+	kluster_check_row_security(query->plannedstmt);
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 	{
 		next_start(query, flags);

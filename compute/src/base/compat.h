@@ -292,6 +292,23 @@ kluster_updated_columns_of(Query *query, RangeTblEntry *entry)
 #endif
 }
 
+/* Are privileges checked for this table of a plan? `role`: whose; InvalidOid for those of the current user. */
+static inline bool
+kluster_is_checked_as(const PlannedStmt *planned, RangeTblEntry *entry, Oid *role)
+{
+#if PG_VERSION_NUM >= 160000
+	const RTEPermissionInfo *permission =
+		entry->perminfoindex == 0 ? NULL : getRTEPermissionInfo(planned->permInfos, entry);
+#else
+	const RangeTblEntry *permission = entry;
+#endif
+
+	if (permission == NULL)
+		return false;
+	*role = permission->checkAsUser;
+	return permission->requiredPerms != 0;
+}
+
 /* Lets an entry of the query name another table, on which no privilege is needed. */
 static inline void
 kluster_name_unchecked(Query *query, RangeTblEntry *entry, Oid relid)
@@ -672,6 +689,17 @@ kluster_any_parameter(const char *name)
 		if (strcmp(get_guc_variables()[i]->name, name) == 0)
 			return get_guc_variables()[i];
 	elog(ERROR, "PostgreSQL has no parameter %s", name);
+#endif
+}
+
+static inline struct config_generic **
+kluster_all_parameters(int *count)
+{
+#if PG_VERSION_NUM >= 160000
+	return get_guc_variables(count);
+#else
+	*count = GetNumConfigOptions();
+	return get_guc_variables();
 #endif
 }
 

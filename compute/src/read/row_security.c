@@ -19,8 +19,10 @@
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/rls.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "read/row_security.h"
 #include "table/dump.h"
 
@@ -184,6 +186,22 @@ kluster_apply_policies(Query *query)
 	warn_dump();
 	(void) secure_node((Node *) query, &securing);
 	return securing.applies;
+}
+
+void
+kluster_check_row_security(const PlannedStmt *planned)
+{
+	ListCell *cell;
+	Oid role;
+
+	foreach(cell, !row_security && planned->dependsOnRole ? planned->rtable : NIL)
+	{
+		RangeTblEntry *entry = lfirst(cell);
+
+		if (entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_FOREIGN_TABLE &&
+			kluster_is_checked_as(planned, entry, &role))
+			(void) check_enable_rls(entry->relid, role, false);
+	}
 }
 
 void

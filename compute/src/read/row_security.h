@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
+#include "nodes/plannodes.h"
 
 /* Adds the policies of sharded tables to the query. Returns true if its plan is only valid for this role. */
 extern bool kluster_apply_policies(Query *query);
@@ -19,6 +20,9 @@ extern bool kluster_apply_policies(Query *query);
  * for functions with a hook.
  */
 extern bool kluster_must_stay_a_call(Oid function);
+
+/* Raises the error for row_security = off. The cache of plans does not know that one with these policies depends on it. */
+extern void kluster_check_row_security(const PlannedStmt *planned);
 
 /* Watches for changes of tables; called once when the module is loaded. */
 extern void kluster_row_security_init(void);

@@ -317,6 +317,9 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_repair_many_indexes(castNode(ReindexStmt, planned->utilityStmt),
 									context == PROCESS_UTILITY_TOPLEVEL);
 	call.planned = kluster_with_whole_tables(call.planned);
+	if ((IsA(planned->utilityStmt, VacuumStmt) || IsA(planned->utilityStmt, ClusterStmt)) &&
+		kluster_is_in_cluster())
+		kluster_rebuild_with_rows(planned->utilityStmt);
 	if (kluster_handle_rows(&call))
 		return;
 	if (!concerns_cluster(planned->utilityStmt))

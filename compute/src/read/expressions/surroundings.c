@@ -19,10 +19,45 @@ kluster_surroundings(void)
 	return now;
 }
 
+static const char *
+text_of(struct config_generic *parameter, union config_var_val value)
+{
+	switch (parameter->vartype)
+	{
+		case PGC_BOOL:
+			return value.boolval ? "on" : "off";
+		case PGC_INT:
+			return psprintf("%d", value.intval);
+		case PGC_REAL:
+			return psprintf("%.17g", value.realval);
+		case PGC_ENUM:
+			return config_enum_lookup_by_value((struct config_enum *) parameter, value.enumval);
+		default:
+			return value.stringval;
+	}
+}
+
+/* Only what functions have set for their own duration. The user is set apart from this. */
+static void
+take_back(struct config_generic *parameter, int level)
+{
+	const GucStack *first = NULL;
+
+	for (const GucStack *entry = parameter->stack; entry != NULL && entry->nest_level >= level;
+		 entry = entry->prev)
+		if (entry->state == GUC_SAVE)
+			first = entry;
+	if (first != NULL && (parameter->flags & GUC_NOT_WHILE_SEC_REST) == 0)
+		(void) set_config_option(parameter->name, text_of(parameter, first->prior.val), PGC_SUSET,
+								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+}
+
 void
 kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argument), void *argument)
 {
 	KlusterSurroundings now = kluster_surroundings();
+	struct config_generic **parameters;
+	int count;
 	/* In any case, so that an error leaves a trace (expressions/attempt.c). */
 	int level = NewGUCNestLevel();
 
@@ -33,6 +68,9 @@ kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argum
 		AtEOXact_GUC(true, level);
 		return;
 	}
+	parameters = kluster_all_parameters(&count);
+	for (int i = 0; i < count; i++)
+		take_back(parameters[i], surroundings->level);
 	SetUserIdAndSecContext(surroundings->user, surroundings->context | SECURITY_LOCAL_USERID_CHANGE);
 	work(argument);
 	/* What the query has set must not reach the function either. */
