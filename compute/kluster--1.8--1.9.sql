@@ -6,7 +6,5 @@ GRANT EXECUTE ON FUNCTION kluster.listed_kind(oid, "char") TO PUBLIC;
 COMMENT ON FUNCTION kluster.listed_kind(oid, "char") IS
 	'What lists of tables read as pg_class.relkind: they have a distributed table, and none of its partitions.';
 
--- The objects stay the same. The version tells other compute nodes that this one applies their decisions about the names of keys.
-
 -- Earlier versions have not recorded whether kluster.local_ddl was used: docs/internals/definitions.md.
 INSERT INTO kluster.ddl_progress SELECT 'local', 1 FROM kluster.ddl_progress WHERE scope = 'node' ON CONFLICT DO NOTHING;
