@@ -38,10 +38,10 @@
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/foreign_key.h"
-#include "table/shown_event.h"
-#include "table/shown_index.h"
+#include "table/shown/shown_event.h"
+#include "table/shown/shown_index.h"
+#include "table/shown/shown_list.h"
 #include "table/shown_kind.h"
-#include "table/shown_list.h"
 #include "table/table_shape.h"
 
 PG_FUNCTION_INFO_V1(kluster_shown_kind);

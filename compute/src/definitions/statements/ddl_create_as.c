@@ -87,7 +87,7 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 	TupleDesc descriptor = RelationGetDescr(relation);
 
 	initStringInfo(&out);
-	appendStringInfo(&out, "CREATE TABLE %s (",
+	appendStringInfo(&out, "CREATE %sTABLE %s (", RelationIsPermanent(relation) ? "" : "UNLOGGED ",
 					 quote_qualified_identifier(get_namespace_name(RelationGetNamespace(relation)),
 												RelationGetRelationName(relation)));
 	for (int i = 0; i < descriptor->natts; i++)

@@ -39,7 +39,7 @@
 #include "table/compute_key.h"
 #include "table/part.h"
 #include "table/shape_foreign_key.h"
-#include "table/shown_event.h"
+#include "table/shown/shown_event.h"
 #include "table/table_shape.h"
 
 typedef struct Tracked

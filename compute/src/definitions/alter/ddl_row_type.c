@@ -16,9 +16,9 @@
 #include "utils/typcache.h"
 
 #include "base/assertion.h"
-#include "definitions/statements/alter_order.h"
-#include "definitions/statements/ddl_domain.h"
-#include "definitions/statements/ddl_row_type.h"
+#include "definitions/alter/alter_order.h"
+#include "definitions/alter/ddl_domain.h"
+#include "definitions/alter/ddl_row_type.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/ddl_value.h"
 #include "table/keys/earlier_key.h"

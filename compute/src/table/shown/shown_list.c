@@ -19,7 +19,7 @@
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/part.h"
-#include "table/shown_list.h"
+#include "table/shown/shown_list.h"
 
 /* No relation of PostgreSQL has this kind. */
 #define KIND_OF_PART '-'

@@ -24,8 +24,8 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "definitions/alter/ddl_domain.h"
 #include "definitions/log/ddl_applied.h"
-#include "definitions/statements/ddl_domain.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/owner_query.h"
 #include "table/table_shape.h"

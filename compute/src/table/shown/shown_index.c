@@ -21,8 +21,8 @@
 
 #include "base/compat.h"
 #include "table/part.h"
-#include "table/shown_index.h"
-#include "table/shown_list.h"
+#include "table/shown/shown_index.h"
+#include "table/shown/shown_list.h"
 #include "table/table_shape.h"
 
 static bool

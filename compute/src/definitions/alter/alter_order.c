@@ -5,8 +5,8 @@
 
 #include "catalog/pg_constraint.h"
 
+#include "definitions/alter/alter_order.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/statements/alter_order.h"
 #include "table/foreign_key.h"
 
 bool

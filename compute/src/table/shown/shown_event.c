@@ -14,7 +14,7 @@
 #include "utils/memutils.h"
 
 #include "base/sibling_column.h"
-#include "table/shown_event.h"
+#include "table/shown/shown_event.h"
 
 /* Numbers of the columns objid and object_type. */
 #define OBJECT_ID 2
