@@ -38,6 +38,7 @@
 #include "definitions/replay/folded_calls.h"
 #include "definitions/roles/lent_rights.h"
 #include "definitions/sequences/sequence_block.h"
+#include "definitions/sequences/sequence_session.h"
 #include "definitions/sequences/sequence_support.h"
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
@@ -186,9 +187,8 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	dump_level = kluster_begin_dump_plan(query, text);
 	query = kluster_show_ordinary_tables(query);
 
-	/* These depend on no other step. */
+	/* This depends on no other step. */
 	query = kluster_replace_identities(query);
-	kluster_prepare_read_sequences(query, text);
 
 	/* Last, because the other steps must see the tables that the statement names. */
 	planned = kluster_plan_routed(query, text, options, parameters, plan_rewritten);
@@ -290,6 +290,9 @@ start_plan(QueryDesc *query, int flags)
 	/* Before the query locks a row, because it may wait here for the end of all writers. */
 	kluster_gate_query(query->plannedstmt);
 
+	/* Before the steps that keep a state for this query, because it runs others. */
+	kluster_prepare_read_sequences(query->plannedstmt, query->sourceText);
+
 	/* Before any read. */
 	kluster_permit_query(query);
 
@@ -383,6 +386,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 {
 	Node *statement = planned->utilityStmt;
 	KlusterSessionChange change = kluster_session_change(statement);
+	bool discards_sequences =
+		IsA(statement, DiscardStmt) && castNode(DiscardStmt, statement)->target == DISCARD_SEQUENCES;
 
 	kluster_permit_utility(statement);
 	if (kluster_execute_notify(statement))
@@ -392,6 +397,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
 	kluster_follow_session_change(change);
+	if (discards_sequences || change == KLUSTER_DISCARDS_ALL)
+		kluster_discard_sequences();
 	kluster_note_former_roles(statement);
 }
 

@@ -28,6 +28,7 @@
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
+#include "definitions/sequences/sequence_block.h"
 #include "member_worker.h"
 #include "remote/connections/fence.h"
 #include "topology/closure.h"
@@ -234,6 +235,8 @@ run_round(void)
 	if (!kluster_is_in_step())
 		catch_up(self, members);
 	if (kluster_tend_holders(kluster_all_lockers(), members))
+		last_news = GetCurrentTimestamp();
+	if (kluster_tend_blocks())
 		last_news = GetCurrentTimestamp();
 
 	if (!kluster_is_in_step())

@@ -24,6 +24,7 @@
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/sequences/sequence_block.h"
+#include "definitions/sequences/sequence_draw.h"
 #include "definitions/statistics/schedule.h"
 #include "definitions/statistics/statistics_worker.h"
 #include "definitions/write_gate/write_gate.h"
@@ -91,6 +92,7 @@ _PG_init(void)
 	kluster_replay_init();
 	kluster_member_worker_init();
 	kluster_sequence_block_init();
+	kluster_sequence_draw_init();
 	kluster_activity_init();
 	kluster_statistics_worker_init();
 	kluster_tracking_init();

@@ -14,7 +14,7 @@ int kluster_ddl_lock_timeout = 30;
 int kluster_ddl_follow_timeout = 10000;
 int kluster_ddl_poll_interval = 50;
 int kluster_admission_timeout = 30;
-int kluster_sequence_block = 100;
+int kluster_sequence_block = 0;
 int kluster_partitions = 16;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
@@ -63,9 +63,10 @@ kluster_define_ddl_settings(void)
 							"Time that a client waits until this compute node has applied the DDL log.", NULL,
 							&kluster_admission_timeout, 30, 0, 3600, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,
 							NULL);
-	DefineCustomIntVariable("kluster.sequence_block",
-							"Values of a sequence that this compute node reserves at a time.", NULL,
-							&kluster_sequence_block, 100, 1, 1000000, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"kluster.sequence_block",
+		"Values of a sequence that a compute node keeps for itself; 0: all come in the order of the calls.",
+		NULL, &kluster_sequence_block, 0, 0, 1000000, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("kluster.online_rewrites",
 							 "Others can write to a large table while ALTER TABLE rewrites it.", NULL,
 							 &kluster_online_rewrites, true, PGC_USERSET, 0, NULL, NULL, NULL);

@@ -47,7 +47,7 @@ async function reserve(values: number | 'DEFAULT'): Promise<void> {
   for (const session of [await node.session(), await other.session()]) {
     await session.query(`ALTER SYSTEM SET kluster.sequence_block = ${String(values)}`);
     await session.query('SELECT pg_reload_conf()');
-    const wanted = values === 'DEFAULT' ? '100' : String(values);
+    const wanted = values === 'DEFAULT' ? '0' : String(values);
     while ((await text(session, 'SHOW kluster.sequence_block')) !== wanted) await sleep(10);
   }
 }
@@ -92,7 +92,7 @@ test('the first values of new sequences, drawn everywhere at once, are different
 });
 
 test.each([
-  { block: 1, cache: 1 },
+  { block: 0, cache: 1 },
   { block: 3, cache: 7 },
   { block: 100, cache: 30 },
 ])(
@@ -170,7 +170,6 @@ class SequenceStatements extends Drawing {
       'MINVALUE 5 START 5',
       'MINVALUE -5',
       'NO MINVALUE',
-      'CACHE 5',
       'AS smallint',
       'START 7',
     ]);
@@ -201,15 +200,14 @@ class SequenceStatements extends Drawing {
   }
 }
 
-/** CACHE has no effect for sequences of a cluster. */
-const asModel = (statement: string): string => statement.replace('?', 'model').replace('CACHE 5', 'CACHE 1');
+const asModel = (statement: string): string => statement.replace('?', 'model');
 
 const answerOf = (session: Client, statement: string): Promise<string> =>
   text(session, statement).catch(stateOf);
 
 /**
- * PostgreSQL handles temporary sequences alone, so they are the model. If one value is reserved at a time,
- * sequences of the cluster must give the same results on each compute node.
+ * PostgreSQL handles temporary sequences alone, so they are the model.
+ * Sequences of the cluster must give the same results on each compute node.
  * `KLUSTER_TEST_SEQUENCE_SEEDS=1-100` uses other seeds.
  */
 const [from = 1, to = from] = (process.env['KLUSTER_TEST_SEQUENCE_SEEDS'] ?? '1-6').split('-').map(Number);
@@ -218,7 +216,6 @@ test(
   'one sequence of the cluster answers as PostgreSQL, whichever compute node is asked',
   { timeout: 600_000 },
   async () => {
-    await reserve(1);
     const nodes = [await node.session(), await other.session()];
     const [plain] = nodes;
     if (plain === undefined) throw new Error('no session');
@@ -238,19 +235,54 @@ test(
       }
       await plain.query('DROP SEQUENCE model; DROP SEQUENCE public.shared');
     }
-    await reserve('DEFAULT');
   },
 );
 
-test('last_value is not behind the values of another compute node', async () => {
+test('a call gets a higher value than all calls that have ended before it', async () => {
+  await (await node.session()).query('CREATE SEQUENCE ordered');
+  let highest = 0;
+  const work = async (session: Client, index: number): Promise<number[]> => {
+    const drawn: number[] = [];
+    while (drawn.length < 120) {
+      const before = highest;
+      const [value = 0] = await draw(session, 'ordered', 1);
+      expect(value).toBeGreaterThan(before);
+      highest = Math.max(highest, value);
+      // In the pauses of one compute node the other begins to hold values.
+      if (drawn.push(value) % 20 === 0) await sleep(index % 2 === 0 ? 30 : 70);
+    }
+    return drawn;
+  };
+  expect(repeated((await Promise.all((await sessionsOfBoth(3)).map(work))).flat())).toEqual([]);
+});
+
+test('a compute node that does not answer a recall stops using its values', async () => {
   const [here, there] = [await node.session(), await other.session()];
-  const lastValue = async (session: Client): Promise<number> =>
-    Number(await text(session, 'SELECT last_value - (NOT is_called)::int FROM watched'));
+  await here.query('CREATE SEQUENCE held');
+  await draw(there, 'held', 3);
+  const worker = Number(
+    await text(there, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'kluster member worker'"),
+  );
+  process.kill(worker, 'SIGSTOP');
+  try {
+    expect([...(await draw(here, 'held', 1)), ...(await draw(there, 'held', 1))]).toEqual([102, 103]);
+  } finally {
+    process.kill(worker, 'SIGCONT');
+  }
+});
+
+test('with blocks, last_value and setval() still concern all compute nodes', async () => {
+  const [here, there] = [await node.session(), await other.session()];
+  const lastValues = (): Promise<string[]> =>
+    Promise.all([here, there].map((session) => text(session, 'SELECT last_value FROM watched')));
   await here.query('CREATE SEQUENCE watched');
+  for (const session of [here, there]) await session.query('SET kluster.sequence_block = 100');
   await draw(here, 'watched', 5);
-  expect([await lastValue(here), await lastValue(there)]).toEqual([5, 100]);
+  expect(await lastValues()).toEqual(['5', '101']);
   await draw(there, 'watched', 3);
-  expect([await lastValue(here), await lastValue(there)]).toEqual([200, 103]);
+  expect(await lastValues()).toEqual(['201', '104']);
+  await (await node.session()).query("SELECT setval('watched', 1000)");
+  expect(await draw(there, 'watched', 1)).toEqual([1001]);
 });
 
 test('a dump of any compute node has where the cluster is', async () => {

@@ -16,7 +16,7 @@ static const struct
 } parameters[] = {
 	{"kluster.key_filters", 5},		 {"kluster.max_replica_lag", 5},   {"kluster.own_writes", 5},
 	{"kluster.partitions", 5},		 {"kluster.prepare_threshold", 5}, {"kluster.read_from", 5},
-	{"kluster.track_statements", 6}, {"kluster.write_pass", 7},
+	{"kluster.track_statements", 6}, {"kluster.write_pass", 7},		   {"kluster.sequence_block", 9},
 };
 
 void

@@ -1,10 +1,8 @@
 /*
  * sequence.c: sequences whose values are unique among all compute nodes.
  *
- * Each compute node has an ordinary sequence. It reserves blocks of values on the metadata server (table
- * kluster_shared_sequences) and uses its own sequence within a block. So nextval() is hardly slower than in
- * PostgreSQL, and currval(), lastval() and SELECT last_value work unchanged. The rest of a block is lost at a
- * restart. This causes gaps, which PostgreSQL has too.
+ * The position of a sequence is on the metadata server (sequence_row.h). PostgreSQL's own sequence only shows it to queries, and
+ * serves a transaction that has restarted the sequence.
  *
  * When PostgreSQL simplifies expressions, nextval() and setval() are replaced by the functions in this file
  * (sequence_support.c).
@@ -16,10 +14,9 @@
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
+#include "commands/extension.h"
 #include "commands/sequence.h"
-#include "common/int.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
@@ -31,125 +28,62 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/resowner.h"
 
 #include "base/compat.h"
+#include "cluster/members/members.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_replay.h"
 #include "base/ddl_settings.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
 #include "cluster/locks/table_locks.h"
-#include "base/elevation.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_block.h"
+#include "definitions/sequences/sequence_session.h"
 #include "definitions/sequences/sequence_store.h"
+#include "definitions/sequences/sequence_support.h"
 #include "definitions/write_gate/write_gate.h"
 #include "table/table_shape.h"
-
-/* First field of a sequence's advisory lock. */
-#define LOCK_CLASS 8
 
 PG_FUNCTION_INFO_V1(kluster_nextval);
 PG_FUNCTION_INFO_V1(kluster_nextval_identity);
 PG_FUNCTION_INFO_V1(kluster_setval);
 PG_FUNCTION_INFO_V1(kluster_setval_called);
+PG_FUNCTION_INFO_V1(kluster_sequence_last_value);
 
-/*
- * Locks a sequence on this compute node: shared to take a value, exclusive to change the available values. So
- * PostgreSQL's sequence and the block always match. The lock of the relation is taken first, as nextval()
- * does. ALTER SEQUENCE holds it exclusively until the end of its transaction.
- */
-static void
-lock_sequence(Oid relid, LOCKMODE mode)
+/* NULL if it is not shared. ALTER SEQUENCE keeps this lock out until the end of its transaction. */
+static const KlusterSequence *
+open_sequence(Oid relid, const char *command)
 {
-	LOCKTAG tag;
+	ResourceOwner owner = CurrentResourceOwner;
 
+	kluster_gate_rows(relid, command);
+	CurrentResourceOwner = TopTransactionResourceOwner;
 	LockRelationOid(relid, RowExclusiveLock);
-	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, relid, 0, LOCK_CLASS);
-	(void) LockAcquire(&tag, mode, false, false);
-}
-
-/* After an error, PostgreSQL releases the lock. */
-static void
-unlock_sequence(Oid relid, LOCKMODE mode)
-{
-	LOCKTAG tag;
-
-	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, relid, 0, LOCK_CLASS);
-	LockRelease(&tag, mode, false);
-}
-
-/* Sets the local sequence. */
-static void
-set_local(Oid relid, int64 value, bool called)
-{
-	(void) DirectFunctionCall3(setval3_oid, ObjectIdGetDatum(relid), Int64GetDatum(value),
-							   BoolGetDatum(called));
-}
-
-/* The same without a check of the permission for setval(), because nextval() needs it internally. */
-static void
-move_local(Oid relid, int64 value, bool called)
-{
-	KlusterElevation elevation = kluster_elevate();
-
-	set_local(relid, value, called);
-	kluster_end_elevation(&elevation);
-}
-
-/* Takes the next value of the local block; false if there is none. */
-static bool
-next_in_block(Oid relid, bool check_permissions, int64 *value)
-{
-	bool taken;
-
-	if (!kluster_has_block(relid))
-		return false;
-	lock_sequence(relid, ShareLock);
-	taken = kluster_take_from_block(relid);
-	if (taken)
-		*value = nextval_internal(relid, check_permissions);
-	unlock_sequence(relid, ShareLock);
-	return taken;
-}
-
-static int64
-next_of_new_block(Oid relid, bool check_permissions)
-{
-	int64 value;
-
-	lock_sequence(relid, ExclusiveLock);
-	/* Another session may have reserved a block meanwhile. */
-	if (!kluster_take_from_block(relid))
-	{
-		KlusterSequence sequence = kluster_read_sequence(relid);
-		KlusterBlock block = kluster_reserve_block(&sequence, kluster_sequence_block);
-
-		move_local(relid, block.first, false);
-		block.count--;
-		kluster_keep_block(relid, &block);
-	}
-	value = nextval_internal(relid, check_permissions);
-	unlock_sequence(relid, ExclusiveLock);
-	return value;
+	CurrentResourceOwner = owner;
+	return kluster_known_sequence(relid);
 }
 
 static int64
 next_value(Oid relid, bool check_permissions)
 {
+	const KlusterSequence *sequence = open_sequence(relid, "nextval()");
 	int64 value;
 
-	if (check_permissions && get_rel_relkind(relid) == RELKIND_SEQUENCE &&
-		pg_class_aclcheck(relid, GetUserId(), ACL_USAGE | ACL_UPDATE) != ACLCHECK_OK)
-		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-						errmsg("permission denied for sequence %s", get_rel_name(relid))));
-	kluster_gate_rows(relid, "nextval()");
-	if (next_in_block(relid, check_permissions, &value))
-		return value;
-	if (kluster_work_restarts(relid) || !kluster_is_shared_sequence(relid))
-		return nextval_internal(relid, check_permissions);
-	PreventCommandIfReadOnly("nextval()");
-	return next_of_new_block(relid, check_permissions);
+	if (sequence == NULL || kluster_work_restarts(relid))
+		value = nextval_internal(relid, check_permissions);
+	else
+	{
+		if (check_permissions)
+			kluster_check_sequence_right(relid, ACL_USAGE | ACL_UPDATE);
+		PreventCommandIfReadOnly("nextval()");
+		PreventCommandIfParallelMode("nextval()");
+		value = kluster_next_in_session(sequence);
+	}
+	kluster_note_next_value(sequence, value);
+	return value;
 }
 
 Datum
@@ -166,6 +100,8 @@ kluster_nextval_identity(PG_FUNCTION_ARGS)
 	Oid table;
 	int32 column;
 
+	if (kluster_is_identity_call(fcinfo->flinfo->fn_expr))
+		PG_RETURN_INT64(next_value(relid, false));
 	if (!sequenceIsOwned(relid, DEPENDENCY_INTERNAL, &table, &column))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("not the sequence of an identity column")));
@@ -197,29 +133,43 @@ claim_sequence(Oid relid)
 		(void) kluster_catch_up();
 }
 
+static bool
+expects_blocks(Oid relid)
+{
+	return !XactReadOnly && !kluster_replaying() && !kluster_work_restarts(relid) &&
+		   kluster_is_shared_sequence(relid) &&
+		   pg_class_aclcheck(relid, GetUserId(), ACL_UPDATE) == ACLCHECK_OK &&
+		   (kluster_sequence_block > 1 || kluster_store_has_nodes_before(9));
+}
+
 static void
 set_value(Oid relid, int64 value, bool called)
 {
-	KlusterSequence sequence;
+	const KlusterSequence *sequence;
+	bool has_blocks = false;
 
+	/* Before the lock of the relation, which the entries of others need. */
 	kluster_gate_rows(relid, "setval()");
-	if (kluster_work_restarts(relid) || !kluster_is_shared_sequence(relid))
-	{
-		set_local(relid, value, called);
+	if (expects_blocks(relid))
+		claim_sequence(relid);
+	sequence = open_sequence(relid, "setval()");
+
+	/* It checks the privilege and the bounds. */
+	(void) DirectFunctionCall3(setval3_oid, ObjectIdGetDatum(relid), Int64GetDatum(value),
+							   BoolGetDatum(called));
+	if (sequence == NULL)
 		return;
+	if (!kluster_work_restarts(relid))
+	{
+		kluster_lock_sequence(relid);
+		(void) kluster_close_block(relid, true);
+		has_blocks = kluster_store_position(sequence, value, called);
+		kluster_unlock_sequence(relid);
 	}
-	if (pg_class_aclcheck(relid, GetUserId(), ACL_UPDATE) != ACLCHECK_OK)
-		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-						errmsg("permission denied for sequence %s", get_rel_name(relid))));
-	PreventCommandIfReadOnly("setval()");
+	kluster_note_set_value(sequence, value, called);
+	if (!has_blocks || kluster_replaying())
+		return;
 	claim_sequence(relid);
-	lock_sequence(relid, ExclusiveLock);
-	sequence = kluster_read_sequence(relid);
-	/* The block is discarded first, so that no value can be used twice after an error below. */
-	kluster_forget_block(relid);
-	set_local(relid, value, called);
-	kluster_store_position(&sequence, value, called);
-	unlock_sequence(relid, ExclusiveLock);
 	log_restart(relid, psprintf(" WITH " INT64_FORMAT, value));
 }
 
@@ -248,72 +198,43 @@ has_option(const AlterSeqStmt *statement, const char *name)
 	return false;
 }
 
-/* Sets the local sequence to the position of the cluster. */
-static void
-catch_up_with_cluster(Oid relid)
-{
-	KlusterSequence sequence;
-	int64 value;
-	bool given;
-
-	lock_sequence(relid, ExclusiveLock);
-	sequence = kluster_read_sequence(relid);
-	kluster_forget_block(relid);
-	if (kluster_read_position(&sequence, &value, &given))
-		move_local(relid, value, given);
-	unlock_sequence(relid, ExclusiveLock);
-}
-
 void
-kluster_sequence_dumped(Oid relid)
+kluster_show_position(Oid relid)
 {
-	bool read_only = XactReadOnly;
+	const KlusterSequence *sequence;
+	KlusterBlock block = {0};
+	int64 value = 0;
+	bool given = true;
 
-	if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
-		!kluster_is_shared_sequence(relid))
+	if (kluster_replaying() || kluster_work_restarts(relid) || IsInParallelMode() ||
+		!OidIsValid(get_extension_oid("kluster", true)))
 		return;
-	/*
-	 * A dump runs in a read-only transaction. This change is allowed, because it affects only the local
-	 * position.
-	 */
-	XactReadOnly = false;
-	PG_TRY();
-	{
-		catch_up_with_cluster(relid);
-	}
-	PG_FINALLY();
-	{
-		XactReadOnly = read_only;
-	}
-	PG_END_TRY();
+	LockRelationOid(relid, AccessShareLock);
+	if ((sequence = kluster_known_sequence(relid)) == NULL)
+		return;
+	kluster_lock_sequence(relid);
+	if (!kluster_find_block(sequence, &block))
+		(void) kluster_close_block(relid, false);
+	if (block.keeping != KLUSTER_KEEPS_HELD || !kluster_is_alone())
+		kluster_read_position(sequence, &value, &given);
+	else
+		value = block.unused.last;
+	if (block.keeping != KLUSTER_KEEPS_NONE && given && value == block.unused.last)
+		value = kluster_value_before(&block.unused);
+	kluster_set_local_position(relid, value, given);
+	kluster_unlock_sequence(relid);
+	kluster_note_shown(sequence);
 }
 
-/* The position of the cluster is less than a block ahead of the compute node that has reserved the last block. */
-static bool
-is_overtaken(Oid relid)
+Datum
+kluster_sequence_last_value(PG_FUNCTION_ARGS)
 {
-	KlusterSequence sequence = kluster_read_sequence(relid);
-	int64 own;
-	int64 shared;
-	int64 distance;
-	bool called;
-	bool given;
+	Oid relid = PG_GETARG_OID(0);
 
-	kluster_local_position(relid, &own, &called);
-	if (!kluster_read_position(&sequence, &shared, &given))
-		return false;
-	if (pg_sub_s64_overflow(shared, own, &distance))
-		return true;
-	return (double) distance / (double) sequence.increment + given - called >=
-		   (called ? kluster_sequence_block : 1);
-}
-
-void
-kluster_sequence_read(Oid relid)
-{
-	if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK && !kluster_replaying() &&
-		!kluster_work_restarts(relid) && kluster_is_shared_sequence(relid) && is_overtaken(relid))
-		kluster_sequence_dumped(relid);
+	if (get_rel_relkind(relid) == RELKIND_SEQUENCE &&
+		pg_class_aclcheck(relid, GetUserId(), ACL_SELECT | ACL_USAGE) == ACLCHECK_OK)
+		kluster_show_position(relid);
+	return pg_sequence_last_value(fcinfo);
 }
 
 /*
@@ -335,7 +256,7 @@ refuse_turning(const AlterSeqStmt *statement, Oid relid)
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("the direction of sequence \"%s\" cannot be changed in a transaction block",
-							sequence.label),
+							get_rel_name(relid)),
 					 errhint("Execute it outside of a transaction block, or with RESTART.")));
 	}
 }
@@ -359,7 +280,7 @@ kluster_adapt_sequence_change(AlterSeqStmt *statement)
 	Oid relid = RangeVarGetRelid(statement->sequence, NoLock, true);
 
 	if (!OidIsValid(relid) || !kluster_is_shared_sequence(relid) || has_option(statement, "restart") ||
-		has_option(statement, "owned_by"))
+		(has_option(statement, "owned_by") && list_length(statement->options) == 1))
 		return;
 	if (kluster_replaying())
 		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
@@ -368,8 +289,7 @@ kluster_adapt_sequence_change(AlterSeqStmt *statement)
 		refuse_turning(statement, relid);
 		if (has_option(statement, "start"))
 			keep_beginning(relid);
-		if (has_option(statement, "minvalue") || has_option(statement, "maxvalue"))
-			catch_up_with_cluster(relid);
+		kluster_show_position(relid);
 	}
 }
 
@@ -380,9 +300,8 @@ kluster_sequence_altered(const AlterSeqStmt *statement)
 
 	if (!OidIsValid(relid) || !kluster_is_shared_sequence(relid))
 		return;
-	kluster_forget_block(relid);
 	CommandCounterIncrement();
-	kluster_forbid_cache(relid);
+	kluster_settle_cache(relid);
 	if (!kluster_replaying() && has_option(statement, "restart"))
 		kluster_work_restart(relid, kluster_sequence_position);
 }
@@ -404,32 +323,50 @@ kluster_sequence_position(Oid relid)
 void
 kluster_sequence_used_up_to(Oid relid, int64 last)
 {
-	move_local(relid, last, true);
+	kluster_set_local_position(relid, last, true);
 	kluster_work_restart(relid, kluster_sequence_position);
 }
 
-static void
-restart_of_table(Oid table)
+/* TRUNCATE locks the sequences that it restarts, also those of children and of the tables that CASCADE adds. */
+static List *
+locked_sequences(void)
 {
+	List *sequences = NIL;
 	ListCell *cell;
 
-	foreach(cell, getOwnedSequences(table))
+	foreach(cell, kluster_strong_locks())
 	{
-		Oid relid = lfirst_oid(cell);
+		const KlusterHeld *held = lfirst(cell);
 
-		if (!kluster_is_shared_sequence(relid))
-			continue;
-		kluster_work_restart(relid, kluster_sequence_position);
-		kluster_forget_block(relid);
-		log_restart(relid, "");
+		if (held->mode == AccessExclusiveLock && kluster_is_shared_sequence(held->relid))
+			sequences = lappend_oid(sequences, held->relid);
 	}
+	return sequences;
+}
+
+List *
+kluster_before_identities_restart(void)
+{
+	List *files = NIL;
+	ListCell *cell;
+
+	foreach(cell, locked_sequences())
+		files = lappend_oid(files, kluster_sequence_file(lfirst_oid(cell)));
+	return files;
 }
 
 void
-kluster_identities_restarted(List *relations)
+kluster_identities_restarted(List *before)
 {
 	ListCell *cell;
 
-	foreach(cell, relations)
-		restart_of_table(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, false));
+	CommandCounterIncrement();
+	foreach(cell, locked_sequences())
+	{
+		if (list_member_oid(before, kluster_sequence_file(lfirst_oid(cell))))
+			continue;
+		kluster_work_restart(lfirst_oid(cell), kluster_sequence_position);
+		log_restart(lfirst_oid(cell), "");
+	}
+	kluster_spread_locks();
 }

@@ -15,7 +15,7 @@
  */
 extern void kluster_adapt_sequence_change(AlterSeqStmt *statement);
 
-/* Call it after ALTER SEQUENCE: the reserved values are no longer valid. */
+/* Call it after ALTER SEQUENCE. */
 extern void kluster_sequence_altered(const AlterSeqStmt *statement);
 
 /*
@@ -24,21 +24,14 @@ extern void kluster_sequence_altered(const AlterSeqStmt *statement);
  */
 extern char *kluster_sequence_position(Oid relid);
 
-/*
- * Call it before a dump reads the sequence: sets the local position to the position of the cluster, after
- * which no value was used.
- */
-extern void kluster_sequence_dumped(Oid relid);
-
-/* The same for any other query, if another compute node has reserved later values. This one loses the rest of its block then. */
-extern void kluster_sequence_read(Oid relid);
+/* Call it before the sequence is read: sets the local position to that of the cluster. */
+extern void kluster_show_position(Oid relid);
 
 /* Lets a sequence that this statement has created continue after a value. */
 extern void kluster_sequence_used_up_to(Oid relid, int64 last);
 
-/*
- * Call it after TRUNCATE ... RESTART IDENTITY: restarts the sequences of these tables on all compute nodes.
- */
-extern void kluster_identities_restarted(List *relations);
+/* Around TRUNCATE ... RESTART IDENTITY. The second gets the result of the first, and restarts the sequences in the cluster. */
+extern List *kluster_before_identities_restart(void);
+extern void kluster_identities_restarted(List *before);
 
 #endif

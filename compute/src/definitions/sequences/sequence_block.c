@@ -1,146 +1,194 @@
 /*
- * sequence_block.c: blocks of sequence values that this compute node has reserved: the rest of each block in
- * shared memory, and the reservation on the metadata server.
- *
- * The metadata server has one row per sequence, with the meaning of PostgreSQL's last_value and is_called:
- * `next_value`, and `exhausted`, which says that this value was used and the following one is next. To
- * reserve a block, the row is updated only if it still has the values that were read. So no lock is needed.
+ * sequence_block.c: the values that this compute node has reserved and not used yet.
  */
 #include "postgres.h"
 
-#include "common/int.h"
-#include "lib/stringinfo.h"
 #include "miscadmin.h"
-#include "port/atomics.h"
-#include "storage/ipc.h"
+#include "nodes/value.h"
+#include "storage/lock.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
 #include "utils/hsearch.h"
 
-#include "remote/connection.h"
-#include "remote/statements/contention.h"
-#include "remote/statements/metadata.h"
-#include "definitions/log/ddl_store.h"
-#include "base/quote.h"
-#include "definitions/sequences/sequence_block.h"
+#include "base/ddl_settings.h"
 #include "base/shared_memory.h"
-#include "topology/topology.h"
-
-/* A block is at most this fraction of a sequence, so that lost blocks cannot use it up. */
-#define SHARES 100
+#include "cluster/members/members.h"
+#include "definitions/sequences/sequence_block.h"
 
 /* Maximum number of sequences with a block. */
 #define BLOCKS 8192
 
 #define TRANCHE "kluster sequences"
 
-typedef struct Key
-{
-	Oid database;
-	Oid sequence;
-} Key;
+/* Last field of a sequence's advisory lock. */
+#define LOCK_CLASS 8
 
-typedef struct Kept
-{
-	Key key;
-	pg_atomic_uint64 left; /* number of unused values */
-} Kept;
+/* Values that nobody uses are given back, because a holder must look for recalls all the time. */
+#define IDLE_TIME (10 * KLUSTER_SECOND)
+
+/* In one round of the member worker, which has other work too. */
+#define MOST_RETURNS 16
 
 static HTAB *blocks = NULL;
 static LWLock *lock = NULL;
 
+/* False if no values are held. */
+static volatile bool *may_hold = NULL;
+
 static void
 begin(void)
 {
-	HASHCTL control = {.keysize = sizeof(Key), .entrysize = sizeof(Kept)};
+	HASHCTL control = {.keysize = offsetof(KlusterBlock, file), .entrysize = sizeof(KlusterBlock)};
+	bool found;
 
 	blocks = ShmemInitHash("kluster sequence blocks", BLOCKS / 8, BLOCKS, &control, HASH_ELEM | HASH_BLOBS);
 	lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+	may_hold = ShmemInitStruct("kluster sequence holds", sizeof(bool), &found);
+	*may_hold = found;
 }
 
 void
 kluster_sequence_block_init(void)
 {
-	kluster_share(hash_estimate_size(BLOCKS, sizeof(Kept)), TRANCHE, begin);
+	kluster_share(hash_estimate_size(BLOCKS, sizeof(KlusterBlock)) + sizeof(bool), TRANCHE, begin);
+}
+
+static bool
+lock_in(Oid database, Oid relid, bool waits)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_ADVISORY(tag, database, relid, 0, LOCK_CLASS);
+	return LockAcquire(&tag, ExclusiveLock, false, !waits) != LOCKACQUIRE_NOT_AVAIL;
+}
+
+static void
+unlock_in(Oid database, Oid relid)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_ADVISORY(tag, database, relid, 0, LOCK_CLASS);
+	LockRelease(&tag, ExclusiveLock, false);
+}
+
+void
+kluster_lock_sequence(Oid relid)
+{
+	(void) lock_in(MyDatabaseId, relid, true);
+}
+
+void
+kluster_unlock_sequence(Oid relid)
+{
+	unlock_in(MyDatabaseId, relid);
+}
+
+static KlusterBlock *
+block_of(Oid database, Oid relid)
+{
+	return hash_search(blocks, (Oid[]){database, relid}, HASH_FIND, NULL);
+}
+
+static KlusterBlock *
+usable_block(const KlusterSequence *sequence, int64 now)
+{
+	KlusterBlock *block = block_of(MyDatabaseId, sequence->relid);
+
+	if (block == NULL || block->file != sequence->file || block->keeping == KLUSTER_KEEPS_NONE)
+		return NULL;
+	if (block->keeping == KLUSTER_KEEPS_HELD)
+		return now < block->valid_until || kluster_is_alone() ? block : NULL;
+	return !block->is_chosen || kluster_sequence_block > 1 ? block : NULL;
 }
 
 bool
-kluster_has_block(Oid relid)
+kluster_take_from_block(const KlusterSequence *sequence, KlusterValues *values)
 {
-	Key key = {MyDatabaseId, relid};
+	int64 now = kluster_clock();
+	KlusterBlock *block;
 	bool found;
 
-	LWLockAcquire(lock, LW_SHARED);
-	(void) hash_search(blocks, &key, HASH_FIND, &found);
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	block = usable_block(sequence, now);
+	found = block != NULL && block->unused.count > 0;
+	if (found)
+	{
+		*values = kluster_split_values(&block->unused, sequence->cache);
+		block->used_at = now;
+	}
 	LWLockRelease(lock);
 	return found;
 }
 
 bool
-kluster_take_from_block(Oid relid)
+kluster_find_block(const KlusterSequence *sequence, KlusterBlock *block)
 {
-	Key key = {MyDatabaseId, relid};
-	Kept *kept;
-	uint64 left = 0;
+	const KlusterBlock *found;
 
 	LWLockAcquire(lock, LW_SHARED);
-	kept = hash_search(blocks, &key, HASH_FIND, NULL);
-	if (kept != NULL)
-	{
-		left = pg_atomic_read_u64(&kept->left);
-		while (left > 0 && !pg_atomic_compare_exchange_u64(&kept->left, &left, left - 1))
-			;
-	}
+	found = usable_block(sequence, kluster_clock());
+	if (found != NULL)
+		*block = *found;
 	LWLockRelease(lock);
-	return left > 0;
+	return found != NULL;
 }
 
-/* Removes one block, preferably a used one. The rest of its values is lost. */
+static KlusterBlock
+close_block(Oid database, Oid relid, bool goes_on)
+{
+	KlusterBlock before = {0};
+	KlusterBlock after = {0};
+	KlusterBlock *block;
+
+	/* First, because the values may be back although the statement fails. */
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	block = block_of(database, relid);
+	if (block != NULL)
+	{
+		before = *block;
+		block->unused = kluster_split_values(&block->unused, 0);
+		block->keeping = KLUSTER_KEEPS_NONE;
+		after = *block;
+	}
+	LWLockRelease(lock);
+	if (before.keeping == KLUSTER_KEEPS_HELD && (before.unused.count > 0 || !goes_on))
+		kluster_give_back(before.key, &before.unused);
+	return after;
+}
+
+KlusterBlock
+kluster_close_block(Oid relid, bool goes_on)
+{
+	return close_block(MyDatabaseId, relid, goes_on);
+}
+
+/* The unused values of the removed block are lost. */
 static void
 make_room(void)
 {
 	HASH_SEQ_STATUS scan;
-	Kept *kept;
-	Kept *victim = NULL;
+	KlusterBlock *block;
+	KlusterBlock *oldest = NULL;
 
 	hash_seq_init(&scan, blocks);
-	while ((kept = hash_seq_search(&scan)) != NULL)
-	{
-		victim = kept;
-		if (pg_atomic_read_u64(&kept->left) > 0)
-			continue;
-		hash_seq_term(&scan);
-		break;
-	}
-	if (victim != NULL)
-		(void) hash_search(blocks, &victim->key, HASH_REMOVE, NULL);
+	while ((block = hash_seq_search(&scan)) != NULL)
+		if (oldest == NULL || block->used_at < oldest->used_at)
+			oldest = block;
+	(void) hash_search(blocks, oldest, HASH_REMOVE, NULL);
 }
 
 void
-kluster_keep_block(Oid relid, const KlusterBlock *block)
+kluster_keep_block(const KlusterBlock *block)
 {
-	Key key = {MyDatabaseId, relid};
-	Kept *kept;
-	bool found;
+	KlusterBlock *kept;
 
 	LWLockAcquire(lock, LW_EXCLUSIVE);
-	if (hash_search(blocks, &key, HASH_FIND, NULL) == NULL && hash_get_num_entries(blocks) >= BLOCKS)
+	if (block_of(block->database, block->relid) == NULL && hash_get_num_entries(blocks) >= BLOCKS)
 		make_room();
-	kept = hash_search(blocks, &key, HASH_ENTER_NULL, &found);
-	if (kept != NULL && found)
-		pg_atomic_write_u64(&kept->left, (uint64) block->count);
-	else if (kept != NULL)
-		pg_atomic_init_u64(&kept->left, (uint64) block->count);
-	LWLockRelease(lock);
-}
-
-void
-kluster_forget_block(Oid relid)
-{
-	Key key = {MyDatabaseId, relid};
-
-	LWLockAcquire(lock, LW_EXCLUSIVE);
-	(void) hash_search(blocks, &key, HASH_REMOVE, NULL);
+	kept = hash_search(blocks, block, HASH_ENTER_NULL, NULL);
+	if (kept != NULL)
+		*kept = *block;
+	*may_hold |= block->keeping == KLUSTER_KEEPS_HELD;
 	LWLockRelease(lock);
 }
 
@@ -149,13 +197,13 @@ static void
 forget_blocks_of(Oid database)
 {
 	HASH_SEQ_STATUS scan;
-	Kept *kept;
+	KlusterBlock *block;
 
 	LWLockAcquire(lock, LW_EXCLUSIVE);
 	hash_seq_init(&scan, blocks);
-	while ((kept = hash_seq_search(&scan)) != NULL)
-		if (!OidIsValid(database) || kept->key.database == database)
-			(void) hash_search(blocks, &kept->key, HASH_REMOVE, NULL);
+	while ((block = hash_seq_search(&scan)) != NULL)
+		if (!OidIsValid(database) || block->database == database)
+			block->file = InvalidOid;
 	LWLockRelease(lock);
 }
 
@@ -171,252 +219,61 @@ kluster_forget_all_blocks(void)
 	forget_blocks_of(InvalidOid);
 }
 
-static char *
-table_text(void)
+/*
+ * Returns copies of the blocks to give back, the recalled ones first. A hold that has run out is not prolonged: others may have
+ * gone on without it, and that has removed their recall.
+ */
+static List *
+review_holds(List *recalled, int64 asked_at)
 {
-	StringInfoData out;
+	int64 now = kluster_clock();
+	List *ended = NIL;
+	HASH_SEQ_STATUS scan;
+	KlusterBlock *block;
 
-	initStringInfo(&out);
-	kluster_append_identifier(&out, kluster_topology()->metadata_database);
-	appendStringInfoString(&out, ".kluster_shared_sequences");
-	return out.data;
-}
-
-static char *
-key_text(const KlusterSequence *sequence)
-{
-	StringInfoData out;
-
-	initStringInfo(&out);
-	appendStringInfo(&out, "cluster_id = %u AND id = ", kluster_topology()->cluster_id);
-	kluster_append_literal(&out, sequence->key, strlen(sequence->key));
-	return out.data;
-}
-
-static char *
-store_text(const char *verb, const KlusterSequence *sequence, int64 value, bool given)
-{
-	StringInfoData out;
-
-	initStringInfo(&out);
-	appendStringInfo(&out, "%s INTO %s (cluster_id, id, next_value, exhausted) VALUES (%u, ", verb,
-					 table_text(), kluster_topology()->cluster_id);
-	kluster_append_literal(&out, sequence->key, strlen(sequence->key));
-	appendStringInfo(&out, ", " INT64_FORMAT ", %d)", value, given ? 1 : 0);
-	return out.data;
-}
-
-char *
-kluster_position_text(const KlusterSequence *sequence, int64 value, bool given)
-{
-	return store_text("REPLACE", sequence, value, given);
-}
-
-/* The position of a sequence on the metadata server. */
-typedef struct Position
-{
-	bool stored; /* false: nothing was reserved yet */
-	int64 value;
-	bool given;
-} Position;
-
-static Position
-read_position(const KlusterSequence *sequence)
-{
-	Position position = {false, sequence->start, false};
-	KlusterResult *result;
-	char **values;
-	unsigned long *lengths;
-
-	result =
-		kluster_query(kluster_metadata_connection(), psprintf("SELECT next_value, exhausted FROM %s WHERE %s",
-															  table_text(), key_text(sequence)));
-	while (kluster_fetch(result, &values, &lengths))
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	*may_hold = false;
+	hash_seq_init(&scan, blocks);
+	while ((block = hash_seq_search(&scan)) != NULL)
 	{
-		position.stored = true;
-		position.value = strtoll(values[0], NULL, 10);
-		position.given = strcmp(values[1], "1") == 0;
+		if (block->keeping != KLUSTER_KEEPS_HELD)
+			continue;
+		*may_hold = true;
+		if (list_member(recalled, &(String){T_String, block->key}))
+		{
+			block->file = InvalidOid;
+			block->unrest = KLUSTER_CALM_RESERVATIONS;
+			ended = lcons(memcpy(palloc(sizeof(*block)), block, sizeof(*block)), ended);
+		}
+		else if (OidIsValid(block->file) && now < block->valid_until && now - block->used_at < IDLE_TIME)
+			block->valid_until = Max(block->valid_until, asked_at + KLUSTER_HOLD_TIME);
+		else if (list_length(ended) < MOST_RETURNS)
+			ended = lappend(ended, memcpy(palloc(sizeof(*block)), block, sizeof(*block)));
 	}
-	kluster_close(result);
-	return position;
+	LWLockRelease(lock);
+	return list_truncate(ended, MOST_RETURNS);
 }
 
 bool
-kluster_read_position(const KlusterSequence *sequence, int64 *value, bool *given)
+kluster_tend_blocks(void)
 {
-	Position position = read_position(sequence);
-
-	*value = position.value;
-	*given = position.given;
-	return position.stored;
-}
-
-/* Updates the position so that `last` is the last used value; false if the position has changed meanwhile. */
-static bool
-move_position(const KlusterSequence *sequence, const Position *position, int64 last)
-{
-	char *sql;
-	uint64 changed;
-
-	if (position->stored)
-		sql = psprintf("UPDATE %s SET next_value = " INT64_FORMAT
-					   ", exhausted = 1 WHERE %s AND next_value = " INT64_FORMAT " AND exhausted = %d",
-					   table_text(), last, key_text(sequence), position->value, position->given ? 1 : 0);
-	else
-		sql = store_text("INSERT IGNORE", sequence, last, true);
-	kluster_execute(kluster_metadata_connection(), sql, &changed);
-	return changed > 0;
-}
-
-static void
-refuse_exhausted(const KlusterSequence *sequence)
-{
-	bool up = sequence->increment > 0;
-
-	ereport(ERROR, (errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
-					errmsg("nextval: reached %s value of sequence \"%s\" (%lld)", up ? "maximum" : "minimum",
-						   sequence->label, (long long) (up ? sequence->maximum : sequence->minimum))));
-}
-
-/* The next value, computed like in PostgreSQL. */
-static int64
-next_after(const KlusterSequence *sequence, const Position *position)
-{
-	bool up = sequence->increment > 0;
-	int64 next = position->value;
-	bool beyond = position->given && pg_add_s64_overflow(position->value, sequence->increment, &next);
-
-	if (beyond || (up ? next > sequence->maximum : next < sequence->minimum))
-	{
-		if (!sequence->cycles)
-			refuse_exhausted(sequence);
-		return up ? sequence->minimum : sequence->maximum;
-	}
-	/* The bounds may have changed since the last reservation. */
-	return up ? Max(next, sequence->minimum) : Min(next, sequence->maximum);
-}
-
-/* Up to `count` values from `first`, within the bounds. */
-static KlusterBlock
-block_from(const KlusterSequence *sequence, int64 first, uint64 count)
-{
-	bool up = sequence->increment > 0;
-	uint64 room =
-		up ? (uint64) sequence->maximum - (uint64) first : (uint64) first - (uint64) sequence->minimum;
-	uint64 step = up ? (uint64) sequence->increment : -(uint64) sequence->increment;
-	uint64 all = ((uint64) sequence->maximum - (uint64) sequence->minimum) / step;
-	uint64 more = Min(room / step, Min(count, Max(all / SHARES, 1)) - 1);
-	KlusterBlock block = {.first = first, .count = (int64) more + 1};
-
-	block.last = (int64) (up ? (uint64) first + more * step : (uint64) first - more * step);
-	return block;
-}
-
-static void
-attempt_statement(void *sql)
-{
-	kluster_execute(kluster_metadata_connection(), sql, NULL);
-}
-
-void
-kluster_store_position(const KlusterSequence *sequence, int64 value, bool given)
-{
-	kluster_insist(attempt_statement, kluster_position_text(sequence, value, given));
-}
-
-void
-kluster_read_positions(List *positions)
-{
-	StringInfoData keys;
+	int64 asked_at = kluster_clock();
+	List *recalled;
+	List *ended;
 	ListCell *cell;
 
-	if (positions == NIL)
-		return;
-	initStringInfo(&keys);
-	foreach(cell, positions)
-		appendStringInfo(&keys, "%s%s", keys.len == 0 ? "" : ", ",
-						 kluster_literal(((KlusterPosition *) lfirst(cell))->key));
-	kluster_store_prepare();
-	foreach(cell,
-			kluster_metadata_rows(
-				psprintf("SELECT id, next_value, exhausted FROM %s WHERE cluster_id = %u AND id IN (%s)",
-						 table_text(), kluster_topology()->cluster_id, keys.data)))
+	if (!*may_hold || kluster_is_alone())
+		return false;
+	recalled = kluster_recalled_keys();
+	ended = review_holds(recalled, asked_at);
+	foreach(cell, ended)
 	{
-		char **row = lfirst(cell);
-		ListCell *other;
+		const KlusterBlock *block = lfirst(cell);
 
-		foreach(other, positions)
-		{
-			KlusterPosition *position = lfirst(other);
-
-			if (strcmp(position->key, row[0]) != 0)
-				continue;
-			position->value = strtoll(row[1], NULL, 10);
-			position->given = strcmp(row[2], "1") == 0;
-		}
+		if (!lock_in(block->database, block->relid, false))
+			continue;
+		(void) close_block(block->database, block->relid, false);
+		unlock_in(block->database, block->relid);
 	}
-}
-
-void
-kluster_store_positions(List *positions)
-{
-	StringInfoData rows;
-	ListCell *cell;
-
-	if (positions == NIL)
-		return;
-	initStringInfo(&rows);
-	foreach(cell, positions)
-	{
-		const KlusterPosition *position = lfirst(cell);
-
-		appendStringInfo(&rows, "%s(%u, %s, " INT64_FORMAT ", %d)", rows.len == 0 ? "" : ", ",
-						 kluster_topology()->cluster_id, kluster_literal(position->key), position->value,
-						 position->given ? 1 : 0);
-	}
-	kluster_store_prepare();
-	kluster_insist(attempt_statement,
-				   psprintf("REPLACE INTO %s (cluster_id, id, next_value, exhausted) VALUES %s", table_text(),
-							rows.data));
-}
-
-void
-kluster_store_beginning(const KlusterSequence *sequence)
-{
-	kluster_store_prepare();
-	kluster_insist(attempt_statement, store_text("INSERT IGNORE", sequence, sequence->start, false));
-}
-
-/* A block that is being reserved. */
-typedef struct Reservation
-{
-	const KlusterSequence *sequence;
-	int count;
-	KlusterBlock block;
-} Reservation;
-
-static void
-attempt_reservation(void *argument)
-{
-	Reservation *reservation = argument;
-	const KlusterSequence *sequence = reservation->sequence;
-	Position position;
-
-	do
-	{
-		CHECK_FOR_INTERRUPTS();
-		position = read_position(sequence);
-		reservation->block =
-			block_from(sequence, next_after(sequence, &position), (uint64) reservation->count);
-	} while (!move_position(sequence, &position, reservation->block.last));
-}
-
-KlusterBlock
-kluster_reserve_block(const KlusterSequence *sequence, int count)
-{
-	Reservation reservation = {.sequence = sequence, .count = count};
-
-	kluster_store_prepare();
-	kluster_insist(attempt_reservation, &reservation);
-	return reservation.block;
+	return recalled != NIL && ended != NIL;
 }

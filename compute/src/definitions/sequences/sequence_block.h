@@ -1,86 +1,57 @@
 /*
- * sequence_block.h: blocks of sequence values that this compute node has reserved.
+ * sequence_block.h: the values that this compute node has reserved and not used yet, in shared memory.
  */
 #ifndef KLUSTER_SEQUENCE_BLOCK_H
 #define KLUSTER_SEQUENCE_BLOCK_H
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
+#include "definitions/sequences/sequence_row.h"
+
+/* A compute node holds values after this many reservations between which no other node has used the sequence. */
+#define KLUSTER_CALM_RESERVATIONS 8
 
 typedef struct KlusterBlock
 {
-	int64 first;
-	int64 last;	 /* in the direction of the increment */
-	int64 count; /* of values */
+	Oid database; /* these two are its key */
+	Oid relid;
+	Oid file; /* InvalidOid: the values must not be used */
+	char key[KLUSTER_SEQUENCE_KEY_ROOM];
+	KlusterValues unused;
+	KlusterKeeping keeping;
+	bool is_chosen;	   /* by kluster.sequence_block */
+	int64 valid_until; /* for held values */
+	int64 used_at;
+	int unrest; /* the calm reservations that are still missing */
 } KlusterBlock;
 
-typedef struct KlusterSequence
-{
-	Oid relid;
-	char *label;
-	char *key; /* its name in the cluster, which never changes */
-	int64 start;
-	int64 increment;
-	int64 minimum;
-	int64 maximum;
-	bool cycles;
-} KlusterSequence;
+/* Lets one process of this compute node use the row of the sequence. After an error, PostgreSQL releases the lock. */
+extern void kluster_lock_sequence(Oid relid);
+extern void kluster_unlock_sequence(Oid relid);
 
-/* Does this compute node have a block? It may be used up. */
-extern bool kluster_has_block(Oid relid);
+/* Takes the values for one call, which CACHE may make several; false if there are none. Needs no lock. */
+extern bool kluster_take_from_block(const KlusterSequence *sequence, KlusterValues *values);
+
+/* A copy of the block; false if there is none that can be used. */
+extern bool kluster_find_block(const KlusterSequence *sequence, KlusterBlock *block);
 
 /*
- * Reserves one value of the block, which the caller must take from PostgreSQL's sequence; false if the block
- * is used up.
+ * Ends the use of the block, and gives held values back. `goes_on`: the caller moves the position next, which ends a hold too.
+ * Returns what is known about the sequence then; all zero if nothing.
  */
-extern bool kluster_take_from_block(Oid relid);
+extern KlusterBlock kluster_close_block(Oid relid, bool goes_on);
 
-/* Stores the rest of a block. If there is no space, another sequence loses its block. */
-extern void kluster_keep_block(Oid relid, const KlusterBlock *block);
-extern void kluster_forget_block(Oid relid);
+/* If there is no space, another sequence loses its block. */
+extern void kluster_keep_block(const KlusterBlock *block);
 
-/* Those of all sequences of this database. */
+/* Ends the use of the blocks of this database. Never fails. */
 extern void kluster_forget_blocks(void);
 
 /* The same in all databases. */
 extern void kluster_forget_all_blocks(void);
 
-/*
- * Reserves up to `count` values on the metadata server, or fewer for a short sequence. Raises an error if
- * there are none left.
- */
-extern KlusterBlock kluster_reserve_block(const KlusterSequence *sequence, int count);
-
-/*
- * Reads the position of the cluster: `value` is the last used value (`given`) or the next one. Returns false
- * if nothing was reserved yet.
- */
-extern bool kluster_read_position(const KlusterSequence *sequence, int64 *value, bool *given);
-
-/* Sets the position of the cluster, like setval(). */
-extern void kluster_store_position(const KlusterSequence *sequence, int64 value, bool given);
-
-typedef struct KlusterPosition
-{
-	Oid relid;
-	const char *key;
-	int64 value;
-	bool given;
-} KlusterPosition;
-
-/* The same two for a list of KlusterPosition, in one statement. A position for which nothing was reserved yet stays as it is. */
-extern void kluster_read_positions(List *positions);
-extern void kluster_store_positions(List *positions);
-
-/* Stores the start of the sequence if nothing was reserved yet. */
-extern void kluster_store_beginning(const KlusterSequence *sequence);
-
-/*
- * A statement for the metadata server that sets the position: `value` is the last used value (`given`) or the
- * next one.
- */
-extern char *kluster_position_text(const KlusterSequence *sequence, int64 value, bool given);
+/* For the member worker: prolongs the holds, and gives back what is recalled or idle. Returns whether there was a recall. */
+extern bool kluster_tend_blocks(void);
 
 /* Requests shared memory; called once when the module is loaded. */
 extern void kluster_sequence_block_init(void);

@@ -1,8 +1,8 @@
 /*
  * sequence_positions.c: reads and sets the positions of many sequences in one round trip, while a database refuses writes.
  *
- * setval() needs a lock of the cluster and an entry of the DDL log, because other compute nodes have blocks. Behind a closed gate
- * they have none (write_gate/write_gate.h).
+ * setval() must take the unused values from other compute nodes. Behind a closed gate they use
+ * none (write_gate/write_gate.h).
  */
 #include "postgres.h"
 

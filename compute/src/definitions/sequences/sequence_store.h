@@ -6,6 +6,8 @@
 
 #include "postgres.h"
 
+#include "nodes/parsenodes.h"
+
 #include "definitions/sequences/sequence_block.h"
 
 /*
@@ -23,11 +25,17 @@ extern KlusterSequence kluster_read_sequence(Oid relid);
 /* The local position of the sequence: the last value, or the first one if `called` is false. */
 extern void kluster_local_position(Oid relid, int64 *value, bool *called);
 
-/*
- * Forces CACHE 1. Otherwise sessions would keep values of blocks that the compute node has already used up or
- * given back. The blocks replace the cache.
- */
-extern void kluster_forbid_cache(Oid relid);
+/* Changes what queries see. It needs no privilege and writes no WAL, because the position of the cluster is elsewhere. */
+extern void kluster_set_local_position(Oid relid, int64 value, bool called);
+
+/* See KlusterSequence; InvalidOid if the relation does not exist. */
+extern Oid kluster_sequence_file(Oid relid);
+
+/* Raises an error unless the user has one of these privileges. */
+extern void kluster_check_sequence_right(Oid relid, AclMode privileges);
+
+/* After a definition of the sequence. Compute nodes before 1.9 need CACHE 1, and their entries of the log have meant it. */
+extern void kluster_settle_cache(Oid relid);
 
 /* Records a relation that a definition has created; it may be a sequence. */
 extern void kluster_note_creation(Oid relid);

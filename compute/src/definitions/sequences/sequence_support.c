@@ -82,7 +82,7 @@ kluster_identity_call(const NextValueExpr *expression)
 	Const *sequence =
 		makeConst(REGCLASSOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(expression->seqid), false, true);
 	FuncExpr *call =
-		makeFuncExpr(function, INT8OID, list_make1(sequence), InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+		makeFuncExpr(function, INT8OID, list_make1(sequence), InvalidOid, InvalidOid, COERCE_SQL_SYNTAX);
 
 	if (expression->typeId == INT4OID)
 		return (Expr *) makeFuncExpr(F_INT4_INT8, INT4OID, list_make1(call), InvalidOid, InvalidOid,
@@ -91,6 +91,13 @@ kluster_identity_call(const NextValueExpr *expression)
 		return (Expr *) makeFuncExpr(F_INT2_INT8, INT2OID, list_make1(call), InvalidOid, InvalidOid,
 									 COERCE_IMPLICIT_CAST);
 	return (Expr *) call;
+}
+
+/* The parser gives this form only to functions of pg_catalog. */
+bool
+kluster_is_identity_call(const Node *call)
+{
+	return call != NULL && IsA(call, FuncExpr) && ((const FuncExpr *) call)->funcformat == COERCE_SQL_SYNTAX;
 }
 
 static Node *
@@ -117,24 +124,6 @@ has_identities(Node *node, void *argument)
 	return expression_tree_walker(node, has_identities, argument);
 }
 
-static void
-prepare_read_sequences(const Query *query)
-{
-	ListCell *cell;
-
-	foreach(cell, query->rtable)
-	{
-		const RangeTblEntry *entry = lfirst_node(RangeTblEntry, cell);
-
-		if (entry->rtekind != RTE_RELATION || entry->relkind != RELKIND_SEQUENCE)
-			continue;
-		if (kluster_is_dump())
-			kluster_sequence_dumped(entry->relid);
-		else
-			kluster_sequence_read(entry->relid);
-	}
-}
-
 /* Since version 18, pg_dump reads all sequences with one query, through a function. */
 static void
 prepare_all_sequences(void)
@@ -150,7 +139,7 @@ prepare_all_sequences(void)
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	foreach(cell, sequences)
-		kluster_sequence_dumped(lfirst_oid(cell));
+		kluster_show_position(lfirst_oid(cell));
 }
 
 Query *
@@ -164,10 +153,17 @@ kluster_replace_identities(Query *query)
 }
 
 void
-kluster_prepare_read_sequences(const Query *query, const char *source)
+kluster_prepare_read_sequences(const PlannedStmt *planned, const char *source)
 {
-	if (query->commandType == CMD_SELECT)
-		prepare_read_sequences(query);
+	ListCell *cell;
+
+	foreach(cell, planned->rtable)
+	{
+		const RangeTblEntry *entry = lfirst_node(RangeTblEntry, cell);
+
+		if (entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_SEQUENCE)
+			kluster_show_position(entry->relid);
+	}
 	if (kluster_is_dump() && source != NULL && strstr(source, "pg_get_sequence_data") != NULL)
 		prepare_all_sequences();
 }

@@ -105,11 +105,14 @@ kluster_handle_rows(KlusterCall *call)
 	}
 	if (IsA(statement, TruncateStmt))
 	{
+		bool restarts = castNode(TruncateStmt, statement)->restart_seqs;
+		List *before = restarts ? kluster_before_identities_restart() : NIL;
+
 		kluster_check_truncate(castNode(TruncateStmt, statement));
 		kluster_claim_truncated(castNode(TruncateStmt, statement));
 		kluster_pass_on(call);
-		if (castNode(TruncateStmt, statement)->restart_seqs)
-			kluster_identities_restarted(castNode(TruncateStmt, statement)->relations);
+		if (restarts)
+			kluster_identities_restarted(before);
 		return true;
 	}
 	if (!kluster_is_storage_statement(statement))

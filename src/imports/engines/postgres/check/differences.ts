@@ -171,14 +171,6 @@ const differences: readonly Difference[] = [
     advice: nothing,
     query: relations("c.relkind = 'i' AND c.relam = (SELECT oid FROM pg_am WHERE amname = 'hash')"),
   },
-  {
-    severity: 'note',
-    object: 'sequences',
-    problem:
-      'Each compute node takes a block of values, so with several of them the values are not in the order of time. CACHE is always 1. The source has',
-    advice: 'If applications rely on the order, set kluster.sequence_block = 1.',
-    query: `SELECT count(*) FROM pg_class WHERE relkind = 'S' AND ${inUserSchema('relnamespace')} HAVING count(*) > 0`,
-  },
 ];
 
 const Named = Type.Object({ name: Type.String() });
