@@ -26,6 +26,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   move: async (options) => (await import('./move.ts')).benchMove(options),
   oltp: async (options) => (await import('./oltp.ts')).benchOltp(options),
   replicas: async (options) => (await import('./replicas.ts')).benchReplicas(options),
+  sequences: async (options) => (await import('./sequences.ts')).benchSequences(options),
   sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
   shards: async (options) => (await import('./shards.ts')).benchShards(options),

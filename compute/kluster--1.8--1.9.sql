@@ -19,3 +19,28 @@ CREATE FUNCTION kluster.pg_sequence_last_value(regclass) RETURNS bigint
 ALTER FUNCTION pg_catalog.currval(regclass) SUPPORT kluster.cluster_support;
 ALTER FUNCTION pg_catalog.lastval() SUPPORT kluster.cluster_support;
 ALTER FUNCTION pg_catalog.pg_sequence_last_value(regclass) SUPPORT kluster.cluster_support;
+
+-- Large objects: src/large_objects/. Their tables are created with the first one.
+DO $$
+DECLARE
+	f record;
+BEGIN
+	FOR f IN SELECT proname, pg_get_function_identity_arguments(oid) AS arguments, prorettype::regtype AS result,
+			CASE WHEN prosrc ~ '^be_lo' THEN 'kluster_large_object_call' ELSE 'kluster_has_object_privilege' END AS symbol
+		FROM pg_catalog.pg_proc
+		WHERE oid < 10000 AND (prosrc ~ '^be_lo' OR proname = 'has_largeobject_privilege')
+	LOOP
+		EXECUTE format('CREATE FUNCTION kluster.%I(%s) RETURNS %s AS %L, %L LANGUAGE C STRICT VOLATILE',
+			f.proname, f.arguments, f.result, 'MODULE_PATHNAME', f.symbol);
+		EXECUTE format('ALTER FUNCTION pg_catalog.%I(%s) PARALLEL UNSAFE SUPPORT kluster.cluster_support', f.proname, f.arguments);
+	END LOOP;
+END $$;
+CREATE FUNCTION kluster.large_object_owner(rights text) RETURNS oid
+	AS 'MODULE_PATHNAME', 'kluster_large_object_owner' LANGUAGE C STRICT STABLE;
+CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]
+	AS 'MODULE_PATHNAME', 'kluster_large_object_acl' LANGUAGE C STRICT STABLE;
+
+-- src/remote/transactions/exported_snapshot.h
+CREATE FUNCTION kluster.pg_export_snapshot() RETURNS text
+	AS 'MODULE_PATHNAME', 'kluster_export_snapshot' LANGUAGE C STRICT VOLATILE;
+ALTER FUNCTION pg_catalog.pg_export_snapshot() SUPPORT kluster.cluster_support;

@@ -12,6 +12,8 @@
 
 #include "access/xact.h"
 #include "catalog/objectaccess.h"
+#include "commands/tablecmds.h"
+#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/auth.h"
@@ -22,12 +24,15 @@
 #include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/memutils.h"
+#include "utils/portal.h"
 #include "utils/resowner.h"
+#include "utils/snapmgr.h"
 
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "base/wait_note.h"
+#include "cluster/calls/direct_calls.h"
 #include "cluster/locks/table_locks.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/replaced_calls.h"
@@ -47,8 +52,13 @@
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
+#include "definitions/write_gate/local_rows.h"
 #include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
+#include "large_objects/descriptor.h"
+#include "large_objects/object_statements.h"
+#include "large_objects/object_trigger.h"
+#include "large_objects/shown_objects.h"
 #include "read/expressions/term.h"
 #include "read/calls.h"
 #include "read/cursor.h"
@@ -70,6 +80,7 @@
 #include "remote/connections/fence.h"
 #include "remote/replicas/permission.h"
 #include "remote/replicas/route.h"
+#include "remote/transactions/exported_snapshot.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "remote/statements/progress.h"
@@ -187,7 +198,8 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	dump_level = kluster_begin_dump_plan(query, text);
 	query = kluster_show_ordinary_tables(query);
 
-	/* This depends on no other step. */
+	/* These depend on no other step. */
+	kluster_show_large_objects(query, text);
 	query = kluster_replace_identities(query);
 
 	/* Last, because the other steps must see the tables that the statement names. */
@@ -254,7 +266,8 @@ static bool
 needs_hook(Oid function)
 {
 	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function) ||
-		   kluster_is_guarded(function) || kluster_names_shown_catalog(function);
+		   kluster_is_guarded(function) || kluster_names_shown_catalog(function) ||
+		   kluster_is_object_trigger(function);
 }
 
 static void
@@ -263,6 +276,8 @@ around_call(FmgrHookEventType event, FmgrInfo *function, Datum *argument)
 	if (other_call != NULL)
 		other_call(event, function, argument);
 	kluster_guard_call(event, function);
+	if (event == FHET_START && kluster_is_object_trigger(function->fn_oid))
+		function->fn_addr = kluster_object_trigger;
 }
 
 /* PostgreSQL has checked the privileges of a query or of COPY. */
@@ -309,8 +324,13 @@ start_plan(QueryDesc *query, int flags)
 	kluster_count_late_calls(query->planstate);
 	calls = kluster_calls_since(calls);
 
+	/* After PostgreSQL has checked the privileges. */
+	kluster_refuse_local_query(query->plannedstmt);
+
 	/* These need the nodes of the executor. The snapshots come first, because the others can start scans. */
 	kluster_start_isolation(query->estate);
+	if (calls.volatiles > 0)
+		kluster_begin_isolation_now();
 	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
 		kluster_await_parameters(query->estate);
 	kluster_start_meters(query);
@@ -332,6 +352,12 @@ start_query(QueryDesc *query, int flags, bool is_outermost)
 	/* First, because all other steps read the plan. */
 	MemoryContext of_plan = kluster_exchange_placeholder(query, plan_rewritten);
 
+	/* Functions in parallel workers would read the shards without the snapshots and the changes of this transaction. */
+	if (query->plannedstmt->parallelModeNeeded && (IsolationUsesXactSnapshot() || kluster_has_branches()))
+	{
+		query->plannedstmt = memcpy(palloc(sizeof(PlannedStmt)), query->plannedstmt, sizeof(PlannedStmt));
+		query->plannedstmt->parallelModeNeeded = false;
+	}
 	start_plan(query, flags);
 	if (of_plan != NULL)
 		MemoryContextSetParent(of_plan, query->estate->es_query_cxt);
@@ -388,14 +414,36 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	KlusterSessionChange change = kluster_session_change(statement);
 	bool discards_sequences =
 		IsA(statement, DiscardStmt) && castNode(DiscardStmt, statement)->target == DISCARD_SEQUENCES;
+	bool commits = IsA(statement, TransactionStmt) &&
+				   castNode(TransactionStmt, statement)->kind == TRANS_STMT_COMMIT && IsTransactionState() &&
+				   !IsSubTransaction();
+	const char *snapshot = kluster_imported_snapshot(statement);
+	KlusterObjectWork objects;
+	Oid copied;
 
 	kluster_permit_utility(statement);
 	if (kluster_execute_notify(statement))
 		return;
 	kluster_gate_utility(statement);
+	copied = kluster_refuse_local_utility(statement);
+	kluster_check_isolation_reset(statement);
 	kluster_isolate_utility(statement);
+
+	/* PostgreSQL has taken its snapshot for most of these statements too. */
+	if (FirstSnapshotSet && IsTransactionState() && !IsA(statement, TransactionStmt))
+		kluster_begin_isolation(NIL, false);
+	objects = kluster_begin_object_statement(statement, source);
 	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
 							completion, next_utility);
+	kluster_end_object_statement(&objects);
+	if (OidIsValid(copied) && (completion == NULL || completion->nprocessed > 0))
+		kluster_refuse_local_rows(copied);
+	if (snapshot != NULL && kluster_has_sharded_tables())
+		kluster_import_snapshot(snapshot);
+
+	/* Before PostgreSQL closes the cursors, and fills those that are held. An error still ends the transaction. */
+	if (commits && !ThereAreNoReadyPortals())
+		kluster_check_deferred();
 	kluster_follow_session_change(change);
 	if (discards_sequences || change == KLUSTER_DISCARDS_ALL)
 		kluster_discard_sequences();
@@ -434,6 +482,7 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 		kluster_note_coming_call(object);
 		kluster_count_call(object);
 		kluster_refuse_currtid(object);
+		kluster_check_direct_call(object);
 	}
 }
 
@@ -460,8 +509,14 @@ before_commit(void)
 {
 	const KlusterLogTransaction *ddl;
 
-	/* First, because deferred triggers can change more rows and run more DDL. */
-	kluster_check_deferred();
+	/* First, because deferred triggers can change more rows and run more DDL. They can also leave cursors open. */
+	do
+		kluster_check_deferred();
+	while (PreCommit_Portals(false));
+
+	/* PostgreSQL would do this after the decision, but it can fail. */
+	if (kluster_has_branches() || kluster_may_change_tables())
+		PreCommit_on_commit_actions();
 	kluster_store_view_rows();
 
 	/* After the last change. The first step uses the metadata server, so it comes before the transaction there. */
@@ -625,6 +680,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_end_changes_level(level, false);
 		kluster_abort_deferred_level(level);
 		kluster_abort_notifications(mine);
+		kluster_abort_descriptors(mine);
 		kluster_work_end_subtransaction(mine, parent, false);
 
 		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */

@@ -12,6 +12,7 @@
 #include "base/settings.h"
 #include "base/update.h"
 #include "base/wait_note.h"
+#include "cluster/calls/direct_calls.h"
 #include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/notes.h"
@@ -29,6 +30,7 @@
 #include "definitions/statistics/statistics_worker.h"
 #include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
+#include "large_objects/takeover.h"
 #include "member_worker.h"
 #include "definitions/tables/ddl_track.h"
 #include "read/deparse.h"
@@ -109,6 +111,8 @@ _PG_init(void)
 	kluster_find_hidden_tables = kluster_hidden_tables;
 	kluster_watches_all_actions = kluster_are_rows_followed;
 	kluster_update_init();
+	kluster_takeover_init();
+	kluster_redirect_direct_calls();
 	kluster_install_hooks();
 	/* All parameters are defined now, so any other name with this prefix is an error. */
 	MarkGUCPrefixReserved("kluster");

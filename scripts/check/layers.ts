@@ -86,6 +86,7 @@ const houses: readonly House[] = [
     layers: [
       'workload',
       'sessions',
+      'large_objects',
       'definitions',
       'write',
       'constraints',

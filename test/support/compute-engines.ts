@@ -156,7 +156,7 @@ async function start(
   const metadata = await owned(startMetadataServer({ isMigrated: true }));
   const shards = [
     await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
-    await owned(startMetadataServer()),
+    await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
   ];
   const [owner, settings] = await Promise.all([engineUser(), computeNodeSettings(compute.parameters)]);
   const home = join(directory, 'compute');
@@ -168,7 +168,7 @@ async function start(
 
 /**
  * The directory must be accessible for engines; PostgreSQL uses `port` on 127.0.0.1. The caller must stop
- * everything. `hasLogs`: the first shard writes a binary log.
+ * everything. `hasLogs`: the shards write binary logs.
  */
 export async function startComputeEngines(
   directory: string,

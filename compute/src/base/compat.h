@@ -11,6 +11,7 @@
 #include "access/htup_details.h"
 #include "access/stratnum.h"
 #include "catalog/index.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
@@ -326,6 +327,45 @@ kluster_name_unchecked(Query *query, RangeTblEntry *entry, Oid relid)
 #endif
 	entry->relid = relid;
 }
+
+/* No privileges are needed for the tables that the query itself names. */
+static inline void
+kluster_waive_permissions(Query *query)
+{
+	ListCell *cell;
+
+#if PG_VERSION_NUM >= 160000
+	foreach(cell, query->rteperminfos)
+		lfirst_node(RTEPermissionInfo, cell)->checkAsUser = BOOTSTRAP_SUPERUSERID;
+#else
+	foreach(cell, query->rtable)
+		lfirst_node(RangeTblEntry, cell)->checkAsUser = BOOTSTRAP_SUPERUSERID;
+#endif
+}
+
+/* Lets a table of the query be read like a view. Its privileges are still checked. */
+static inline void
+kluster_replace_by_subquery(Query *query, RangeTblEntry *entry, Query *subquery)
+{
+	entry->inh = false;
+	query->rtable = lappend(query->rtable, copyObject(entry));
+	entry->rtekind = RTE_SUBQUERY;
+	entry->subquery = subquery;
+	entry->relid = InvalidOid;
+	entry->relkind = 0;
+	entry->rellockmode = NoLock;
+#if PG_VERSION_NUM >= 160000
+	entry->perminfoindex = 0;
+#else
+	entry->requiredPerms = 0;
+#endif
+}
+
+/* Does the holder of a lock pass those who wait for it, also with a request that must not wait? */
+#define KLUSTER_TRY_SKIPS_QUEUE (PG_VERSION_NUM >= 170000)
+
+/* Does a read-only transaction refuse to open a large object for writing? */
+#define KLUSTER_OPENING_OBJECT_WRITES (PG_VERSION_NUM >= 160000)
 
 static inline void
 kluster_run_to_end(QueryDesc *query)

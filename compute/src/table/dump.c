@@ -78,8 +78,8 @@ kluster_shows_foreign_tables(void)
 	return show_foreign || kluster_dumps_foreign_tables();
 }
 
-static bool
-has_sharded_tables(void)
+bool
+kluster_has_sharded_tables(void)
 {
 	Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
 	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
@@ -101,12 +101,8 @@ check_options(const char *text)
 		has_listed_tables = true;
 	else if (!has_listed_tables && strstr(text, "pg_foreign_server") != NULL)
 		includes_foreign_data = includes_foreign_data || strstr(text, "^(" KLUSTER_SERVER ")$") != NULL;
-	else if (strstr(text, "pg_export_snapshot") != NULL && has_sharded_tables())
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("sessions cannot share a snapshot of tables on shards"),
-						errhint("Use pg_dump without --jobs. pg_restore can use --jobs.")));
 	else if (show_foreign && !includes_foreign_data && strstr(text, "pg_largeobject_metadata") != NULL &&
-			 has_sharded_tables())
+			 kluster_has_sharded_tables())
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("this dump would not contain the rows of tables on shards"),
 						errhint("Add --include-foreign-data=kluster or --schema-only, or set "
@@ -274,6 +270,15 @@ reads_sharded_table(const Query *query)
 	return entry != NULL && entry->rtekind == RTE_RELATION && !entry->inh && kluster_is_sharded(entry->relid);
 }
 
+/* The queries of pg_dump for catalogs that show tables of the extension, and those of the extension for these tables. */
+static bool
+reads_large_objects(const char *text)
+{
+	return strncmp(text, "COPY", 4) != 0 && strstr(text, "_pg_dump_cursor") == NULL &&
+		   (strstr(text, "pg_largeobject") != NULL || strstr(text, "pg_description") != NULL ||
+			strstr(text, "kluster.large_object") != NULL);
+}
+
 int
 kluster_begin_dump_plan(Query *query, const char *text)
 {
@@ -287,11 +292,13 @@ kluster_begin_dump_plan(Query *query, const char *text)
 		hide_partition_shards(query);
 	if (strstr(text, "attfdwoptions") != NULL)
 		hide_own_options(query);
-	if (query->commandType != CMD_SELECT || kluster_dumps_foreign_tables())
+	if (query->commandType != CMD_SELECT)
 		return 0;
-	hide_extension(query);
+	if (!kluster_dumps_foreign_tables())
+		hide_extension(query);
 	level = NewGUCNestLevel();
-	if (reads_sharded_table(query) && GetConfigOption(RESTRICTION, true, false) != NULL)
+	if ((reads_sharded_table(query) || reads_large_objects(text)) &&
+		GetConfigOption(RESTRICTION, true, false) != NULL)
 		(void) set_config_option(RESTRICTION, "view", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
 								 false);
 	return level;

@@ -11,6 +11,9 @@
 /* Is this a session of pg_dump or pg_dumpall, according to its application_name? */
 extern bool kluster_is_dump(void);
 
+/* In this database. */
+extern bool kluster_has_sharded_tables(void);
+
 /*
  * Does this dump write sharded tables as foreign tables, with their shards? Only a compute node can restore it. All other
  * dumps write ordinary tables.

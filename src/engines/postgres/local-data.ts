@@ -63,7 +63,9 @@ async function localDataIn(
     (row) => withEmptyTables || row['has_rows'] === true,
   );
   const others = await session.rows(selectObjects);
-  const [objects = {}] = await session.rows('SELECT count(*)::float8 AS count FROM pg_largeobject_metadata');
+  const [objects = {}] = await session.rows(
+    'SELECT count(*)::float8 AS count FROM ONLY pg_largeobject_metadata',
+  );
   return [
     ...tables.map((row) => `the local table ${textOf(row, 'name')}`),
     ...others.map((row) => textOf(row, 'what')),

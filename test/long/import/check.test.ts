@@ -212,7 +212,6 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
       'table public.bad_1': has(/regclass.*view public\.on_bad.*--leave-out 'table public\.bad_1'/u),
       'view public.sample': has('TABLESAMPLE'),
       'rows of table public.cache': has('SET LOGGED'),
-      'large objects': has('bytea'),
       'foreign-data wrapper far': has('server there, foreign table public.remote'),
       'operator family public.own USING btree': has('--leave-out'),
     });

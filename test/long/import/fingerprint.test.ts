@@ -56,7 +56,6 @@ const noticed = [
   ['ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO writers', 'default privileges of owner (changed)'],
   ['GRANT stranger TO owner', 'role owner (changed)'],
   ["ALTER DATABASE shop SET work_mem = '9MB'", 'settings of the database (created)'],
-  ['SELECT lo_create(0)', 'large objects (created)'],
 ] as const;
 
 const installations = [await findPostgres(), ...(await otherSourceVersions())];

@@ -87,6 +87,46 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
+describe('large objects', () => {
+  const contents = `SELECT string_agg(concat_ws(' ', oid, lomacl, obj_description(oid, 'pg_largeobject'), md5(lo_get(oid))), ',' ORDER BY oid)
+    FROM pg_largeobject_metadata`;
+  beforeAll(async () => {
+    await (await node.session()).query('CREATE ROLE owner');
+  });
+
+  it.each([false, true])(
+    'go both ways with their last changes; the role reads pages: %s',
+    async (readsPages) => {
+      const { sides, old, cluster, superuser } = await pair(
+        '',
+        `SELECT lo_from_bytea(1, repeat('x', 1500000)::bytea), lo_create(2), lo_create(3);
+       COMMENT ON LARGE OBJECT 1 IS 'it''s'; GRANT SELECT ON LARGE OBJECT 1 TO PUBLIC`,
+      );
+      const [before, after] = [await old(), await cluster()];
+      if (readsPages) await (await superuser()).query('GRANT SELECT ON pg_largeobject TO PUBLIC');
+      const reached = async (place: string): Promise<void> => {
+        if (place === 'held') await before.query("SELECT lo_put(2, 0, 'late'), lo_unlink(3), lo_create(4)");
+      };
+      await cutOver(sides, { ...steps, reached }, signal);
+      expect(await valueOf(after, contents)).toBe(await valueOf(before, contents));
+      await after.query(
+        "SET ROLE owner; SELECT lo_put(1, 1400000, 'y'), lo_unlink(2), lo_from_bytea(0, 'new')",
+      );
+      await returnToSource(sides, steps, signal);
+      expect(await valueOf(before, contents)).toBe(await valueOf(after, contents));
+      expect(await stateOf(after, 'SELECT lo_unlink(1)')).toBe(refused);
+    },
+  );
+
+  it('can be created for the first time after the cut-over', async () => {
+    const { sides, old, cluster } = await pair();
+    await cutOver(sides, steps, signal);
+    await (await cluster()).query('SET ROLE owner; SELECT lo_create(5)');
+    await returnToSource(sides, steps, signal);
+    expect(await valueOf(await old(), contents)).toMatch(/^5 /u);
+  });
+});
+
 describe('the cut-over', () => {
   it('closes the source for old snapshots, superusers, replicas and every kind of write, and leaves nothing', async () => {
     const { name, sides, old, superuser, accepting } = await pair(

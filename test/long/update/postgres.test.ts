@@ -63,7 +63,7 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     await rowsAt(transfers.address, 'CREATE PUBLICATION news');
     const { error } = await ground.run('update_cluster', { cluster_id: id, allow_pause: '1' });
     expect(error?.kind).toBe('update_refused');
-    expect(error?.message).toContain('has large objects in database');
+    expect(error?.message).not.toContain('large objects');
     expect(error?.message).toContain('has the publication news in database');
     await rowsAt(transfers.address, 'SELECT lo_unlink(4711)');
     await rowsAt(transfers.address, 'DROP PUBLICATION news');

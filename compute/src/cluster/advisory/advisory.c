@@ -194,7 +194,8 @@ claim_in_cluster(const KlusterAdvisoryLock *lock, bool waits, int64 begun)
 						  .lock = *lock,
 						  .token = kluster_new_token(),
 						  .waits = waits,
-						  .skips_queue = kluster_holds_tag(&lock->tag, other_mode),
+						  .skips_queue =
+							  (waits || KLUSTER_TRY_SKIPS_QUEUE) && kluster_holds_tag(&lock->tag, other_mode),
 						  .asked_at = GetCurrentTimestamp()};
 	MemoryContext context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster claim", ALLOCSET_DEFAULT_SIZES);

@@ -23,7 +23,7 @@ typedef struct KlusterAdvisoryLock
 #define KLUSTER_ONE_KEY 1
 #define KLUSTER_TWO_KEYS 2
 
-/* The lock for creating the table with the rows of materialized views. */
+/* The locks for creating the tables with the rows of materialized views, and with large objects. */
 #define KLUSTER_VIEW_ROWS_KEY 3
 
 /* Returns false if another session has the lock and `waits` is false. */

@@ -32,9 +32,8 @@ typedef struct Call
 	LOCKMODE mode;
 } Call;
 
-/* The function with the same name and arguments in another schema; InvalidOid: none. */
-static Oid
-namesake(Oid function, const char *schema)
+Oid
+kluster_namesake(Oid function, const char *schema)
 {
 	Oid *types;
 	int count;
@@ -53,7 +52,7 @@ kluster_cluster_support(PG_FUNCTION_ARGS)
 	if (!IsA(request, SupportRequestSimplify))
 		PG_RETURN_POINTER(NULL);
 	call = copyObject(((SupportRequestSimplify *) request)->fcall);
-	call->funcid = namesake(call->funcid, "kluster");
+	call->funcid = kluster_namesake(call->funcid, "kluster");
 	PG_RETURN_POINTER(OidIsValid(call->funcid) ? call : NULL);
 }
 
@@ -61,7 +60,7 @@ void
 kluster_check_replaced_call(const FmgrInfo *function)
 {
 	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id,
-										  ObjectIdGetDatum(namesake(function->fn_oid, "pg_catalog")),
+										  ObjectIdGetDatum(kluster_namesake(function->fn_oid, "pg_catalog")),
 										  CStringGetTextDatum("execute"))))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function->fn_oid));
 }

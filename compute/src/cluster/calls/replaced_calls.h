@@ -12,6 +12,9 @@
 #include "fmgr.h"
 #include "nodes/nodes.h"
 
+/* The function with the same name and arguments in another schema; InvalidOid: none. */
+extern Oid kluster_namesake(Oid function, const char *schema);
+
 /* For a function that replaces one of PostgreSQL: checks the privilege for that one, which an administrator may have revoked. */
 extern void kluster_check_replaced_call(const FmgrInfo *function);
 

@@ -65,8 +65,9 @@ kluster_relation_lock(Oid relid, LOCKMODE mode)
 		return NULL;
 	schema = committed_row(NamespaceRelationId, NamespaceOidIndexId, Anum_pg_namespace_oid,
 						   relation->relnamespace);
-	/* Each compute node has its own rows in the tables of the extension. */
-	if (schema == NULL || strcmp(NameStr(((Form_pg_namespace) GETSTRUCT(schema))->nspname), "kluster") == 0)
+	/* Each compute node has its own rows in the tables of the extension, unless they are on the shards. */
+	if (schema == NULL || (relation->relkind != RELKIND_FOREIGN_TABLE &&
+						   strcmp(NameStr(((Form_pg_namespace) GETSTRUCT(schema))->nspname), "kluster") == 0))
 		return NULL;
 	lock = palloc0(sizeof(KlusterLock));
 	lock->mode = mode;

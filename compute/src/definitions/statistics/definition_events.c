@@ -27,6 +27,8 @@ typedef struct Named
 {
 	KlusterStoredTable before;
 	Oid relid;
+	AttrNumber column; /* 0: the table itself */
+	char *column_name;
 } Named;
 
 /* In the memory of the transaction. It includes subtransactions that were rolled back. */
@@ -48,7 +50,7 @@ forget_events(void *argument)
 
 /* The catalogs still show the former name. */
 static void
-note_table(Oid relid)
+note_table(Oid relid, AttrNumber column)
 {
 	Named *named;
 
@@ -56,7 +58,7 @@ note_table(Oid relid)
 		get_rel_persistence(relid) == RELPERSISTENCE_TEMP)
 		return;
 	named = palloc(sizeof(Named));
-	*named = (Named){{.name = kluster_name_hash_of(relid)}, relid};
+	*named = (Named){{.name = kluster_name_hash_of(relid)}, relid, column, get_attname(relid, column, true)};
 	events->tables = lappend(events->tables, named);
 }
 
@@ -67,8 +69,9 @@ kluster_note_for_statistics(ObjectAccessType access, Oid class, Oid object, int 
 	ListCell *cell;
 
 	if ((class != RelationRelationId && class != NamespaceRelationId && class != DatabaseRelationId) ||
-		(access != OAT_POST_CREATE && access != OAT_POST_ALTER && access != OAT_DROP) || column != 0 ||
-		!kluster_shares_statistics() || kluster_local_ddl || kluster_replaying())
+		(access != OAT_POST_CREATE && access != OAT_POST_ALTER && access != OAT_DROP) ||
+		(column != 0 && access == OAT_POST_CREATE) || !kluster_shares_statistics() || kluster_local_ddl ||
+		kluster_replaying())
 		return;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	if (events == NULL)
@@ -80,10 +83,10 @@ kluster_note_for_statistics(ObjectAccessType access, Oid class, Oid object, int 
 	if (class == RelationRelationId && access == OAT_POST_CREATE)
 		events->created = lappend_oid(events->created, object);
 	else if (class == RelationRelationId)
-		note_table(object);
+		note_table(object, (AttrNumber) column);
 	else if (class == NamespaceRelationId && access == OAT_POST_ALTER)
 		foreach(cell, kluster_sharded_tables_of(object))
-			note_table(lfirst_oid(cell));
+			note_table(lfirst_oid(cell), 0);
 	else if (class == DatabaseRelationId && access == OAT_DROP)
 		events->database = get_database_name(object);
 	MemoryContextSwitchTo(caller);
@@ -104,11 +107,16 @@ kluster_settle_statistics(void)
 		Named *named = lfirst(cell);
 		uint64 name = kluster_name_hash_of(named->relid);
 
-		if (name != named->before.name)
+		/* Stored statistics know a column by its name, which another one may get. */
+		bool is_renamed =
+			name != named->before.name ||
+			(named->column_name != NULL && get_attnum(named->relid, named->column_name) != named->column);
+
+		if (is_renamed)
 			freed = lappend(freed, &named->before);
 		if (name == 0)
 			kluster_forget_activity(MyDatabaseId, named->relid);
-		else if (name != named->before.name)
+		else if (is_renamed)
 			kluster_order_tasks_at_commit(named->relid, KLUSTER_TO_PUBLISH | check);
 	}
 	foreach(cell, events->created)

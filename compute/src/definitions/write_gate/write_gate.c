@@ -167,6 +167,12 @@ is_guarded(Oid relid)
 }
 
 void
+kluster_gate_write(const char *command)
+{
+	pass_gate(CHANGES_ROWS, command);
+}
+
+void
 kluster_gate_rows(Oid relid, const char *command)
 {
 	if (is_guarded(relid))
@@ -202,7 +208,7 @@ kluster_gate_utility(Node *statement)
 	if (IsA(statement, CopyStmt) && castNode(CopyStmt, statement)->is_from)
 		kluster_gate_rows(RangeVarGetRelid(castNode(CopyStmt, statement)->relation, NoLock, true),
 						  "COPY FROM");
-	else if (IsA(statement, TruncateStmt))
+	else if (IsA(statement, TruncateStmt) && !XactReadOnly)
 		foreach(cell, castNode(TruncateStmt, statement)->relations)
 			kluster_gate_rows(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true), "TRUNCATE");
 }
@@ -211,6 +217,20 @@ static bool
 is_shared_type(ObjectType type)
 {
 	return type == OBJECT_ROLE || type == OBJECT_DATABASE;
+}
+
+/* The tables that the extension creates when a write needs them. */
+static bool
+provides_own_table(Node *statement)
+{
+	const char *owner = IsA(statement, CreateStmt) ? castNode(CreateStmt, statement)->relation->schemaname
+						: IsA(statement, CreateSeqStmt)
+							? castNode(CreateSeqStmt, statement)->sequence->schemaname
+						: IsA(statement, AlterExtensionContentsStmt)
+							? castNode(AlterExtensionContentsStmt, statement)->extname
+							: NULL;
+
+	return owner != NULL && strcmp(owner, SCHEMA) == 0;
 }
 
 static Change
@@ -229,7 +249,8 @@ change_of(Node *statement)
 		if (list_length(options) == 1 && strcmp(linitial_node(DefElem, options)->defname, "restart") == 0)
 			return CHANGES_ROWS;
 	}
-	return IsA(statement, RefreshMatViewStmt) ? CHANGES_ROWS : CHANGES_DEFINITIONS;
+	return IsA(statement, RefreshMatViewStmt) || provides_own_table(statement) ? CHANGES_ROWS
+																			   : CHANGES_DEFINITIONS;
 }
 
 void

@@ -29,6 +29,7 @@
 
 /* These raise 25006 if the gate refuses what is about to happen. */
 extern void kluster_gate_query(const PlannedStmt *planned);
+extern void kluster_gate_write(const char *command);
 extern void kluster_gate_rows(Oid relid, const char *command);
 
 /* For COPY and TRUNCATE. */

@@ -10,6 +10,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "base/caught.h"
+#include "base/compat.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/wait.h"
 #include "remote/statements/branch.h"
@@ -33,7 +35,9 @@ typedef struct Isolation
 	Method method;
 	bool is_used;	  /* a statement has asked for a snapshot */
 	bool has_changed; /* rows */
+	bool is_fixed;	  /* the snapshots were imported */
 	bool lacks_gate;
+	bool has_states;	 /* see KLUSTER_SHARD_STATE */
 	bool lacks_reads;	 /* the read set is incomplete */
 	SnapshotData moment; /* of the catalogs, just before the snapshots */
 	List *hidden;		 /* tables in which the snapshots may have uncommitted rows */
@@ -115,6 +119,7 @@ take(List *needed, bool is_remote)
 {
 	List *shards = readable_shards();
 
+	isolation.has_states = list_length(shards) > 1 || !is_remote;
 	note_moment();
 	note_hidden_tables();
 	if (list_length(shards) == 1 && is_remote)
@@ -141,9 +146,46 @@ void
 kluster_begin_isolation(List *needed, bool is_remote)
 {
 	/* Outside of a block, a transaction that uses no shard with its first statement mostly has no other. */
-	if (isolation.method == UNDECIDED && (is_remote || IsTransactionBlock()) && !IsInParallelMode() &&
-		kluster_topology_if_set() != NULL)
+	if (IsolationUsesXactSnapshot() && isolation.method == UNDECIDED && (is_remote || IsTransactionBlock()) &&
+		!IsInParallelMode() && kluster_topology_if_set() != NULL)
 		decide(needed, is_remote);
+}
+
+void
+kluster_begin_isolation_now(void)
+{
+	if (IsolationUsesXactSnapshot() && isolation.method == UNDECIDED && !IsInParallelMode() &&
+		kluster_topology_if_set() != NULL)
+		decide(NIL, false);
+}
+
+bool
+kluster_take_fixed_snapshots(void)
+{
+	if (isolation.method != UNDECIDED)
+		return false;
+	choose(SNAPSHOTS);
+	take(readable_shards(), false);
+	isolation.is_used = isolation.is_fixed = true;
+	return isolation.method == SNAPSHOTS;
+}
+
+void
+kluster_check_isolation_reset(const Node *statement)
+{
+	const VariableSetStmt *set = (const VariableSetStmt *) statement;
+
+	if (isolation.method != UNDECIDED && IsA(statement, VariableSetStmt) &&
+		(set->kind == VAR_RESET || set->kind == VAR_SET_DEFAULT) &&
+		pg_strcasecmp(set->name, "transaction_isolation") == 0)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("parameter \"transaction_isolation\" cannot be reset")));
+}
+
+bool
+kluster_knows_shard_states(void)
+{
+	return isolation.has_states;
 }
 
 /* An idle snapshot can be lost unnoticed, by a failover or a restart. */
@@ -255,10 +297,34 @@ raise_outdated(const char *detail)
 					errdetail_internal("%s", detail), errhint("The transaction might succeed if retried.")));
 }
 
+/* A query can fail for the newer rows, as by a division by zero. The next attempt then works with locks, and needs no proof. */
+static KlusterProof
+try_proof(KlusterReadFilter filter, const void *argument, void (*between)(void))
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile KlusterProof proof = KLUSTER_OUTDATED;
+
+	PG_TRY();
+	{
+		proof = kluster_prove_reads(filter, argument, between);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION)
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+		failures = MOST_FAILURES;
+	}
+	PG_END_TRY();
+	return proof;
+}
+
 static void
 prove(KlusterReadFilter filter, const void *argument)
 {
-	KlusterProof proof = kluster_prove_reads(filter, argument, NULL);
+	KlusterProof proof = try_proof(filter, argument, NULL);
 
 	if (proof == KLUSTER_PROVED)
 		return;
@@ -274,11 +340,22 @@ is_summary(const KlusterRead *read, const void *argument)
 	return !read->is_per_row;
 }
 
+/* A transaction becomes writable again only at the end of a subtransaction, or of a function with a SET clause. */
+static bool
+stays_read_only(void)
+{
+	static const struct config_bool *parameter = NULL;
+
+	if (parameter == NULL)
+		parameter = kluster_parameter_with_flag("transaction_read_only");
+	return XactReadOnly && !IsSubTransaction() &&
+		   (parameter->gen.stack == NULL || parameter->gen.stack->nest_level <= 1);
+}
+
 void
 kluster_before_read(const KlusterRead *read)
 {
-	/* A transaction cannot become writable again, except by the end of a subtransaction. */
-	if (isolation.lacks_reads || (XactReadOnly && !isolation.has_changed && !IsSubTransaction()))
+	if (isolation.lacks_reads || (!isolation.has_changed && stays_read_only()))
 		return;
 	if (!kluster_add_read(read))
 	{
@@ -330,9 +407,11 @@ kluster_switch_to_locks(void)
 {
 	if (!IsolationUsesXactSnapshot())
 		return;
+	if (isolation.is_fixed)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("a transaction that has imported a snapshot cannot run DDL on tables")));
 	if (isolation.method == SNAPSHOTS &&
-		(isolation.lacks_reads ||
-		 kluster_prove_reads(NULL, NULL, kluster_give_up_snapshots) != KLUSTER_PROVED))
+		(isolation.lacks_reads || try_proof(NULL, NULL, kluster_give_up_snapshots) != KLUSTER_PROVED))
 	{
 		failures = MOST_FAILURES;
 		raise_outdated(

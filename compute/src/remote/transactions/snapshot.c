@@ -92,7 +92,8 @@ static char *
 snapshot_text(KlusterConnection *connection)
 {
 	kluster_activate_with_snapshot(connection);
-	return kluster_with_preamble(connection, "DO 0", 1);
+	return psprintf("%s%s", IsolationUsesXactSnapshot() ? "SET @state = " KLUSTER_SHARD_STATE "; " : "",
+					kluster_with_preamble(connection, "DO 0", 1));
 }
 
 /*

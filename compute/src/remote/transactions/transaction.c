@@ -153,20 +153,29 @@ kluster_discard_branch(KlusterConnection *connection)
 }
 
 static void
-refuse_prepare(KlusterConnection *connection, void *argument)
+find_branch(KlusterConnection *connection, void *found)
 {
-	if (connection->active)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg(
-					 "PREPARE TRANSACTION is not possible for a transaction that has used tables on shards"),
-				 errhint("COMMIT is atomic over all shards.")));
+	*(bool *) found |= connection->active;
+}
+
+bool
+kluster_has_branches(void)
+{
+	bool found = false;
+
+	kluster_each_connection(find_branch, &found);
+	return found;
 }
 
 void
 kluster_refuse_prepare(void)
 {
-	kluster_each_connection(refuse_prepare, NULL);
+	if (kluster_has_branches())
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(
+					 "PREPARE TRANSACTION is not possible for a transaction that has used tables on shards"),
+				 errhint("COMMIT is atomic over all shards.")));
 }
 
 static void

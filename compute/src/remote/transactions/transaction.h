@@ -25,6 +25,9 @@ extern void kluster_roll_branch_back_to(KlusterConnection *connection, int level
 extern void kluster_commit_branch(KlusterConnection *connection);
 extern void kluster_discard_branch(KlusterConnection *connection);
 
+/* Is there a remote transaction? */
+extern bool kluster_has_branches(void);
+
 /* Refuses PREPARE TRANSACTION if there is a remote transaction. */
 extern void kluster_refuse_prepare(void);
 

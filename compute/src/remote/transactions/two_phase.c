@@ -71,6 +71,10 @@ collect(KlusterConnection *connection, void *argument)
 {
 	Participants *participants = argument;
 
+	/* A query whose rows nobody reads would keep its tables locked while the session is idle. */
+	if (connection->key.purpose == KLUSTER_DATA && !connection->active && connection->in_reply &&
+		connection->stream == NULL)
+		kluster_settle(connection, kluster_cleanup_end());
 	if (connection->key.purpose != KLUSTER_DATA || !connection->active)
 		return;
 	if (connection->doomed || (connection->begun && connection->mysql == NULL))

@@ -17,6 +17,7 @@ import {
   type SelectedTable,
 } from '../table-rows/dump-program.ts';
 import { distributeAgain, distributionsOf } from '../table-rows/distributed-tables.ts';
+import { restoreObjects } from '../table-rows/large-objects.ts';
 import { withLoadingRole } from '../table-rows/loading-role.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { defineOperation, type OperationContext } from '../../../agent/operations/operation.ts';
@@ -76,6 +77,11 @@ export const copyTablesOperation = defineOperation({
         to: { ...request.to, ...login },
       });
     });
+    complaints.push(
+      ...(await withTextSession(source, signal, (from) =>
+        withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
+      )),
+    );
     await define('post-data');
     await withTextSession(superuser, signal, (session) => secureTables(session, tables, security));
     const distributions = await withTextSession(source, signal, (session) =>
@@ -104,7 +110,7 @@ async function pipe(
   { dump, read, password, to, change }: Pipe,
 ): Promise<string> {
   const { installation, user } = await instances.engines.programs('postgres');
-  const from = [...connectionOptions(request.from), ...dump, ...selectionOptions(request)];
+  const from = [...connectionOptions(request.from), ...dump, '--no-blobs', ...selectionOptions(request)];
   const into = [...connectionOptions(to), '--no-psqlrc', ...read];
   const programs = {
     from: { command: installation.command('pg_dump', from), env: dumpEnvironment(password) },

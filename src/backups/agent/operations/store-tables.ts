@@ -2,6 +2,7 @@ import Type, { type Static } from 'typebox';
 import { BackupPlace, Retained } from '../../core/operations.ts';
 import { keptImages } from '../../core/retention.ts';
 import { ordinaryTables } from '../../core/ordinary-tables.ts';
+import { listObjects, objectStatements } from '../../../engines/postgres/large-objects.ts';
 import { unseal } from '../../../trust/core/seal.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import {
@@ -84,6 +85,8 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     const dump = (options: readonly string[]) => definitions(context, request, passwords.compute, options);
     await add(await dump(['--section=pre-data']));
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
+    for (const { id } of request.schema === null ? await listObjects(session) : [])
+      for await (const statement of objectStatements(session, id)) await add(statement);
     // Values of sequences, and rows that are on the compute node. After the rows, so that no sequence is behind them.
     await add(await dump(['--section=data']));
     await add(await dump(['--section=post-data']));
@@ -103,6 +106,7 @@ async function definitions(
   const { file, args } = installation.command('pg_dump', [
     ...connectionOptions(request.from),
     ...options,
+    '--no-blobs',
     '--no-owner',
     '--no-privileges',
     '--exclude-schema=kluster',

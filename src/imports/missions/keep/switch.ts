@@ -1,6 +1,7 @@
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { SqlSession } from '../../../engines/sql.ts';
 import type { ImportChange, ImportRecord } from '../../catalog/imports.ts';
+import { largeObjects } from '../../core/left-out.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import { endOf } from '../../core/revision.ts';
 import { withFilledViews } from '../../engines/postgres/check/reading.ts';
@@ -36,6 +37,7 @@ async function sidesOf(scope: Scope, one: ImportRecord) {
   const sides: Sides = {
     name: one.name,
     plan,
+    omitsLargeObjects: (plan.omissions?.names ?? plan.fingerprint.ignored ?? []).includes(largeObjects),
     withSource: (signal, run) =>
       withSource(source, signal, async (session) => {
         await passSourceGate(session, one.name);

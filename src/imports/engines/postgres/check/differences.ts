@@ -41,9 +41,17 @@ const differences: readonly Difference[] = [
   {
     severity: 'error',
     object: largeObjects,
+    problem: "The import's role lacks the privileges of their owners:",
+    advice: `Grant it these roles. ${orLeaveOut(largeObjects)}`,
+    query: `SELECT DISTINCT lomowner::regrole FROM ${userLargeObjects} AND NOT pg_has_role(lomowner, 'USAGE')`,
+  },
+  {
+    severity: 'warning',
+    object: largeObjects,
     problem:
-      'Their changes cannot be followed, and a cluster keeps them on one compute node only. The source has',
-    advice: `Move their contents into a bytea column. ${orLeaveOut(largeObjects)}`,
+      'They are copied only by the cut-over and the return, and the source cannot refuse writes to them. It has',
+    advice:
+      'Stop programs that change large objects without changing a table in the same transaction. Many objects need a longer --max-pause.',
     query: `SELECT count(*) FROM ${userLargeObjects} HAVING count(*) > 0`,
   },
   {

@@ -17,8 +17,7 @@ import { catalogOptions, plannedDefinitions, plannedRelations, readAll, type Rea
 import { readServer, rightFindings } from './source-access.ts';
 
 /** Changes that the fingerprint shows, and the inventory does not. */
-const unfollowed =
-  /^(?:role |the database |settings of the database |large objects |extension .*\(changed\)$)/u;
+const unfollowed = /^(?:role |the database |settings of the database |extension .*\(changed\)$)/u;
 
 /** A table keeps its place, also if another one takes its name. The cluster places new ones. */
 function asPlanned(tables: readonly PlannedTable[], { tables: former }: ImportPlan): readonly PlannedTable[] {

@@ -3,14 +3,7 @@ import { KlusterError } from '../../../../core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../../../../engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
-import {
-  firstUserOid,
-  inUserSchema,
-  isImportName,
-  newerColumn,
-  typedRows,
-  userLargeObjects,
-} from './catalog-query.ts';
+import { firstUserOid, inUserSchema, isImportName, newerColumn, typedRows } from './catalog-query.ts';
 
 // The rows of the catalogs themselves are hashed: pg_get_viewdef and its kin take locks, and far more time.
 
@@ -78,7 +71,6 @@ const others = [
   `SELECT 'default privileges of ' || defaclrole::regrole, o::text FROM pg_default_acl o`,
   `SELECT 'comment on ' || r.name, (d.objsubid, d.description)::text
      FROM relation r JOIN pg_description d ON d.objoid = r.oid AND d.classoid = 'pg_class'::regclass`,
-  `SELECT 'large objects', '' WHERE EXISTS (SELECT FROM ${userLargeObjects})`,
   `SELECT 'the database', (datdba, datacl)::text FROM pg_database WHERE datname = current_database()`,
   `SELECT 'settings of the database', (setrole, setconfig)::text FROM pg_db_role_setting
     WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())`,

@@ -75,7 +75,7 @@ export const DefaultRights = Type.Object({
 });
 export type DefaultRights = Static<typeof DefaultRights>;
 
-/** Those for large objects mean nothing in a cluster. */
+/** Those for large objects are not copied: only PostgreSQL 18 has them. */
 export const defaultRightsQuery = `
   SELECT oid::int8, pg_get_userbyid(defaclrole) AS role, nullif(defaclnamespace, 0)::regnamespace::text AS schema,
          CASE defaclobjtype WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES' WHEN 'f' THEN 'FUNCTIONS' WHEN 'T' THEN 'TYPES' ELSE 'SCHEMAS' END

@@ -59,7 +59,9 @@ const roles = (verifier: string): string => `
                    'VALID UNTIL ' || quote_literal(rolvaliduntil)) AS attributes,
          shobj_description(r.oid, 'pg_authid') AS comment, ${verifier} AS verifier, rolname = session_user AS "isOwn",
          rolname <> session_user AND (r.oid = ${String(bootstrapSuperuser)} OR rolname ~ '${serviceRoles}') AS "isBuiltIn",
-         EXISTS (SELECT FROM pg_policy WHERE r.oid = ANY (polroles)) AS "isUsed"
+         EXISTS (SELECT FROM pg_policy WHERE r.oid = ANY (polroles))
+         OR r.oid IN (SELECT lomowner FROM pg_largeobject_metadata
+                      UNION SELECT (aclexplode(nullif(lomacl, '{}'))).grantee FROM pg_largeobject_metadata) AS "isUsed"
     FROM pg_roles r WHERE rolname !~ '^pg_' AND NOT ${isImportName('rolname')} ORDER BY rolname`;
 
 /** Since PostgreSQL 16 a membership has a row for each grantor. */

@@ -5,11 +5,13 @@ import type { ImportPlan } from '../../../core/plan.ts';
 import { GaveUp, inAttempts, isConflict } from './attempts.ts';
 import {
   beginClusterChange,
+  clusterPass,
   commitClusterChange,
   oldClusterTransactions,
   setClusterStage,
   type Stage,
 } from './cluster-gate.ts';
+import { ObjectCopy } from './large-objects.ts';
 import { copySequencesToCluster, copySequencesToSource } from './sequences.ts';
 import {
   awaitSourceWriters,
@@ -34,6 +36,8 @@ export interface Sides {
   /** Of the import. */
   readonly name: string;
   readonly plan: Pick<ImportPlan, 'tables' | 'partitionedTables' | 'sequences'>;
+  /** Those of the source were left out. */
+  readonly omitsLargeObjects?: boolean;
   /** Each call opens a new session. */
   readonly withSource: WithSession;
   /** As a superuser, in the import's database, without a pass. */
@@ -258,9 +262,6 @@ async function tryReturn(
 ): Promise<number> {
   const { name, plan } = sides;
   const { pauseMs = defaults.pauseMs } = steps;
-  if ((await sourceState(held.source, name)) !== 'cut over') {
-    throw wrongStage('return', 'the source does not refuse writes for this import any more');
-  }
   await copySequencesToSource(held.cluster, held.source, plan.sequences);
   await limited(preparationMs, signal, (inner) => steps.arrived(inner, free));
   if ((await beginClusterChange(held.cluster, name)) !== 'cut over')
@@ -333,33 +334,45 @@ function switchWrites(sides: Sides, direction: Direction, signal: AbortSignal): 
   );
 }
 
+/** Copies the large objects without a limit of time. Returns the step `arrived` with their later changes. */
+async function withObjects(
+  { arrived }: Steps,
+  free: Sessions,
+  copy: (sessions: Sessions) => Promise<void>,
+): Promise<Step> {
+  await copy(free);
+  return async (signal, sessions) => {
+    await copy(sessions);
+    await arrived(signal, sessions);
+  };
+}
+
 /**
  * After an error, `settleSwitch` tells which side has the writes.
  * @throws KlusterError import_switch_gave_up, import_wrong_phase, and what the steps throw
  */
-export const cutOver = (sides: Sides, steps: CutOverSteps, signal: AbortSignal): Promise<Switched> =>
-  switchWrites(
-    sides,
-    {
-      goal: 'cut over',
-      from: 'following',
-      to: 'cut over',
-      steps,
-      attempt: (sessions) => tryCutOver(sides, steps, sessions, signal),
-    },
-    signal,
-  );
+export function cutOver(sides: Sides, steps: CutOverSteps, signal: AbortSignal): Promise<Switched> {
+  const objects = new ObjectCopy({ pass: clusterPass(sides.name, 'following'), deletes: true });
+  const attempt: Direction['attempt'] = async (sessions) => {
+    const arrived =
+      sides.omitsLargeObjects === true
+        ? steps.arrived
+        : await withObjects(steps, sessions.free, ({ source, cluster }) => objects.catchUp(source, cluster));
+    return tryCutOver(sides, { ...steps, arrived }, sessions, signal);
+  };
+  return switchWrites(sides, { goal: 'cut over', from: 'following', to: 'cut over', steps, attempt }, signal);
+}
 
 /** Like `cutOver`. */
-export const returnToSource = (sides: Sides, steps: ReturnSteps, signal: AbortSignal): Promise<Switched> =>
-  switchWrites(
-    sides,
-    {
-      goal: 'return',
-      from: 'cut over',
-      to: 'returned',
-      steps,
-      attempt: (sessions) => tryReturn(sides, steps, sessions, signal),
-    },
-    signal,
-  );
+export function returnToSource(sides: Sides, steps: ReturnSteps, signal: AbortSignal): Promise<Switched> {
+  const objects = new ObjectCopy({ pass: null, deletes: sides.omitsLargeObjects !== true });
+  const attempt: Direction['attempt'] = async (sessions) => {
+    if ((await sourceState(sessions.held.source, sides.name)) !== 'cut over')
+      throw wrongStage('return', 'the source does not refuse writes for this import any more');
+    const arrived = await withObjects(steps, sessions.free, ({ source, cluster }) =>
+      objects.catchUp(cluster, source),
+    );
+    return tryReturn(sides, { ...steps, arrived }, sessions, signal);
+  };
+  return switchWrites(sides, { goal: 'return', from: 'cut over', to: 'returned', steps, attempt }, signal);
+}

@@ -1,0 +1,19 @@
+/*
+ * local_object.h: large objects in the catalogs of this compute node: those of earlier versions, and stand-ins.
+ */
+#ifndef KLUSTER_LOCAL_OBJECT_H
+#define KLUSTER_LOCAL_OBJECT_H
+
+#include "postgres.h"
+
+#include "large_objects/object_store.h"
+
+/* NULL: none. */
+extern KlusterObject *kluster_local_object(Oid id);
+
+/* Gives PostgreSQL an empty object with the same rights and comment, for one statement. Without an OID it gets a new one. */
+extern Oid kluster_make_stand_in(const KlusterObject *object);
+
+extern void kluster_drop_local_object(Oid id);
+
+#endif

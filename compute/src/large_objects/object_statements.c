@@ -1,0 +1,164 @@
+/*
+ * object_statements.c: utility statements that concern large objects (see object_statements.h).
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_description.h"
+#include "catalog/pg_largeobject.h"
+#include "catalog/pg_largeobject_metadata.h"
+#include "tcop/utility.h"
+#include "utils/builtins.h"
+#include "utils/inval.h"
+
+#include "definitions/statements/ddl_hook.h"
+#include "large_objects/descriptor.h"
+#include "large_objects/local_object.h"
+#include "large_objects/object_rights.h"
+#include "large_objects/object_roles.h"
+#include "large_objects/object_statements.h"
+#include "large_objects/object_tables.h"
+
+typedef struct StandIn
+{
+	Oid id;
+	KlusterObject object; /* without an OID: all objects with these rights */
+} StandIn;
+
+static void
+add_stand_in(KlusterObjectWork *work, const KlusterObject *object)
+{
+	StandIn *stand_in = palloc(sizeof(StandIn));
+
+	*stand_in = (StandIn){kluster_make_stand_in(object), *object};
+	work->stand_ins = lappend(work->stand_ins, stand_in);
+}
+
+static List *
+named_objects(Node *statement)
+{
+	if (IsA(statement, GrantStmt) && castNode(GrantStmt, statement)->objtype == OBJECT_LARGEOBJECT)
+		return castNode(GrantStmt, statement)->objects;
+	if (IsA(statement, CommentStmt) && castNode(CommentStmt, statement)->objtype == OBJECT_LARGEOBJECT)
+		return list_make1(castNode(CommentStmt, statement)->object);
+	if (IsA(statement, AlterOwnerStmt) &&
+		castNode(AlterOwnerStmt, statement)->objectType == OBJECT_LARGEOBJECT)
+		return list_make1(castNode(AlterOwnerStmt, statement)->object);
+	return NIL;
+}
+
+/* PostgreSQL reports those that do not exist. */
+static List *
+role_names(List *roles)
+{
+	List *names = NIL;
+	ListCell *cell;
+
+	foreach(cell, roles)
+		if (lfirst_node(RoleSpec, cell)->roletype != ROLESPEC_PUBLIC &&
+			OidIsValid(get_rolespec_oid(lfirst(cell), true)))
+			names = lappend(names, get_rolespec_name(lfirst(cell)));
+	return names;
+}
+
+static void
+stand_in_for_roles(KlusterObjectWork *work, List *roles)
+{
+	const char *condition = "false";
+	ListCell *cell;
+
+	if (!kluster_has_object_tables())
+		return;
+	foreach(cell, role_names(roles))
+		condition = psprintf("%s OR rights LIKE '%%%s%%'", condition, kluster_role_token(lfirst(cell)));
+	foreach(cell, kluster_object_rows(psprintf("SELECT DISTINCT rights FROM " KLUSTER_OBJECTS " WHERE %s",
+											   condition),
+									  NULL))
+		add_stand_in(work, &(KlusterObject){.rights = ((char **) lfirst(cell))[0]});
+}
+
+/* Migrations turn a column of bytes into large objects. The tables cannot be created in the middle of that. */
+static bool
+may_create_objects(Node *statement, const char *source)
+{
+	return (IsA(statement, AlterTableStmt) || IsA(statement, CreateTableAsStmt)) && !kluster_is_defining() &&
+		   !XactReadOnly && source != NULL &&
+		   (strcasestr(source, "lo_from_bytea") != NULL || strcasestr(source, "lo_creat") != NULL);
+}
+
+KlusterObjectWork
+kluster_begin_object_statement(Node *statement, const char *source)
+{
+	KlusterObjectWork work = {0};
+	List *ids = NIL;
+	ListCell *cell;
+
+	/* The tables may be new, and earlier plans for the catalogs do not read them. */
+	if (IsA(statement, AlterExtensionContentsStmt))
+	{
+		CacheInvalidateRelcacheByRelid(LargeObjectMetadataRelationId);
+		CacheInvalidateRelcacheByRelid(LargeObjectRelationId);
+		CacheInvalidateRelcacheByRelid(DescriptionRelationId);
+	}
+	if (!IsTransactionState() || GetCommandLogLevel(statement) != LOGSTMT_DDL || !kluster_shares_objects())
+		return work;
+	foreach(cell, named_objects(statement))
+		ids = list_append_unique_oid(ids, oidparse(lfirst(cell)));
+	foreach(cell, ids)
+		add_stand_in(&work, kluster_lock_object(lfirst_oid(cell), CreateCommandName(statement)));
+	if (IsA(statement, DropOwnedStmt))
+		stand_in_for_roles(&work, castNode(DropOwnedStmt, statement)->roles);
+	else if (IsA(statement, ReassignOwnedStmt))
+		stand_in_for_roles(&work, castNode(ReassignOwnedStmt, statement)->roles);
+	else if (IsA(statement, DropRoleStmt))
+		work.roles = role_names(castNode(DropRoleStmt, statement)->roles);
+	else if (IsA(statement, RenameStmt) && castNode(RenameStmt, statement)->renameType == OBJECT_ROLE)
+	{
+		work.roles = list_make1(castNode(RenameStmt, statement)->subname);
+		work.new_name = castNode(RenameStmt, statement)->newname;
+	}
+	else if (may_create_objects(statement, source))
+		kluster_provide_object_tables();
+	return work;
+}
+
+/* `after`: NULL if they are dropped. */
+static void
+change_all(const char *rights, const KlusterObject *after)
+{
+	char *condition = psprintf("rights = %s", kluster_object_literal(rights));
+
+	if (after == NULL)
+		(void) kluster_object_rows(psprintf("WITH gone AS (DELETE FROM " KLUSTER_OBJECTS
+											" WHERE %s RETURNING id) DELETE FROM " KLUSTER_OBJECT_PAGES
+											" WHERE id IN (SELECT id FROM gone)",
+											condition),
+								   NULL);
+	else if (strcmp(rights, after->rights) != 0)
+		(void) kluster_object_rows(psprintf("UPDATE " KLUSTER_OBJECTS " SET rights = %s WHERE %s",
+											kluster_object_literal(after->rights), condition),
+								   NULL);
+}
+
+void
+kluster_end_object_statement(const KlusterObjectWork *work)
+{
+	ListCell *cell;
+
+	foreach(cell, work->stand_ins)
+	{
+		const StandIn *stand_in = lfirst(cell);
+		const KlusterObject *after;
+
+		CommandCounterIncrement();
+		after = kluster_local_object(stand_in->id);
+		if (!OidIsValid(stand_in->object.id))
+			change_all(stand_in->object.rights, after);
+		else if (after != NULL)
+			kluster_describe_object(after);
+		if (after != NULL)
+			kluster_drop_local_object(stand_in->id);
+	}
+	foreach(cell, work->roles)
+		kluster_follow_role_in_objects(lfirst(cell), work->new_name);
+}

@@ -1,0 +1,168 @@
+/*
+ * shown_objects.c: shows the large objects of the shards in the catalogs (see shown_objects.h).
+ */
+#include "postgres.h"
+
+#include "catalog/pg_description.h"
+#include "catalog/pg_largeobject.h"
+#include "catalog/pg_largeobject_metadata.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/analyze.h"
+#include "parser/parsetree.h"
+#include "storage/large_object.h"
+#include "tcop/tcopprot.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "base/compat.h"
+#include "base/elevation.h"
+#include "large_objects/descriptor.h"
+#include "large_objects/object_rights.h"
+#include "large_objects/object_tables.h"
+#include "large_objects/shown_objects.h"
+#include "table/dump.h"
+
+PG_FUNCTION_INFO_V1(kluster_has_object_privilege);
+
+static bool
+names_objects(const char *text)
+{
+	return text != NULL && (strcasestr(text, "pg_largeobject") != NULL ||
+							strstr(text, CppAsString2(LargeObjectRelationId)) != NULL);
+}
+
+/* NULL for other tables. Most queries for comments are about other things, and must work without the shards. */
+static const char *
+shown_rows(Oid catalog, const char *source)
+{
+	if (catalog == LargeObjectMetadataRelationId)
+		return "SELECT id, kluster.large_object_owner(rights), kluster.large_object_acl(rights) FROM " KLUSTER_OBJECTS
+			   " WHERE rights IS NOT NULL";
+	if (catalog == LargeObjectRelationId)
+		return "SELECT * FROM " KLUSTER_OBJECT_PAGES;
+	if (catalog == DescriptionRelationId &&
+		(kluster_is_dump() || names_objects(source) || names_objects(debug_query_string)))
+		return "SELECT id, 'pg_largeobject'::regclass::oid, 0, comment COLLATE \"C\" FROM " KLUSTER_OBJECTS
+			   " WHERE rights IS NOT NULL AND comment IS NOT NULL";
+	return NULL;
+}
+
+static Query *
+all_rows(Oid catalog, const char *shown)
+{
+	char *sql = psprintf("SELECT * FROM ONLY %s UNION ALL %s", get_rel_name(catalog), shown);
+	KlusterElevation elevation = kluster_elevate();
+	ParseState *state = make_parsestate(NULL);
+	Query *query;
+	ListCell *cell;
+
+	state->p_sourcetext = sql;
+	query = transformTopLevelStmt(state, linitial(pg_parse_query(sql)));
+	free_parsestate(state);
+	kluster_end_elevation(&elevation);
+	foreach(cell, query->rtable)
+		kluster_waive_permissions(lfirst_node(RangeTblEntry, cell)->subquery);
+	return query;
+}
+
+typedef struct Place
+{
+	int table;
+	Index depth;
+} Place;
+
+static bool
+uses_system_column(Node *node, void *argument)
+{
+	const Place *place = argument;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Var))
+		return ((Var *) node)->varno == place->table && ((Var *) node)->varlevelsup == place->depth &&
+			   ((Var *) node)->varattno < 0;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, uses_system_column, &(Place){place->table, place->depth + 1},
+								 0);
+	return expression_tree_walker(node, uses_system_column, argument);
+}
+
+static void
+replace_catalog(Query *query, int number, const char *source)
+{
+	RangeTblEntry *entry = rt_fetch(number, query->rtable);
+	const char *shown = entry->rtekind == RTE_RELATION ? shown_rows(entry->relid, source) : NULL;
+
+	if (shown == NULL || (!entry->inh && superuser()) || !kluster_shares_objects() ||
+		!kluster_has_object_tables())
+		return;
+	if (entry->rellockmode != AccessShareLock || entry->tablesample != NULL ||
+		query_tree_walker(query, uses_system_column, &(Place){number, 0}, 0))
+	{
+		if (entry->relid == DescriptionRelationId)
+			return;
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("%s can only be read, and has no system columns", get_rel_name(entry->relid)),
+						errdetail("Large objects are stored on the shards.")));
+	}
+	kluster_replace_by_subquery(query, entry, all_rows(entry->relid, shown));
+}
+
+static bool
+replace_catalogs(Node *node, void *source)
+{
+	if (node == NULL || !IsA(node, Query))
+		return expression_tree_walker(node, replace_catalogs, source);
+	(void) query_tree_walker((Query *) node, replace_catalogs, source, 0);
+	for (int number = list_length(((Query *) node)->rtable); number > 0; number--)
+		replace_catalog((Query *) node, number, source);
+	return false;
+}
+
+void
+kluster_show_large_objects(Query *query, const char *source)
+{
+	(void) replace_catalogs((Node *) query, (void *) source);
+}
+
+static AclMode
+named_privileges(char *names)
+{
+	AclMode all = 0;
+	char *name;
+
+	while ((name = strsep(&names, ",")) != NULL)
+	{
+		name = TextDatumGetCString(DirectFunctionCall1(btrim1, CStringGetTextDatum(name)));
+		if (pg_strcasecmp(name, "SELECT") == 0)
+			all |= ACL_SELECT;
+		else if (pg_strcasecmp(name, "UPDATE") == 0)
+			all |= ACL_UPDATE;
+		else if (pg_strcasecmp(name, "SELECT WITH GRANT OPTION") == 0)
+			all |= ACL_GRANT_OPTION_FOR(ACL_SELECT);
+		else if (pg_strcasecmp(name, "UPDATE WITH GRANT OPTION") == 0)
+			all |= ACL_GRANT_OPTION_FOR(ACL_UPDATE);
+		else
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("unrecognized privilege type: \"%s\"", name)));
+	}
+	return all;
+}
+
+/* has_largeobject_privilege() of PostgreSQL 18. */
+Datum
+kluster_has_object_privilege(PG_FUNCTION_ARGS)
+{
+	AclMode privileges = named_privileges(text_to_cstring(PG_GETARG_TEXT_PP(PG_NARGS() - 1)));
+	const KlusterObject *object = kluster_find_object(PG_GETARG_OID(PG_NARGS() - 2));
+	Oid role = GetUserId();
+
+	if (PG_NARGS() == 3)
+		role = get_fn_expr_argtype(fcinfo->flinfo, 0) == NAMEOID
+				   ? get_role_oid_or_public(NameStr(*PG_GETARG_NAME(0)))
+				   : PG_GETARG_OID(0);
+	if (object == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_BOOL(lo_compat_privileges || kluster_rights_allow(object->rights, role, privileges));
+}
