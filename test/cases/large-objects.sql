@@ -24,8 +24,8 @@ begin isolation level repeatable read; select lo_from_bytea(7, repeat('012345678
 begin; select lo_open(7, 262144), lo_open(7, 131072)
 select lo_lseek(1, 2040, 0), lowrite(1, repeat('x', 2100)::bytea), lo_tell(1), loread(1, 4), lo_lseek(1, -3, 2), lowrite(1, 'abcdef')
 select md5(loread(0, 2000000)), loread(0, 1), md5(lo_get(7))
-select lo_truncate(1, 4096), lo_lseek(1, 0, 2), lowrite(1, 'z'), lo_truncate(1, 9000), md5(lo_get(7)), lo_truncate(1, 3), lo_get(7)
-select lo_lseek64(1, 5000000000, 0), lowrite(1, 'far'), lo_tell64(1), lo_get(7, 4999999998, 9)
+select lo_truncate(1, 4096), lo_lseek(1, 0, 2), lowrite(1, 'z'), lo_truncate(1, 9000); select md5(lo_get(7)), lo_truncate(1, 3); select lo_get(7)
+select lo_lseek64(1, 5000000000, 0), lowrite(1, 'far'), lo_tell64(1); select lo_get(7, 4999999998, 9)
 savepoint a; select lo_open(7, 262144); select lo_tell(1)
 rollback to a; select lo_close(2)
 rollback to a; select lowrite(0, 'x')
@@ -58,7 +58,9 @@ B: drop owned by guest; alter large object 2 owner to guest
 select oid, lomowner::regrole::text, lomacl::text from pg_largeobject_metadata order by 1
 drop owned by guest; reassign owned by "chief clerk" to guest; drop role "chief clerk"
 B: select oid, lomowner::regrole::text, lomacl::text from pg_largeobject_metadata m where m is not null
-B: select lo_unlink(1), lo_create(2), lo_get(2); drop role guest
+select lo_get(lo_create(9))
+do $$ declare o oid := lo_create(0); b bytea; begin perform lo_put(o, 0, 'x'); b := lo_get(o); assert b = 'x'; end $$
+B: select lo_unlink(1), lo_create(2); select lo_get(2); drop role guest
 
 -- case: bytes-become-large-objects
 create table file (id int primary key, body bytea); insert into file values (1, 'a'), (2, 'b')

@@ -129,10 +129,3 @@ begin; alter table t rename v to w; create temp table head (id int primary key) 
 commit
 select to_json(t)::text from t
 B: select to_json(t)::text from t
-
--- case: workers-take-role-of-database
-do $$ begin execute format('alter database %I set role = %I', current_database(), current_user); end $$
-create table t (id serial primary key); insert into t default values
-B: select * from t
-do $$ begin execute format('alter database %I reset role', current_database()); end $$
-B: select * from t

@@ -6,7 +6,9 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/large_object.h"
+#include "utils/hsearch.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 
 #include "base/compat.h"
 #include "definitions/write_gate/write_gate.h"
@@ -20,6 +22,38 @@
 
 /* By their numbers; NULL: closed. In the memory of the transaction. */
 static List *descriptors = NIL;
+
+/* The last change of an object by this transaction. */
+typedef struct Change
+{
+	Oid id;
+	CommandId command;
+	bool creates;
+} Change;
+
+static HTAB *changes = NULL;
+
+static void
+forget_changes(void *argument)
+{
+	changes = NULL;
+}
+
+void
+kluster_note_object_change(Oid id, bool creates)
+{
+	static MemoryContextCallback end = {forget_changes};
+	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(Change), .hcxt = TopTransactionContext};
+
+	if (changes == NULL)
+	{
+		changes = hash_create("kluster changed objects", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+	}
+	*(Change *) hash_search(changes, &id, HASH_ENTER, NULL) =
+		(Change){id, GetCurrentCommandId(true), creates};
+	CommandCounterIncrement();
+}
 
 void
 kluster_permit_object_change(const char *command)
@@ -53,10 +87,26 @@ existing(Oid id, KlusterObject *object)
 	return object;
 }
 
-KlusterObject *
-kluster_require_object(Oid id)
+static KlusterObject *
+newest_object(Oid id)
 {
 	return existing(id, object_or_note(id));
+}
+
+/* PostgreSQL would read the state from before the statement, which the shards no longer have. */
+KlusterObject *
+kluster_object_to_read(Oid id)
+{
+	const Change *change = changes == NULL ? NULL : hash_search(changes, &id, HASH_FIND, NULL);
+
+	if (change == NULL || !ActiveSnapshotSet() || change->command < GetActiveSnapshot()->curcid)
+		return newest_object(id);
+	if (!change->creates)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot read large object %u, because it was changed after this statement began",
+						id)));
+	return existing(id, NULL);
 }
 
 KlusterObject *
@@ -153,7 +203,7 @@ kluster_open_descriptor(Oid id, bool writes)
 	descriptor->window = MemoryContextAlloc(TopTransactionContext, 1);
 	for (;;)
 	{
-		const KlusterObject *object = kluster_require_object(id);
+		const KlusterObject *object = writes ? newest_object(id) : kluster_object_to_read(id);
 
 		kluster_check_object_access(object, writes);
 		follow(descriptor, object);
@@ -178,7 +228,7 @@ int64
 kluster_descriptor_size(KlusterDescriptor *descriptor)
 {
 	if (descriptor->writes)
-		follow(descriptor, kluster_require_object(descriptor->object.id));
+		follow(descriptor, newest_object(descriptor->object.id));
 	return descriptor->object.size;
 }
 
@@ -215,6 +265,7 @@ kluster_keep_for_readers(const KlusterObject *object)
 {
 	ListCell *cell;
 
+	kluster_note_object_change(object->id, false);
 	foreach(cell, object->size <= MOST_KEPT ? descriptors : NIL)
 	{
 		KlusterDescriptor *descriptor = lfirst(cell);

@@ -26,11 +26,14 @@ typedef struct KlusterDescriptor
 /* Raises an error if the transaction or the database accepts no writes. */
 extern void kluster_permit_object_change(const char *command);
 
+/* Keeps the running statement from reading what it has changed. */
+extern void kluster_note_object_change(Oid id, bool creates);
+
 /* NULL if it does not exist. */
 extern KlusterObject *kluster_find_object(Oid id);
 
 /* These raise an error then. */
-extern KlusterObject *kluster_require_object(Oid id);
+extern KlusterObject *kluster_object_to_read(Oid id);
 extern KlusterObject *kluster_lock_object(Oid id, const char *command);
 
 extern void kluster_check_object_access(const KlusterObject *object, bool writes);

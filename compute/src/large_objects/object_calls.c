@@ -44,6 +44,7 @@ kluster_create_object(Oid id, const char *command)
 		if (other != NULL)
 			kluster_delete_object(id);
 	}
+	kluster_note_object_change(object.id, true);
 	return object;
 }
 
@@ -237,7 +238,7 @@ call_get(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE), errmsg("requested length cannot be negative")));
 	for (;;)
 	{
-		const KlusterObject *object = kluster_require_object(PG_GETARG_OID(0));
+		const KlusterObject *object = kluster_object_to_read(PG_GETARG_OID(0));
 		int64 length;
 		bytea *bytes;
 

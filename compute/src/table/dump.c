@@ -276,7 +276,7 @@ reads_large_objects(const char *text)
 {
 	return strncmp(text, "COPY", 4) != 0 && strstr(text, "_pg_dump_cursor") == NULL &&
 		   (strstr(text, "pg_largeobject") != NULL || strstr(text, "pg_description") != NULL ||
-			strstr(text, "kluster.large_object") != NULL);
+			strstr(text, "pg_seclabels") != NULL || strstr(text, "kluster.large_object") != NULL);
 }
 
 int

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "miscadmin.h"
 #include "nodes/plannodes.h"
 #include "tcop/utility.h"
 #include "utils/snapmgr.h"
@@ -108,6 +109,7 @@ kluster_handle_rows(KlusterCall *call)
 		bool restarts = castNode(TruncateStmt, statement)->restart_seqs;
 		List *before = restarts ? kluster_before_identities_restart() : NIL;
 
+		PreventCommandIfReadOnly("TRUNCATE TABLE");
 		kluster_check_truncate(castNode(TruncateStmt, statement));
 		kluster_claim_truncated(castNode(TruncateStmt, statement));
 		kluster_pass_on(call);
