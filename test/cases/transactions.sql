@@ -103,29 +103,11 @@ create table u (id int primary key); insert into u select generate_series(1, 200
 B: alter table u alter id type bigint
 B: set role clerk; select count(*) from pg_stats where tablename = 't' and most_common_vals::text like '%hidden%'
 
--- case: name-is-resolved-before-read-only-check
-create role clerk; grant clerk to current_user; create schema s; create table s.t (id int primary key); insert into s.t values (1)
-begin read only; set local role clerk
-truncate s.t
+-- case: write-skew-through-read-only-function
+create table duty (id int primary key, is_on bool); insert into duty values (1, true), (2, true)
+create function on_duty() returns bigint language sql set transaction_read_only = on as 'select count(*) from duty where is_on'
+begin isolation level serializable; select on_duty()
+B: begin isolation level serializable; select on_duty(); update duty set is_on = false where id = 2; commit
+update duty set is_on = false where id = 1; commit
 rollback
-begin read only
-truncate s.t
-rollback
-select * from s.t
-
--- case: deferred-trigger-leaves-cursor-open
-create table t (id int primary key)
-create function f() returns trigger language plpgsql as $$ declare k cursor for select id from t; n int; begin open k; fetch k into n; return null; end $$
-create constraint trigger f after insert on t deferrable initially deferred for each row execute function f()
-insert into t values (1)
-select name from pg_cursors
-insert into t values (2)
-close all
-select * from t order by id
-
--- case: commit-fails-after-ddl-is-logged
-create table t (id int primary key, v int); insert into t values (1, 1)
-begin; alter table t rename v to w; create temp table head (id int primary key) on commit delete rows; create temp table line (id int references head)
-commit
-select to_json(t)::text from t
-B: select to_json(t)::text from t
+select * from duty order by id

@@ -76,6 +76,7 @@ static bool
 uses_system_column(Node *node, void *argument)
 {
 	const Place *place = argument;
+	Place inner = {place->table, place->depth + 1};
 
 	if (node == NULL)
 		return false;
@@ -83,8 +84,7 @@ uses_system_column(Node *node, void *argument)
 		return ((Var *) node)->varno == place->table && ((Var *) node)->varlevelsup == place->depth &&
 			   ((Var *) node)->varattno < 0;
 	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, uses_system_column, &(Place){place->table, place->depth + 1},
-								 0);
+		return query_tree_walker((Query *) node, uses_system_column, &inner, 0);
 	return expression_tree_walker(node, uses_system_column, argument);
 }
 
@@ -93,12 +93,13 @@ replace_catalog(Query *query, int number, const char *source)
 {
 	RangeTblEntry *entry = rt_fetch(number, query->rtable);
 	const char *shown = entry->rtekind == RTE_RELATION ? shown_rows(entry->relid, source) : NULL;
+	Place place = {number, 0};
 
 	if (shown == NULL || (!entry->inh && superuser()) || !kluster_shares_objects() ||
 		!kluster_has_object_tables())
 		return;
 	if (entry->rellockmode != AccessShareLock || entry->tablesample != NULL ||
-		query_tree_walker(query, uses_system_column, &(Place){number, 0}, 0))
+		query_tree_walker(query, uses_system_column, &place, 0))
 	{
 		if (entry->relid == DescriptionRelationId)
 			return;

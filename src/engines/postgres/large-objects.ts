@@ -27,8 +27,8 @@ const description = `concat(
   'COMMENT ON LARGE OBJECT ' || object.oid || ' IS ' || quote_literal(description) || ';',
   format('ALTER LARGE OBJECT %s OWNER TO %s;', object.oid, lomowner::regrole),
   CASE WHEN lomacl IS NOT NULL THEN format('REVOKE ALL ON LARGE OBJECT %s FROM %s;', object.oid, lomowner::regrole) END,
-  (SELECT string_agg(DISTINCT format('GRANT %s ON LARGE OBJECT %s TO %s%s;', privilege_type, object.oid,
-            coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END) COLLATE "C", '')
+  (SELECT string_agg(format('GRANT %s ON LARGE OBJECT %s TO %s%s;', privilege_type, object.oid,
+            coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '')
      FROM aclexplode(nullif(lomacl, '{}'))))`;
 
 /** `from`: rows of pg_largeobject_metadata. `stamp`: an expression for such a row, whose name is `object`. */

@@ -27,6 +27,7 @@
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_work.h"
