@@ -3,6 +3,7 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Closure } from '../../../src/core/model.ts';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
 
 /** What a compute node refuses when its topology says that the cluster is closed. */
 
@@ -125,8 +126,9 @@ describe('a compute node of a closed cluster', () => {
     const next = async () => Number(await valueOf(admin, "SELECT nextval('counter')"));
     const before = await next();
     await refuse('writes');
+    await rowsAt(node, 'metadata', 'UPDATE kluster_all_shared_sequences SET next_value = next_value + 1000');
     await refuse('nothing');
-    expect(await next()).toBeGreaterThan(before + 1);
+    expect(await next()).toBeGreaterThan(before + 1000);
     await admin.query('INSERT INTO one (n) VALUES (2)');
   });
 
