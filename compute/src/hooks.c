@@ -13,7 +13,6 @@
 #include "access/xact.h"
 #include "catalog/objectaccess.h"
 #include "commands/tablecmds.h"
-#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/auth.h"
@@ -120,6 +119,9 @@ static create_upper_paths_hook_type other_upper_paths;
 
 /* Between the abort of a subtransaction and the release of its locks. */
 static bool is_rolling_back = false;
+
+/* In this transaction. */
+static bool has_opened_cursor = false;
 
 static void
 authenticated(Port *port, int status)
@@ -344,6 +346,7 @@ start_plan(QueryDesc *query, int flags)
 	kluster_start_key_filters(query, flags);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
+	has_opened_cursor |= kluster_opens_cursor();
 }
 
 static void
@@ -442,7 +445,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 		kluster_import_snapshot(snapshot);
 
 	/* Before PostgreSQL closes the cursors, and fills those that are held. An error still ends the transaction. */
-	if (commits && !ThereAreNoReadyPortals())
+	if (commits && has_opened_cursor)
 		kluster_check_deferred();
 	kluster_follow_session_change(change);
 	if (discards_sequences || change == KLUSTER_DISCARDS_ALL)
@@ -635,6 +638,7 @@ static void
 at_transaction_event(XactEvent event, void *argument)
 {
 	kluster_forget_dump_options();
+	has_opened_cursor = false;
 	switch (event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
