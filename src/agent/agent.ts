@@ -185,16 +185,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       epochs,
       target: () => colonAddress(address),
     });
-    addRoutes(server, {
-      instances,
-      exporters,
-      streams,
-      hostaddr,
-      version: options.version ?? 'unknown',
-      startedAt: new Date(),
-      secret: keys.storage,
-      stateDirectory,
-    });
+    const about = { hostaddr, version: options.version ?? 'unknown', startedAt: new Date(), stateDirectory };
+    addRoutes(server, { ...about, instances, exporters, streams, secret: keys.storage });
     addCertificateRoutes(server, { machine: instances.engines.certificate, watch, keys });
     addVaultRoutes(server, keys.storage);
     addOperationRoutes(server, operations);

@@ -36,6 +36,7 @@ import { seal, unseal, type SealPurpose } from '../trust/core/seal.ts';
 import type { MachineIdentity, SignedCertificate } from '../trust/core/server-certificates.ts';
 import { tablePass, type TablePass } from '../trust/core/table-pass.ts';
 import { AgentConnection, type AgentClientOptions } from './agent-connection.ts';
+import { certificateMs, engineMs, exporterMs, fileMs, logReadingMs, quickMs } from './agent-deadlines.ts';
 import { readEvents } from './agent-events.ts';
 import { withReport } from './call-text.ts';
 import type { FileContent, FileRequest, MachineFile } from '../core/diagnostics/machine-files.ts';
@@ -64,22 +65,6 @@ interface Call {
   readonly body?: unknown;
   readonly deadlineMs: number;
 }
-
-/** In ms, for requests that only read. */
-const quickMs = 5_000;
-/** In ms, for opening the metrics port and reading the metrics of an engine that may hang. */
-const exporterMs = 15_000;
-/** In ms, for the start or stop of an engine, including crash recovery or flushing a large buffer pool. */
-const engineMs = 180_000;
-
-/** In ms; each server gets five seconds, and all at the same time. */
-const certificateMs = 15_000;
-
-/** In ms, for reading a few MB from a busy disk. */
-const fileMs = 60_000;
-
-/** In ms, for reading all binary logs of a storage node. */
-const logReadingMs = 3_600_000;
 
 const instancePath = (id: InstanceId, verb = ''): string => `/v1/instances/${encodeURIComponent(id)}${verb}`;
 

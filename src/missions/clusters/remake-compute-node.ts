@@ -7,7 +7,6 @@ import { begunSnapshot, forbidSnapshots, readFailingDefinition } from '../../eng
 import { definePoolerRole } from '../../engines/postgres/pooler-role.ts';
 import { alteredSettings, alterSystem } from '../../engines/postgres/settings.ts';
 import { definedNodes } from '../../ha/observe/compare-definitions.ts';
-import { hasKind } from '../update-cluster/storage-node.ts';
 import { connectComputeNode } from './connect-compute-node.ts';
 import type { Context } from './orders.ts';
 import { refreshSnapshot } from './refresh-snapshot.ts';
@@ -96,7 +95,7 @@ export async function awaitServing(
     try {
       return await awaitLog();
     } catch (error) {
-      if (!hasKind(error, 'definitions_not_applied')) throw error;
+      if (!(error instanceof KlusterError) || error.kind !== 'definitions_not_applied') throw error;
       const { failing, snapshot, settings } = await access.postgres(node, signal, async (session) => ({
         failing: await readFailingDefinition(session),
         snapshot: await begunSnapshot(session),

@@ -95,6 +95,7 @@ const forAnyCluster = new Set([
   'rotate_passwords',
   'add_comps',
   'delete_comp',
+  'rebuild_comp',
   'set_poolers',
   'control_instance',
   'update_cluster_coldback_time_period',
