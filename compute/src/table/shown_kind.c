@@ -27,6 +27,7 @@
 #include "fmgr.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "parser/parse_func.h"
 #include "parser/parsetree.h"
 #include "utils/builtins.h"
@@ -38,6 +39,7 @@
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/foreign_key.h"
+#include "table/shown/shown_copy.h"
 #include "table/shown/shown_event.h"
 #include "table/shown/shown_index.h"
 #include "table/shown/shown_list.h"
@@ -83,7 +85,8 @@ reads_catalog(Node *node, void *context)
 	if (node == NULL)
 		return false;
 	if (IsA(node, RangeTblEntry))
-		return is_catalog((RangeTblEntry *) node) || kluster_object_type_column((RangeTblEntry *) node) != 0;
+		return is_catalog((RangeTblEntry *) node) || kluster_has_copies_for_parts((RangeTblEntry *) node) ||
+			   kluster_object_type_column((RangeTblEntry *) node) != 0;
 	if (IsA(node, Query))
 		return query_tree_walker((Query *) node, reads_catalog, context, QTW_EXAMINE_RTES_BEFORE);
 	if (kluster_is_index_call(node))
@@ -203,6 +206,30 @@ dumped_persistence(Var *column)
 	return (Node *) choice;
 }
 
+/* A subquery would get the column of some row of the group, also where the grouping set makes it NULL. */
+static bool
+refuse_grouped_columns(Node *node, void *replacement)
+{
+	ListCell *cell;
+
+	if (node == NULL || IsA(node, Aggref))
+		return false;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, refuse_grouped_columns, replacement);
+	foreach(cell, pull_vars_of_level(node, 1))
+	{
+		Var column = *lfirst_node(Var, cell);
+
+		column.varlevelsup = 0;
+		if (OidIsValid(function_for(&column, replacement)))
+			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+							errmsg("a subquery cannot use pg_class.%s of a query with grouping sets",
+								   get_attname(RelationRelationId, column.varattno, false)),
+							errhint("Select the column in a subquery in FROM, and group by its result.")));
+	}
+	return false;
+}
+
 static Node *
 replace_columns(Node *node, void *context)
 {
@@ -226,10 +253,12 @@ replace_columns(Node *node, void *context)
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));
 	if (IsA(node, Query))
 	{
-		Query *query;
+		Query *query = (Query *) node;
 
 		replacement->queries = lcons(node, replacement->queries);
-		query = query_tree_mutator((Query *) node, replace_columns, context, 0);
+		if (query->groupingSets != NIL)
+			(void) refuse_grouped_columns((Node *) list_make2(query->targetList, query->havingQual), context);
+		query = query_tree_mutator(query, replace_columns, context, 0);
 		replacement->queries = list_delete_first(replacement->queries);
 		return (Node *) query;
 	}
@@ -289,9 +318,17 @@ bool
 kluster_names_shown_catalog(Oid function)
 {
 	/* An analysed body has the names of the columns of its tables, but no schemas. */
-	static const char *const words[] = {"pg_class",			  "relkind",	   "pg_tables",
-										"pg_indexes",		  "tablename",	   "pg_stat",
-										"information_schema", "table_catalog", "pg_get_indexdef"};
+	static const char *const words[] = {"pg_class",
+										"relkind",
+										"pg_tables",
+										"pg_indexes",
+										"tablename",
+										"pg_stat",
+										"information_schema",
+										"table_catalog",
+										"pg_get_indexdef",
+										":funcid " CppAsString2(F_PG_GET_INDEXDEF_OID) " ",
+										":funcid " CppAsString2(F_PG_GET_INDEXDEF_OID_INT4_BOOL) " "};
 	char *body = body_of(function);
 	bool found = false;
 

@@ -71,7 +71,8 @@ kluster_take_drops(Oid relid, AlterTableStmt *statement)
 AlterTableStmt *
 kluster_take_marks(AlterTableStmt *statement)
 {
-	bool defines = defines_columns(statement) || kluster_has_command(statement->cmds, AT_AddConstraint);
+	bool defines = defines_columns(statement) || kluster_has_command(statement->cmds, AT_AddConstraint) ||
+				   kluster_has_command(statement->cmds, AT_SetNotNull);
 	List *marks = NIL;
 	ListCell *cell;
 
@@ -85,6 +86,18 @@ kluster_take_marks(AlterTableStmt *statement)
 			marks = lappend(marks, lfirst(cell));
 	}
 	return take(statement, marks);
+}
+
+static bool
+has_identity(const List *commands, const char *column)
+{
+	const ListCell *cell;
+
+	foreach(cell, commands)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddIdentity &&
+			strcmp(lfirst_node(AlterTableCmd, cell)->name, column) == 0)
+			return true;
+	return false;
 }
 
 AlterTableStmt *
@@ -101,10 +114,15 @@ kluster_take_later_defaults(AlterTableStmt *statement)
 	foreach(cell, statement->cmds)
 	{
 		AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
-		bool is_identity = command->subtype == AT_AddIdentity;
+		bool is_identity = command->subtype == AT_AddIdentity ||
+						   (command->subtype == AT_SetIdentity && has_identity(later, command->name));
 
-		if ((is_identity || (command->subtype == AT_ColumnDefault && command->def != NULL)) &&
-			list_member(added, makeString(command->name)) && (!is_identity || kluster_follows_postgres()))
+		/* An identity may need the NOT NULL of a new primary key. */
+		if (is_identity ? (list_member(added, makeString(command->name)) ||
+						   kluster_has_command(statement->cmds, AT_AddConstraint)) &&
+							  kluster_follows_postgres()
+						: command->subtype == AT_ColumnDefault && command->def != NULL &&
+							  list_member(added, makeString(command->name)))
 			later = lappend(later, command);
 	}
 	return take(statement, later);

@@ -107,6 +107,21 @@ refuse_rows(const KlusterTypeUser *user, int code, const char *words)
 			 errtablecol(relation, user->column)));
 }
 
+/* The text of the condition would be read with the collation of the column. */
+static Node *
+with_collation(const KlusterTypeUser *user, RelabelType *value)
+{
+	CollateExpr *collated = makeNode(CollateExpr);
+	Oid type;
+	int32 modifier;
+	Oid collation;
+
+	get_atttypetypmodcoll(user->relid, user->column, &type, &modifier, &collation);
+	collated->arg = (Expr *) value;
+	collated->collOid = value->resultcollid;
+	return collation == value->resultcollid ? (Node *) value : (Node *) collated;
+}
+
 /* Replaces VALUE by the column. */
 static Node *
 with_column(Node *node, void *user)
@@ -117,8 +132,8 @@ with_column(Node *node, void *user)
 		Var *column = makeVar(1, ((const KlusterTypeUser *) user)->column, value->typeId, value->typeMod,
 							  value->collation, 0);
 
-		return (Node *) makeRelabelType((Expr *) column, value->typeId, value->typeMod, value->collation,
-										COERCE_EXPLICIT_CAST);
+		return with_collation(user, makeRelabelType((Expr *) column, value->typeId, value->typeMod,
+													value->collation, COERCE_EXPLICIT_CAST));
 	}
 	return expression_tree_mutator(node, with_column, user);
 }

@@ -10,6 +10,7 @@
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
 #include "optimizer/optimizer.h"
+#include "parser/parse_type.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -19,10 +20,13 @@
 #include "definitions/alter/alter_order.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/ddl_value.h"
 #include "table/keys/earlier_key.h"
+#include "table/part.h"
 #include "table/table_shape.h"
+#include "types/type_map.h"
 
 /* Is the column part of a unique key whose entries depend on the texts of complete values? */
 static bool
@@ -88,6 +92,26 @@ refuse(Oid relid, const char *user)
 								 get_rel_name(relid), user)));
 }
 
+/* After such a command, the stored values of the row type could not be read. */
+static bool
+adds_unstorable_column(const List *commands)
+{
+	const ListCell *cell;
+
+	foreach(cell, commands)
+	{
+		const AlterTableCmd *command = lfirst_node(AlterTableCmd, cell);
+		Oid type = command->subtype == AT_AddColumn
+					   ? LookupTypeNameOid(NULL, castNode(ColumnDef, command->def)->typeName, true)
+					   : InvalidOid;
+		KlusterType mapped;
+
+		if (OidIsValid(type) && get_typtype(type) != TYPTYPE_PSEUDO && !kluster_type_of(type, -1, &mapped))
+			return true;
+	}
+	return false;
+}
+
 void
 kluster_check_row_type(Oid relid, const List *commands)
 {
@@ -100,6 +124,8 @@ kluster_check_row_type(Oid relid, const List *commands)
 							   kluster_has_command(commands, AT_DropColumn)))
 		return;
 	users = kluster_users_of_type(type, true);
+	if (users != NIL && !kluster_replaying() && adds_unstorable_column(commands))
+		changes_type = true;
 	user = changes_type && users != NIL ? linitial(users) : user_with_text_key(users);
 	if (user != NULL)
 		refuse(relid, psprintf(changes_type ? "column \"%s.%s\"" : "a unique key on column \"%s.%s\"",
@@ -112,9 +138,11 @@ kluster_check_added_column(Oid relid, const char *name)
 	Relation table = table_open(relid, NoLock);
 	AttrNumber number = get_attnum(relid, name);
 	Node *value = kluster_column_default(table, number);
-	List *users = value != NULL || DomainHasConstraints(get_atttype(relid, number))
-					  ? kluster_users_of_type(table->rd_rel->reltype, true)
-					  : NIL;
+	bool is_checked = DomainHasConstraints(get_atttype(relid, number));
+	List *users =
+		(value != NULL || is_checked) && (kluster_is_sharded(relid) || kluster_is_distributed(relid))
+			? kluster_users_of_type(table->rd_rel->reltype, true)
+			: NIL;
 
 	if (users != NIL)
 	{
@@ -123,7 +151,8 @@ kluster_check_added_column(Oid relid, const char *name)
 		refuse(relid, psprintf("column \"%s.%s\"", get_rel_name(user->relid),
 							   get_attname(user->relid, user->column, false)));
 	}
-	if (value != NULL && kluster_is_sharded(relid) && !kluster_differs_by_row(table, number))
+	/* With the constraints of a domain, PostgreSQL computes the value for each row. */
+	if (value != NULL && !is_checked && kluster_is_sharded(relid) && !kluster_differs_by_row(table, number))
 		(void) evaluate_expr(expression_planner((Expr *) value), exprType(value), exprTypmod(value),
 							 exprCollation(value));
 	table_close(table, NoLock);

@@ -7,6 +7,7 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
@@ -24,6 +25,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_track.h"
+#include "table/foreign_key.h"
 #include "table/part.h"
 
 static char *
@@ -192,6 +194,24 @@ kluster_rename_parts(Oid relid, const char *former)
 			renamed = lappend_oid(renamed, lfirst_oid(cell));
 	if (renamed != NIL)
 		name_after_table(relid, renamed);
+}
+
+void
+kluster_rename_key_of_parts(Oid relid, const char *former, const char *name)
+{
+	ListCell *part;
+	ListCell *cell;
+
+	foreach(part, parts_to_change(relid))
+		foreach(cell, kluster_own_foreign_keys(lfirst_oid(part)))
+		{
+			const KlusterForeignKey *key = lfirst(cell);
+
+			if (OidIsValid(key->parent) && strcmp(key->name, former) == 0 &&
+				!ConstraintNameIsUsed(CONSTRAINT_RELATION, key->relid, name))
+				RenameConstraintById(key->constraint, name);
+		}
+	CommandCounterIncrement();
 }
 
 static void

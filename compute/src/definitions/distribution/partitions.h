@@ -23,4 +23,7 @@ extern void kluster_rename_parts(Oid relid, const char *former);
 /* Brings the parts of a relation into its schema. Their names, and those of their indexes, give way to the names there. */
 extern void kluster_gather_parts(Oid relid);
 
+/* After RENAME CONSTRAINT, which leaves the former name of a foreign key in the partitions. */
+extern void kluster_rename_key_of_parts(Oid relid, const char *former, const char *name);
+
 #endif

@@ -28,6 +28,9 @@
 #include "table/part.h"
 #include "table/table_shape.h"
 
+/* What a role gets on the parts with the table. PostgreSQL checks TRIGGER for each partition. */
+#define PASSED_ON (ACL_SELECT | ACL_TRIGGER)
+
 /* The privileges on a table or a column, in their catalog. */
 typedef struct Grants
 {
@@ -104,7 +107,7 @@ follow_grants(Grants table, Grants part)
 		AclItem item = ACL_DAT(list)[i];
 
 		if (item.ai_grantee != kluster_owner_of(table.relid))
-			item.ai_privs &= ACL_SELECT | ACL_GRANT_OPTION_FOR(ACL_SELECT) | granted_alike(part.list, &item);
+			item.ai_privs &= PASSED_ON | ACL_GRANT_OPTION_FOR(PASSED_ON) | granted_alike(part.list, &item);
 		if (item.ai_privs != ACL_NO_RIGHTS)
 			ACL_DAT(list)[count++] = item;
 	}

@@ -12,7 +12,9 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "commands/defrem.h"
+#include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -22,6 +24,7 @@
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/whole_table.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/tables/ddl_track.h"
 #include "table/part.h"
 
 void
@@ -42,12 +45,12 @@ kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
 {
 	Oid table = IndexGetRelation(parent, true);
 	Oid attached;
+	Oid constraint;
 	Relation part;
 	Relation index;
 	ObjectAddress former;
 
-	if (command->subtype != AT_AttachPartition || OidIsValid(get_index_constraint(parent)) ||
-		!kluster_covers_parts(table))
+	if (command->subtype != AT_AttachPartition || !kluster_covers_parts(table))
 		return;
 	attached = RangeVarGetRelid(castNode(PartitionCmd, command->def)->name, NoLock, false);
 	if (kluster_table_of_part(IndexGetRelation(attached, true)) != table)
@@ -60,7 +63,32 @@ kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
 	index = index_open(former.objectId, AccessExclusiveLock);
 	IndexSetParentIndex(index, InvalidOid);
 	index_close(index, NoLock);
+	constraint = get_index_constraint(former.objectId);
+	if (OidIsValid(constraint))
+	{
+		if (OidIsValid(get_index_constraint(parent)))
+			ConstraintSetParentConstraint(constraint, InvalidOid, InvalidOid);
+		CommandCounterIncrement();
+		ObjectAddressSet(former, ConstraintRelationId, constraint);
+	}
 	performDeletion(&former, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	CommandCounterIncrement();
+}
+
+void
+kluster_free_index_name(Oid relid, const IndexStmt *statement)
+{
+	Oid schema = get_rel_namespace(relid);
+	Oid index = statement->idxname == NULL || statement->if_not_exists
+					? InvalidOid
+					: get_relname_relid(statement->idxname, schema);
+
+	if (IndexGetRelation(index, true) != relid || !get_rel_relispartition(index) ||
+		!kluster_covers_parts(kluster_table_of_part(relid)))
+		return;
+	kluster_track_change(relid);
+	RenameRelationInternal(index, ChooseRelationName(statement->idxname, NULL, "part", schema, true), true,
+						   true);
 	CommandCounterIncrement();
 }
 

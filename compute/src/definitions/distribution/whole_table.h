@@ -25,4 +25,7 @@ extern void kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
 /* Refuses a statement on a part that would get around the schema, the owner, the privileges or the policies of its table. */
 extern void kluster_check_named_parts(Node *statement);
 
+/* Before the owner defines an index: on a part, a generated index gives up its name, which scripts with ON ONLY expect to be free. */
+extern void kluster_free_index_name(Oid relid, const IndexStmt *statement);
+
 #endif

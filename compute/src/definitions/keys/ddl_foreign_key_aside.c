@@ -57,6 +57,24 @@ kluster_set_foreign_keys_aside(Oid relid, const char *column)
 }
 
 List *
+kluster_set_references_aside(Oid relid, Oid index)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+
+		if (key->index == index && !OidIsValid(key->parent))
+			keys = lappend(keys, key);
+	}
+	foreach(cell, keys)
+		lfirst(cell) = set_aside(lfirst(cell));
+	return keys;
+}
+
+List *
 kluster_restore_foreign_keys(const List *aside)
 {
 	List *entries = NIL;

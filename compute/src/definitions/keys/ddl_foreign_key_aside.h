@@ -14,6 +14,9 @@
 /* Drops the foreign keys from and to a column. Returns what kluster_restore_foreign_keys() needs. */
 extern List *kluster_set_foreign_keys_aside(Oid relid, const char *column);
 
+/* The same for the foreign keys that refer to an index of the table. */
+extern List *kluster_set_references_aside(Oid relid, Oid index);
+
 /* Returns the entries for kluster_check_references(). */
 extern List *kluster_restore_foreign_keys(const List *aside);
 

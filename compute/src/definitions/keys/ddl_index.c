@@ -45,14 +45,15 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
+#include "definitions/keys/ddl_exclusion.h"
+#include "definitions/keys/ddl_index.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/keys/ddl_exclusion.h"
-#include "definitions/keys/ddl_index.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 static void
@@ -110,7 +111,10 @@ check_index(const IndexStmt *statement, const char *table)
 static const char *
 label_of(const IndexElem *element)
 {
-	if (element->name != NULL)
+	/* The copy of an index has the names that the columns had when it was created. */
+	if (element->name != NULL &&
+		(element->indexcolname == NULL || strcmp(element->name, element->indexcolname) == 0 ||
+		 !kluster_follows_postgres()))
 		return element->name;
 	return element->indexcolname != NULL ? element->indexcolname : "expr";
 }
@@ -379,11 +383,14 @@ read_columns(Relation relation, const IndexStmt *statement, IndexColumns *column
 
 /* Are values that are equal for column `k` of the index also equal for column `i` of the key? */
 static bool
-has_same_equality(PartitionKey key, int i, const IndexColumns *columns, int k)
+has_same_equality(Relation relation, int i, const IndexColumns *columns, int k)
 {
+	PartitionKey key = RelationGetPartitionKey(relation);
 	Oid type = get_opclass_input_type(columns->classes[k]);
 
-	return columns->collations[k] == key->partcollation[i] &&
+	return (columns->collations[k] == key->partcollation[i] ||
+			(kluster_is_distributed(RelationGetRelid(relation)) &&
+			 get_collation_isdeterministic(columns->collations[k]))) &&
 		   get_opfamily_member(get_opclass_family(columns->classes[k]), type, type, BTEqualStrategyNumber) ==
 			   get_opfamily_member(key->partopfamily[i], key->partopcintype[i], key->partopcintype[i],
 								   key->strategy == PARTITION_STRATEGY_HASH ? HTEqualStrategyNumber
@@ -418,7 +425,7 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 							   kind)));
 		for (int k = 0; k < columns->info->ii_NumIndexKeyAttrs; k++)
 			found = found || (columns->info->ii_IndexAttrNumbers[k] == key->partattrs[i] &&
-							  (kluster_replaying() || has_same_equality(key, i, columns, k)));
+							  (kluster_replaying() || has_same_equality(relation, i, columns, k)));
 		if (!found)
 			ereport(
 				ERROR,
@@ -669,6 +676,10 @@ define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constra
 			invalidate_above(existing);
 		return;
 	}
+	/* Not for an index that ALTER TABLE creates again. */
+	if (!statement->reset_default_tblspc && !statement->transformed &&
+		!OidIsValid(kluster_table_of_part(partition)))
+		kluster_check_index_schema(partition);
 	copy->idxname = NULL;
 	copy->if_not_exists = false;
 	kluster_track_change(partition);
@@ -704,6 +715,17 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 	return index;
 }
 
+/* PostgreSQL finds the errors of a definition before IF NOT EXISTS skips it. */
+static void
+check_skipped(Oid relid, const IndexStmt *statement)
+{
+	Relation relation = relation_open(relid, NoLock);
+
+	read_columns(relation, transformIndexStmt(relid, (IndexStmt *) copyObject(statement), NULL),
+				 &(IndexColumns){.is_copy = true});
+	relation_close(relation, NoLock);
+}
+
 Oid
 kluster_define_index(Oid relid, IndexStmt *statement)
 {
@@ -717,6 +739,8 @@ kluster_define_index(Oid relid, IndexStmt *statement)
 	if (statement->if_not_exists && statement->idxname != NULL &&
 		OidIsValid(get_relname_relid(statement->idxname, get_rel_namespace(relid))))
 	{
+		if (!kluster_replaying())
+			check_skipped(relid, statement);
 		ereport(NOTICE, (errcode(ERRCODE_DUPLICATE_TABLE),
 						 errmsg("relation \"%s\" already exists, skipping", statement->idxname)));
 		return InvalidOid;

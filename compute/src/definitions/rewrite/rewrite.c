@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "commands/sequence.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -19,15 +20,15 @@
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_pace.h"
 #include "definitions/rewrite/rewrite_spread.h"
-#include "definitions/tables/table_size.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
-#include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
+#include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/table_size.h"
 #include "remote/statements/progress.h"
 #include "table/foreign_key.h"
 #include "table/shape_foreign_key.h"
@@ -201,7 +202,13 @@ put_in_place(const KlusterRewrite *rewrite)
 		const KlusterCounter *counter = ((const KlusterTarget *) lfirst(cell))->counter;
 
 		if (counter != NULL && counter->is_used)
-			kluster_sequence_used_up_to(get_relname_relid(counter->name, counter->namespace), counter->last);
+		{
+			Oid sequence = get_relname_relid(counter->name, counter->namespace);
+
+			/* Only this call makes it the sequence of lastval(). */
+			(void) nextval_internal(sequence, false);
+			kluster_sequence_used_up_to(sequence, counter->last);
+		}
 	}
 }
 

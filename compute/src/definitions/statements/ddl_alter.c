@@ -40,6 +40,8 @@
 #include "base/index_parts.h"
 #include "definitions/alter/alter_order.h"
 #include "definitions/alter/ddl_row_type.h"
+#include "definitions/alter/detached_bounds.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/distribution/whole_table.h"
 #include "definitions/keys/ddl_exclusion.h"
@@ -345,8 +347,8 @@ definition_of(Relation relation, Relation index, Oid *constraint)
 	AttrMap *same;
 	IndexStmt *statement;
 
-	/* As text, because analysed expressions would keep the former types of their columns. */
-	if (has_expressions(index) && index->rd_index->indisexclusion)
+	/* As text, because analysed expressions would keep the former types of their columns, and so would operators. */
+	if (index->rd_index->indisexclusion && (has_expressions(index) || kluster_follows_postgres()))
 	{
 		*constraint = get_index_constraint(RelationGetRelid(index));
 		return kluster_index_for_exclusion(kluster_constraint_definition(*constraint));
@@ -367,6 +369,7 @@ definition_of(Relation relation, Relation index, Oid *constraint)
 		Form_pg_attribute column =
 			TupleDescAttr(RelationGetDescr(relation), index->rd_index->indkey.values[i] - 1);
 
+		element->indexcolname = NULL;
 		if (element->collation != NIL && index->rd_indcollation[i] == column->attcollation &&
 			kluster_follows_postgres())
 			element->collation = NIL;
@@ -417,6 +420,8 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
 
 	key->index->idxcomment = comment;
+	/* PostgreSQL marks a rebuilt index in this way. */
+	key->index->reset_default_tblspc = true;
 	key->is_clustered = is_clustered;
 	key->is_identity = is_identity;
 	key->is_former = true;
@@ -530,6 +535,30 @@ check_usable(Relation relation, Relation index)
 						errdetail("Cannot create a primary key or unique constraint using such an index.")));
 }
 
+/* Foreign keys choose the oldest index. So when one is created again, its younger duplicates must be too. */
+static void
+set_duplicates_aside(Alteration *alteration, Relation relation, Relation first)
+{
+	int count = first->rd_index->indnkeyatts;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(relation))
+	{
+		Oid other = lfirst_oid(cell);
+		Relation index = index_open(other, AccessExclusiveLock);
+
+		if (other > RelationGetRelid(first) && index->rd_index->indisunique &&
+			kluster_is_plain_index(index) && !index->rd_rel->relispartition &&
+			index->rd_index->indnkeyatts == count &&
+			memcmp(index->rd_index->indkey.values, first->rd_index->indkey.values, sizeof(int16) * count) ==
+				0 &&
+			!OidIsValid(get_index_constraint(other)) && get_index_ref_constraints(other) == NIL)
+			(void) add_again(alteration, relation, index);
+		else
+			index_close(index, NoLock);
+	}
+}
+
 /* The key of a constraint USING INDEX. It replaces the index, with the name of the constraint. */
 static void
 add_key_from_index(Alteration *alteration, const Constraint *constraint)
@@ -547,6 +576,11 @@ add_key_from_index(Alteration *alteration, const Constraint *constraint)
 		refuse(relid, "ADD CONSTRAINT USING INDEX is not supported on partitioned tables");
 	index = index_open(found, AccessExclusiveLock);
 	check_usable(relation, index);
+	if (kluster_follows_postgres())
+	{
+		alteration->aside = list_concat(alteration->aside, kluster_set_references_aside(relid, found));
+		set_duplicates_aside(alteration, relation, index);
+	}
 	key = (kluster_follows_postgres() ? add_again(alteration, relation, index)
 									  : add_key(alteration, relid, take_index(relation, index)))
 			  ->index;
@@ -656,7 +690,12 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 			if (command->def == NULL || (command->subtype == AT_ResetRelOptions &&
 										 kluster_partition_shard(alteration->relid) != NULL))
 				return false;
-			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE;
+			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE &&
+				!kluster_covers_parts(alteration->relid))
+				return true;
+			if (command->subtype == AT_SetRelOptions && !kluster_replaying())
+				kluster_check_storage_parameters(castNode(List, command->def));
+			return false;
 		case AT_ClusterOn:
 		case AT_DropCluster:
 			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE)
@@ -693,19 +732,24 @@ execute_commands(Alteration *alteration, AlterTableStmt *statement)
 	CommandCounterIncrement();
 }
 
-/* A new key must not take the name of one that is set aside. */
+/* A new key must not take the name of one that is set aside. Among these, foreign keys must find constraints first. */
 static List *
 former_keys_first(List *keys)
 {
 	List *former = NIL;
+	int constraints = 0;
 	ListCell *cell;
 
 	foreach(cell, keys)
-		if (((const Key *) lfirst(cell))->is_former)
-			former = lappend(former, lfirst(cell));
-	return former != NIL && list_length(former) < list_length(keys) && kluster_follows_postgres()
-			   ? list_union_ptr(former, keys)
-			   : keys;
+	{
+		Key *key = lfirst(cell);
+
+		if (key->is_former)
+			former =
+				list_insert_nth(former, key->index->isconstraint ? constraints++ : list_length(former), key);
+	}
+	return former != NIL && list_length(keys) > 1 && kluster_follows_postgres() ? list_union_ptr(former, keys)
+																				: keys;
 }
 
 static void
@@ -766,6 +810,7 @@ finish(Alteration *alteration)
 		Oid index;
 
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
+		kluster_free_index_name(key->relid, key->index);
 		index = kluster_define_index(key->relid, key->index);
 		key->exclusion = excludes ? index : InvalidOid;
 		if (key->is_clustered)
@@ -827,6 +872,17 @@ reaches_children(Oid relid, const AlterTableStmt *statement)
 	return statement->relation == NULL || statement->relation->inh;
 }
 
+/* Tables are locked for a moment only, so this is done without the two transactions that PostgreSQL needs. */
+static void
+detach_at_once(const Alteration *alteration, PartitionCmd *command)
+{
+	Oid partition = linitial_oid(alteration->tables);
+
+	if (command->concurrent && partition != alteration->relid && kluster_follows_postgres())
+		kluster_keep_bounds(partition);
+	command->concurrent = false;
+}
+
 /* Locks and tracks the tables that the statement can change, and returns them. ATTACH and DETACH leave the other partitions alone. */
 static List *
 track_altered(Oid relid, const AlterTableStmt *statement)
@@ -867,6 +923,9 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	kluster_name_whole_table(relid, statement->relation,
 							 kluster_has_command(statement->cmds, AT_AddConstraint));
 	alteration.tables = track_altered(relid, statement);
+	if (kluster_has_command(statement->cmds, AT_DetachPartition))
+		detach_at_once(&alteration,
+					   castNode(PartitionCmd, linitial_node(AlterTableCmd, statement->cmds)->def));
 	alteration.known = kluster_known_of_tables(alteration.tables);
 	foreach(cell, statement->cmds)
 		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType)

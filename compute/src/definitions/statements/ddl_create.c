@@ -89,9 +89,8 @@ check_statement(const CreateStmt *statement)
 	check_elements(statement);
 }
 
-/* Parameters of heap storage are checked and ignored, because shards do not have it. */
-static void
-check_parameters(List *parameters)
+void
+kluster_check_storage_parameters(List *parameters)
 {
 	static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
 
@@ -119,7 +118,7 @@ take_shard(CreateStmt *statement)
 		else
 			others = lappend(others, parameter);
 	}
-	check_parameters(others);
+	kluster_check_storage_parameters(others);
 	statement->options = NIL;
 	return shard;
 }

@@ -31,4 +31,7 @@ extern uint32 kluster_create_table_as(CreateTableAsStmt *statement, const char *
 /* Does IF NOT EXISTS find a relation? */
 extern bool kluster_skips_existing(const CreateStmt *statement);
 
+/* Parameters of heap storage are checked and ignored, because shards do not have it. */
+extern void kluster_check_storage_parameters(List *parameters);
+
 #endif

@@ -120,6 +120,8 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 		kluster_track_change(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);
 	kluster_pass_on(call);
+	if (statement->renameType == OBJECT_TABCONSTRAINT)
+		kluster_rename_key_of_parts(relid, statement->subname, statement->newname);
 	/* ALTER INDEX can rename a table too. */
 	if (OidIsValid(relid) && (statement->renameType == OBJECT_TABLE || statement->renameType == OBJECT_INDEX))
 		kluster_rename_parts(relid, statement->relation->relname);
@@ -158,6 +160,8 @@ define_sharded_index(Oid relid, Node *statement)
 	if (kluster_is_online())
 		kluster_forget_decisions();
 	kluster_name_whole_table(relid, castNode(IndexStmt, statement)->relation, true);
+	if (is_own(relid))
+		kluster_free_index_name(relid, castNode(IndexStmt, statement));
 	kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
 	if (kluster_is_online())
 		kluster_rewrite_tables(known);
@@ -205,9 +209,11 @@ set_index_parameters(Oid index, const AlterTableStmt *statement)
 {
 	ListCell *cell;
 
-	if (!OidIsValid(index) || statement->objtype != OBJECT_INDEX ||
-		get_rel_relkind(index) != RELKIND_PARTITIONED_INDEX ||
-		!kluster_is_sharded(kluster_table_of_index(index)))
+	if (!OidIsValid(index) || get_rel_relkind(index) != RELKIND_PARTITIONED_INDEX ||
+		!(statement->objtype == OBJECT_INDEX ||
+		  (statement->objtype == OBJECT_TABLE && kluster_follows_postgres())) ||
+		!(kluster_is_sharded(kluster_table_of_index(index)) ||
+		  kluster_covers_parts(kluster_table_of_index(index))))
 		return false;
 	foreach(cell, statement->cmds)
 		if (lfirst_node(AlterTableCmd, cell)->subtype != AT_SetRelOptions &&
@@ -226,19 +232,17 @@ set_index_parameters(Oid index, const AlterTableStmt *statement)
 	return true;
 }
 
-/* Tables are locked for a moment only, so this is done without the two transactions that PostgreSQL needs. */
+/* PostgreSQL does not get the word CONCURRENTLY (ddl_alter.c), so it does not check this. */
 static void
-detach_at_once(const KlusterCall *call, Oid relid, AlterTableStmt *statement)
+check_concurrent_detach(const KlusterCall *call, Oid relid, AlterTableStmt *statement)
 {
 	AlterTableCmd *command = linitial_node(AlterTableCmd, statement->cmds);
 	PartitionCmd *partition =
 		command->subtype == AT_DetachPartition ? castNode(PartitionCmd, command->def) : NULL;
 
-	if (partition == NULL || !partition->concurrent || !kluster_has_own_indexes(relid))
+	if (partition == NULL || !partition->concurrent || !kluster_has_own_indexes(relid) || kluster_replaying())
 		return;
-	partition->concurrent = false;
-	if (kluster_replaying())
-		return;
+
 	PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL,
 							  "ALTER TABLE ... DETACH CONCURRENTLY");
 	if (OidIsValid(get_default_partition_oid(relid)))
@@ -286,7 +290,7 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 	if (set_index_parameters(relid, statement))
 		return;
 	if (OidIsValid(relid) && statement->cmds != NIL)
-		detach_at_once(call, relid, statement);
+		check_concurrent_detach(call, relid, statement);
 	if (statement->objtype == OBJECT_INDEX && is_own(relid))
 		kluster_make_way_for_index(relid, linitial(statement->cmds));
 

@@ -13,8 +13,9 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
-#include "definitions/statements/ddl_drop.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/statements/ddl_drop.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 bool
@@ -88,6 +89,7 @@ Oid
 kluster_table_of_concurrent_drop(const DropStmt *statement)
 {
 	Oid index;
+	Oid table;
 
 	/* PostgreSQL refuses several indexes, and CASCADE. */
 	if (statement->removeType != OBJECT_INDEX || !statement->concurrent ||
@@ -96,5 +98,6 @@ kluster_table_of_concurrent_drop(const DropStmt *statement)
 	index = RangeVarGetRelid(makeRangeVarFromNameList(linitial(statement->objects)), NoLock, true);
 	if (!OidIsValid(index) || get_rel_relkind(index) != RELKIND_PARTITIONED_INDEX)
 		return InvalidOid;
-	return kluster_is_sharded(kluster_table_of_index(index)) ? kluster_table_of_index(index) : InvalidOid;
+	table = kluster_table_of_index(index);
+	return kluster_is_sharded(table) || kluster_is_distributed(table) ? table : InvalidOid;
 }

@@ -5,6 +5,7 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
@@ -275,7 +276,8 @@ cluster_table(const ClusterStmt *cluster)
 			found = lfirst_oid(cell);
 	table_close(table, AccessShareLock);
 	clustered_index = found;
-	if (OidIsValid(found) && !get_index_isclustered(found))
+	/* PostgreSQL allows CLUSTER in a read-only transaction, which cannot write to the DDL log. */
+	if (OidIsValid(found) && !get_index_isclustered(found) && !XactReadOnly)
 		kluster_without_events(mark_clustered_index);
 	if (!OidIsValid(found))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),

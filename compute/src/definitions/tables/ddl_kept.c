@@ -11,11 +11,13 @@
 #include "access/table.h"
 #include "access/toast_compression.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/index.h"
 #include "catalog/indexing.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_index.h"
+#include "commands/sequence.h"
 #include "commands/tablecmds.h"
 #include "rewrite/rewriteDefine.h"
 #include "utils/acl.h"
@@ -30,6 +32,7 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_typed_table.h"
+#include "table/foreign_key.h"
 #include "table/table_shape.h"
 
 static void
@@ -195,12 +198,37 @@ keep_compression(Relation relation, const char *column, const char *method)
 	table_close(catalog, RowExclusiveLock);
 }
 
+/* PostgreSQL could not restore the dump of a logged table that refers to an unlogged one. */
+static void
+check_persistence(Oid relid, char persistence)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		const KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+		Oid other = persistence == RELPERSISTENCE_PERMANENT ? key->referenced : key->relid;
+
+		if (other != relid && get_rel_persistence(other) != persistence)
+			ereport(ERROR, (errcode(ERRCODE_INVALID_TABLE_DEFINITION),
+							errmsg("logged table \"%s\" would reference unlogged table \"%s\"",
+								   get_rel_name(key->relid), get_rel_name(key->referenced))));
+	}
+}
+
 static void
 keep_persistence(Relation relation, char persistence)
 {
 	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
 	ListCell *cell;
 
+	if (relation->rd_rel->relpersistence != persistence && kluster_follows_postgres())
+	{
+		if (!kluster_replaying())
+			check_persistence(RelationGetRelid(relation), persistence);
+		foreach(cell, getOwnedSequences(RelationGetRelid(relation)))
+			SequenceChangePersistence(lfirst_oid(cell), persistence);
+	}
 	foreach(cell, kluster_follows_postgres()
 					  ? lcons_oid(RelationGetRelid(relation), RelationGetIndexList(relation))
 					  : NIL)

@@ -8,6 +8,7 @@
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "definitions/tables/ddl_value.h"
 #include "types/value.h"
@@ -18,10 +19,27 @@ kluster_column_default(Relation relation, AttrNumber number)
 	return build_column_default(relation, number);
 }
 
+/* Unlike the planner, this computes nothing. */
+static bool
+has_volatile_default_argument(Node *node, void *context)
+{
+	if (node != NULL && IsA(node, FuncExpr))
+	{
+		FuncExpr *call = (FuncExpr *) node;
+		HeapTuple function = SearchSysCacheCopy1(PROCOID, ObjectIdGetDatum(call->funcid));
+
+		node =
+			(Node *) expand_function_arguments(copyObject(call->args), false, call->funcresulttype, function);
+		if (contain_volatile_functions(node))
+			return true;
+	}
+	return expression_tree_walker(node, has_volatile_default_argument, context);
+}
+
 static bool
 is_volatile(Node *expression)
 {
-	return expression != NULL && contain_volatile_functions(expression);
+	return contain_volatile_functions(expression) || has_volatile_default_argument(expression, NULL);
 }
 
 bool

@@ -11,7 +11,7 @@
 
 #include "nodes/parsenodes.h"
 
-/* Before planning: changes these conditions, unless the query asks for partitions. `function`: kluster.listed_kind(). */
+/* Before planning: changes these conditions. They always find the table, and its parts as list_wish.h says. `function`: kluster.listed_kind(). */
 extern void kluster_list_whole_tables(Query *query, Oid function);
 
 /* Does this session see a distributed table as the partitioned table that it is to PostgreSQL? */

@@ -1,0 +1,66 @@
+-- case: trigger-privilege-misses-parts
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create role rp_audit; grant rp_audit to current_user; grant all on t to rp_audit; create function zero() returns trigger language plpgsql as $$ begin new.n = 0; return new; end $$
+set role rp_audit
+create trigger zero before update on t for each row execute function zero()
+B: update t set n = 5 where id = 1 returning n
+
+-- case: index-script-meets-generated-names
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create index t_n_idx on only t (n)
+K: create index t_p0_n_idx on t_p0 (n); alter index t_n_idx attach partition t_p0_n_idx
+select id from t where n = 3
+
+-- case: key-script-cannot-attach
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table only t add constraint pair unique (id, n)
+K: alter table t_p0 add constraint pair_0 unique (id, n); alter index pair attach partition pair_0
+select count(*) from t
+B: insert into t values (1, 1)
+
+-- case: renamed-key-keeps-name-in-parts
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create table hall(id int primary key); insert into hall select generate_series(1, 20); alter table t add constraint fk foreign key (n) references hall deferrable
+alter table t rename constraint fk to fk_old
+select count(*) from pg_constraint where conname = 'fk'
+do $$ begin if not exists (select from pg_constraint where conname = 'fk') then alter table t add constraint fk foreign key (n) references hall on delete cascade; end if; end $$
+alter table t drop constraint fk_old
+B: insert into t values (50, 50)
+
+-- case: storage-parameters-of-distributed-table
+create table t (id int primary key)
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t set (autovacuum_vacuum_scale_factor = 0.01, fillfactor = 80)
+alter index t_pkey set (fillfactor = 80)
+
+-- case: drop-index-concurrently-of-distributed-table
+create table t (id int primary key, a int)
+K: alter table t set (distribute_by = id, partitions = 2)
+create index concurrently t_a on t (a)
+drop index concurrently if exists t_a
+
+-- case: distributed-key-with-c-collation
+create table t (slug text not null)
+K: alter table t set (distribute_by = slug, partitions = 2)
+create unique index on t (slug collate "C")
+insert into t values ('a'), ('a')
+
+-- case: triggers-and-checks-list-parts
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create function same() returns trigger language plpgsql as $$ begin return new; end $$; create trigger touch before update on t for each row execute function same(); alter table t add constraint positive check (n > 0)
+select event_object_table, trigger_name from information_schema.triggers where trigger_schema = 'public'
+select constraint_name from information_schema.check_constraints where constraint_name = 'positive'
+
+-- case: foreign-key-is-listed-for-each-part
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create table hall(id int primary key); insert into hall select generate_series(1, 20); alter table t add foreign key (n) references hall; create table note(id int primary key, t_id int references t)
+select conname, confrelid::regclass::text from pg_constraint where conrelid = 'note'::regclass and contype = 'f'
+select table_name, constraint_name from information_schema.table_constraints where table_schema = 'public' and constraint_type = 'FOREIGN KEY'
+select constraint_name, unique_constraint_name from information_schema.referential_constraints where constraint_schema = 'public'
+K: select 1 / count(*) from pg_constraint where conrelid = 't_p0'::regclass and contype = 'f'
