@@ -43,7 +43,7 @@ async function rowsPerSecond(
     return (1000 * inserted) / (performance.now() - start);
   };
   await rateWithin(100);
-  return rateWithin(800);
+  return rateWithin(600);
 }
 
 export async function benchSequences(options: BenchOptions): Promise<Result> {
@@ -78,7 +78,7 @@ export async function benchSequences(options: BenchOptions): Promise<Result> {
     report('sequences', figures, { [`${loads[0].name}: ÷ with blocks`]: { atLeast: 0.8 } });
     return {
       table: figureTable(figures, Object.fromEntries(Object.keys(figures).map((name) => [name, name]))),
-      method: `${roundsOf(seen.length)} of 0.8 s.`,
+      method: `${roundsOf(seen.length)} of 0.6 s.`,
     };
   });
 }

@@ -35,3 +35,6 @@ create function folded() returns int immutable language plpgsql as $$ begin retu
 create table ladder (a checked[] default '{1}'); create table rope (a int, b int generated always as (a + folded()) stored); create index on rope (a) where a > folded()
 B: select rolsuper from pg_roles where rolname = current_user
 K: select 'm'::regclass, 'rope'::regclass, 'down'::regclass, 'span'::regtype, 'size'::regproc, 'fire'::regproc, 1 / count(*) from pg_policy
+
+-- case: tables-of-large-objects
+select lo_from_bytea(7, 'a'), lo_create(0) > 0; comment on large object 7 is 'b'

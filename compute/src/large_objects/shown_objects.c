@@ -17,6 +17,7 @@
 
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "definitions/log/ddl_snapshot.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_tables.h"
@@ -95,8 +96,8 @@ replace_catalog(Query *query, int number, const char *source)
 	const char *shown = entry->rtekind == RTE_RELATION ? shown_rows(entry->relid, source) : NULL;
 	Place place = {number, 0};
 
-	if (shown == NULL || (!entry->inh && superuser()) || !kluster_shares_objects() ||
-		!kluster_has_object_tables())
+	if (shown == NULL || (!entry->inh && superuser()) || kluster_reads_definitions() ||
+		!kluster_shares_objects() || !kluster_has_object_tables())
 		return;
 	if (entry->rellockmode != AccessShareLock || entry->tablesample != NULL ||
 		query_tree_walker(query, uses_system_column, &place, 0))

@@ -156,11 +156,17 @@ end_readers_of(const char *database)
 }
 
 bool
+kluster_reads_definitions(void)
+{
+	return is_application(READER) && superuser();
+}
+
+bool
 kluster_yield_to_applications(Node *statement)
 {
 	if (IsA(statement, DropdbStmt))
 		end_readers_of(castNode(DropdbStmt, statement)->dbname);
-	if (!IsA(statement, LockStmt) || !is_application(READER) || !superuser())
+	if (!IsA(statement, LockStmt) || !kluster_reads_definitions())
 		return false;
 	/* A snapshot counts only if no DDL has committed meanwhile, so pg_dump needs no locks. It must lose every deadlock. */
 	SetConfigOption("lock_timeout", "200", PGC_USERSET, PGC_S_SESSION);

@@ -30,6 +30,9 @@ extern List *kluster_snapshot_parts(uint64 snapshot);
 /* Those of the part that ends with `last`, as KlusterLoggedEntry. */
 extern List *kluster_snapshot_entries(uint64 snapshot, uint64 last);
 
+/* Does this session take a snapshot, or compare definitions? */
+extern bool kluster_reads_definitions(void);
+
 /* Executes or skips a statement of a snapshot that is no DDL. False for DDL. */
 extern bool kluster_execute_for_snapshot(const RawStmt *statement, const char *source);
 

@@ -56,6 +56,13 @@ const selectOwnTables = `
     FROM pg_class JOIN pg_depend ON (classid, objid, deptype) = (pg_class.tableoid, oid, 'e')
    WHERE relnamespace = 'kluster'::regnamespace AND relkind = 'f' ORDER BY pg_class.oid`;
 
+/** The same for the sequence of large objects. */
+const selectOwnSequences = `
+  SELECT pg_get_userbyid(relowner)::text AS owner,
+         format('CREATE SEQUENCE %s START %s MINVALUE %s MAXVALUE %s %s; ALTER EXTENSION kluster ADD SEQUENCE %1$s',
+                oid::regclass, seqstart, seqmin, seqmax, CASE WHEN seqcycle THEN 'CYCLE' END) AS source
+    FROM pg_class JOIN pg_sequence ON seqrelid = oid JOIN kluster.sequences ON relid = oid WHERE relnamespace = 'kluster'::regnamespace`;
+
 const selectShards = `
   SELECT ftrelid::text AS oid, substr(one, 7) AS shard FROM pg_foreign_table, unnest(ftoptions) AS one WHERE one ~ '^shard=[0-9]+$'`;
 
@@ -130,6 +137,7 @@ export async function dumpedItems(
     ...(corrections.get(object.address) ?? []).map((row) => block([textOf(row, 'source')])),
   ];
   return [
+    ...(await query(selectOwnSequences)).map((row) => itemOf(textOf(row, 'source'), textOf(row, 'owner'))),
     ...(await query(selectOwnTables)).map((row) =>
       placed(itemOf(textOf(row, 'source'), textOf(row, 'owner')), textOf(row, 'oid')),
     ),
