@@ -77,7 +77,7 @@ beforeAll(async () => {
   await run(
     0,
     `CREATE TABLE t (id serial PRIMARY KEY, name text); CREATE UNIQUE INDEX ON t (lower(name)); INSERT INTO t (name) VALUES ('Ann');
-     CREATE MATERIALIZED VIEW m AS TABLE t; CREATE VIEW v AS TABLE t`,
+     CREATE MATERIALIZED VIEW m AS TABLE t; CREATE VIEW v AS TABLE t; SELECT lo_from_bytea(4711, 'kept')`,
   );
 });
 afterAll(async () => {
@@ -88,7 +88,8 @@ afterAll(async () => {
 async function expectWorking(index: number, id = cluster): Promise<void> {
   expect(await run(index, 'SELECT name FROM m JOIN v USING (name)', id)).toEqual([{ name: 'Ann' }]);
   await expect(run(index, "INSERT INTO t (name) VALUES ('ANN')", id)).rejects.toThrow('t_lower_idx');
-  await run(index, 'INSERT INTO t (name) VALUES (random())', id);
+  await run(index, 'INSERT INTO t (name) VALUES (lo_create(0))', id);
+  expect(await run(index, "SELECT encode(lo_get(4711), 'escape') AS text", id)).toEqual([{ text: 'kept' }]);
 }
 
 test('the doctor names an object that only one compute node has', async () => {

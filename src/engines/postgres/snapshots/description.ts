@@ -26,6 +26,9 @@ export const isMark = `(d.classid = 'pg_constraint'::regclass AND d.refclassid =
   OR d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND d.deptype = 'a'
      AND EXISTS (SELECT FROM pg_inherits WHERE inhrelid = d.objid AND inhparent = d.refobjid))`;
 
+/** Members of Kluster's extension that DDL has made when they were needed, such as the tables of large objects. */
+export const madeOnDemand = `pg_class WHERE relnamespace = 'kluster'::regnamespace AND relkind IN ('f', 'S')`;
+
 /** By the text of an expression, PostgreSQL may come to an equal one with other parentheses, casts and labels. */
 const plain = (text: string): string =>
   String.raw`regexp_replace(${text}, '::("?[a-z0-9]+"?( varying| precision|(\(\d\))? with(out)? time zone)?)(\[\])?| AS ("[^"]*"|\w+)|[()\s"]', '', 'g')`;
@@ -53,7 +56,7 @@ const catalogs: Readonly<Record<string, Catalog>> = {
     common: `relkind, relpersistence, relrowsecurity, relforcerowsecurity, reloftype::regtype,
       ARRAY(SELECT inhparent::regclass FROM pg_inherits WHERE inhrelid = o.oid ORDER BY inhseqno),
       (SELECT row(indisvalid, indisreplident, indisclustered, indimmediate) FROM pg_index WHERE indexrelid = o.oid),
-      (SELECT row(seqtypid, seqstart, seqincrement, seqmax, seqmin, seqcycle) FROM pg_sequence WHERE seqrelid = o.oid),
+      (SELECT row(seqtypid, seqcache, seqstart, seqincrement, seqmax, seqmin, seqcycle) FROM pg_sequence WHERE seqrelid = o.oid),
       CASE WHEN relkind = 'S' THEN ARRAY(SELECT concat(refobjid::regclass, refobjsubid, deptype) FROM pg_depend
                                           WHERE (classid, objid, refclassid) = (o.tableoid, o.oid, o.tableoid)) END,
       ARRAY(SELECT CASE WHEN relkind IN ('i', 'I') THEN attfdwoptions::text ELSE
@@ -148,7 +151,7 @@ const selectObjects = Object.entries(catalogs).map(
 export const leftOut = `left_out (class, id) AS (
   SELECT classid, objid FROM pg_depend
    WHERE deptype = 'e' AND (classid, objid) NOT IN (
-           SELECT ${regclass('pg_class')}::oid, ftrelid FROM pg_foreign_table WHERE 'managed=true' = ANY (ftoptions))
+           SELECT ${regclass('pg_class')}::oid, oid FROM ${madeOnDemand})
          AND NOT EXISTS (SELECT FROM pg_depend AS whole WHERE (whole.classid, whole.objid, whole.deptype) = (pg_depend.classid, pg_depend.objid, 'i'))
       OR refclassid = ${regclass('pg_namespace')} AND refobjid IN (SELECT oid FROM pg_namespace WHERE nspname ~ '^pg_(toast_)?temp_')
   UNION

@@ -3,7 +3,7 @@ import { groupBy } from '../../../core/group-by.ts';
 import { textOf, textOrNull, type SqlRow } from '../../sql.ts';
 import { quoteIdentifier, quoteText } from '../quote.ts';
 import type { DumpedObject } from './archive.ts';
-import { leftOut } from './description.ts';
+import { leftOut, madeOnDemand } from './description.ts';
 import { selectCorrections } from './marks.ts';
 
 /** Turns the dump of a database into items of a snapshot. */
@@ -44,17 +44,19 @@ const selectPaths = `
                    WHERE (classid, objid) = (used.classid, used.objid) AND deptype IN ('a', 'i')) AS whole (address)
    WHERE oprname = '=' AND NOT pg_is_other_temp_schema(oprnamespace) GROUP BY address`;
 
-/** Kluster's extension makes them on the shards when it needs them. Whether pg_dump shows them depends on the extension's OID. */
+/** Whether pg_dump shows them depends on the OID of the extension. */
 const selectOwnTables = `
-  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, format('CREATE TABLE %s (%s); %s', oid::regclass, concat_ws(', ',
+  SELECT oid::text, pg_get_userbyid(relowner)::text AS owner, coalesce(
+           (SELECT format('CREATE SEQUENCE %s AS %s INCREMENT %s MINVALUE %s MAXVALUE %s START %s CACHE %s %s', seqrelid::regclass, seqtypid::regtype,
+                          seqincrement, seqmin, seqmax, seqstart, seqcache, CASE WHEN seqcycle THEN 'CYCLE' END) FROM pg_sequence WHERE seqrelid = oid),
+           format('CREATE TABLE %s (%s); %s', oid::regclass, concat_ws(', ',
            (SELECT string_agg(format('%I %s %s', attname, format_type(atttypid, atttypmod), CASE WHEN attnotnull THEN 'NOT NULL' END), ', ' ORDER BY attnum)
               FROM pg_attribute WHERE attrelid = pg_class.oid AND attnum > 0),
            (SELECT string_agg(format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), ', ' ORDER BY oid)
               FROM pg_constraint WHERE conrelid = pg_class.oid AND contype <> 'n')),
            (SELECT string_agg(pg_get_indexdef(indexrelid), '; ') FROM pg_index
-             WHERE indrelid = pg_class.oid AND indexrelid NOT IN (SELECT conindid FROM pg_constraint))) AS source
-    FROM pg_class JOIN pg_depend ON (classid, objid, deptype) = (pg_class.tableoid, oid, 'e')
-   WHERE relnamespace = 'kluster'::regnamespace AND relkind = 'f' ORDER BY pg_class.oid`;
+             WHERE indrelid = pg_class.oid AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)))) AS source
+    FROM ${madeOnDemand} ORDER BY pg_class.oid`;
 
 /** The same for the sequence of large objects. */
 const selectOwnSequences = `

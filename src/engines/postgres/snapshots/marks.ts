@@ -1,4 +1,4 @@
-import { isMark } from './description.ts';
+import { isMark, madeOnDemand } from './description.ts';
 
 /**
  * Queries whose column `source` has statements for a snapshot. They restore what the extension keeps in the catalogs, and no dump
@@ -89,7 +89,7 @@ export const markQueries: readonly string[] = [
   `SELECT format('INSERT INTO pg_depend VALUES (%s, %s, %s, %s, %s, %s, %L)', classid, ${address('classid', 'objid')}, objsubid,
                  refclassid, ${address('refclassid', 'refobjid')}, refobjsubid, deptype) AS source
      FROM pg_depend AS d
-    WHERE (${isMark} OR deptype = 'e' AND classid = 'pg_class'::regclass AND objid IN ${sharded})
+    WHERE (${isMark} OR deptype = 'e' AND classid = 'pg_class'::regclass AND objid IN (SELECT oid FROM ${madeOnDemand}))
       AND (pg_identify_object(classid, objid, 0)).schema !~ '^pg_temp_'`,
   // Index columns contain these numbers.
   `SELECT format('UPDATE pg_enum SET enumsortorder = -1e6 - enumsortorder WHERE enumtypid = %1$L::regtype;
