@@ -111,3 +111,16 @@ B: begin isolation level serializable; select on_duty(); update duty set is_on =
 update duty set is_on = false where id = 1; commit
 rollback
 select * from duty order by id
+
+-- case: snapshot-lost-by-ddl-that-does-nothing
+create table t (id int primary key, v int); insert into t values (1, 1)
+begin isolation level repeatable read; select 1
+B: update t set v = 2
+drop view if exists nothing cascade
+select v from t
+commit
+begin isolation level repeatable read; select 1
+B: update t set v = 3
+create table if not exists t (id int primary key, v int)
+select v from t
+commit

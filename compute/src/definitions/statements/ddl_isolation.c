@@ -29,10 +29,31 @@ is_permanent(const RangeVar *name)
 }
 
 static bool
+is_there(const RangeVar *name)
+{
+	return OidIsValid(get_relname_relid(name->relname, RangeVarGetCreationNamespace(name)));
+}
+
+static bool
+names_any_relation(const List *names)
+{
+	const ListCell *cell;
+
+	foreach(cell, names)
+		if (OidIsValid(RangeVarGetRelid(makeRangeVarFromNameList(lfirst(cell)), NoLock, true)))
+			return true;
+	return false;
+}
+
+static bool
 drop_changes_tables(const DropStmt *drop)
 {
 	const ListCell *cell;
 
+	if ((drop->removeType == OBJECT_VIEW || drop->removeType == OBJECT_MATVIEW ||
+		 drop->removeType == OBJECT_SEQUENCE) &&
+		!names_any_relation(drop->objects))
+		return false;
 	if (drop->removeType != OBJECT_TABLE && drop->removeType != OBJECT_INDEX)
 		return drop->behavior == DROP_CASCADE || drop->removeType == OBJECT_FOREIGN_TABLE;
 	foreach(cell, drop->objects)
@@ -59,7 +80,9 @@ changes_tables(const Node *statement)
 	{
 		case T_CreateStmt:
 		case T_CreateForeignTableStmt:
-			return will_be_permanent(((const CreateStmt *) statement)->relation);
+			return will_be_permanent(((const CreateStmt *) statement)->relation) &&
+				   !(((const CreateStmt *) statement)->if_not_exists &&
+					 is_there(((const CreateStmt *) statement)->relation));
 		case T_CreateTableAsStmt:
 			return ((const CreateTableAsStmt *) statement)->objtype == OBJECT_TABLE &&
 				   will_be_permanent(((const CreateTableAsStmt *) statement)->into->rel);

@@ -140,6 +140,8 @@ append_preamble(KlusterConnection *connection, int level, StringInfo out)
 		const char *isolation = remote_isolation(connection);
 
 		name_branch(connection);
+		if (connection->has_snapshot && IsolationUsesXactSnapshot())
+			appendStringInfoString(out, "SET @state = " KLUSTER_SHARD_STATE "; ");
 		if (isolation != NULL)
 			appendStringInfo(out, "SET TRANSACTION ISOLATION LEVEL %s; ", isolation);
 		appendStringInfo(out, "XA START '%s'; ", connection->xid);

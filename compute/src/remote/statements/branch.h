@@ -45,4 +45,7 @@ extern void kluster_require_complete(void);
 /* Call it when all branches have ended. The next one begins a transaction with another name. */
 extern void kluster_end_global_transaction(void);
 
+/* What a shard has committed; NULL if it does not tell. @state has it from just before the snapshot of a transaction. */
+#define KLUSTER_SHARD_STATE "IF(@@global.log_bin AND @@global.gtid_mode = 'ON', @@global.gtid_executed, NULL)"
+
 #endif

@@ -10,10 +10,10 @@
 #include "utils/builtins.h"
 
 #include "remote/connections/state.h"
+#include "remote/statements/branch.h"
 #include "remote/statements/metadata.h"
 #include "remote/transactions/exported_snapshot.h"
 #include "remote/transactions/isolation.h"
-#include "remote/transactions/snapshot.h"
 #include "topology/topology.h"
 
 /* The exporter holds a lock whose tag is a digest of the name and the states. So the record ends with its transaction. */
@@ -31,7 +31,7 @@ state_of(uint32 shard, bool is_export)
 {
 	if (!is_export || !kluster_uses_snapshots())
 		return kluster_value(kluster_ddl_connection(shard), PRESENT_STATE);
-	if (!kluster_cached_connection(KLUSTER_DATA, shard)->has_snapshot || !kluster_knows_shard_states())
+	if (!kluster_cached_connection(KLUSTER_DATA, shard)->has_snapshot)
 		return NULL;
 	return kluster_value(kluster_connection(shard, KLUSTER_READ), "SELECT @state");
 }

@@ -37,7 +37,6 @@ typedef struct Isolation
 	bool has_changed; /* rows */
 	bool is_fixed;	  /* the snapshots were imported */
 	bool lacks_gate;
-	bool has_states;	 /* see KLUSTER_SHARD_STATE */
 	bool lacks_reads;	 /* the read set is incomplete */
 	SnapshotData moment; /* of the catalogs, just before the snapshots */
 	List *hidden;		 /* tables in which the snapshots may have uncommitted rows */
@@ -119,7 +118,6 @@ take(List *needed, bool is_remote)
 {
 	List *shards = readable_shards();
 
-	isolation.has_states = list_length(shards) > 1 || !is_remote;
 	note_moment();
 	note_hidden_tables();
 	if (list_length(shards) == 1 && is_remote)
@@ -180,12 +178,6 @@ kluster_check_isolation_reset(const Node *statement)
 		pg_strcasecmp(set->name, "transaction_isolation") == 0)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("parameter \"transaction_isolation\" cannot be reset")));
-}
-
-bool
-kluster_knows_shard_states(void)
-{
-	return isolation.has_states;
 }
 
 /* An idle snapshot can be lost unnoticed, by a failover or a restart. */

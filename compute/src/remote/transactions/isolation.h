@@ -39,9 +39,6 @@ extern bool kluster_take_fixed_snapshots(void);
 /* PostgreSQL 15 would let RESET change the level in the middle of a transaction. */
 extern void kluster_check_isolation_reset(const Node *statement);
 
-/* Have the sessions with the snapshots noted KLUSTER_SHARD_STATE? */
-extern bool kluster_knows_shard_states(void);
-
 /* For a statement that needs the shard: raises an error if the transaction should have a snapshot there, and cannot. */
 extern void kluster_require_snapshot(uint32 shard);
 

@@ -92,8 +92,7 @@ static char *
 snapshot_text(KlusterConnection *connection)
 {
 	kluster_activate_with_snapshot(connection);
-	return psprintf("%s%s", IsolationUsesXactSnapshot() ? "SET @state = " KLUSTER_SHARD_STATE "; " : "",
-					kluster_with_preamble(connection, "DO 0", 1));
+	return kluster_with_preamble(connection, "DO 0", 1);
 }
 
 /*

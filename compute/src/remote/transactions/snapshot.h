@@ -8,9 +8,6 @@
 
 #include "nodes/pg_list.h"
 
-/* What a shard has committed; NULL if it does not tell. @state has it from just before the snapshot of a transaction. */
-#define KLUSTER_SHARD_STATE "IF(@@global.log_bin AND @@global.gtid_mode = 'ON', @@global.gtid_executed, NULL)"
-
 /*
  * Begins remote transactions with snapshots. Both lists have ids of shards, as OIDs. It waits for a `needed` shard like any
  * statement, and leaves out an `optional` one that does not answer or commit. If none is needed, it may leave out all. Returns false if the metadata server did not answer,
