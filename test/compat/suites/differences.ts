@@ -21,7 +21,6 @@ const differences: readonly Difference[] = [
     text: 'An index of the method `hash` becomes a `btree`.',
     sign: /SchemaTests\.test_hash_(?:index|parameters)$/u,
   },
-  { text: 'The `CACHE` of a sequence is always 1.', sign: /IdentityReflectionTest::test_reflect_identity$/u },
 ];
 
 /** Undefined if no known difference explains the failure. */

@@ -58,13 +58,6 @@ const selectOwnTables = `
              WHERE indrelid = pg_class.oid AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)))) AS source
     FROM ${madeOnDemand} ORDER BY pg_class.oid`;
 
-/** The same for the sequence of large objects. */
-const selectOwnSequences = `
-  SELECT pg_get_userbyid(relowner)::text AS owner,
-         format('CREATE SEQUENCE %s START %s MINVALUE %s MAXVALUE %s %s; ALTER EXTENSION kluster ADD SEQUENCE %1$s',
-                oid::regclass, seqstart, seqmin, seqmax, CASE WHEN seqcycle THEN 'CYCLE' END) AS source
-    FROM pg_class JOIN pg_sequence ON seqrelid = oid JOIN kluster.sequences ON relid = oid WHERE relnamespace = 'kluster'::regnamespace`;
-
 const selectShards = `
   SELECT ftrelid::text AS oid, substr(one, 7) AS shard FROM pg_foreign_table, unnest(ftoptions) AS one WHERE one ~ '^shard=[0-9]+$'`;
 
@@ -139,7 +132,6 @@ export async function dumpedItems(
     ...(corrections.get(object.address) ?? []).map((row) => block([textOf(row, 'source')])),
   ];
   return [
-    ...(await query(selectOwnSequences)).map((row) => itemOf(textOf(row, 'source'), textOf(row, 'owner'))),
     ...(await query(selectOwnTables)).map((row) =>
       placed(itemOf(textOf(row, 'source'), textOf(row, 'owner')), textOf(row, 'oid')),
     ),
