@@ -12,6 +12,7 @@
 
 #include "access/xact.h"
 #include "catalog/objectaccess.h"
+#include "catalog/pg_proc.h"
 #include "commands/tablecmds.h"
 #include "executor/executor.h"
 #include "fmgr.h"
@@ -54,6 +55,7 @@
 #include "definitions/write_gate/local_rows.h"
 #include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
+#include "index/index_function.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/object_statements.h"
 #include "large_objects/object_trigger.h"
@@ -479,6 +481,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 		kluster_note_dependent(class, object, column);
 	if (access == OAT_DROP && class == RelationRelationId && column == 0)
 		kluster_note_dropped_view(object);
+	if (access == OAT_POST_CREATE && class == ProcedureRelationId)
+		kluster_invalidate_indexes_with(object);
 	if (access == OAT_FUNCTION_EXECUTE)
 	{
 		kluster_end_loan_for_function(object);

@@ -207,9 +207,11 @@ fire_or_put_off(PG_FUNCTION_ARGS)
 	return PointerGetDatum(NULL);
 }
 
-void
+bool
 kluster_take_deferrable_triggers(ResultRelInfo *target)
 {
+	bool found = false;
+
 	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
 	{
 		/* The statement has its own copy of the triggers. */
@@ -217,6 +219,7 @@ kluster_take_deferrable_triggers(ResultRelInfo *target)
 
 		if (!trigger->tgdeferrable)
 			continue;
+		found = true;
 		trigger->tgdeferrable = false;
 		trigger->tginitdeferred = false;
 		target->ri_TrigFunctions[i] = (FmgrInfo){.fn_addr = fire_or_put_off,
@@ -224,4 +227,5 @@ kluster_take_deferrable_triggers(ResultRelInfo *target)
 												 .fn_stats = TRACK_FUNC_ALL,
 												 .fn_mcxt = CurrentMemoryContext};
 	}
+	return found;
 }

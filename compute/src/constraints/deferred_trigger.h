@@ -12,7 +12,7 @@
 
 #include "nodes/execnodes.h"
 
-/* Call it before a statement changes the first row of the table. It can be called again. */
-extern void kluster_take_deferrable_triggers(ResultRelInfo *target);
+/* Call it before a statement changes the first row of the table. It can be called again. Returns false if it has none. */
+extern bool kluster_take_deferrable_triggers(ResultRelInfo *target);
 
 #endif

@@ -205,7 +205,7 @@ kluster_begin_references(EState *estate, Relation relation)
 
 	/* That statement fires the AFTER triggers of its actions, with its own copy of them. */
 	if (cause != NULL)
-		kluster_take_deferrable_triggers(ExecGetTriggerResultRel(cause->estate, relid, NULL));
+		(void) kluster_take_deferrable_triggers(ExecGetTriggerResultRel(cause->estate, relid, NULL));
 	return begin_logs(estate, relation, kluster_compute_keys_to(relid), kluster_compute_keys_from(relid));
 }
 

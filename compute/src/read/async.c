@@ -12,6 +12,7 @@
 #include "utils/timeout.h"
 
 #include "read/async.h"
+#include "read/partitions/spread.h"
 #include "read/relation.h"
 #include "remote/connections/state.h"
 #include "read/scan.h"
@@ -23,7 +24,10 @@ kluster_is_async_capable(ForeignPath *path)
 {
 	RelOptInfo *rel = path->path.parent;
 
-	return kluster_rel(rel)->unit != NULL || (IS_OTHER_REL(rel) && !kluster_rel(rel)->is_in_union);
+	/* A single unit has no Append of its own. */
+	if (kluster_rel(rel)->unit != NULL)
+		return kluster_units_of(kluster_rel(kluster_rel(rel)->whole)) > 1;
+	return IS_OTHER_REL(rel) && !kluster_rel(rel)->is_in_union;
 }
 
 static KlusterScan *

@@ -17,7 +17,12 @@
 
 static KlusterCalls counted = {0};
 
-/* Functions in C, such as those for sequences and UUIDs, are taken to use no tables, like IMMUTABLE ones. */
+static const Oid reading_functions[] = {F_QUERY_TO_XML,			  F_QUERY_TO_XML_AND_XMLSCHEMA,
+										F_TABLE_TO_XML,			  F_TABLE_TO_XML_AND_XMLSCHEMA,
+										F_TS_STAT_TEXT,			  F_TS_STAT_TEXT_TEXT,
+										F_TS_REWRITE_TSQUERY_TEXT};
+
+/* Other functions in C, such as those for sequences and UUIDs, are taken to use no tables, like IMMUTABLE ones. */
 static char
 volatility_of(Oid function)
 {
@@ -26,8 +31,9 @@ volatility_of(Oid function)
 	char volatility = PROVOLATILE_IMMUTABLE;
 	Form_pg_proc form;
 
-	if (function == F_QUERY_TO_XML || function == F_TABLE_TO_XML || function == F_TS_STAT_TEXT)
-		return PROVOLATILE_STABLE;
+	for (size_t i = 0; i < lengthof(reading_functions); i++)
+		if (function == reading_functions[i])
+			return PROVOLATILE_STABLE;
 	if (!HeapTupleIsValid(tuple))
 		return volatility;
 	form = (Form_pg_proc) GETSTRUCT(tuple);

@@ -20,6 +20,7 @@
 #include "utils/portal.h"
 #include "utils/snapmgr.h"
 
+#include "base/settings.h"
 #include "read/cursor.h"
 #include "read/own_changes.h"
 #include "read/read_ahead.h"
@@ -107,12 +108,25 @@ read_ahead(PlanState *top)
 		kluster_read_ahead(outerPlanState(top));
 }
 
-/* Volatile functions should run in their turn. They can if the cursor finds its rows outside of the transaction (own_changes.h). */
+/*
+ * Volatile functions should run in their turn. They can if the cursor finds its rows outside of the transaction (own_changes.h). It has no
+ * snapshot there, so not if the user has asked for one.
+ */
 static bool
 keeps_its_turn(const Cursor *cursor)
 {
-	return cursor->calls_volatile && !IsolationUsesXactSnapshot() &&
-		   !kluster_has_changes_before(cursor->query->snapshot->curcid);
+	CommandId command = cursor->query->snapshot->curcid;
+	ListCell *cell;
+
+	if (!cursor->calls_volatile || IsolationUsesXactSnapshot() ||
+		kluster_consistent_reads == KLUSTER_CONSISTENT_ON)
+		return false;
+	if (cursor->calls_stable)
+		return !kluster_has_changes_before(command);
+	foreach(cell, cursor->query->plannedstmt->rtable)
+		if (kluster_is_changed_before(lfirst_node(RangeTblEntry, cell)->relid, command))
+			return false;
+	return true;
 }
 
 /* A cursor that locks must lock only the rows that are fetched. */
@@ -175,6 +189,18 @@ finish(void *portal)
 	}
 }
 
+/* A cursor that has outlived the SECURITY DEFINER function that opened it runs as the user of the session. */
+static KlusterSurroundings
+surroundings_of_reader(const Cursor *cursor)
+{
+	KlusterSurroundings now = kluster_surroundings();
+
+	if (now.context == 0 || (now.user != cursor->surroundings.user &&
+							 cursor->portal->creation_time != GetCurrentStatementStartTimestamp()))
+		return (KlusterSurroundings){.user = GetOuterUserId(), .level = cursor->surroundings.level};
+	return cursor->surroundings;
+}
+
 void
 kluster_finish_cursors(Oid relid, CmdType operation)
 {
@@ -187,7 +213,7 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 	while ((cursor = next_to_finish(changed)) != NULL)
 	{
 		/* The memory of the cursor can end with its query. */
-		KlusterSurroundings surroundings = cursor->surroundings;
+		KlusterSurroundings surroundings = surroundings_of_reader(cursor);
 		uint64 changes = kluster_noted_changes();
 
 		cursor->is_finished = true;
@@ -254,6 +280,8 @@ would_go_back(const Plan *plan)
 {
 	if (IsA(plan, ForeignScan))
 		return true;
+	if (IsA(plan, SubqueryScan))
+		return would_go_back(((const SubqueryScan *) plan)->subplan);
 	if (IsA(plan, Append) || IsA(plan, MergeAppend))
 		return would_go_back(linitial(IsA(plan, Append) ? ((const Append *) plan)->appendplans
 														: ((const MergeAppend *) plan)->mergeplans));

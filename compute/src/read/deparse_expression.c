@@ -264,6 +264,33 @@ is_integer(Node *node)
 		   function == F_NUMERIC_INT4 || function == F_NUMERIC_INT8;
 }
 
+/* Can it be written with nothing but NULL as its values? Casts that lose nothing are not written. */
+static bool
+may_lack_type(Relids own, Node *node)
+{
+	List *values = NIL;
+	const ListCell *cell;
+
+	if (IsA(node, Const))
+		return ((Const *) node)->constisnull;
+	if (kluster_is_parameter(own, (Expr *) node))
+		return true;
+	if (IsA(node, FuncExpr))
+		values = ((FuncExpr *) node)->args;
+	else if (IsA(node, CoalesceExpr))
+		values = ((CoalesceExpr *) node)->args;
+	else if (IsA(node, CaseExpr))
+	{
+		values = list_make1(((CaseExpr *) node)->defresult);
+		foreach(cell, ((CaseExpr *) node)->args)
+			values = lappend(values, lfirst_node(CaseWhen, cell)->result);
+	}
+	foreach(cell, values)
+		if (!may_lack_type(own, lfirst(cell)))
+			return false;
+	return values != NIL;
+}
+
 /* MySQL sums integers as decimals, which never overflow. And it takes NULL for a double, which would make the result inexact. */
 static const char *
 with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
@@ -276,7 +303,8 @@ with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
 		Node *operand = *at == '$' ? list_nth(term->operands, at[1] - '1') : NULL;
 
 		if (operand != NULL && is_integer(operand) &&
-			(contain_agg_clause(operand) || kluster_is_parameter(deparse->own, (Expr *) operand)))
+			(contain_agg_clause(operand) || contain_subplans(operand) ||
+			 (!OidIsValid(deparse->table) && may_lack_type(deparse->own, operand))))
 			appendStringInfo(&pattern, "CAST($%c AS SIGNED)", *++at);
 		else
 			appendStringInfoChar(&pattern, *at);

@@ -134,6 +134,12 @@ span_of(Oid relid)
 }
 
 bool
+kluster_is_changed_before(Oid relid, CommandId command)
+{
+	return span_of(relid).first < command;
+}
+
+bool
 kluster_is_changed_since(Oid relid, CommandId command)
 {
 	return latest >= command && reaches(span_of(relid), command);

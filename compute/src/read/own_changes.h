@@ -44,4 +44,7 @@ extern uint64 kluster_noted_changes(void);
 /* May this transaction have changed any table before that command? */
 extern bool kluster_has_changes_before(CommandId command);
 
+/* The same for one table. */
+extern bool kluster_is_changed_before(Oid relid, CommandId command);
+
 #endif

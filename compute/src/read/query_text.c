@@ -148,7 +148,7 @@ kluster_append_list(StringInfo out, KlusterCodec *codec, Datum value, bool may_s
 	array_free_iterator(items);
 }
 
-/* A comparison of MySQL skips its right side if the left one is NULL, so the error comes behind it. */
+/* Except for <=>, a comparison of MySQL skips its right side if the left one is NULL, so the error comes behind it. */
 static void
 fill_with_error(KlusterQuery *query, int hole, const ErrorData *error)
 {
@@ -157,14 +157,17 @@ fill_with_error(KlusterQuery *query, int hole, const ErrorData *error)
 	KlusterForm form = query->codecs[hole]->mapped.form;
 
 	query->has_error = true;
+	query->assigns_error |= query->holes[hole] == KLUSTER_HOLE_STORED;
 	if (query->holes[hole] == KLUSTER_HOLE_LIST)
 		appendStringInfo(&query->filled, "(NULL) OR %s", failing);
-	else if (query->holes[hole] == KLUSTER_HOLE_COMPARAND && *at == ')' && strchr("<=>", at[-2]) != NULL)
+	else if (query->holes[hole] == KLUSTER_HOLE_COMPARAND && *at == ')' && strchr("<=>", at[-2]) != NULL &&
+			 strncmp(at - 4, "<=>", 3) != 0)
 		appendStringInfo(&query->filled, "NULL OR %s", failing);
-	else if (form == KLUSTER_INTEGER || form == KLUSTER_DECIMAL || form == KLUSTER_BOOLEAN)
-		appendStringInfoString(&query->filled, failing);
-	else /* A number would change the type of the expression around it. */
-		appendStringInfo(&query->filled, "IF(%s, NULL, NULL)", failing);
+	else /* MySQL skips the test for NULL of what cannot be NULL. A number must not change the type of the expression around it. */
+		appendStringInfo(&query->filled, "IF(%s, NULL, %s)", failing,
+						 form == KLUSTER_INTEGER || form == KLUSTER_DECIMAL || form == KLUSTER_BOOLEAN
+							 ? "0"
+							 : "NULL");
 }
 
 static void
@@ -215,7 +218,8 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 		return query->sql;
 	caller = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
 	resetStringInfo(&query->filled);
-	query->lacks_estimate = query->has_error = false;
+	query->lacks_estimate = query->has_error = query->assigns_error = false;
+	query->is_being_filled = true;
 	for (int i = 0; i < query->count; i++)
 	{
 		appendBinaryStringInfo(&query->filled, query->sql + done, query->offsets[i] - done);
@@ -226,6 +230,7 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 			fill_hole(query, i, list_nth(query->states, i), context);
 	}
 	appendStringInfoString(&query->filled, query->sql + done);
+	query->is_being_filled = false;
 	MemoryContextSwitchTo(caller);
 	return query->filled.data;
 }

@@ -71,6 +71,8 @@ typedef struct KlusterQuery
 	StringInfoData filled;
 	NullableDatum *values; /* of its holes, except for searches; NULL after an error */
 	bool has_error;		   /* in place of a value */
+	bool assigns_error;	   /* so it fails, or changes no row */
+	bool is_being_filled;  /* the functions of its values can run other statements */
 
 	/* For searches that ask the shard before they are written; NULL: they do without. */
 	struct KlusterConnection *(*connect)(void *argument);

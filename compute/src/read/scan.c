@@ -341,10 +341,19 @@ start(ForeignScanState *node)
 		kluster_send_scan(scan, sql);
 }
 
-static void
-start_node(void *node)
+static uint64
+settings_of(const KlusterScan *scan)
 {
-	start(node);
+	return kluster_digest_of_settings(((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs);
+}
+
+static void
+start_and_note_settings(void *argument)
+{
+	KlusterScan *scan = argument;
+
+	start(scan->node);
+	scan->early_settings = settings_of(scan);
 }
 
 /* A value with effects waits until the scan is read. */
@@ -353,7 +362,7 @@ start_early(KlusterScan *scan)
 {
 	if (list_member_int(scan->query->risks, KLUSTER_EFFECT))
 		return;
-	kluster_run_in(&scan->surroundings, start_node, scan->node);
+	kluster_run_in(&scan->surroundings, start_and_note_settings, scan);
 	scan->is_early = true;
 }
 
@@ -361,7 +370,7 @@ start_early(KlusterScan *scan)
 static bool
 can_start(KlusterScan *scan)
 {
-	return scan->result == NULL && !scan->done && !scan->depends &&
+	return scan->result == NULL && !scan->done && !scan->depends && !scan->query->is_being_filled &&
 		   (scan->portions == NULL || !kluster_portions_have_started(scan->portions)) &&
 		   scan->node->ss.ps.state->es_epq_active == NULL;
 }
@@ -648,13 +657,15 @@ store_row(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long 
 	return slot;
 }
 
-/* A function with SECURITY DEFINER can open a cursor for its caller, whose values count. */
+/* A function with SECURITY DEFINER can open a cursor for its caller, whose values count. Any function can change a setting for a while. */
 static void
 follow_reader(KlusterScan *scan)
 {
 	char *sent;
 
 	scan->is_early = false;
+	if (settings_of(scan) != scan->early_settings)
+		stop(scan);
 	if (GetUserId() == scan->surroundings.user || scan->query->count == 0)
 		return;
 	scan->surroundings = kluster_surroundings();

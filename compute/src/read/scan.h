@@ -33,7 +33,8 @@ typedef struct KlusterScan
 	int level;						  /* of the subtransaction that its statement belongs to */
 	ResourceOwner owner;			  /* of its statement */
 	KlusterSurroundings surroundings; /* in which its statement has begun */
-	bool is_early; /* it has started before anybody asked for a row, and nobody has since */
+	bool is_early;		   /* it has started before anybody asked for a row, and nobody has since */
+	uint64 early_settings; /* a digest of those that its values had then */
 	bool done;
 	bool has_query_begun;			  /* a scan of its query has asked for a connection (consistent_read.h) */
 	bool has_ended;					  /* and will not run again */

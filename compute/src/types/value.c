@@ -366,7 +366,7 @@ readable_output(KlusterCodec *codec, Datum value)
 	char *text = kluster_stable_output(&codec->output, value);
 	Oid type = codec->mapped.type;
 
-	if (type == CIRCLEOID || type == TIMETZOID ||
+	if (type == CIRCLEOID || type == JSONPATHOID || type == TIMETZOID ||
 		(type == INTERVALOID && DatumGetIntervalP(value)->time == PG_INT64_MIN))
 		(void) kluster_stable_input(codec, text);
 	return text;

@@ -14,6 +14,8 @@
 #include "base/assertion.h"
 #include "write/changed_rows.h"
 #include "write/modify.h"
+#include "write/stored_row.h"
+#include "write/transition.h"
 
 typedef struct ChangedRows
 {
@@ -151,7 +153,7 @@ kluster_was_stored(KlusterModify *modify, TupleTableSlot *row)
 	return modify->stored_key != NULL && look_up(modify, row, kluster_set_has);
 }
 
-/* The state of a table whose rows can come twice and have BEFORE triggers; otherwise NULL. */
+/* The state of a table whose rows have BEFORE triggers; otherwise NULL. */
 static KlusterModify *
 guarded(const ResultRelInfo *target)
 {
@@ -159,16 +161,23 @@ guarded(const ResultRelInfo *target)
 
 	if (modify == NULL || target->ri_TrigDesc == NULL || target->ri_FdwRoutine == NULL ||
 		target->ri_usesFdwDirectModify || target->ri_FdwRoutine->ExecForeignUpdate != kluster_update ||
-		modify->changed == NULL || modify->identity->whole)
+		modify->identity == NULL || modify->identity->whole)
 		return NULL;
-	return target->ri_TrigDesc->trig_update_before_row || target->ri_TrigDesc->trig_delete_before_row ? modify
-																									  : NULL;
+	if (modify->owner->operation == CMD_DELETE)
+		return target->ri_TrigDesc->trig_delete_before_row ? modify : NULL;
+	/* An UPDATE deletes the rows that it moves. */
+	return target->ri_TrigDesc->trig_update_before_row ||
+				   (modify->changed != NULL && target->ri_TrigDesc->trig_delete_before_row)
+			   ? modify
+			   : NULL;
 }
 
+/* By the statement itself. Raises an error if an inner one has changed the row, before a trigger gets its outdated values. */
 static bool
 is_changed(ModifyTableState *state, TupleTableSlot *delivered)
 {
-	const ResultRelInfo *target = state->resultRelInfo;
+	ResultRelInfo *target = state->resultRelInfo;
+	bool found;
 	KlusterModify *modify;
 	MemoryContext caller;
 	StringInfoData condition;
@@ -179,14 +188,22 @@ is_changed(ModifyTableState *state, TupleTableSlot *delivered)
 			state, DatumGetObjectId(ExecGetJunkAttribute(delivered, state->mt_resultOidAttno, &is_null)),
 			false, false);
 	modify = guarded(target);
-	if (modify == NULL)
+	if (modify == NULL || (modify->changed == NULL && !kluster_has_inner_changes(modify)))
 		return false;
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	initStringInfo(&condition);
 	appendStringInfoString(&condition, " WHERE ");
 	kluster_append_identity(&condition, modify->identity, delivered);
+	found = modify->changed != NULL && kluster_set_has(modify->changed, condition.data, condition.len);
+	if (!found && AttributeNumberIsValid(modify->identity->whole_row) && kluster_has_inner_changes(modify))
+	{
+		HeapTupleData before = kluster_former_row(modify, target, delivered);
+
+		/* PostgreSQL speaks of an update here, also for DELETE. */
+		kluster_require_unchanged(modify, CMD_UPDATE, condition.data, &before);
+	}
 	MemoryContextSwitchTo(caller);
-	return kluster_set_has(modify->changed, condition.data, condition.len);
+	return found;
 }
 
 /*

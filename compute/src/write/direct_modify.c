@@ -386,7 +386,7 @@ statement_text(Direct *direct, ForeignScanState *node)
 	ListCell *attribute;
 	ListCell *hole;
 
-	if (direct->derived == NIL)
+	if (direct->derived == NIL || direct->query->assigns_error)
 		return sql;
 	ExecStoreAllNullTuple(direct->values);
 	forboth(attribute, list_nth(private, DIRECT_ASSIGNED), hole, list_nth(private, DIRECT_HOLES))

@@ -111,7 +111,10 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->columns = columns;
 	modify->written_keys = begin_written_keys(modify);
 	modify->references = kluster_begin_references(estate, modify->relation);
-	kluster_take_deferrable_triggers(target);
+	/* PostgreSQL fires the AFTER triggers of a child with a further copy of them. */
+	if (kluster_take_deferrable_triggers(target) && target->ri_RootResultRelInfo != NULL)
+		(void) kluster_take_deferrable_triggers(
+			ExecGetTriggerResultRel(estate, RelationGetRelid(modify->relation), NULL));
 	kluster_begin_changing(estate);
 	return modify;
 }

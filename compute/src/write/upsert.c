@@ -40,12 +40,21 @@
 /* Maximum number of attempts while another session repeatedly inserts and deletes the row. */
 #define MOST_ATTEMPTS 20
 
+/* Could the statement tell that a shard runs the actions of foreign keys with each row, and not at its end? */
+static bool
+observes_actions(const KlusterModify *modify, const TriggerDesc *triggers)
+{
+	const PlannedStmt *statement = modify->estate->es_plannedstmt;
+
+	return ((statement->hasModifyingCTE && list_length(statement->resultRelations) > 1) ||
+			(triggers != NULL && (triggers->trig_update_before_row || triggers->trig_insert_before_row))) &&
+		   kluster_acted_on(RelationGetRelid(modify->relation), CMD_UPDATE) != NIL;
+}
+
 KlusterUpsert *
 kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *arbiters)
 {
 	KlusterUpsert *upsert = palloc0(sizeof(KlusterUpsert));
-	bool observes_actions = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
-							kluster_acted_on(RelationGetRelid(modify->relation), CMD_UPDATE) != NIL;
 	const ListCell *cell;
 
 	modify->batch = kluster_begin_batch(modify);
@@ -60,8 +69,8 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 			modify->searcher = arbiter;
 	}
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
-	modify->watched =
-		kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE, observes_actions);
+	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE,
+													   observes_actions(modify, target->ri_TrigDesc));
 	return upsert;
 }
 
@@ -200,13 +209,14 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
 	after = ExecProject(set->oc_ProjInfo);
 	/* SET can read a WITH query that changes the row first. */
-	if (!kluster_set_add(modify->upsert->touched, key->data, key->len) ||
+	if (kluster_set_has(modify->upsert->touched, key->data, key->len) ||
 		kluster_was_stored(modify, set->oc_Existing))
 		return NULL;
 	before = ExecFetchSlotHeapTuple(set->oc_Existing, false, NULL);
 	if (target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
 		!kluster_fire_before_update(modify->estate, target, before, after))
 		return NULL;
+	(void) kluster_set_add(modify->upsert->touched, key->data, key->len);
 	if (kluster_has_inner_changes(modify))
 		kluster_require_unchanged(modify, CMD_UPDATE, key->data, before);
 	check_new_row(modify, target, after);

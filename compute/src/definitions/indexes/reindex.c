@@ -9,6 +9,7 @@
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_depend.h"
@@ -24,6 +25,7 @@
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -95,6 +97,16 @@ is_replaceable(Oid class, Oid object)
 	return class == TSConfigRelationId || class == TSDictionaryRelationId;
 }
 
+static bool
+is_exclusion(Oid id)
+{
+	Relation index = index_open(id, AccessShareLock);
+	bool excludes = index->rd_index->indisexclusion;
+
+	index_close(index, AccessShareLock);
+	return excludes;
+}
+
 /* Can DDL have changed what the index contains for a row? Then a rollback needs the former columns, and all sessions must learn of it. */
 static bool
 has_replaceable_parts(Oid index)
@@ -105,7 +117,7 @@ has_replaceable_parts(Oid index)
 	HeapTuple tuple;
 	bool found = false;
 
-	if (!kluster_has_index_columns(index))
+	if (!kluster_has_index_columns(index) && !is_exclusion(index))
 		return false;
 	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(RelationRelationId));
@@ -120,9 +132,20 @@ has_replaceable_parts(Oid index)
 	return found;
 }
 
-/* `only_needed`: otherwise also the earlier ones that would keep their shape, and those that would only be repaired. */
+static bool
+is_meant(Oid index, const ReindexStmt *statement)
+{
+	Oid named;
+
+	if (statement->kind != REINDEX_OBJECT_INDEX)
+		return true;
+	named = RangeVarGetRelid(statement->relation, NoLock, false);
+	return index == named || list_member_oid(get_partition_ancestors(index), named);
+}
+
+/* Without a statement: those that rule out a repair of the table. */
 static List *
-indexes_to_renew(Oid relid, bool only_needed)
+indexes_to_renew(Oid relid, const ReindexStmt *statement)
 {
 	Relation table = table_open(relid, NoLock);
 	List *indexes = RelationGetIndexList(table);
@@ -131,10 +154,15 @@ indexes_to_renew(Oid relid, bool only_needed)
 	foreach(cell, indexes)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-		bool is_wanted = kluster_needs_renewal(table, index) || has_replaceable_parts(lfirst_oid(cell)) ||
-						 (!only_needed && (kluster_is_earlier_index(lfirst_oid(cell)) ||
-										   kluster_has_index_columns(lfirst_oid(cell))));
+		Oid id = lfirst_oid(cell);
+		bool is_wanted = kluster_needs_renewal(table, index);
 
+		if (statement == NULL)
+			is_wanted |= has_replaceable_parts(id);
+		else
+			is_wanted |=
+				kluster_is_earlier_index(id) ||
+				(is_meant(id, statement) && (kluster_has_index_columns(id) || has_replaceable_parts(id)));
 		index_close(index, AccessShareLock);
 		if (!is_wanted)
 			indexes = foreach_delete_current(indexes, cell);
@@ -146,7 +174,7 @@ indexes_to_renew(Oid relid, bool only_needed)
 static bool
 has_to_renew(Oid relid, Node *statement)
 {
-	return indexes_to_renew(relid, true) != NIL ||
+	return indexes_to_renew(relid, NULL) != NIL ||
 		   kluster_lacks_overflows(relid, kluster_reindexes_concurrently(statement));
 }
 
@@ -171,21 +199,17 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 	return renews && kluster_may_add_columns();
 }
 
-/* All indexes of the table, also if the statement names only one: its rows are written anyway. */
+/* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. */
 static void
-renew_table(Oid relid)
+renew_table(Oid relid, const ReindexStmt *statement)
 {
 	ListCell *cell;
 
 	kluster_track_change(relid);
-	foreach(cell, indexes_to_renew(relid, false))
+	foreach(cell, indexes_to_renew(relid, statement))
 	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-		bool excludes = index->rd_index->indisexclusion;
-
-		index_close(index, AccessShareLock);
 		kluster_choose_index_columns(lfirst_oid(cell));
-		if (excludes && has_replaceable_parts(lfirst_oid(cell)))
+		if (is_exclusion(lfirst_oid(cell)) && has_replaceable_parts(lfirst_oid(cell)))
 			kluster_check_exclusion(relid, lfirst_oid(cell));
 	}
 }
@@ -218,7 +242,7 @@ kluster_renew_indexes(Oid relid, Node *statement)
 		else if (has_to_renew(lfirst_oid(cell), statement))
 		{
 			known = lappend(known, linitial(kluster_known_of_rows(lfirst_oid(cell))));
-			renew_table(lfirst_oid(cell));
+			renew_table(lfirst_oid(cell), castNode(ReindexStmt, statement));
 			kluster_upgrade_overflows(lfirst_oid(cell), kluster_reindexes_concurrently(statement));
 		}
 		kluster_review_keys(lfirst_oid(cell));
@@ -268,13 +292,23 @@ static bool
 renew_replaceable(Oid relid)
 {
 	Oid user;
+	Oid owner;
 	int context;
 
 	if (!has_index(relid, has_replaceable_parts))
 		return false;
 	GetUserIdAndSecContext(&user, &context);
-	if (!object_ownercheck(RelationRelationId, relid, user))
-		SetUserIdAndSecContext(kluster_owner_of(relid), context | SECURITY_LOCAL_USERID_CHANGE);
+	owner = object_ownercheck(RelationRelationId, relid, user) ? user : kluster_owner_of(relid);
+	/* PostgreSQL allows maintenance also where that statement would be refused. */
+	if (XactReadOnly || !DatumGetBool(DirectFunctionCall3(has_schema_privilege_id_id, ObjectIdGetDatum(owner),
+														  ObjectIdGetDatum(get_rel_namespace(relid)),
+														  CStringGetTextDatum("usage"))))
+	{
+		kluster_repair_indexes(relid);
+		return true;
+	}
+	if (owner != user)
+		SetUserIdAndSecContext(owner, context | SECURITY_LOCAL_USERID_CHANGE);
 	SPI_connect();
 	(void) SPI_execute(psprintf("REINDEX TABLE %s", kluster_quoted_name(relid)), false, 0);
 	SPI_finish();
@@ -289,8 +323,8 @@ kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost)
 	List *tables = NIL;
 	ListCell *cell;
 
-	/* PostgreSQL refuses the statement in these cases, and for others than the owner. */
-	if (IsInTransactionBlock(outermost) || XactReadOnly)
+	/* PostgreSQL refuses the statement there, and for others than the owner. */
+	if (IsInTransactionBlock(outermost))
 		return;
 	if (statement->kind == REINDEX_OBJECT_SCHEMA &&
 		object_ownercheck(NamespaceRelationId, get_namespace_oid(statement->name, false), GetUserId()))

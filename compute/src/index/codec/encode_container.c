@@ -56,6 +56,13 @@ prepare_array(KlusterEncoder *self)
 					  kluster_type_encoder(get_element_type(self->type), self->collation, self->purpose));
 }
 
+static void
+raise_other_count(void)
+{
+	ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
+					errmsg("cannot compare record types with different numbers of columns")));
+}
+
 /*
  * NULLs at the end are left out, so that ALTER TYPE ... ADD ATTRIBUTE changes no bytes. The argument of a search can be an anonymous
  * record.
@@ -81,8 +88,7 @@ encode_record(StringInfo out, KlusterEncoder *self, Datum value)
 		if (TupleDescAttr(columns, i)->attisdropped)
 			continue;
 		if (next == list_length(self->inner))
-			ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
-							errmsg("cannot compare record types with different numbers of columns")));
+			raise_other_count();
 		encoder = list_nth(self->inner, next++);
 		if (type != encoder->type && getBaseType(type) != encoder->type)
 			ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
@@ -93,6 +99,8 @@ encode_record(StringInfo out, KlusterEncoder *self, Datum value)
 		if (!is_null)
 			end = out->len;
 	}
+	if (columns->tdtypeid != self->type && next < list_length(self->inner))
+		raise_other_count();
 	ReleaseTupleDesc(columns);
 	out->len = end;
 	appendStringInfoChar(out, ONLY_NULLS_FOLLOW);

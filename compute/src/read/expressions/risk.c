@@ -12,8 +12,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "read/expressions/expression_effects.h"
 #include "read/expressions/risk.h"
-#include "read/joins/effects.h"
 #include "read/shippable.h"
 
 typedef struct Survey
@@ -26,6 +26,7 @@ typedef struct Survey
 	bool keeps_resources; /* until the statement ends, so no subtransaction may own them */
 	bool is_entangled;	  /* with the rest of the statement, which could not go on after its error */
 	bool has_effect;
+	List *with_queries; /* CommonTableExprs that were looked at */
 } Survey;
 
 /* Volatile functions whose calls nobody notices. */
@@ -54,6 +55,26 @@ note_function(Oid function, void *context)
 
 static bool note_node(Node *node, void *context);
 
+/* A WITH query runs when it is first read, unless it changes rows. A hidden one of the same name counts too. */
+static void
+note_with_query(Survey *survey, const char *name)
+{
+	ListCell *cell;
+
+	survey->is_entangled = true;
+	for (PlannerInfo *level = survey->root; level != NULL; level = level->parent_root)
+		foreach(cell, level->parse->cteList)
+		{
+			CommonTableExpr *with = lfirst(cell);
+
+			if (strcmp(with->ctename, name) != 0 || list_member_ptr(survey->with_queries, with) ||
+				castNode(Query, with->ctequery)->commandType != CMD_SELECT)
+				continue;
+			survey->with_queries = lappend(survey->with_queries, with);
+			(void) note_node(with->ctequery, survey);
+		}
+}
+
 static void
 note_query(Survey *survey, Query *query)
 {
@@ -64,7 +85,8 @@ note_query(Survey *survey, Query *query)
 	foreach(cell, query->rtable)
 	{
 		survey->keeps_resources |= lfirst_node(RangeTblEntry, cell)->rtekind != RTE_RESULT;
-		survey->is_entangled |= lfirst_node(RangeTblEntry, cell)->rtekind == RTE_CTE;
+		if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_CTE)
+			note_with_query(survey, lfirst_node(RangeTblEntry, cell)->ctename);
 	}
 	survey->keeps_resources |= query->hasTargetSRFs;
 	(void) query_tree_walker(query, note_node, survey, 0);

@@ -3,7 +3,11 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/guc_tables.h"
 
 #include "base/compat.h"
@@ -37,8 +41,8 @@ text_of(struct config_generic *parameter, union config_var_val value)
 	}
 }
 
-/* Only what functions have set for their own duration. The user is set apart from this. */
-static void
+/* Only what functions have set for their own duration. The user is set apart from this. Returns false if there is nothing. */
+static bool
 take_back(struct config_generic *parameter, int level)
 {
 	const GucStack *first = NULL;
@@ -47,33 +51,61 @@ take_back(struct config_generic *parameter, int level)
 		 entry = entry->prev)
 		if (entry->state == GUC_SAVE)
 			first = entry;
-	if (first != NULL && (parameter->flags & GUC_NOT_WHILE_SEC_REST) == 0)
-		(void) set_config_option(parameter->name, text_of(parameter, first->prior.val), PGC_SUSET,
-								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	if (first == NULL || (parameter->flags & GUC_NOT_WHILE_SEC_REST) != 0)
+		return false;
+	(void) set_config_option(parameter->name, text_of(parameter, first->prior.val), PGC_SUSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	return true;
 }
 
 void
 kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argument), void *argument)
 {
 	KlusterSurroundings now = kluster_surroundings();
-	struct config_generic **parameters;
-	int count;
+	int count = 0;
+	struct config_generic **parameters =
+		now.level > surroundings->level ? kluster_all_parameters(&count) : NULL;
+	bool differs = now.user != surroundings->user || now.context != surroundings->context;
 	/* In any case, so that an error leaves a trace (expressions/attempt.c). */
 	int level = NewGUCNestLevel();
 
-	if (now.user == surroundings->user && now.context == surroundings->context &&
-		now.level <= surroundings->level)
+	for (int i = 0; i < count; i++)
+		differs |= take_back(parameters[i], surroundings->level);
+	if (!differs)
 	{
 		work(argument);
 		AtEOXact_GUC(true, level);
 		return;
 	}
-	parameters = kluster_all_parameters(&count);
-	for (int i = 0; i < count; i++)
-		take_back(parameters[i], surroundings->level);
 	SetUserIdAndSecContext(surroundings->user, surroundings->context | SECURITY_LOCAL_USERID_CHANGE);
 	work(argument);
 	/* What the query has set must not reach the function either. */
 	AtEOXact_GUC(false, level);
 	SetUserIdAndSecContext(now.user, now.context);
+}
+
+static bool
+note_settings(Node *node, void *context)
+{
+	uint64 *digest = context;
+	Oid function = node != NULL && IsA(node, FuncExpr) ? ((FuncExpr *) node)->funcid : InvalidOid;
+	const Const *name = function == F_CURRENT_SETTING_TEXT || function == F_CURRENT_SETTING_TEXT_BOOL
+							? linitial(((FuncExpr *) node)->args)
+							: NULL;
+	const char *value = NULL;
+
+	if (name != NULL && IsA(name, Const) && !name->constisnull)
+		value = GetConfigOption(TextDatumGetCString(name->constvalue), true, false);
+	if (value != NULL)
+		*digest = hash_bytes_extended((const unsigned char *) value, (int) strlen(value), *digest);
+	return expression_tree_walker(node, note_settings, context);
+}
+
+uint64
+kluster_digest_of_settings(List *expressions)
+{
+	uint64 digest = 0;
+
+	(void) note_settings((Node *) expressions, &digest);
+	return digest;
 }

@@ -1,126 +1,13 @@
 /*
- * effects.c: looks at the functions of expressions, and at the nodes of a plan.
+ * effects.c: looks at the nodes of a plan.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/transam.h"
-#include "catalog/pg_language.h"
-#include "catalog/pg_proc.h"
-#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/optimizer.h"
-#include "utils/fmgroids.h"
-#include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "read/joins/effects.h"
 #include "read/scan.h"
-
-/* These are frequent in conditions, and accept all values although they are not leakproof. */
-static const Oid total_functions[] = {
-	F_LOWER_TEXT,
-	F_UPPER_TEXT,
-	F_LENGTH_TEXT,
-	F_TEXTCAT,
-	F_JSONB_OBJECT_FIELD,
-	F_JSONB_OBJECT_FIELD_TEXT,
-	F_JSONB_EXTRACT_PATH,
-	F_JSONB_EXTRACT_PATH_TEXT,
-	F_JSONB_ARRAY_ELEMENT,
-	F_JSONB_ARRAY_ELEMENT_TEXT,
-	F_NUMERIC_INT4,
-	F_NUMERIC_INT8,
-	F_NOW,
-	F_SATISFIES_HASH_PARTITION,
-};
-
-/* Comparisons in C count too. They fail for a wrong pattern, which is usually the same for all rows. */
-static bool
-is_total(const FormData_pg_proc *function, bool is_compiled)
-{
-	for (size_t i = 0; i < lengthof(total_functions); i++)
-		if (function->oid == total_functions[i])
-			return true;
-	return function->proleakproof ||
-		   (is_compiled && function->prorettype == BOOLOID && function->pronargs == 2);
-}
-
-static bool
-note_function(Oid id, void *context)
-{
-	KlusterEffects *effects = context;
-	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(id));
-	Form_pg_proc function;
-	bool is_compiled;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for function %u", id);
-	function = (Form_pg_proc) GETSTRUCT(tuple);
-	is_compiled = (function->prolang == INTERNALlanguageId || function->prolang == ClanguageId) &&
-				  (id < FirstNormalObjectId || function->provolatile == PROVOLATILE_IMMUTABLE) &&
-				  id != F_DOMAIN_IN && id != F_ARRAY_IN && id != F_RECORD_IN &&
-				  function->prorettype != XMLOID;
-	effects->is_volatile |= function->provolatile == PROVOLATILE_VOLATILE;
-	effects->runs_code |= !is_compiled;
-	effects->may_fail |= !is_total(function, is_compiled);
-	ReleaseSysCache(tuple);
-	return false;
-}
-
-static bool
-note_expression(Node *node, void *context)
-{
-	KlusterEffects *effects = context;
-
-	if (node == NULL)
-		return false;
-	switch (nodeTag(node))
-	{
-		case T_NextValueExpr:
-			effects->is_volatile = true;
-			break;
-		case T_OpExpr:
-			/* A pattern that differs from row to row. */
-			effects->may_fail |= strchr(get_opname(((OpExpr *) node)->opno), '~') != NULL &&
-								 contain_var_clause(llast(((OpExpr *) node)->args));
-			break;
-		case T_SubPlan:
-			effects->runs_code = true;
-			effects->may_fail |= ((SubPlan *) node)->subLinkType == EXPR_SUBLINK;
-			break;
-		case T_Aggref:
-		case T_WindowFunc:
-		case T_GroupingFunc:
-		case T_CoerceToDomain:
-		case T_XmlExpr:
-			effects->runs_code = effects->may_fail = true;
-			break;
-		default:
-			break;
-	}
-	(void) check_functions_in_node(node, note_function, effects);
-	return expression_tree_walker(node, note_expression, effects);
-}
-
-KlusterEffects
-kluster_function_effects(Oid function)
-{
-	KlusterEffects effects = {0};
-
-	(void) note_function(function, &effects);
-	return effects;
-}
-
-KlusterEffects
-kluster_expression_effects(Node *expression)
-{
-	KlusterEffects effects = {0};
-
-	(void) note_expression(expression, &effects);
-	return effects;
-}
 
 bool
 kluster_reads_all_first(const PlanState *node)
@@ -179,7 +66,7 @@ note_node(PlanState *node, bool has_begun, Reading *reading)
 	const KlusterScan *scan = kluster_scan_in(node);
 
 	check_stack_depth();
-	(void) note_expression((Node *) other_expressions(node->plan, has_begun), effects);
+	kluster_add_effects((Node *) other_expressions(node->plan, has_begun), effects);
 	effects->locks_rows |=
 		IsA(node, LockRowsState) || (scan != NULL && !has_begun && scan->access != KLUSTER_READ);
 	/* A recursion may have no end. */
@@ -227,8 +114,8 @@ note_child(PlanState *node, void *context)
 	if (IsA(node, ModifyTableState) || is_skipped(node, reading) ||
 		(has_begun && kluster_reads_all_first(reading->parent)))
 		return false;
-	(void) note_expression((Node *) node->plan->targetlist, &reading->effects);
-	(void) note_expression((Node *) node->plan->qual, &reading->effects);
+	kluster_add_effects((Node *) node->plan->targetlist, &reading->effects);
+	kluster_add_effects((Node *) node->plan->qual, &reading->effects);
 	note_node(node, has_begun, reading);
 	return false;
 }
@@ -257,7 +144,7 @@ kluster_node_effects(PlanState *node)
 {
 	Reading reading = {0};
 
-	(void) note_expression((Node *) list_make2(node->plan->targetlist, node->plan->qual), &reading.effects);
+	kluster_add_effects((Node *) list_make2(node->plan->targetlist, node->plan->qual), &reading.effects);
 	note_node(node, false, &reading);
 	return reading.effects;
 }
@@ -268,13 +155,13 @@ kluster_reading_effects(PlanState *node, KlusterBufferKind kind)
 	Reading reading = {0};
 
 	if (kind == KLUSTER_RESULT_ROWS)
-		(void) note_expression((Node *) node->plan->targetlist, &reading.effects);
+		kluster_add_effects((Node *) node->plan->targetlist, &reading.effects);
 	else
 		reading.skipped = kluster_subqueries_in(node->plan->targetlist);
 	if (kind == KLUSTER_BEFORE_FILTER)
 		reading.skipped = list_concat(reading.skipped, kluster_subqueries_in(kluster_filter_of(node)));
 	else
-		(void) note_expression((Node *) node->plan->qual, &reading.effects);
+		kluster_add_effects((Node *) node->plan->qual, &reading.effects);
 	note_node(node, true, &reading);
 	return reading.effects;
 }

@@ -1,24 +1,13 @@
 /*
- * effects.h: could anybody notice that an expression is computed, or a node is read, before its turn?
+ * effects.h: could anybody notice that a node is read before its turn?
  */
 #ifndef KLUSTER_EFFECTS_H
 #define KLUSTER_EFFECTS_H
 
 #include "postgres.h"
 
+#include "read/expressions/expression_effects.h"
 #include "read/joins/row_buffer.h"
-
-typedef struct KlusterEffects
-{
-	bool is_volatile;
-	bool may_fail;	/* for some values */
-	bool runs_code; /* such as a query, after whose error only a rollback cleans up */
-	bool locks_rows;
-	bool reads_local_table; /* WHERE CURRENT OF takes the row at which such a scan stands */
-} KlusterEffects;
-
-extern KlusterEffects kluster_function_effects(Oid function);
-extern KlusterEffects kluster_expression_effects(Node *expression);
 
 /* The effects of reading further rows of this kind after the first one. */
 extern KlusterEffects kluster_reading_effects(PlanState *node, KlusterBufferKind kind);
