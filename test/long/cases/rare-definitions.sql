@@ -108,3 +108,4 @@ select nextval('other')
 alter table t add a serial
 select lastval()
 select currval('t_a_seq')
+insert into t (id) values (4) returning a

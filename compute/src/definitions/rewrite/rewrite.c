@@ -4,7 +4,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "commands/sequence.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -21,6 +20,7 @@
 #include "definitions/rewrite/rewrite_pace.h"
 #include "definitions/rewrite/rewrite_spread.h"
 #include "definitions/sequences/sequence.h"
+#include "definitions/sequences/sequence_session.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_moving.h"
@@ -205,9 +205,8 @@ put_in_place(const KlusterRewrite *rewrite)
 		{
 			Oid sequence = get_relname_relid(counter->name, counter->namespace);
 
-			/* Only this call makes it the sequence of lastval(). */
-			(void) nextval_internal(sequence, false);
 			kluster_sequence_used_up_to(sequence, counter->last);
+			kluster_note_next_value(kluster_known_sequence(sequence), counter->last);
 		}
 	}
 }
