@@ -37,6 +37,9 @@ BEGIN
 END $$;
 CREATE FUNCTION kluster.large_object_owner(rights text) RETURNS oid
 	AS 'MODULE_PATHNAME', 'kluster_large_object_owner' LANGUAGE C STRICT STABLE;
+CREATE FUNCTION kluster.large_object_comment(oid, catalog name) RETURNS text
+	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
+	AS $$ SELECT description FROM pg_description WHERE objoid = $1 AND classoid = 'pg_largeobject'::regclass AND $2 = 'pg_largeobject' $$;
 CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]
 	AS 'MODULE_PATHNAME', 'kluster_large_object_acl' LANGUAGE C STRICT STABLE;
 

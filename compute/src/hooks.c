@@ -31,6 +31,7 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "base/index_rights.h"
 #include "base/wait_note.h"
 #include "cluster/calls/direct_calls.h"
 #include "cluster/locks/table_locks.h"
@@ -56,7 +57,9 @@
 #include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
 #include "index/index_function.h"
+#include "large_objects/catalog_readers.h"
 #include "large_objects/descriptor.h"
+#include "large_objects/first_object.h"
 #include "large_objects/object_statements.h"
 #include "large_objects/object_trigger.h"
 #include "large_objects/shown_objects.h"
@@ -271,7 +274,7 @@ needs_hook(Oid function)
 {
 	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function) ||
 		   kluster_is_guarded(function) || kluster_names_shown_catalog(function) ||
-		   kluster_is_object_trigger(function);
+		   kluster_is_object_trigger(function) || kluster_reads_object_catalog(function);
 }
 
 static void
@@ -309,7 +312,8 @@ start_plan(QueryDesc *query, int flags)
 	/* Before the query locks a row, because it may wait here for the end of all writers. */
 	kluster_gate_query(query->plannedstmt);
 
-	/* Before the steps that keep a state for this query, because it runs others. */
+	/* Before the steps that keep a state for this query, because these run others. */
+	kluster_provide_for_query(query->plannedstmt);
 	kluster_prepare_read_sequences(query->plannedstmt, query->sourceText);
 
 	/* Before any read. */
@@ -330,6 +334,7 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After PostgreSQL has checked the privileges. */
 	kluster_refuse_local_query(query->plannedstmt);
+	kluster_check_index_functions(query);
 
 	/* These need the nodes of the executor. The snapshots come first, because the others can start scans. */
 	kluster_start_isolation(query->estate);
@@ -357,8 +362,12 @@ start_query(QueryDesc *query, int flags, bool is_outermost)
 	/* First, because all other steps read the plan. */
 	MemoryContext of_plan = kluster_exchange_placeholder(query, plan_rewritten);
 
-	/* Functions in parallel workers would read the shards without the snapshots and the changes of this transaction. */
-	if (query->plannedstmt->parallelModeNeeded && (IsolationUsesXactSnapshot() || kluster_has_branches()))
+	/*
+	 * Functions in parallel workers would read the shards without the snapshots and the changes of this transaction. Those of
+	 * users, which invalItems lists, would also miss unsent rows and the positions of sequences.
+	 */
+	if (query->plannedstmt->parallelModeNeeded &&
+		(IsolationUsesXactSnapshot() || kluster_has_branches() || query->plannedstmt->invalItems != NIL))
 	{
 		query->plannedstmt = memcpy(palloc(sizeof(PlannedStmt)), query->plannedstmt, sizeof(PlannedStmt));
 		query->plannedstmt->parallelModeNeeded = false;
@@ -424,6 +433,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 				   !IsSubTransaction();
 	const char *snapshot = kluster_imported_snapshot(statement);
 	KlusterObjectWork objects;
+	KlusterLocalDraws draws;
 	Oid copied;
 
 	kluster_permit_utility(statement);
@@ -437,10 +447,14 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	/* PostgreSQL has taken its snapshot for most of these statements too. */
 	if (FirstSnapshotSet && IsTransactionState() && !IsA(statement, TransactionStmt))
 		kluster_begin_isolation(NIL, false);
+	if (IsA(statement, DoStmt) || IsA(statement, CallStmt))
+		kluster_begin_isolation_now();
+	draws = kluster_watch_local_draws(statement);
 	objects = kluster_begin_object_statement(statement, source);
-	kluster_process_utility(planned, source, read_only, context, parameters, environment, destination,
-							completion, next_utility);
+	kluster_process_utility(kluster_copy_shown_objects(planned), source, read_only, context, parameters,
+							environment, destination, completion, next_utility);
 	kluster_end_object_statement(&objects);
+	kluster_note_local_draws(&draws);
 	if (OidIsValid(copied) && (completion == NULL || completion->nprocessed > 0))
 		kluster_refuse_local_rows(copied);
 	if (snapshot != NULL && kluster_has_sharded_tables())

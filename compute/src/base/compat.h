@@ -784,4 +784,11 @@ kluster_parameter_with_flag(const char *name)
 #define KLUSTER_IS_REVERSED_JOIN(type) false
 #endif
 
+/* Has this transaction replaced the file of the relation? */
+#if PG_VERSION_NUM >= 160000
+#define kluster_has_new_file(relation) ((relation)->rd_firstRelfilelocatorSubid != InvalidSubTransactionId)
+#else
+#define kluster_has_new_file(relation) ((relation)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
+#endif
+
 #endif

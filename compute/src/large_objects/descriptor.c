@@ -6,14 +6,13 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/large_object.h"
-#include "utils/hsearch.h"
 #include "utils/memutils.h"
-#include "utils/snapmgr.h"
 
 #include "base/compat.h"
 #include "definitions/write_gate/write_gate.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/local_object.h"
+#include "large_objects/object_changes.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/takeover.h"
 
@@ -22,38 +21,6 @@
 
 /* By their numbers; NULL: closed. In the memory of the transaction. */
 static List *descriptors = NIL;
-
-/* The last change of an object by this transaction. */
-typedef struct Change
-{
-	Oid id;
-	CommandId command;
-	bool creates;
-} Change;
-
-static HTAB *changes = NULL;
-
-static void
-forget_changes(void *argument)
-{
-	changes = NULL;
-}
-
-void
-kluster_note_object_change(Oid id, bool creates)
-{
-	static MemoryContextCallback end = {forget_changes};
-	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(Change), .hcxt = TopTransactionContext};
-
-	if (changes == NULL)
-	{
-		changes = hash_create("kluster changed objects", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
-	}
-	*(Change *) hash_search(changes, &id, HASH_ENTER, NULL) =
-		(Change){id, GetCurrentCommandId(true), creates};
-	CommandCounterIncrement();
-}
 
 void
 kluster_permit_object_change(const char *command)
@@ -97,10 +64,12 @@ newest_object(Oid id)
 KlusterObject *
 kluster_object_to_read(Oid id)
 {
-	const Change *change = changes == NULL ? NULL : hash_search(changes, &id, HASH_FIND, NULL);
+	const KlusterObjectChange *change = kluster_unseen_object_change(id);
 
-	if (change == NULL || !ActiveSnapshotSet() || change->command < GetActiveSnapshot()->curcid)
+	if (change == NULL)
 		return newest_object(id);
+	if (change->unlinked != NULL)
+		return change->unlinked;
 	if (!change->creates)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -140,6 +109,11 @@ kluster_read_version(const KlusterObject *object, int64 offset, char *bytes, int
 
 	if (length == 0)
 		return true;
+	if (object->contents != NULL)
+	{
+		memcpy(bytes, object->contents + offset, length);
+		return true;
+	}
 	kluster_read_object(object, offset, bytes, length);
 	after = kluster_find_object(object->id);
 	return is_same_version(object, after) &&
@@ -297,6 +271,7 @@ kluster_close_descriptors_of(Oid id)
 void
 kluster_abort_descriptors(SubTransactionId aborted)
 {
+	kluster_abort_object_changes(aborted);
 	for (int i = 0; i < list_length(descriptors); i++)
 		if (list_nth(descriptors, i) != NULL && kluster_descriptor(i)->opened_in >= aborted)
 			kluster_close_descriptor(i);

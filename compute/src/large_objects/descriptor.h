@@ -26,9 +26,6 @@ typedef struct KlusterDescriptor
 /* Raises an error if the transaction or the database accepts no writes. */
 extern void kluster_permit_object_change(const char *command);
 
-/* Keeps the running statement from reading what it has changed. */
-extern void kluster_note_object_change(Oid id, bool creates);
-
 /* NULL if it does not exist. */
 extern KlusterObject *kluster_find_object(Oid id);
 

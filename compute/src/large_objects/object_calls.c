@@ -14,6 +14,7 @@
 #include "cluster/calls/replaced_calls.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/object_calls.h"
+#include "large_objects/object_changes.h"
 #include "large_objects/object_files.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_tables.h"
@@ -57,6 +58,7 @@ unlink_object(Oid id)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE), errmsg("must be owner of large object %u", id)));
 	kluster_close_descriptors_of(id);
+	kluster_note_object_unlink(object);
 	kluster_delete_object(id);
 }
 

@@ -3,6 +3,9 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "fmgr.h"
@@ -10,8 +13,11 @@
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/snapmgr.h"
 
 #include "large_objects/object_rights.h"
+#include "remote/transactions/isolation.h"
 
 PG_FUNCTION_INFO_V1(kluster_large_object_owner);
 PG_FUNCTION_INFO_V1(kluster_large_object_acl);
@@ -62,6 +68,34 @@ require_form(bool holds)
 				(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION), errmsg("invalid rights of a large object")));
 }
 
+/* The rows of a snapshot have the names of its time, and those of this transaction have the present ones. */
+static Oid
+role_named(const char *name)
+{
+	Oid present = get_role_oid(name, true);
+	Oid former;
+	Relation catalog;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+
+	if (!kluster_uses_snapshots() || !ActiveSnapshotSet())
+		return present;
+	catalog = table_open(AuthIdRelationId, AccessShareLock);
+	ScanKeyInit(&key, Anum_pg_authid_rolname, BTEqualStrategyNumber, F_NAMEEQ, CStringGetDatum(name));
+	scan = systable_beginscan(catalog, AuthIdRolnameIndexId, true, GetActiveSnapshot(), 1, &key);
+	row = systable_getnext(scan);
+	former = HeapTupleIsValid(row) ? ((Form_pg_authid) GETSTRUCT(row))->oid : present;
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	if (OidIsValid(present) && present != former)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access, because another role has got the name \"%s\"", name),
+				 errhint("Run the transaction again.")));
+	return former;
+}
+
 /* Returns false if the role does not exist. */
 static bool
 read_role(const char **text, Oid *role)
@@ -73,7 +107,7 @@ read_role(const char **text, Oid *role)
 	name = palloc0(end - *text);
 	hex_decode(*text + 1, end - *text - 1, name);
 	*text = end + 1;
-	*role = *name == '\0' ? ACL_ID_PUBLIC : get_role_oid(name, true);
+	*role = *name == '\0' ? ACL_ID_PUBLIC : role_named(name);
 	return *name == '\0' || OidIsValid(*role);
 }
 

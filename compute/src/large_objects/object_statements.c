@@ -7,17 +7,18 @@
 #include "catalog/pg_description.h"
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_largeobject_metadata.h"
+#include "large_objects/first_object.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
 
-#include "definitions/statements/ddl_hook.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/local_object.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_roles.h"
 #include "large_objects/object_statements.h"
 #include "large_objects/object_tables.h"
+#include "remote/transactions/isolation.h"
 
 typedef struct StandIn
 {
@@ -69,21 +70,16 @@ stand_in_for_roles(KlusterObjectWork *work, List *roles)
 
 	if (!kluster_has_object_tables())
 		return;
+
+	/* Objects that are newer than the snapshot count too. */
+	if (!XactReadOnly)
+		kluster_switch_to_locks();
 	foreach(cell, role_names(roles))
 		condition = psprintf("%s OR rights LIKE '%%%s%%'", condition, kluster_role_token(lfirst(cell)));
 	foreach(cell, kluster_object_rows(psprintf("SELECT DISTINCT rights FROM " KLUSTER_OBJECTS " WHERE %s",
 											   condition),
 									  NULL))
 		add_stand_in(work, &(KlusterObject){.rights = ((char **) lfirst(cell))[0]});
-}
-
-/* Migrations turn a column of bytes into large objects. The tables cannot be created in the middle of that. */
-static bool
-may_create_objects(Node *statement, const char *source)
-{
-	return (IsA(statement, AlterTableStmt) || IsA(statement, CreateTableAsStmt)) && !kluster_is_defining() &&
-		   !XactReadOnly && source != NULL &&
-		   (strcasestr(source, "lo_from_bytea") != NULL || strcasestr(source, "lo_creat") != NULL);
 }
 
 KlusterObjectWork
@@ -117,8 +113,8 @@ kluster_begin_object_statement(Node *statement, const char *source)
 		work.roles = list_make1(castNode(RenameStmt, statement)->subname);
 		work.new_name = castNode(RenameStmt, statement)->newname;
 	}
-	else if (may_create_objects(statement, source))
-		kluster_provide_object_tables();
+	else
+		kluster_provide_for_definition(statement, source);
 	return work;
 }
 

@@ -16,7 +16,8 @@ typedef struct KlusterObject
 	char *comment;
 	int64 size;
 	int64 version;
-	bool is_local; /* it is in the catalogs of this compute node */
+	bool is_local;		  /* it is in the catalogs of this compute node */
+	const char *contents; /* NULL unless they are kept in memory */
 } KlusterObject;
 
 /* The row on the shards; NULL: none. */

@@ -5,6 +5,7 @@
 
 #include "catalog/namespace.h"
 #include "catalog/pg_type.h"
+#include "common/pg_prng.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -89,12 +90,16 @@ kluster_object_literal(const char *text)
 	return text == NULL ? "NULL" : quote_literal_cstr(text);
 }
 
-/* The numbers begin far from those that PostgreSQL has given to the objects of dumps and of earlier versions. */
+/*
+ * The numbers begin far from those that PostgreSQL has given to the objects of dumps and of earlier versions. The start is
+ * random, so that objects which are restored from another database rarely meet their numbers here.
+ */
 static void
 create_tables(void)
 {
-	static const char *const statements[] = {
-		"CREATE SEQUENCE " KLUSTER_OBJECT_IDS " START 1000000000 MINVALUE 16384 MAXVALUE 4294967295 CYCLE",
+	const char *const statements[] = {
+		psprintf("CREATE SEQUENCE " KLUSTER_OBJECT_IDS " START %d MINVALUE 16384 MAXVALUE 4294967295 CYCLE",
+				 (int) pg_prng_uint64_range(&pg_global_prng_state, 1000000000, 1900000000)),
 		"CREATE TABLE " KLUSTER_OBJECT_PAGES
 		" (id oid, page integer, bytes bytea NOT NULL, PRIMARY KEY (id, page))",
 		"CREATE TABLE " KLUSTER_OBJECTS

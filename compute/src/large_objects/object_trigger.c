@@ -12,6 +12,7 @@
 #include "utils/syscache.h"
 
 #include "large_objects/object_trigger.h"
+#include "table/part.h"
 
 bool
 kluster_is_object_trigger(Oid function)
@@ -41,6 +42,20 @@ object_in(const TriggerData *trigger, HeapTuple row)
 	return value == NULL ? InvalidOid : atooid(value);
 }
 
+/* A row that moves between generated partitions fires the trigger for its UPDATE, and then for a DELETE. */
+static bool
+is_only_moved(FmgrInfo *function, const TriggerData *trigger, Oid object)
+{
+	Oid *updated = function->fn_extra;
+
+	if (updated == NULL)
+		function->fn_extra = updated = MemoryContextAllocZero(function->fn_mcxt, sizeof(Oid));
+	if (TRIGGER_FIRED_BY_UPDATE(trigger->tg_event))
+		*updated = object;
+	return TRIGGER_FIRED_BY_DELETE(trigger->tg_event) && *updated == object &&
+		   OidIsValid(kluster_table_of_part(RelationGetRelid(trigger->tg_relation)));
+}
+
 Datum
 kluster_object_trigger(PG_FUNCTION_ARGS)
 {
@@ -53,8 +68,9 @@ kluster_object_trigger(PG_FUNCTION_ARGS)
 		elog(ERROR, "lo_manage must be a trigger for each row, with the name of a column");
 	updates = TRIGGER_FIRED_BY_UPDATE(trigger->tg_event);
 	former = object_in(trigger, trigger->tg_trigtuple);
-	if (OidIsValid(former) && (updates ? former != object_in(trigger, trigger->tg_newtuple)
-									   : TRIGGER_FIRED_BY_DELETE(trigger->tg_event)))
+	if (OidIsValid(former) && !is_only_moved(fcinfo->flinfo, trigger, former) &&
+		(updates ? former != object_in(trigger, trigger->tg_newtuple)
+				 : TRIGGER_FIRED_BY_DELETE(trigger->tg_event)))
 		(void) OidFunctionCall1(F_LO_UNLINK, ObjectIdGetDatum(former));
 	return PointerGetDatum(updates ? trigger->tg_newtuple : trigger->tg_trigtuple);
 }

@@ -3,26 +3,35 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_description.h"
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_largeobject_metadata.h"
+#include "catalog/pg_type.h"
+#include "large_objects/first_object.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/analyze.h"
+#include "parser/parse_func.h"
 #include "parser/parsetree.h"
 #include "storage/large_object.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "definitions/log/ddl_snapshot.h"
+#include "large_objects/catalog_readers.h"
 #include "large_objects/descriptor.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_tables.h"
 #include "large_objects/shown_objects.h"
 #include "table/dump.h"
+
+/* A snapshot from before the first object cannot read the tables, and need not. */
+#define HAS_TABLES "EXISTS (SELECT FROM pg_sequence WHERE seqrelid = '" KLUSTER_OBJECT_IDS "'::regclass)"
 
 PG_FUNCTION_INFO_V1(kluster_has_object_privilege);
 
@@ -39,13 +48,13 @@ shown_rows(Oid catalog, const char *source)
 {
 	if (catalog == LargeObjectMetadataRelationId)
 		return "SELECT id, kluster.large_object_owner(rights), kluster.large_object_acl(rights) FROM " KLUSTER_OBJECTS
-			   " WHERE rights IS NOT NULL";
+			   " WHERE rights IS NOT NULL AND " HAS_TABLES;
 	if (catalog == LargeObjectRelationId)
 		return "SELECT * FROM " KLUSTER_OBJECT_PAGES;
 	if (catalog == DescriptionRelationId &&
 		(kluster_is_dump() || names_objects(source) || names_objects(debug_query_string)))
 		return "SELECT id, 'pg_largeobject'::regclass::oid, 0, comment COLLATE \"C\" FROM " KLUSTER_OBJECTS
-			   " WHERE rights IS NOT NULL AND comment IS NOT NULL";
+			   " WHERE rights IS NOT NULL AND comment IS NOT NULL AND " HAS_TABLES;
 	return NULL;
 }
 
@@ -96,6 +105,8 @@ replace_catalog(Query *query, int number, const char *source)
 	const char *shown = entry->rtekind == RTE_RELATION ? shown_rows(entry->relid, source) : NULL;
 	Place place = {number, 0};
 
+	if (entry->rtekind == RTE_FUNCTION)
+		kluster_examine_function(entry);
 	if (shown == NULL || (!entry->inh && superuser()) || kluster_reads_definitions() ||
 		!kluster_shares_objects() || !kluster_has_object_tables())
 		return;
@@ -111,9 +122,29 @@ replace_catalog(Query *query, int number, const char *source)
 	kluster_replace_by_subquery(query, entry, all_rows(entry->relid, shown));
 }
 
+/* The body of obj_description() does not tell that it is about large objects. */
+static void
+replace_description(FuncExpr *call)
+{
+	const Const *catalog = lsecond(call->args);
+	Oid function;
+
+	if (!IsA(catalog, Const) || catalog->constisnull ||
+		!names_objects(NameStr(*DatumGetName(catalog->constvalue))))
+		return;
+	function = LookupFuncName(list_make2(makeString("kluster"), makeString("large_object_comment")), 2,
+							  (Oid[]){OIDOID, NAMEOID}, true);
+	if (OidIsValid(function))
+		call->funcid = function;
+}
+
 static bool
 replace_catalogs(Node *node, void *source)
 {
+	if (node != NULL && IsA(node, FuncExpr) && ((FuncExpr *) node)->funcid == F_OBJ_DESCRIPTION_OID_NAME)
+		replace_description((FuncExpr *) node);
+	if (node != NULL && IsA(node, FuncExpr))
+		kluster_note_planned_call(((FuncExpr *) node)->funcid);
 	if (node == NULL || !IsA(node, Query))
 		return expression_tree_walker(node, replace_catalogs, source);
 	(void) query_tree_walker((Query *) node, replace_catalogs, source, 0);
@@ -126,6 +157,40 @@ void
 kluster_show_large_objects(Query *query, const char *source)
 {
 	(void) replace_catalogs((Node *) query, (void *) source);
+}
+
+static ResTarget *
+column_target(void *name)
+{
+	ResTarget *target = makeNode(ResTarget);
+	ColumnRef *column = makeNode(ColumnRef);
+
+	column->fields = list_make1(name);
+	column->location = target->location = -1;
+	target->val = (Node *) column;
+	return target;
+}
+
+PlannedStmt *
+kluster_copy_shown_objects(PlannedStmt *planned)
+{
+	CopyStmt *copy = (CopyStmt *) planned->utilityStmt;
+	SelectStmt *query;
+	ListCell *cell;
+
+	if (!IsA(copy, CopyStmt) || copy->is_from || copy->relation == NULL ||
+		!kluster_is_object_catalog(RangeVarGetRelid(copy->relation, NoLock, true)))
+		return planned;
+	planned = copyObject(planned);
+	copy = castNode(CopyStmt, planned->utilityStmt);
+	query = makeNode(SelectStmt);
+	query->fromClause = list_make1(copy->relation);
+	foreach(cell, copy->attlist != NIL ? copy->attlist : list_make1(makeNode(A_Star)))
+		query->targetList = lappend(query->targetList, column_target(lfirst(cell)));
+	copy->query = (Node *) query;
+	copy->relation = NULL;
+	copy->attlist = NIL;
+	return planned;
 }
 
 static AclMode

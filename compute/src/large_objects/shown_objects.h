@@ -9,8 +9,12 @@
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
+#include "nodes/plannodes.h"
 
 /* Before planning: replaces these catalogs by subqueries. */
 extern void kluster_show_large_objects(Query *query, const char *source);
+
+/* Turns COPY of these catalogs into COPY of a query. Returns other utility statements as they are. */
+extern PlannedStmt *kluster_copy_shown_objects(PlannedStmt *planned);
 
 #endif

@@ -2,7 +2,7 @@
  * sequence.c: sequences whose values are unique among all compute nodes.
  *
  * The position of a sequence is on the metadata server (sequence_row.h). PostgreSQL's own sequence only shows it to queries, and
- * serves a transaction that has restarted the sequence.
+ * serves a transaction that has restarted or altered the sequence.
  *
  * When PostgreSQL simplifies expressions, nextval() and setval() are replaced by the functions in this file
  * (sequence_support.c).
@@ -23,6 +23,7 @@
 #include "nodes/value.h"
 #include "storage/lmgr.h"
 #include "storage/lock.h"
+#include "tcop/pquery.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -53,6 +54,28 @@ PG_FUNCTION_INFO_V1(kluster_setval);
 PG_FUNCTION_INFO_V1(kluster_setval_called);
 PG_FUNCTION_INFO_V1(kluster_sequence_last_value);
 
+/* While TRUNCATE ... RESTART IDENTITY runs: the files of the sequences that were locked before it. */
+static List **files_before_truncate = NULL;
+
+/* Is the position in a file that only this transaction sees? The triggers of TRUNCATE run before its restarts are recorded. */
+static bool
+has_own_position(Oid relid)
+{
+	Relation relation;
+	bool is_restarted;
+
+	if (kluster_work_restarts(relid))
+		return true;
+	if (files_before_truncate == NULL ||
+		list_member_oid(*files_before_truncate, kluster_sequence_file(relid)))
+		return false;
+	relation = relation_open(relid, AccessShareLock);
+	is_restarted =
+		kluster_has_new_file(relation) && CheckRelationLockedByMe(relation, AccessExclusiveLock, false);
+	relation_close(relation, AccessShareLock);
+	return is_restarted;
+}
+
 /* NULL if it is not shared. ALTER SEQUENCE keeps this lock out until the end of its transaction. */
 static const KlusterSequence *
 open_sequence(Oid relid, const char *command)
@@ -72,8 +95,12 @@ next_value(Oid relid, bool check_permissions)
 	const KlusterSequence *sequence = open_sequence(relid, "nextval()");
 	int64 value;
 
-	if (sequence == NULL || kluster_work_restarts(relid))
+	if (sequence == NULL || has_own_position(relid))
+	{
 		value = nextval_internal(relid, check_permissions);
+		if (sequence != NULL && sequence->cache > 1)
+			kluster_keep_local_cache(sequence, value);
+	}
 	else
 	{
 		if (check_permissions)
@@ -136,7 +163,7 @@ claim_sequence(Oid relid)
 static bool
 expects_blocks(Oid relid)
 {
-	return !XactReadOnly && !kluster_replaying() && !kluster_work_restarts(relid) &&
+	return !XactReadOnly && !kluster_replaying() && !has_own_position(relid) &&
 		   kluster_is_shared_sequence(relid) &&
 		   pg_class_aclcheck(relid, GetUserId(), ACL_UPDATE) == ACLCHECK_OK &&
 		   (kluster_sequence_block > 1 || kluster_store_has_nodes_before(9));
@@ -159,7 +186,7 @@ set_value(Oid relid, int64 value, bool called)
 							   BoolGetDatum(called));
 	if (sequence == NULL)
 		return;
-	if (!kluster_work_restarts(relid))
+	if (!has_own_position(relid))
 	{
 		kluster_lock_sequence(relid);
 		(void) kluster_close_block(relid, true);
@@ -206,7 +233,7 @@ kluster_show_position(Oid relid)
 	int64 value = 0;
 	bool given = true;
 
-	if (kluster_replaying() || kluster_work_restarts(relid) || IsInParallelMode() ||
+	if (kluster_replaying() || has_own_position(relid) || IsInParallelMode() ||
 		!OidIsValid(get_extension_oid("kluster", true)))
 		return;
 	LockRelationOid(relid, AccessShareLock);
@@ -238,7 +265,7 @@ kluster_sequence_last_value(PG_FUNCTION_ARGS)
 }
 
 /*
- * Refuses a change of the direction. Reserving values changes the cluster's position at once, even if the
+ * Refuses a change of the direction beside compute nodes before 1.9. Reserving values then changes the cluster's position at once, even if the
  * transaction is rolled back. So in the other direction, used values would be returned again.
  */
 static void
@@ -252,13 +279,20 @@ refuse_turning(const AlterSeqStmt *statement, Oid relid)
 		DefElem *option = lfirst_node(DefElem, cell);
 
 		if (strcmp(option->defname, "increment") == 0 &&
-			(defGetInt64(option) > 0) != (sequence.increment > 0) && IsTransactionBlock())
+			(defGetInt64(option) > 0) != (sequence.increment > 0) && IsTransactionBlock() &&
+			kluster_store_has_nodes_before(9))
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("the direction of sequence \"%s\" cannot be changed in a transaction block",
 							get_rel_name(relid)),
 					 errhint("Execute it outside of a transaction block, or with RESTART.")));
 	}
+}
+
+static bool
+keeps_file(const AlterSeqStmt *statement)
+{
+	return has_option(statement, "owned_by") && list_length(statement->options) == 1;
 }
 
 /* START alone only sets the value for a later RESTART; it does not move the sequence. */
@@ -280,7 +314,7 @@ kluster_adapt_sequence_change(AlterSeqStmt *statement)
 	Oid relid = RangeVarGetRelid(statement->sequence, NoLock, true);
 
 	if (!OidIsValid(relid) || !kluster_is_shared_sequence(relid) || has_option(statement, "restart") ||
-		(has_option(statement, "owned_by") && list_length(statement->options) == 1))
+		keeps_file(statement))
 		return;
 	if (kluster_replaying())
 		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
@@ -293,6 +327,15 @@ kluster_adapt_sequence_change(AlterSeqStmt *statement)
 	}
 }
 
+static bool
+may_statements_follow(void)
+{
+	return IsTransactionBlock() ||
+		   (ActivePortal != NULL && ActivePortal->commandTag != CMDTAG_ALTER_SEQUENCE &&
+			ActivePortal->commandTag != CMDTAG_ALTER_TABLE);
+}
+
+/* As in PostgreSQL, a rollback of the statement also undoes the later calls of nextval() and setval(). */
 void
 kluster_sequence_altered(const AlterSeqStmt *statement)
 {
@@ -301,9 +344,20 @@ kluster_sequence_altered(const AlterSeqStmt *statement)
 	if (!OidIsValid(relid) || !kluster_is_shared_sequence(relid))
 		return;
 	CommandCounterIncrement();
-	kluster_settle_cache(relid);
-	if (!kluster_replaying() && has_option(statement, "restart"))
-		kluster_work_restart(relid, kluster_sequence_position);
+	if (has_option(statement, "cache"))
+		kluster_settle_cache(relid);
+	if (kluster_replaying() || keeps_file(statement))
+		return;
+	if (!has_option(statement, "restart"))
+	{
+		if (!may_statements_follow() || kluster_store_has_nodes_before(9))
+			return;
+
+		/* Others can take values until all compute nodes have the lock. */
+		kluster_spread_locks();
+		kluster_show_position(relid);
+	}
+	kluster_work_restart(relid, kluster_sequence_position);
 }
 
 char *
@@ -344,8 +398,8 @@ locked_sequences(void)
 	return sequences;
 }
 
-List *
-kluster_before_identities_restart(void)
+static List *
+locked_files(void)
 {
 	List *files = NIL;
 	ListCell *cell;
@@ -356,10 +410,22 @@ kluster_before_identities_restart(void)
 }
 
 void
-kluster_identities_restarted(List *before)
+kluster_restart_identities(void (*run)(void *argument), void *argument)
 {
+	List **outer = files_before_truncate;
+	List *before = locked_files();
 	ListCell *cell;
 
+	files_before_truncate = outer != NULL ? outer : &before;
+	PG_TRY();
+	{
+		run(argument);
+	}
+	PG_FINALLY();
+	{
+		files_before_truncate = outer;
+	}
+	PG_END_TRY();
 	CommandCounterIncrement();
 	foreach(cell, locked_sequences())
 	{

@@ -30,8 +30,7 @@ extern void kluster_show_position(Oid relid);
 /* Lets a sequence that this statement has created continue after a value. */
 extern void kluster_sequence_used_up_to(Oid relid, int64 last);
 
-/* Around TRUNCATE ... RESTART IDENTITY. The second gets the result of the first, and restarts the sequences in the cluster. */
-extern List *kluster_before_identities_restart(void);
-extern void kluster_identities_restarted(List *before);
+/* Calls `run`, which executes TRUNCATE ... RESTART IDENTITY, and restarts the sequences in the cluster. */
+extern void kluster_restart_identities(void (*run)(void *argument), void *argument);
 
 #endif

@@ -279,6 +279,7 @@ typedef struct Access
 	int64 value;
 	bool given;
 	Row found;
+	bool lacks_reply;
 } Access;
 
 static void
@@ -300,18 +301,42 @@ kluster_read_position(const KlusterSequence *sequence, int64 *value, bool *given
 	*given = access.found.given;
 }
 
+static bool
+is_at(const Row *row, int64 value, bool given)
+{
+	return row->value == value && row->given == given;
+}
+
 static void
 attempt_store(void *argument)
 {
 	Access *access = argument;
 	char *value = psprintf(INT64_FORMAT, access->value);
+	bool is_stored = false;
 
-	do
+	while (!is_stored)
+	{
+		Row before = access->found;
+
 		attempt_read(access);
-	while (!changes(
-		access->found.stored
-			? move_text(access->sequence, value, access->given, KLUSTER_KEEPS_NONE, access->found.recall)
-			: store_text("INSERT IGNORE", access->sequence, access->value, access->given)));
+
+		/* If the first attempt has arrived, a second one would repeat the values that others have taken since. */
+		if (access->lacks_reply && !is_at(&access->found, before.value, before.given) &&
+			!is_at(&access->found, access->value, access->given))
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_T_R_STATEMENT_COMPLETION_UNKNOWN),
+				 errmsg("it is unknown whether sequence \"%s\" was set",
+						get_rel_name(access->sequence->relid)),
+				 errdetail(
+					 "The metadata server did not confirm it, and others have used the sequence since.")));
+		access->lacks_reply = true;
+		is_stored = changes(
+			access->found.stored
+				? move_text(access->sequence, value, access->given, KLUSTER_KEEPS_NONE, access->found.recall)
+				: store_text("INSERT IGNORE", access->sequence, access->value, access->given));
+		access->lacks_reply = false;
+	}
 }
 
 bool

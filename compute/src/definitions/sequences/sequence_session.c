@@ -4,7 +4,10 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "common/int.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -100,6 +103,20 @@ kluster_next_in_session(const KlusterSequence *sequence)
 	return kluster_split_values(&known->own, 1).last;
 }
 
+void
+kluster_keep_local_cache(const KlusterSequence *sequence, int64 value)
+{
+	int64 last;
+	int64 distance;
+	bool called;
+
+	kluster_local_position(sequence->relid, &last, &called);
+	if (pg_sub_s64_overflow(last, value, &distance))
+		distance = 0;
+	known_of(sequence->relid)->own =
+		(KlusterValues){last, distance / sequence->increment, sequence->increment};
+}
+
 static void
 set_current(Known *known, int64 value)
 {
@@ -123,6 +140,44 @@ kluster_note_set_value(const KlusterSequence *sequence, int64 value, bool called
 	known->own.count = known->calls = 0;
 	if (called)
 		set_current(known, value);
+}
+
+static List *
+used_positions(Oid table)
+{
+	List *positions = NIL;
+	ListCell *cell;
+
+	foreach(cell, getOwnedSequences(table))
+	{
+		int64 value;
+		bool called;
+
+		kluster_local_position(lfirst_oid(cell), &value, &called);
+		if (called)
+			positions = lappend(positions, makeString(psprintf("%u " INT64_FORMAT, lfirst_oid(cell), value)));
+	}
+	return positions;
+}
+
+KlusterLocalDraws
+kluster_watch_local_draws(Node *statement)
+{
+	const RangeVar *name = IsA(statement, AlterTableStmt) ? castNode(AlterTableStmt, statement)->relation
+						   : IsA(statement, CopyStmt)	  ? castNode(CopyStmt, statement)->relation
+														  : NULL;
+	Oid table = name != NULL && OidIsValid(last_used) ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
+
+	if (!OidIsValid(table) || !isTempNamespace(get_rel_namespace(table)))
+		return (KlusterLocalDraws){InvalidOid};
+	return (KlusterLocalDraws){table, used_positions(table)};
+}
+
+void
+kluster_note_local_draws(const KlusterLocalDraws *before)
+{
+	if (OidIsValid(before->table) && list_difference(used_positions(before->table), before->positions) != NIL)
+		last_used = InvalidOid;
 }
 
 void

@@ -27,4 +27,17 @@ extern void kluster_note_shown(const KlusterSequence *sequence);
 /* For DISCARD SEQUENCES. */
 extern void kluster_discard_sequences(void);
 
+/* After PostgreSQL's own nextval() has returned `value`: the session keeps the rest of its cache beyond the commit. */
+extern void kluster_keep_local_cache(const KlusterSequence *sequence, int64 value);
+
+typedef struct KlusterLocalDraws
+{
+	Oid table;
+	List *positions;
+} KlusterLocalDraws;
+
+/* Around a utility statement, for lastval(). COPY and ALTER TABLE fill the identity columns of a temporary table without any call. */
+extern KlusterLocalDraws kluster_watch_local_draws(Node *statement);
+extern void kluster_note_local_draws(const KlusterLocalDraws *before);
+
 #endif

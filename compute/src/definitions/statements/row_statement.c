@@ -79,6 +79,18 @@ vacuum_and_analyze(KlusterCall *call)
 		PopActiveSnapshot();
 }
 
+static void
+truncate_tables(void *argument)
+{
+	KlusterCall *call = argument;
+	TruncateStmt *statement = castNode(TruncateStmt, call->planned->utilityStmt);
+
+	PreventCommandIfReadOnly("TRUNCATE TABLE");
+	kluster_check_truncate(statement);
+	kluster_claim_truncated(statement);
+	kluster_pass_on(call);
+}
+
 bool
 kluster_handle_rows(KlusterCall *call)
 {
@@ -106,15 +118,10 @@ kluster_handle_rows(KlusterCall *call)
 	}
 	if (IsA(statement, TruncateStmt))
 	{
-		bool restarts = castNode(TruncateStmt, statement)->restart_seqs;
-		List *before = restarts ? kluster_before_identities_restart() : NIL;
-
-		PreventCommandIfReadOnly("TRUNCATE TABLE");
-		kluster_check_truncate(castNode(TruncateStmt, statement));
-		kluster_claim_truncated(castNode(TruncateStmt, statement));
-		kluster_pass_on(call);
-		if (restarts)
-			kluster_identities_restarted(before);
+		if (castNode(TruncateStmt, statement)->restart_seqs)
+			kluster_restart_identities(truncate_tables, call);
+		else
+			truncate_tables(call);
 		return true;
 	}
 	if (!kluster_is_storage_statement(statement))
