@@ -19,12 +19,14 @@
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/index.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "fmgr.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -46,6 +48,17 @@
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
 
+/* No relation of PostgreSQL has this kind. */
+#define HIDDEN_KIND '-'
+
+/* A loop over all sequences would fail at the one that numbers large objects. */
+static bool
+is_hidden_sequence(Oid relid)
+{
+	return !superuser() && !kluster_is_dump() &&
+		   get_rel_namespace(relid) == get_namespace_oid("kluster", true);
+}
+
 PG_FUNCTION_INFO_V1(kluster_shown_kind);
 
 Datum
@@ -58,6 +71,8 @@ kluster_shown_kind(PG_FUNCTION_ARGS)
 		kind = RELKIND_RELATION;
 	else if (kind == RELKIND_PARTITIONED_INDEX && kluster_is_sharded(IndexGetRelation(relid, true)))
 		kind = RELKIND_INDEX;
+	else if (kind == RELKIND_SEQUENCE && is_hidden_sequence(relid))
+		kind = HIDDEN_KIND;
 	PG_RETURN_CHAR(kind);
 }
 
