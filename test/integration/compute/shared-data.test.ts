@@ -140,6 +140,6 @@ test('the large objects of each node are taken over, also with the same OID', as
   ).toBe('own 0,own 1,rival 0,rival 1,same');
   await expect(here.query('SELECT lo_get(2)')).rejects.toMatchObject({
     code: '42704',
-    detail: expect.stringContaining('1000000001'),
+    detail: expect.stringMatching(/is 1\d{9} now.* is 1\d{9}\./),
   });
 });
