@@ -94,7 +94,9 @@ export async function inEachDatabase<Result>(
   work: (session: SqlSession, database: string) => Promise<Result>,
 ): Promise<readonly Result[]> {
   const databases = await withPostgres(address, signal, (session) =>
-    session.rows('SELECT datname::text FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1'),
+    session.rows(
+      "SELECT datname::text FROM pg_database WHERE datallowconn AND datname <> 'template1' ORDER BY 1",
+    ),
   );
   const results: Result[] = [];
   for (const database of databases.map((row) => textOf(row, 'datname')))

@@ -282,10 +282,11 @@ test('single tables return, also beside the existing ones', async () => {
   await query(
     source,
     'CREATE ROLE auditor',
+    "SELECT lo_from_bytea(4711, 'paid')::text AS v",
     'CREATE TABLE spread (id int) PARTITION BY LIST (id) WITH (shard = 2)',
     'CREATE TABLE spread_1 PARTITION OF spread DEFAULT WITH (distribute_by = id, partitions = 2)',
     ...['secured', 'audited'].flatMap((table) => [
-      `CREATE UNLOGGED TABLE ${table} (id int PRIMARY KEY, v text)`,
+      `CREATE UNLOGGED TABLE ${table} (id int PRIMARY KEY, v text, receipt oid DEFAULT 4711)`,
       `INSERT INTO ${table} VALUES (1, 'hidden'), (2, 'visible')`,
       `CREATE POLICY one ON ${table} TO ${table === 'audited' ? 'auditor' : 'PUBLIC'} USING (id > 1)`,
       `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`,
@@ -294,7 +295,12 @@ test('single tables return, also beside the existing ones', async () => {
   );
   // After the damaged backup: if the newer one used anything of it, this would fail.
   const moment = await timeWithinMigration();
-  await query(source, 'DROP TABLE orders, secured, audited, spread', 'DROP ROLE auditor');
+  await query(
+    source,
+    'DROP TABLE orders, secured, audited, spread',
+    'DROP ROLE auditor',
+    'SELECT lo_unlink(4711) AS v',
+  );
   // The sequence of the existing table must not go back to its old value.
   await query(source, "INSERT INTO others (v) SELECT 'new' FROM generate_series(1, 50)");
   const entry = (table: string) => ({ db_table: `postgres_$$_public.${table}`, restore_time: moment });
@@ -324,6 +330,7 @@ test('single tables return, also beside the existing ones', async () => {
   await expect(query(source, 'DROP TABLE spread_1_p0')).rejects.toThrow('partition of distributed table');
   expect(await query(source, 'SELECT v FROM copies')).toEqual(['one']);
   expect(await query(source, 'SELECT v FROM secured')).toEqual(['visible']);
+  expect(await query(source, "SELECT encode(lo_get(receipt), 'escape') AS v FROM secured")).toEqual(['paid']);
   expect(await query(source, "SELECT to_regclass('audited') IS NULL AS v")).toEqual(['true']);
   await query(source, "INSERT INTO others (v) VALUES ('newest')", "INSERT INTO copies (v) VALUES ('own id')");
   expect(

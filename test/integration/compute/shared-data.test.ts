@@ -67,12 +67,16 @@ test('large objects pass through libpq, pg_dump --jobs, pg_restore and a logical
   await here.query('SELECT lo_create(0)');
   const signal = AbortSignal.timeout(60_000);
   const selected = { schema: 'public', tables: [{ schema: 'public', table: 'file', hasRows: true }] };
-  await withPostgres(node.address, signal, (from) =>
-    withPostgres({ ...node.address, database: 'restored' }, signal, (to) =>
-      restoreObjects(from, to, selected),
-    ),
-  );
+  const restore = () =>
+    withPostgres(node.address, signal, (from) =>
+      withPostgres({ ...node.address, database: 'restored' }, signal, (to) =>
+        restoreObjects(from, to, selected),
+      ),
+    );
+  await restore();
   expect(await valueOf(restored, objects)).toBe(expected);
+  await restored.query(`SELECT lo_put(${id}, 0, 'another')`);
+  await expect(restore()).rejects.toThrow('with other contents');
 
   await here.query('DROP OWNED BY clerk');
   expect(await valueOf(here, 'SELECT count(*) FROM pg_largeobject')).toBe('0');

@@ -70,6 +70,7 @@ beforeAll(async () => {
     'INSERT INTO moved VALUES (1), (2); INSERT INTO mirrored VALUES (1)',
     'CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n, random() AS drawn FROM items',
     'CREATE SEQUENCE down INCREMENT -1',
+    "SELECT lo_from_bytea(4711, 'copied')",
   );
   await ground.pair(primary, standby);
   await ground.done('set_poolers', { cluster_id: standby, install_pooler: 1 });
@@ -87,10 +88,11 @@ it("has the primary's roles, databases and materialized views", async () => {
     primary,
     'UPDATE items SET n = 1',
     'REFRESH MATERIALIZED VIEW total',
+    "SELECT lo_put(4711, 6, ' and followed')",
     'CREATE DATABASE other',
   );
   await (await session(primary, { database: 'other' })).query('CREATE TABLE t AS SELECT 7 AS n');
-  await expectSame('SELECT * FROM total');
+  await expectSame('SELECT *, lo_get(4711)::text FROM total');
   const inOther = async () => (await (await session(standby, { database: 'other' })).query('TABLE t')).rows;
   await expect.poll(() => inOther().catch(String), patience).toEqual([{ n: 7 }]);
   await expect(role.query('BEGIN; LOCK TABLE total')).rejects.toMatchObject({ code: '25006' });

@@ -137,6 +137,9 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
       { extversion: extension },
     ]);
     await first.load();
+    await first.rows('CREATE TABLE ticket (id serial PRIMARY KEY)');
+    await first.rows("SELECT lo_from_bytea(7001, 'first')");
+    await second.rows("SELECT lo_from_bytea(7002, 'second')");
     const storage = ['--name', 'local', '--stype', 'LOCAL', '--path', join(home, '..', 'backups')];
     await earlier('create-backup-storage', ...storage, '--watch');
     await earlier('manual-backup-cluster', '--cluster-id', '1', '--urgent', '--watch');
@@ -156,6 +159,8 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
       await first.expectFound(table, second.kept.at(-1) ?? 0);
       await second.expectFound(table, first.kept.at(-1) ?? 0);
     }
+    for (const session of [first, second, first, second])
+      await session.rows('INSERT INTO ticket SELECT FROM generate_series(1, 150)');
     second = await restartNode(2, second);
     await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
     await expectRenewed(await connect('1', 1));
@@ -174,6 +179,19 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     await third.writeRound();
     await expectUsable(third, written());
     await first.expectContent(written());
+  });
+
+  test('a compute node is made anew from a snapshot, and has the large objects of both earlier nodes', async () => {
+    await second.end();
+    const printed = await kluster(home, ['rebuild-comp', '--cluster-id', '1', '--comp-id', '2', '--watch']);
+    expect(printed.stdout + printed.stderr).not.toMatch(/failed|made again|no new snapshot/);
+    second = await connect('1', 2);
+    await second.writeRound();
+    await second.rows('INSERT INTO ticket DEFAULT VALUES');
+    await expectUsable(second, written());
+    await second.expectRows("SELECT encode(lo_get(7001) || lo_get(7002), 'escape') AS text", [
+      { text: 'firstsecond' },
+    ]);
   });
 
   test('the earlier backup is restored, and gets working indexes', async () => {

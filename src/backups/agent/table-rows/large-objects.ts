@@ -1,3 +1,4 @@
+import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import {
   haveSameContents,
   listObjects,
@@ -47,13 +48,14 @@ export async function restoreObjects(
 ): Promise<readonly string[]> {
   const wanted = await selectedObjects(from, selected);
   const there = new Set((wanted.length === 0 ? [] : await listObjects(to)).map(({ id }) => id));
+  for (const { id } of wanted.filter((object) => there.has(object.id)))
+    if (!(await haveSameContents(from, to, id)))
+      throw new KlusterError(
+        'restored_table_exists',
+        `large object ${String(id)} is there already, with other contents than the restored rows had: unlink it, or restore into another database`,
+      );
   const complaints: string[] = [];
-  for (const { id, description } of wanted) {
-    if (there.has(id)) {
-      if (!(await haveSameContents(from, to, id)))
-        complaints.push(`large object ${String(id)} was not restored: it exists with other contents`);
-      continue;
-    }
+  for (const { id, description } of wanted.filter((object) => !there.has(object.id))) {
     await to.query('BEGIN');
     for await (const statement of objectStatements(from, id)) await to.query(statement);
     await to.query(`SAVEPOINT filled; ${description}`).catch(async (error: unknown) => {
