@@ -6,6 +6,15 @@ GRANT EXECUTE ON FUNCTION kluster.listed_kind(oid, "char") TO PUBLIC;
 COMMENT ON FUNCTION kluster.listed_kind(oid, "char") IS
 	'What lists of tables read as pg_class.relkind: they have a distributed table, and none of its partitions.';
 
+CREATE FUNCTION kluster.shown_description(classid oid, objid oid, objsubid integer) RETURNS text
+	AS 'MODULE_PATHNAME', 'kluster_shown_description' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+CREATE FUNCTION kluster.shown_identity(classid oid, objid oid, objsubid integer,
+	OUT type text, OUT schema text, OUT name text, OUT identity text)
+	AS 'MODULE_PATHNAME', 'kluster_shown_identity' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.shown_description(oid, oid, integer), kluster.shown_identity(oid, oid, integer) TO PUBLIC;
+COMMENT ON FUNCTION kluster.shown_description(oid, oid, integer) IS 'What queries call for pg_describe_object(): a sharded table is a table.';
+COMMENT ON FUNCTION kluster.shown_identity(oid, oid, integer) IS 'What queries call for pg_identify_object(): a sharded table is a table.';
+
 -- Earlier versions have not recorded whether kluster.local_ddl was used: docs/internals/definitions.md.
 INSERT INTO kluster.ddl_progress SELECT 'local', 1 FROM kluster.ddl_progress WHERE scope = 'node' ON CONFLICT DO NOTHING;
 

@@ -45,6 +45,7 @@
 #include "table/shown/shown_event.h"
 #include "table/shown/shown_index.h"
 #include "table/shown/shown_list.h"
+#include "table/shown/shown_object.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
 
@@ -104,7 +105,7 @@ reads_catalog(Node *node, void *context)
 			   kluster_object_type_column((RangeTblEntry *) node) != 0;
 	if (IsA(node, Query))
 		return query_tree_walker((Query *) node, reads_catalog, context, QTW_EXAMINE_RTES_BEFORE);
-	if (kluster_is_index_call(node))
+	if (kluster_is_index_call(node) || kluster_is_object_call(node))
 		return true;
 	return expression_tree_walker(node, reads_catalog, context);
 }
@@ -263,6 +264,9 @@ replace_columns(Node *node, void *context)
 		return shown((Var *) node, function);
 	if (OidIsValid(replacement->kind_function) && IsA(node, Var) && is_object_type((Var *) node, replacement))
 		return kluster_shown_object_type((Var *) node, replacement->kind_function);
+	if (kluster_is_object_call(node))
+		return kluster_replace_object_call(
+			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));
 	if (replacement->replaces_calls && kluster_is_index_call(node))
 		return kluster_replace_index_call(
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));

@@ -109,3 +109,8 @@ alter table t add a serial
 select lastval()
 select currval('t_a_seq')
 insert into t (id) values (4) returning a
+
+-- case: object-type-outside-event-triggers
+create table t(id int primary key)
+select type, identity from pg_identify_object('pg_class'::regclass, 't'::regclass, 0)
+select pg_describe_object('pg_class'::regclass, 't'::regclass, 1)

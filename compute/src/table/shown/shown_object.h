@@ -1,0 +1,16 @@
+/*
+ * shown_object.h: pg_identify_object() and pg_describe_object() call a sharded table a table.
+ */
+#ifndef KLUSTER_SHOWN_OBJECT_H
+#define KLUSTER_SHOWN_OBJECT_H
+
+#include "postgres.h"
+
+#include "nodes/primnodes.h"
+
+extern bool kluster_is_object_call(const Node *node);
+
+/* Lets such a call use our function, which has the same arguments and result. */
+extern Node *kluster_replace_object_call(FuncExpr *call);
+
+#endif
