@@ -106,7 +106,7 @@ typedef struct Style
 	pg_tz *zone; /* NULL: that of the session stays */
 } Style;
 
-static Style
+static pg_noinline Style
 swap_style(Style new)
 {
 	Style old = {DateStyle,	   DateOrder,	IntervalStyle,	 extra_float_digits,

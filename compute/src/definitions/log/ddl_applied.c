@@ -318,6 +318,30 @@ keep_locks(void)
 	}
 }
 
+static void
+end_entry(void)
+{
+	applying = NULL;
+	kluster_tolerate_failing_calls(false);
+}
+
+static void
+apply_as_current(const KlusterLoggedEntry *entry)
+{
+	applying = entry;
+	PG_TRY();
+	{
+		apply_now(entry);
+	}
+	PG_CATCH();
+	{
+		end_entry();
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	end_entry();
+}
+
 void
 kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 {
@@ -329,17 +353,7 @@ kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
 	kluster_lock_applying();
 	if (with_progress(scope, 0, false) < entry->id)
 	{
-		applying = entry;
-		PG_TRY();
-		{
-			apply_now(entry);
-		}
-		PG_FINALLY();
-		{
-			applying = NULL;
-			kluster_tolerate_failing_calls(false);
-		}
-		PG_END_TRY();
+		apply_as_current(entry);
 		KLUSTER_ASSERT(GetUserId() == BOOTSTRAP_SUPERUSERID && !IsSubTransaction());
 		(void) with_progress(scope, entry->id, true);
 		kluster_note_definitions();
