@@ -40,7 +40,9 @@ const withoutNotices = (printed: readonly string[]): readonly string[] =>
   printed.filter((line) => !isNotice.test(line));
 
 const objectsIn = (statement: string): readonly string[] =>
-  [...statement.matchAll(namesAnObject)].map(([, name]) => (name ?? '').toLowerCase());
+  [...statement.matchAll(namesAnObject)].map(([, name]) =>
+    (name ?? '').toLowerCase().replace(/^public\./u, ''),
+  );
 
 /**
  * Does the statement order its rows? An ORDER BY in a bracketed part of a UNION ALL does not, because the parts are read at the same time.

@@ -37,6 +37,8 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
         32, 110, 122, 221, 228, 229, 233, 238, 239, 242, 243, 246, 255, 260, 264, 267, 270, 277, 280, 461,
         473, 481, 487, 491, 494,
       ],
+      // The values of a sequence that are in PostgreSQL's own log.
+      sequence: [140],
       // The places of rows in pages.
       tidrangescan: [22],
       tidscan: [101],

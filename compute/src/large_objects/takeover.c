@@ -187,7 +187,7 @@ static List *
 open_databases(List *done, MemoryContext context)
 {
 	List *rows = begin_with_rows(
-		"SELECT oid, dattablespace, datname FROM pg_database WHERE datallowconn AND NOT datistemplate");
+		"SELECT oid, dattablespace, datname FROM pg_database WHERE datallowconn AND datname <> 'template1'");
 	List *names = NIL;
 	ListCell *cell;
 
