@@ -59,7 +59,7 @@ kluster_with_lent_rights(void (*work)(const void *argument), const void *argumen
 {
 	HeapTuple row = SearchSysCache1(AUTHOID, ObjectIdGetDatum(GetUserId()));
 
-	KLUSTER_ASSERT(IsBackgroundWorker);
+	KLUSTER_ASSERT(MyBackendType == B_BG_WORKER);
 	if (!HeapTupleIsValid(row))
 		elog(ERROR, "cache lookup failed for role %u", GetUserId());
 	end_loan();

@@ -36,13 +36,19 @@ const selectExtensions = `
                 (SELECT 'VERSION ' || quote_literal(extversion) FROM pg_available_extensions WHERE name = extname AND default_version <> extversion)) AS source
     FROM pg_extension JOIN pg_authid ON pg_authid.oid = extowner`;
 
-/** USING, NULLIF, CASE and IS DISTINCT FROM cannot name the schema of their operator. Without it, citext would be compared as text. */
+/**
+ * USING, NULLIF, CASE and IS DISTINCT FROM cannot name the schema of their operator; without it, citext would be compared as text.
+ * And PostgreSQL reads the body of a function in SQL when an index or a generated column uses it.
+ */
 const selectPaths = `
-  SELECT address, 'SET LOCAL search_path = ' || string_agg(DISTINCT oprnamespace::regnamespace::text, ', ') || ';' AS source
-    FROM pg_operator JOIN pg_depend AS used ON (refclassid, refobjid) = (pg_operator.tableoid, pg_operator.oid),
+  SELECT address, 'SET LOCAL search_path = ' || string_agg(DISTINCT schema::regnamespace::text, ', ') || ';' AS source
+    FROM (SELECT tableoid, oid, oprnamespace FROM pg_operator WHERE oprname = '='
+          UNION ALL SELECT tableoid, oid, unnest(ARRAY[pronamespace, to_regnamespace('public')::oid]) FROM pg_proc
+                     WHERE prolang = (SELECT oid FROM pg_language WHERE lanname = 'sql')) AS needing (class, id, schema)
+    JOIN pg_depend AS used ON (refclassid, refobjid) = (class, id),
          LATERAL (SELECT classid || '.' || objid UNION SELECT refclassid || '.' || refobjid FROM pg_depend
                    WHERE (classid, objid) = (used.classid, used.objid) AND deptype IN ('a', 'i')) AS whole (address)
-   WHERE oprname = '=' AND NOT pg_is_other_temp_schema(oprnamespace) GROUP BY address`;
+   WHERE NOT pg_is_other_temp_schema(schema) GROUP BY address`;
 
 /** Whether pg_dump shows them depends on the OID of the extension. */
 const selectOwnTables = `
