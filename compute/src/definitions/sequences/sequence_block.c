@@ -239,7 +239,7 @@ review_holds(List *recalled, int64 asked_at)
 		if (block->keeping != KLUSTER_KEEPS_HELD)
 			continue;
 		*may_hold = true;
-		if (list_member(recalled, &(String){T_String, block->key}))
+		if (list_member(recalled, makeString(block->key)))
 		{
 			block->file = InvalidOid;
 			block->unrest = KLUSTER_CALM_RESERVATIONS;
