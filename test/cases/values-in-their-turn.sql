@@ -18,11 +18,11 @@ set app.tenant = 'a'
 select note(), (select string_agg(tenant, ',') from doc)
 
 -- case: refcursor-finished-as-its-opener
-create role r2_reader; grant r2_reader to current_user
-create table pay(id int primary key, cents int); insert into pay values (1, 4711); create table visit(n int); grant insert on visit to r2_reader
+create role an_reader; grant an_reader to current_user
+create table pay(id int primary key, cents int); insert into pay values (1, 4711); create table visit(n int); grant insert on visit to an_reader
 create function pay_of(i int) returns text language plpgsql stable as $$ begin return (select cents from pay where id = i); exception when insufficient_privilege then return 'denied'; end $$
-create function report() returns refcursor language plpgsql security definer as $$ declare c refcursor := 'c'; begin open c for select pay_of(g), current_user = 'r2_reader' from generate_series(1, 1) g; return c; end $$
-set role r2_reader
+create function report() returns refcursor language plpgsql security definer as $$ declare c refcursor := 'c'; begin open c for select pay_of(g), current_user = 'an_reader' from generate_series(1, 1) g; return c; end $$
+set role an_reader
 begin; select report()
 insert into visit values (1)
 fetch all from c

@@ -67,10 +67,10 @@ create table u (like t including all)
 B: select indexname from pg_indexes where tablename = 'u' order by 1
 
 -- case: index-in-closed-schema-of-partition
-create role r2s_app; grant r2s_app to current_user; create schema parts; grant all on schema public, parts to r2s_app
-set role r2s_app; create table p (id int) partition by list (id); create table parts.p1 partition of p default; reset role
-revoke create on schema parts from r2s_app
-set role r2s_app
+create role an_app; grant an_app to current_user; create schema parts; grant all on schema public, parts to an_app
+set role an_app; create table p (id int) partition by list (id); create table parts.p1 partition of p default; reset role
+revoke create on schema parts from an_app
+set role an_app
 create index on p (id)
 
 -- case: if-not-exists-hides-missing-column
