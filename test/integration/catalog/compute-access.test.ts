@@ -63,6 +63,7 @@ const laterTables = [
   'kluster_statement_slices',
   'kluster_followed_moves',
   'kluster_closure',
+  'kluster_ddl_snapshots',
 ];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);

@@ -81,7 +81,7 @@ export const replayCases: Readonly<Record<string, ReplayCase>> = {
       [`ALTER TABLE alike ALTER id SET DEFAULT pg_temp.one()`, 'cannot depend on temporary'],
       [`CREATE VIEW bad AS SELECT pg_temp.one()`, 'cannot depend on temporary'],
       [`CREATE FUNCTION bad(draft) RETURNS int RETURN 1`, 'cannot depend on temporary'],
-      [`CREATE FUNCTION bad(draft.id%TYPE) RETURNS int RETURN 1`, 'type of temporary column'],
+      [`CREATE FUNCTION bad(draft.id%TYPE) RETURNS int RETURN 1`, 'cannot name a temporary one'],
       [`GRANT SELECT ON draft, alike TO PUBLIC`, 'temporary objects and others'],
     ],
     question: `SELECT string_agg(concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull), ', ' ORDER BY attnum)
