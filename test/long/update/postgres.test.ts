@@ -67,8 +67,13 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     expect(error?.message).toContain('has the publication news in database');
     await rowsAt(transfers.address, 'SELECT lo_unlink(4711)');
     await rowsAt(transfers.address, 'DROP PUBLICATION news');
+    // With the manager's own application_name, it would not count as a change by hand.
     const locally = (ddl: string) =>
-      ground.asSuperuser(id, transfers.address, `SET kluster.local_ddl = on; ${ddl}`);
+      ground.asSuperuser(
+        id,
+        transfers.address,
+        `SET application_name = psql; SET kluster.local_ddl = on; ${ddl}`,
+      );
     await locally('CREATE FUNCTION public.only_here() RETURNS int RETURN 1');
     const stopped = await ground.run('update_cluster', { cluster_id: id, allow_pause: '1' });
     expect(stopped.error?.message).toContain(
