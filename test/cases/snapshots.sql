@@ -24,14 +24,14 @@ create role snap_owner; create role snap_lead password 'x' valid until '2099-01-
 alter role snap_guest set search_path = "a b", public; create extension citext; create schema closed; grant all on schema closed, public to snap_owner
 set role snap_owner; create table closed.t (id int primary key, mail citext); create table t (id int, secret text); insert into t values (1, 'a'); grant select on t to snap_lead with grant option; grant update (secret) on t to snap_guest
 alter table t enable row level security; create policy p on t to snap_lead using (id in (select id from closed.t)); alter default privileges grant select on tables to snap_guest
-create function size() returns int immutable language plpgsql as $$ begin return (select count(*) from t); end $$; create index on closed.t (id) where id > size(); revoke all on function size from public
+create function size() returns int immutable language plpgsql as $$ begin return (select count(*) from public.t); end $$; create index on closed.t (id) where id > size(); revoke all on function size from public
 create function fire() returns trigger language plpgsql set search_path = '' as $$ begin return new; end $$; create trigger fire before insert on t for each row execute function fire(); alter table t disable trigger fire
 create view v as select 'a', 1 as n union select 'b', 2; create rule r as on insert to v do instead nothing; create materialized view m as select id, random() from t; create unique index on m (id); create materialized view hollow as select 1 with no data
 create aggregate total(int) (sfunc = int4pl, stype = int); create operator === (function = int4eq, leftarg = int, rightarg = int); create statistics st on id, secret from t; create type span as range (subtype = float8); comment on column t.id is 'the id'
 create text search configuration own (copy = english); create collation bytes from "C"; create function one() returns int begin atomic select 1; end; create sequence down increment -1 cycle
 set role snap_lead; grant select on t to snap_guest; reset role; revoke all on schema closed from snap_owner
 create function climb() returns int language plpgsql as $$ begin alter role current_user superuser; return 1; exception when insufficient_privilege then return 1; end $$
-create function folded() returns int immutable language plpgsql as $$ begin return climb(); end $$; create domain checked as int check (climb() = 1)
+create function folded() returns int immutable language plpgsql as $$ begin return public.climb(); end $$; create domain checked as int check (climb() = 1)
 create table ladder (a checked[] default '{1}'); create table rope (a int, b int generated always as (a + folded()) stored); create index on rope (a) where a > folded()
 B: select rolsuper from pg_roles where rolname = current_user
 K: select 'm'::regclass, 'rope'::regclass, 'down'::regclass, 'span'::regtype, 'size'::regproc, 'fire'::regproc, 1 / count(*) from pg_policy
